@@ -23,6 +23,7 @@ Requires: libsqlite3.so.0()(64bit)
 Requires: (sqlite-libs >= 3.28 or libsqlite3-0 >= 3.28)
 Requires: libssl.so.3()(64bit)
 Requires: libc.so.6(GLIBC_%{pryvd_glibc})(64bit)
+Recommends: btrfs-progs
 Recommends: dbus
 Recommends: restic
 Recommends: tzdata

@@ -23,6 +23,11 @@ if (args is [FolderUsers.Verb, var folder])
     return FolderUsers.Check(folder, exceptArgument: SnapshotProcess.Verb, Console.Error);
 }
 
+if (args is [StorageProcess.Verb, .. var storageArguments])
+{
+    return StorageProcess.Run(storageArguments, Console.Error);
+}
+
 // Bypass the CLI parser for the guard process, which supervises the instances. Loading no other code keeps that process small.
 return GuardOptions.Read(args) is { } guard
     ? GuardProcess.Run(guard)

@@ -136,6 +136,7 @@ internal static class AlertSituations
         ["forwarding_failed"] = Warn(NodeWarningKind.ForwardingFailed, ""),
         ["tag_plugin_failed"] = Warn(NodeWarningKind.TagPluginFailed, ""),
         ["copy_damaged"] = Warn(NodeWarningKind.CopyDamaged, "db/0"),
+        ["snapshot_storage_failed"] = Warn(NodeWarningKind.SnapshotStorageFailed, "db"),
         ["history_failed"] = Warn(NodeWarningKind.HistoryFailed, "db/0"),
         ["user_task_failed"] = Warn(NodeWarningKind.UserTaskFailed, "db/0"),
         ["replica_promoted"] = world =>

@@ -30,6 +30,8 @@ internal sealed record InstallPlan(string PackageManager, IReadOnlyList<string> 
             (getsDebianPodman, Prerequisite.Iptables),
             (getsDebianPodman, Prerequisite.Catatonit),
             (true, Prerequisite.Restic),
+            // Some distributions that use dnf have no Btrfs. The rpm recommends the package where it exists.
+            (manager == "apt-get", Prerequisite.Btrfs),
             (true, wantsNetwork ? Prerequisite.Nft : Prerequisite.Nft with { Minimum = null }),
             (true, Prerequisite.Ip),
             (true, Prerequisite.Conntrack),

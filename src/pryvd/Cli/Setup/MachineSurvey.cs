@@ -18,7 +18,7 @@ internal sealed class MachineSurvey
         echo "host_name=$(uname -n)"
         echo "free_kib=$(df -Pk /var/lib | { read -r _; read -r _ _ _ free _; echo "$free"; })"
         [ ! -d /run/systemd/system ] || echo program=systemd
-        for program in apt-get dnf zypper pryvd podman restic nft wg wireguard-go ip conntrack; do
+        for program in apt-get dnf zypper pryvd podman restic btrfs nft wg wireguard-go ip conntrack; do
           ! has $program || echo "program=$program"
         done
         # The package podman-docker installs a script named docker, which is no engine.

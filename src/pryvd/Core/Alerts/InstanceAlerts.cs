@@ -152,7 +152,7 @@ internal static class InstanceAlerts
             var delayMs = shutDown[false]
                 .Max(assignment =>
                     Math.Max(
-                        Standbys.FailoverDelay(state, assignment).TotalMilliseconds,
+                        Operations.FailoverJob.IsUnderWay(state, assignment) ? 0 : Standbys.FailoverDelay(state, assignment).TotalMilliseconds,
                         Health.HealthTiming.WaitFor(assignment.LongLease.MaxTtl).TotalMilliseconds
                     )
                 );

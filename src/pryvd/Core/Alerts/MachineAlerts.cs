@@ -196,6 +196,16 @@ internal static class MachineAlerts
                 $"instance/{warning.Subject}",
                 $"The WAL of {warning.Subject} on {node} is not being archived{CauseOf(warning)}"
             ),
+            NodeWarningKind.FrequentBackupFailed => new Notice(
+                AlertCode.BackupFailed,
+                $"instance/{warning.Subject}",
+                $"The files of {warning.Subject} on {node} are not being backed up every five minutes{CauseOf(warning)}"
+            ),
+            NodeWarningKind.SnapshotStorageFailed => new Notice(
+                AlertCode.SnapshotStorageFailed,
+                $"component/{warning.Subject}",
+                $"{warning.Subject} has no working snapshot storage on {node}{CauseOf(warning)}"
+            ),
             NodeWarningKind.HistoryFailed => new Notice(
                 AlertCode.HistoryFailed,
                 $"instance/{warning.Subject}",

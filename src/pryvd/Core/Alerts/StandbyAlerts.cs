@@ -7,6 +7,8 @@ namespace Pryvd.Alerts;
 /// <summary>Builds the notices in `pryvd status` about standby copies of instance data.</summary>
 internal static class StandbyAlerts
 {
+    private const int MinNodesForFailover = 3;
+
     /// <summary>
     /// Recommends standbys if data exists on only one machine. Operators can turn the advice off with the standby setting.
     /// </summary>
@@ -31,29 +33,41 @@ internal static class StandbyAlerts
             ];
     }
 
-    /// <summary>Recommends a standby copy for each new component that stores data, such as an imported compose project.</summary>
-    public static IEnumerable<string> ForNewComponents(ClusterState state, IEnumerable<ComponentSpec> specs) =>
-        !IsAdvised(state)
-            ? []
-            : specs
-                .Where(spec =>
-                    !state.Running.Components.ContainsKey(spec.Name)
-                    && spec.StandbyMs is null
-                    && Standbys.AreSupported(spec)
-                    && spec.ProcessSpecs.Any(process => process.Folders.Count > 0)
-                )
-                .Take(1)
-                .Select(spec =>
-                    $"The data of {spec.Name} will be on only one machine, and there are no backups. 'pryvd var set "
-                    + $"{SettingRule.Standby.Key}=5m' keeps a second copy of all data on another node."
-                );
+    /// <summary>Recommends a standby for each new component that stores data, such as an imported compose project.</summary>
+    public static IEnumerable<string> ForNewComponents(ClusterState state, IEnumerable<ComponentSpec> specs)
+    {
+        if (!HasSecondWorker(state) || state.Vars.Find(new VarName(VarScope.Cluster, SettingRule.Standby.Key)) is not null)
+        {
+            return [];
+        }
+
+        // With fewer nodes, the loss of one can end the quorum, and no failover follows.
+        var remedy =
+            state.Nodes.Active.Count() >= MinNodesForFailover
+                ? "With 'standby: continuous' (in a compose file, under x-pryvd), it survives the loss of that machine."
+                : $"'pryvd var set {SettingRule.Standby.Key}=5m' keeps a second copy of all data on another node.";
+        var backups = BackupSettings.From(state.Vars).To.Length == 0 ? ", and there are no backups" : "";
+        return specs
+            .Where(spec =>
+                !state.Running.Components.ContainsKey(spec.Name)
+                && spec.StandbyMs is null
+                && Standbys.AreSupported(spec)
+                && Standbys.IntervalMs(state.Settings, spec) == 0
+                && spec.ProcessSpecs.Any(process => process.Folders.Count > 0)
+            )
+            .Take(1)
+            .Select(spec => $"The data of {spec.Name} will be on only one machine{backups}. {remedy}");
+    }
+
+    private static bool HasSecondWorker(ClusterState state) =>
+        state.Nodes.Active.Count(node => node is { Role: not NodeRole.Witness } && node.Has(Duty.Worker)) > 1;
 
     /// <summary>
     /// Whether to recommend standbys. True if the cluster has at least two worker nodes, but neither standbys nor backups are
     /// configured.
     /// </summary>
     private static bool IsAdvised(ClusterState state) =>
-        state.Nodes.Active.Count(node => node is { Role: not NodeRole.Witness } && node.Has(Duty.Worker)) > 1
+        HasSecondWorker(state)
         && BackupSettings.From(state.Vars).To.Length == 0
         && state.Running.Assignments.All.All(assignment => assignment.Standby is null)
         && state.Vars.Find(new VarName(VarScope.Cluster, SettingRule.Standby.Key)) is null;

@@ -26,6 +26,9 @@ public sealed partial record BackupTaskSpec
     /// <summary>Deletes the backups that the retention policy <see cref="Keep"/> does not retain.</summary>
     public const string Prune = "tidy";
 
+    /// <summary>Removes the expired frequent backups of <see cref="Subject"/>. Their data stays until the next prune.</summary>
+    public const string Thin = "thin";
+
     /// <summary>
     /// The task that deletes all backups of the user named in <see cref="Subject"/>. It also reports when the backups of the
     /// instances in <see cref="Paths"/> expire, because they may contain the user's data too.
@@ -56,6 +59,15 @@ public sealed partial record BackupTaskSpec
 
     /// <summary>Path of the file that describes the previous backup.</summary>
     public string Before { get; init; } = "";
+
+    /// <summary>
+    /// The file with the id of this node's previous backup of the subject, or empty. Without that id, restic reads the records of
+    /// all backups in the repository to find the one to compare with.
+    /// </summary>
+    public string ParentFile { get; init; } = "";
+
+    /// <summary>The cluster time of the data in Unix milliseconds, if it is an older snapshot. Otherwise 0.</summary>
+    public long DataTimeMs { get; init; }
 
     /// <summary>Whether <see cref="Paths"/> may be modified while they are backed up in place.</summary>
     public bool IsWritten { get; init; }

@@ -29,7 +29,7 @@ public static class Retention
         IReadOnlyList<StoredBackup> copies,
         BackupSubjects subjects,
         DateTimeOffset now
-    ) => keep.Length == 0 ? [] : [.. AllSeries(keep, copies, subjects).SelectMany(series => series.Thin(now))];
+    ) => keep.Length == 0 ? [] : [.. AllSeries(keep, copies, subjects).SelectMany(series => series.Thin(now)), .. FrequentRetention.Expired(copies, now)];
 
     /// <summary>Predicts when each backup will be deleted, by simulating the future scheduled backups.</summary>
     /// <param name="settings">The retention policy and the schedule.</param>
@@ -46,13 +46,16 @@ public static class Retention
     {
         var times = new Dictionary<string, DateTimeOffset>(StringComparer.Ordinal);
         var open = settings.Keep.Length == 0 ? [] : AllSeries(settings.Keep, copies, subjects);
+        var frequent = settings.Keep.Length == 0 ? [] : FrequentRetention.Expiries(copies).ToList();
         foreach (var time in BackupSchedule.After(settings, now).Take(MaxSimulatedBackups))
         {
-            if (open.Count == 0)
+            if (open.Count == 0 && frequent.Count == 0)
             {
                 break;
             }
 
+            frequent.ForEach(item => times[item.Copy.Id] = time);
+            frequent.RemoveAll(item => item.Expires <= time);
             foreach (var series in open)
             {
                 series.AddScheduled(time);
@@ -67,6 +70,7 @@ public static class Retention
 
     private static List<BackupSeries> AllSeries(string keep, IReadOnlyList<StoredBackup> copies, BackupSubjects subjects)
     {
+        copies = [.. copies.Where(copy => !copy.IsFrequent)];
         var rules = BackupSettings.ParseRetention(keep).ToList();
         var complete = copies
             .Where(copy => !copy.IsIncomplete && !copy.IsAfterDeploy)

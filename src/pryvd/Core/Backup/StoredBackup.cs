@@ -71,6 +71,11 @@ public sealed record StoredBackup(
 
     public bool IsAfterDeploy { get; init; }
 
+    /// <summary>Tag of the backups that are made every few minutes; see <see cref="FrequentRetention"/>.</summary>
+    public const string FrequentTag = "frequent";
+
+    public bool IsFrequent { get; init; }
+
     /// <summary>The <see cref="DeployedVersion"/> that wrote the data, or 0 if it was not recorded.</summary>
     public long Version { get; init; }
 
@@ -220,6 +225,7 @@ public sealed record StoredBackup(
             )
             {
                 IsAfterDeploy = tags.Contains(AfterDeployTag),
+                IsFrequent = tags.Contains(FrequentTag),
                 Version = DeployedVersion.Parse(Tag(tags, DeployedVersion.TagPrefix))?.Number ?? 0,
                 Project = Tag(tags, ProjectTag) ?? "",
                 Series = Tag(tags, ArchivedLog.SeriesTag) ?? "",

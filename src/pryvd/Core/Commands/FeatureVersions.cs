@@ -65,6 +65,7 @@ public static class FeatureVersions
     public const uint BackupDataTime = 7;
     public const uint ClonesWithSeveralDatabases = 7;
     public const uint ForgottenNodeNames = 7;
+    public const uint FrequentBackups = 7;
     public const uint NamespaceLogins = 7;
     public const uint PostgresWrappers = 7;
     public const uint PurgedBackupRecords = 7;

@@ -29,7 +29,7 @@ internal static class LongLeasePlanner
     {
         var current = assignment.LongLease;
         var ttlMs = assignment is { IsLeased: true, Spec.Home: HomePolicy.Standby }
-            ? (long)HealthTiming.LeaseWithin(Standbys.FailoverDelay(input.State, assignment)).TotalMilliseconds
+            ? (long)HealthTiming.LeaseWithin(Standbys.ShortestFailoverDelay(input.State, assignment)).TotalMilliseconds
             : 0;
 
         // The record of a silent node's instance stays as it is, because it tells how long that node may have accepted writes.

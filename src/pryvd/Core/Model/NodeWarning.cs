@@ -122,6 +122,12 @@ public enum NodeWarningKind
     /// <summary>The log of a database does not reach the backup repository. <c>Subject</c> contains the instance id.</summary>
     ArchiveFailed,
 
+    /// <summary>The data of a component is not on working snapshot storage. <c>Subject</c> contains the component.</summary>
+    SnapshotStorageFailed,
+
+    /// <summary>The frequent backups of an instance's files fail. <c>Subject</c> contains the instance id.</summary>
+    FrequentBackupFailed,
+
     /// <summary>The list of warnings was truncated. <c>Subject</c> contains the number of omitted warnings.</summary>
     MoreOmitted,
 }

@@ -363,6 +363,10 @@ internal static class Buckets
                 when CleanShutdown.LacksLastWrites(input.State, assignment, input.StandbyOf(assignment)) =>
                 $"the machine was shut down, and the standby on node {input.NameOf(standbyNode)} lacks the last writes. Start the machine, "
                     + $"or accept the loss with 'pryvd component failover {assignment.Instance}'",
+            ({ } standbyNode, HomePolicy.Standby)
+                when Standbys.ShortestFailoverDelay(input.State, assignment) < Standbys.FailoverDelay(input.State, assignment) =>
+                $"the instance fails over to its standby on node {input.NameOf(standbyNode)} at once if that standby was "
+                    + $"current, and otherwise after {JobMessages.Time(Standbys.FailoverDelay(input.State, assignment))}",
             ({ } standbyNode, HomePolicy.Standby) =>
                 $"the instance fails over to its standby on node {input.NameOf(standbyNode)} once its node has been "
                     + $"down for {JobMessages.Time(Standbys.FailoverDelay(input.State, assignment))}",

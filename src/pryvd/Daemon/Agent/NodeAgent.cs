@@ -122,6 +122,7 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
                 ReportReturnedProjects = projects => Returned = projects,
                 Hooks = new HookRunner(() => session.Store.Read().State, SelfNow, _secrets, driver),
                 Folders = new HomeFolders(self.Paths, session.ClusterId, host.Clock),
+                Storage = new Storage.StorageManager(session, self.Paths, driver),
                 Leader = leader,
                 Secrets = _secrets,
                 Files = new RenderedFiles(self.Paths),

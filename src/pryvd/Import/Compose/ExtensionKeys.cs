@@ -60,6 +60,9 @@ internal static class ExtensionKeys
             .Select(entry => (SourcePosition?)entry.Key.At)
             .FirstOrDefault();
 
+    public static bool HasContinuousStandby(ComposeSection project) =>
+        (project.Peek(ExtensionKey) as YamlMap)?.Find("standby") is YamlText { Value: Model.Components.Standbys.ContinuousWord };
+
     /// <summary>Returns the port names that the routes in x-pryvd use, except for those that x-pryvd also declares.</summary>
     public static IEnumerable<string> UndeclaredRoutePorts(ComposeSection project)
     {

@@ -29,7 +29,11 @@ internal sealed class ProjectComponent(
     {
         var component = new ComponentFileWriter();
         component.Add("component", name);
-        component.Add("home", "move");
+        if (!ExtensionKeys.HasContinuousStandby(document))
+        {
+            component.Add("home", "move");
+        }
+
         var ports = new ProjectPorts(services);
         ports.AddExposed(ExtensionKeys.UndeclaredRoutePorts(document));
         ports.Write(component, opensFreePorts: !environment.IsInNamespace);

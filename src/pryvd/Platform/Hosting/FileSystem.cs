@@ -80,6 +80,12 @@ internal static class FileSystem
                 + $"{mount.Point}' and /etc/fstab), or use a data folder on another file system"
             : null;
 
+    /// <summary>
+    /// Whether this process receives the mounts at the path from another mount namespace, as in a systemd unit with a sandbox. A
+    /// mount that it makes itself is then invisible to other programs.
+    /// </summary>
+    public static bool ReceivesMounts(string path) => MountOf(MountTable.RealPath(path)) is { IsSlave: true };
+
     private static Mount? MountOf(string path) =>
         File.Exists(Mounts) ? Find(File.ReadLines(Mounts), Path.GetFullPath(path)) : null;
 
@@ -101,7 +107,10 @@ internal static class FileSystem
                 // Combine the per-mount options with the file system's options in the last field, because the kernel may switch
                 // the whole file system to read-only.
                 string[] options = [.. fields[OptionsField].Split(','), .. fields[^1].Split(',')];
-                found = new Mount(point, options.Contains("ro") || options.Contains("emergency_ro"), options.Contains("noexec"));
+                found = new Mount(point, options.Contains("ro") || options.Contains("emergency_ro"), options.Contains("noexec"))
+                {
+                    IsSlave = fields.Skip(OptionsField + 1).Any(field => field.StartsWith("master:", StringComparison.Ordinal)),
+                };
             }
         }
 
@@ -109,7 +118,10 @@ internal static class FileSystem
     }
 
     /// <param name="Point">The mount point.</param>
-    internal sealed record Mount(string Point, bool IsReadOnly, bool IsNoExec);
+    internal sealed record Mount(string Point, bool IsReadOnly, bool IsNoExec)
+    {
+        public bool IsSlave { get; init; }
+    }
 }
 
 /// <summary>The types of file system that need special handling when a folder is snapshotted.</summary>

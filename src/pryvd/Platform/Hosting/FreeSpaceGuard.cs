@@ -14,7 +14,7 @@ internal sealed class FreeSpaceGuard : IDisposable
 
     private readonly CancellationTokenSource _cancellation;
     private readonly Timer _timer;
-    private readonly DriveInfo _disk;
+    private readonly DataDisk _disk;
     private readonly long _minFreeBytes;
 
     /// <param name="folder">The destination folder.</param>
@@ -27,7 +27,7 @@ internal sealed class FreeSpaceGuard : IDisposable
     {
         _minFreeBytes = minFreeBytes;
         _cancellation = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        _disk = new DriveInfo(folder);
+        _disk = new DataDisk(folder);
         _timer = new Timer(_ => Check(), null, CheckInterval, CheckInterval);
     }
 

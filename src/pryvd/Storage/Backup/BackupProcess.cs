@@ -77,6 +77,7 @@ public static class BackupProcess
                         Subjects = task.Subjects ?? BackupSubjects.Unknown,
                         ReportWaiting = report,
                     }.RunAsync(task.Subject, task.Keep, Now(), cancel),
+                    BackupTaskSpec.Thin => await new BackupPruner(repository).ThinAsync(task.Cluster, task.Subject, Now(), cancel),
                     BackupTaskSpec.Forget => await new UserBackupEraser(repository, report).RunAsync(task, Now(), cancel),
                     _ => throw new JsonException($"This version does not support the backup action '{task.Action}'."),
                 }
@@ -120,6 +121,11 @@ public static class BackupProcess
             if (saved is not null)
             {
                 return (saved, false);
+            }
+
+            if (task.Tags.Contains(StoredBackup.FrequentTag))
+            {
+                throw new IOException($"{reason.TrimEnd('.')}. With 'standby: continuous', the files need no long pause");
             }
 
             report($"backing up without a point-in-time snapshot: {reason}");

@@ -42,7 +42,7 @@ internal sealed class BackupRestorer(Repository repository, Action<string> repor
         var size = (isSparse ? await RecordedSizeAsync(copy, cancel) : null) ?? await FullSizeAsync(copy, cancel);
         DirectoryTree.Delete(target);
         Subvolumes.CreateFolder(target);
-        var free = new DriveInfo(target).AvailableFreeSpace;
+        var free = new DataDisk(target).AvailableFreeSpace;
         try
         {
             if (free < size + MinFreeBytes)

@@ -1,4 +1,5 @@
 using System.Runtime.Versioning;
+using System.Text;
 using System.Text.Json;
 using Pryvd.Hosting;
 using Pryvd.Model;
@@ -33,12 +34,13 @@ internal sealed class BackupWriter(Repository repository, Action<string> report)
     /// <exception cref="ResticException">No complete backup was stored.</exception>
     public async Task<SavedResult> RunAsync(BackupTaskSpec task, string folder, string? parentId, CancellationToken cancel)
     {
+        var time = Restic.FormatTime(task.DataTimeMs > 0 ? DateTimeOffset.FromUnixTimeMilliseconds(task.DataTimeMs) : Now());
         var host = StoredBackup.HostOf(task.Subject, repository.Environment[Repository.KeyVariable]);
         var tags = string.Join(
             ',',
             task.Tags.Append(StoredBackup.SizeTagOf(task.Paths.Sum(path => DirectoryTree.Size(Path.Combine(folder, path)))))
         );
-        var (time, parentOptions) = (Restic.FormatTime(Now()), await ParentOptionsAsync(parentId, cancel));
+        var parentOptions = await ParentOptionsAsync(task, parentId, cancel);
         if (await SaveAsync(host, parentOptions, requireComplete: true) is { Length: > 0 } readErrors)
         {
             // Some files could not be read. Back up the remaining files anyway, because they may be all that a failing disk can
@@ -58,17 +60,14 @@ internal sealed class BackupWriter(Repository repository, Action<string> report)
         }
 
         var result = Result();
-        if (
-            !(await new BackupCatalog(repository).ListIdsAsync(cancel)).Any(id =>
-                id.StartsWith(result.Copy, StringComparison.Ordinal)
-            )
-        )
+        if (!await IsStoredAsync(result.Copy, cancel))
         {
             throw new ResticException(
                 $"restic reported backup {result.Copy[..8]} as saved, but {repository.Location} does not have it."
             );
         }
 
+        RecordParent(task, result.Copy);
         return result;
 
         Task<string> SaveAsync(string name, string[] parent, bool requireComplete) =>
@@ -127,19 +126,40 @@ internal sealed class BackupWriter(Repository repository, Action<string> report)
     /// Returns the restic options that select the earlier backup (the "parent") against which files are compared. If that backup
     /// has been deleted, all files are read again.
     /// </summary>
-    private async Task<string[]> ParentOptionsAsync(string? parentId, CancellationToken cancel)
+    private async Task<string[]> ParentOptionsAsync(BackupTaskSpec task, string? parentId, CancellationToken cancel)
     {
         if (parentId is null)
         {
-            return [];
+            var recorded = File.Exists(task.ParentFile) ? await File.ReadAllTextAsync(task.ParentFile, cancel) : "";
+            return recorded.Length > 0 && await IsStoredAsync(recorded, cancel) ? ["--parent", recorded] : [];
         }
 
         var canUseParent =
             ResticOutput.CanIgnoreChanges(await new Restic(repository).QueryAsync(["version"], cancel))
-            && (await new BackupCatalog(repository).ListAsync(cancel)).Any(copy =>
-                copy.Id.StartsWith(parentId, StringComparison.Ordinal)
-            );
+            && await IsStoredAsync(parentId, cancel);
         return canUseParent ? ["--parent", parentId, "--ignore-ctime"] : ["--force"];
+    }
+
+    /// <summary>Lists only the ids, because reading the records of thousands of backups takes seconds.</summary>
+    private async Task<bool> IsStoredAsync(string id, CancellationToken cancel) =>
+        Array.Exists(await new BackupCatalog(repository).ListIdsAsync(cancel), stored => stored.StartsWith(id, StringComparison.Ordinal));
+
+    private void RecordParent(BackupTaskSpec task, string id)
+    {
+        if (task.ParentFile.Length == 0)
+        {
+            return;
+        }
+
+        try
+        {
+            DurableFile.CreateFolder(Path.GetDirectoryName(task.ParentFile)!);
+            DurableFile.Write(task.ParentFile, Encoding.ASCII.GetBytes(id), UnixFileMode.UserRead | UnixFileMode.UserWrite);
+        }
+        catch (IOException failure)
+        {
+            report($"the next backup will be slower, because the id of this one was not recorded: {failure.Message}");
+        }
     }
 
     private void OnOutput(string line)

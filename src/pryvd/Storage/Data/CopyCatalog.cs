@@ -70,7 +70,7 @@ internal sealed partial class CopyCatalog(AgentPaths paths, string clusterId, No
     }
 
     public static IEnumerable<string> ComponentFolders(AgentPaths paths) =>
-        Subfolders(paths.Homes).Where(folder => Path.GetFileName(folder) != "lost+found" && folder != paths.SnapshotReferences);
+        Subfolders(paths.Homes).Where(folder => Path.GetFileName(folder) is not ("lost+found" or AgentPaths.SnapshotReferencesName or SnapshotStorage.FilesName));
 
     /// <summary>Lists all copies of instance data on this node, without their sizes.</summary>
     /// <exception cref="IOException">The <c>homes</c> folder cannot be read.</exception>
@@ -78,6 +78,7 @@ internal sealed partial class CopyCatalog(AgentPaths paths, string clusterId, No
     {
         var folders = ComponentFolders(paths)
             .SelectMany(Subfolders)
+            .Where(folder => Path.GetFileName(folder) != AgentPaths.SnapshotReferencesName)
             .Select(folder => Path.GetRelativePath(paths.Homes, folder))
             .Order(StringComparer.Ordinal)
             .ToList();

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Pryvd.Agent.Core;
+using Pryvd.Hosting;
 using Pryvd.Model;
 using Pryvd.Model.Copies;
 
@@ -39,8 +40,10 @@ internal sealed class CopyRetention(CopyCatalog catalog)
 
     public static bool IsShortForHistory(AgentPaths paths)
     {
+        // Snapshot storage gives its free space back to a disk that is short of space, but only after a while.
         var disk = new DriveInfo(paths.Homes);
-        return CopyPolicy.IsShortForHistory(disk.AvailableFreeSpace, disk.TotalSize);
+        var inStorage = SnapshotStorage.All(paths.Homes).Where(storage => storage.IsMounted).Sum(storage => storage.Measure().SpareBytes);
+        return CopyPolicy.IsShortForHistory(disk.AvailableFreeSpace + inStorage, disk.TotalSize);
     }
 
     /// <summary>Scans the data folders and applies the retention policy. The cluster state must be current.</summary>

@@ -307,6 +307,11 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
 
     private string? EnsureHome(Assignment assignment, string folder)
     {
+        if (new SnapshotStorage(paths.HomesOf(assignment.Instance.Component)) is { NeedsMount: true } storage)
+        {
+            throw new DataLostException($"{storage.Image} is not mounted at {storage.Folder}; 'pryvd status' shows why.");
+        }
+
         var warning = InstallCopiedHome(assignment);
         var marker = HomeMarker.Read(folder);
         if (marker is not null && (marker.ClusterId != clusterId || marker.Instance != assignment.Instance.ToString()))

@@ -24,9 +24,11 @@ internal readonly record struct ScrubResult(long Next, int Damaged)
 /// </summary>
 internal sealed class ScrubSlice(long from, long bytesPerSecond, string bootId)
 {
+    public static readonly TimeSpan DefaultDuration = TimeSpan.FromSeconds(3);
+
     private static readonly TimeSpan Unlimited = TimeSpan.FromDays(1);
 
-    public TimeSpan Duration { get; init; } = TimeSpan.FromSeconds(3);
+    public TimeSpan Duration { get; init; } = DefaultDuration;
 
     public ScrubResult ScrubStandby(StandbyFolder standby)
     {

@@ -7,7 +7,11 @@ namespace Pryvd.Snapshots;
 
 /// <summary>A manifest that was read from a file.</summary>
 /// <param name="Id">A random id that changes each time the manifest is saved.</param>
-internal sealed record StoredManifest(string Id, TreeEntry Root);
+internal sealed record StoredManifest(string Id, TreeEntry Root)
+{
+    /// <summary>The Btrfs subvolume and its generation that the manifest describes, if they were recorded.</summary>
+    public (Guid Subvolume, long Generation)? Version { get; init; }
+}
 
 /// <summary>
 /// Stores a manifest so that the cost of a sync does not grow with the size of large files. Their hashes are kept in segments,
@@ -50,7 +54,9 @@ internal sealed class ManifestFile
             using var reader = store.Read(store.ReadHeader(bootId).Tree);
             var manifest = new StoredManifest(reader.ReadString(), Manifests.Read(reader, ManifestDetail.Local, store));
             Array.ForEach(StoredDigests, detail => Manifests.SetDigest(manifest.Root, detail, reader.ReadString()));
-            return manifest;
+            return reader.BaseStream.Position < reader.BaseStream.Length
+                ? manifest with { Version = (Guid.Parse(reader.ReadString()), reader.ReadInt64()) }
+                : manifest;
         }
         catch (Exception failure) when (IsUnusable(failure))
         {
@@ -63,24 +69,25 @@ internal sealed class ManifestFile
     /// Saves a manifest without flushing it to disk. A failure is harmless, because it only makes the next scan read more files.
     /// </summary>
     /// <returns>The new <see cref="StoredManifest.Id"/>, or null if the file could not be written.</returns>
-    public static string? TrySave(string path, string bootId, TreeEntry root)
+    public static string? TrySave(string path, string bootId, TreeEntry root, (Guid Subvolume, long Generation)? version = null)
     {
-        var (id, temporary) = (RandomNumberGenerator.GetHexString(IdLength), $"{path}.tmp");
+        var manifest = new StoredManifest(RandomNumberGenerator.GetHexString(IdLength), root) { Version = version };
+        var temporary = $"{path}.tmp";
         try
         {
             using var existing = Libc.Open(path, Libc.ReadWrite | Libc.CloseOnExec);
-            if (!new ManifestFile(path, existing).TryAppend(bootId, id, root))
+            if (!new ManifestFile(path, existing).TryAppend(bootId, manifest))
             {
                 var options = PrivateFile.WriteOptions(FileMode.Create, UnixFileMode.UserRead | UnixFileMode.UserWrite);
                 using (var created = new FileStream(temporary, options))
                 {
-                    new ManifestFile(temporary, created.SafeFileHandle).Write(bootId, id, root);
+                    new ManifestFile(temporary, created.SafeFileHandle).Write(bootId, manifest);
                 }
 
                 File.Move(temporary, path, overwrite: true);
             }
 
-            return id;
+            return manifest.Id;
         }
         catch (IOException)
         {
@@ -137,7 +144,7 @@ internal sealed class ManifestFile
     }
 
     /// <returns>False if the file is unusable, or if less than half of it could be reused.</returns>
-    private bool TryAppend(string bootId, string id, TreeEntry root)
+    private bool TryAppend(string bootId, StoredManifest manifest)
     {
         try
         {
@@ -149,7 +156,7 @@ internal sealed class ManifestFile
                 return false;
             }
 
-            Write(bootId, id, root);
+            Write(bootId, manifest);
 
             // The previous tree has the names of deleted files, which may be the names of erased users.
             _ = Libc.Allocate((int)_file.DangerousGetHandle(), Libc.PunchHole, tree.Offset, tree.Length);
@@ -161,16 +168,21 @@ internal sealed class ManifestFile
         }
     }
 
-    private void Write(string bootId, string id, TreeEntry root)
+    private void Write(string bootId, StoredManifest manifest)
     {
         var (tree, index) = (Append(Serialize(WriteTree)), Append(Serialize(WriteIndex)));
         RandomAccess.Write(_file, Serialize(WriteHeader), 0);
 
         void WriteTree(BinaryWriter writer)
         {
-            writer.Write(id);
-            Manifests.Write(writer, root, ManifestDetail.Local, this);
-            Array.ForEach(StoredDigests, detail => writer.Write(Manifests.Digest(root, detail)));
+            writer.Write(manifest.Id);
+            Manifests.Write(writer, manifest.Root, ManifestDetail.Local, this);
+            Array.ForEach(StoredDigests, detail => writer.Write(Manifests.Digest(manifest.Root, detail)));
+            if (manifest.Version is var (subvolume, generation))
+            {
+                writer.Write($"{subvolume}");
+                writer.Write(generation);
+            }
         }
 
         void WriteIndex(BinaryWriter writer)

@@ -35,6 +35,8 @@ internal static class Manifests
     public static string Digest(TreeEntry root, ManifestDetail detail) =>
         DigestsOf(root)[(int)detail] ??= ComputeDigest(root, detail);
 
+    public static bool HasMoreThan(TreeEntry root, int files) => root.Files().Skip(files).Any();
+
     /// <summary>Supplies a digest that was stored with the manifest.</summary>
     public static void SetDigest(TreeEntry root, ManifestDetail detail, string digest) => DigestsOf(root)[(int)detail] = digest;
 

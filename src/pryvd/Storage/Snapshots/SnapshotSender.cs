@@ -163,21 +163,29 @@ internal sealed class SnapshotSender(string folder, SourceState state, string bo
         DurableFile.CreateFolder(state.References);
 
         // Flush the file system now, so that little is left to flush while the instance is paused.
-        var (settled, afterMs) = (new FlushTimes().Flush(root, device: 0), ElapsedMs);
-        var (isTaken, pausedMs) = SnapshotSubvolume();
+        var (flushMs, settled, afterMs) = (ElapsedMs, new FlushTimes().Flush(root, device: 0), ElapsedMs);
+
+        // If nothing has changed, the previous snapshot is sent again, and the instance is not paused.
+        var isUnchanged = state.HasChanged(folder) == false;
+        var snapshot = isUnchanged ? state.PreviousSnapshot : state.CurrentSnapshot;
+        var (isTaken, pausedMs) = isUnchanged ? (true, 0) : SnapshotSubvolume();
         if (!isTaken)
         {
             return null;
         }
 
         settled -= pausedMs is null ? SubvolumeMarginNanos : 0;
-        using (var current = DiskFolder.Open(state.CurrentSnapshot))
+        using (var current = DiskFolder.Open(snapshot))
         using (var previous = Directory.Exists(state.PreviousSnapshot) ? DiskFolder.Open(state.PreviousSnapshot) : null)
         {
             var tracker = previous is null ? null : new SubvolumeTracker(previous);
             var diff = new TreeDiff(writer.Write, (_, _) => settled, cancel)
             {
                 Tracker = tracker,
+                ChangedInodes =
+                    SubvolumeVersion.Read(state.PreviousSnapshot) is { } before && before.Origin == SubvolumeVersion.Read(snapshot)?.Origin
+                        ? BtrfsChanges.FindAfter(current.Handle, before.Created)
+                        : null,
                 Excluded = Excluded,
                 Journal = _journal,
                 DirectWriters = new DirectWriters(),
@@ -186,9 +194,13 @@ internal sealed class SnapshotSender(string folder, SourceState state, string bo
         }
 
         DirectoryTree.Delete(state.Clones);
-        DirectoryTree.Delete(state.PreviousSnapshot);
-        Directory.Move(state.CurrentSnapshot, state.PreviousSnapshot);
-        return new SnapshotTiming(afterMs, pausedMs ?? 0);
+        if (!isUnchanged)
+        {
+            DirectoryTree.Delete(state.PreviousSnapshot);
+            Directory.Move(state.CurrentSnapshot, state.PreviousSnapshot);
+        }
+
+        return new SnapshotTiming(isUnchanged ? flushMs : afterMs, pausedMs ?? 0);
     }
 
     /// <summary>

@@ -44,11 +44,11 @@ internal sealed record SourceState(string ManifestFile, string References)
     /// </summary>
     public DateTime ReferencesUpdatedAt => File.GetLastWriteTimeUtc(OwnerFile);
 
-    public static long ReserveOf(DriveInfo disk) => Math.Min((long)(disk.TotalSize * MinFreeFraction), MaxReserveBytes);
+    public static long ReserveOf(DataDisk disk) => Math.Min((long)(disk.TotalSize * MinFreeFraction), MaxReserveBytes);
 
     public static bool HasSpaceForReferences(string folder)
     {
-        var disk = new DriveInfo(folder);
+        var disk = new DataDisk(folder);
         return disk.AvailableFreeSpace >= ReserveOf(disk);
     }
 
@@ -58,9 +58,18 @@ internal sealed record SourceState(string ManifestFile, string References)
     /// </summary>
     public static long MinFreeBytesDuringTransfer(string folder)
     {
-        var disk = new DriveInfo(folder);
+        var disk = new DataDisk(folder);
         return Math.Min(ReserveOf(disk), disk.AvailableFreeSpace / 2);
     }
+
+    /// <summary>
+    /// Whether the folder has changed since its last Btrfs snapshot was sent. Null if there is no such snapshot. Only flushed
+    /// writes count.
+    /// </summary>
+    public bool? HasChanged(string folder) =>
+        SubvolumeVersion.Read(PreviousSnapshot) is { } previous && SubvolumeVersion.Read(folder) is { } live
+            ? !previous.IsCurrentSnapshotOf(live)
+            : null;
 
     /// <summary>Locks the files kept from the last snapshot. Returns null if another process holds the lock.</summary>
     public LockFile? TryLock() => LockFile.TryAcquire($"{ManifestFile}.lock", out _);

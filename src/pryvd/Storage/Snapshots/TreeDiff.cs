@@ -50,6 +50,9 @@ internal sealed class TreeDiff(Action<TreeChange> emit, Func<DiskFolder, uint, l
     /// <inheritdoc cref="TreeScanner.Excluded"/>
     public IReadOnlyList<string> Excluded { get; init; } = [];
 
+    /// <inheritdoc cref="TreeScanner.ChangedInodes"/>
+    public HashSet<ulong>? ChangedInodes { get; init; }
+
     /// <summary>The journal that records which files were read, or null if there is none.</summary>
     public ReadJournal? Journal { get; init; }
 
@@ -69,7 +72,7 @@ internal sealed class TreeDiff(Action<TreeChange> emit, Func<DiskFolder, uint, l
     /// <exception cref="IOException">A file cannot be read.</exception>
     public PassResult Run(DiskFolder root, TreeEntry known, TreeEntry copy)
     {
-        var scanner = new TreeScanner(settledBefore, Threads, cancel) { Excluded = Excluded, MaxEntries = MaxEntries };
+        var scanner = new TreeScanner(settledBefore, Threads, cancel) { Excluded = Excluded, MaxEntries = MaxEntries, ChangedInodes = ChangedInodes };
         var found = scanner.Scan(root, known);
         var manifest = IsSame(found, copy) ? known : VisitFolder(root, "", found, copy);
         var isQuiet = !scanner.SawChange && !_sawChange;

@@ -1,3 +1,5 @@
+using Pryvd.Hosting;
+
 namespace Pryvd.Snapshots;
 
 /// <summary>A folder that receives snapshots, with a list of its files. Only this process writes to the folder.</summary>
@@ -6,10 +8,16 @@ internal sealed class TreeReplica : IDisposable
     /// <summary>20 ms, which is longer than the resolution of the kernel's file timestamps.</summary>
     private const long ClockTickNanos = 20_000_000;
 
+    /// <summary>Examining this many files takes about as long as the flush that Btrfs needs before it can list its changes.</summary>
+    private const int MaxEntriesToScan = 500;
+
     private readonly string? _manifestFile;
     private readonly string _bootId;
     private readonly TreePatcher _patcher;
     private readonly IReadOnlyList<string> _excluded;
+
+    /// <inheritdoc cref="StoredManifest.Version"/>
+    private (Guid Subvolume, long Generation)? _version;
 
     /// <summary>Opens a destination folder, and reads the files that have changed since its manifest was saved.</summary>
     /// <param name="folder">An existing folder without mounts in it.</param>
@@ -19,7 +27,8 @@ internal sealed class TreeReplica : IDisposable
     {
         _excluded = excluded;
         (Folder, _manifestFile, _bootId, _patcher) = (folder, manifestFile, bootId, new TreePatcher(folder));
-        Manifest = (manifestFile is null ? null : ManifestFile.Load(manifestFile, bootId))?.Root ?? Manifests.Empty;
+        var stored = manifestFile is null ? null : ManifestFile.Load(manifestFile, bootId);
+        (Manifest, _version) = (stored?.Root ?? Manifests.Empty, stored?.Version);
 
         // Do not trust change times from the last clock tick. A file modified twice within one tick keeps the same change time.
         WasReread = !Scan(FlushTimes.NowNanos() - ClockTickNanos, bypassesCache: true).IsQuiet;
@@ -64,20 +73,30 @@ internal sealed class TreeReplica : IDisposable
     {
         _patcher.Dispose();
         using var root = DiskFolder.Open(Folder);
+        var version = Manifests.HasMoreThan(Manifest, MaxEntriesToScan) ? SubvolumeVersion.ReadFlushed(Folder) : null;
         var diff = new TreeDiff(_ => { }, (_, _) => settledBefore, CancellationToken.None)
         {
+            ChangedInodes = FindChangedInodes(root, version),
             Tracker = _patcher,
             ToleratesDamage = true,
             BypassesCache = bypassesCache,
             Excluded = _excluded,
         };
         var result = diff.Run(root, Manifest, Manifest);
-        Manifest = result.Manifest;
+        (Manifest, _version) = (result.Manifest, version is null ? null : (version.Id, version.Changed));
         if (!result.IsQuiet && _manifestFile is not null)
         {
-            _ = ManifestFile.TrySave(_manifestFile, _bootId, Manifest);
+            _ = ManifestFile.TrySave(_manifestFile, _bootId, Manifest, _version);
         }
 
         return result;
     }
+
+    /// <summary>The manifest may describe this subvolume, or the one of which it is a later snapshot.</summary>
+    private HashSet<ulong>? FindChangedInodes(DiskFolder root, SubvolumeVersion? current) =>
+        _version is var (subvolume, generation)
+        && current is not null
+        && (subvolume == current.Id || (subvolume == current.Origin && generation <= current.Created))
+            ? BtrfsChanges.FindAfter(root.Handle, generation)
+            : null;
 }

@@ -39,7 +39,51 @@ internal sealed class TreeScanner(Func<DiskFolder, uint, long> settledBefore, in
     /// <summary>The scan fails if the folder has more files than this.</summary>
     public long MaxEntries { get; init; } = long.MaxValue;
 
-    public ScannedEntry Scan(DiskFolder root, TreeEntry known) => ScanFolder(root, "", known, depth: 0)!.Value;
+    /// <summary>The inodes that may have changed since the manifest was created. If null, every file is examined.</summary>
+    public HashSet<ulong>? ChangedInodes { get; init; }
+
+    public ScannedEntry Scan(DiskFolder root, TreeEntry known)
+    {
+        if (ChangedInodes is not null)
+        {
+            AddHardLinks(known, ChangedInodes);
+        }
+
+        return ScanFolder(root, "", known, depth: 0)!.Value;
+    }
+
+    /// <summary>All names of a file with several hard links must be visited, because the first one describes the content.</summary>
+    private static void AddHardLinks(TreeEntry folder, HashSet<ulong> inodes)
+    {
+        foreach (var child in folder.Children)
+        {
+            if (child.FirstPath.Length > 0)
+            {
+                inodes.Add(child.Inode);
+            }
+
+            AddHardLinks(child, inodes);
+        }
+    }
+
+    /// <summary>Whether the file system says that neither the entry nor anything below it has changed.</summary>
+    private bool IsUntouched(TreeEntry known)
+    {
+        if (ChangedInodes is null || known.Changed == 0 || ChangedInodes.Contains(known.Inode))
+        {
+            return false;
+        }
+
+        foreach (var child in known.Children)
+        {
+            if (!IsUntouched(child))
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
 
     private ScannedEntry? ScanFolder(DiskFolder folder, string path, TreeEntry? known, int depth)
     {
@@ -73,7 +117,12 @@ internal sealed class TreeScanner(Func<DiskFolder, uint, long> settledBefore, in
         ParallelLoop.Run(found.Length, isParallel ? threads : 1, number =>
         {
             var child = number < knownChildren.Length ? knownChildren[number] : null;
-            found[number] = ScanChild(folder, path, child?.Name ?? added[number - knownChildren.Length], child, limit, depth);
+
+            // In a changed folder, a name may refer to another inode than before.
+            found[number] =
+                isCurrent && IsUntouched(child!)
+                    ? ScannedEntry.Unchanged(child!)
+                    : ScanChild(folder, path, child?.Name ?? added[number - knownChildren.Length], child, limit, depth);
         });
         if (isCurrent && Array.TrueForAll(found, child => child is { Stat: null }))
         {

@@ -12,6 +12,7 @@ public sealed record AgentPaths(string Data)
     public const string CopyingSuffix = ".copying-";
     public const string MovedSuffix = CopyPolicy.RetiredSuffix;
     public const string StandbySuffix = ".standby";
+    public const string SnapshotReferencesName = ".snapshots";
     public const string NewSubvolumeSuffix = ".subvolume";
 
     /// <summary>Name suffix of an old data folder that was replaced.</summary>
@@ -31,7 +32,7 @@ public sealed record AgentPaths(string Data)
     /// Folder with the latest snapshot of each instance's data, used only to detect changes. The snapshots share disk blocks with
     /// the data. The leading dot keeps the name from colliding with a component's folder.
     /// </summary>
-    public string SnapshotReferences => $"{Homes}/.snapshots";
+    public string SnapshotReferences => $"{Homes}/{SnapshotReferencesName}";
 
     public string Scratches => $"{Data}/scratch";
 
@@ -46,6 +47,9 @@ public sealed record AgentPaths(string Data)
 
     public string Version(VersionKey key) =>
         string.Create(CultureInfo.InvariantCulture, $"{Versions}/{key.Component}/{key.Version}-{key.Content}");
+
+    /// <summary>The folder with all copies of a component's data on this node.</summary>
+    public string HomesOf(string component) => $"{Homes}/{component}";
 
     /// <summary>The data folder of an instance, which all of its programs (parts) share.</summary>
     public string Home(InstanceId instance) => $"{Homes}/{instance.Parent}";
@@ -69,6 +73,10 @@ public sealed record AgentPaths(string Data)
 
     /// <summary>Path of the file in which this node records the last backup of an instance.</summary>
     public string LastBackupInfo(InstanceId instance) => $"{Data}/saved/{instance.ToString().Replace('/', ':')}";
+
+    /// <summary>Path of the file with the id of this node's last backup of an instance, or of the cluster state.</summary>
+    /// <param name="source">Tells apart the folders from which the same subject is backed up.</param>
+    public string LastBackupId(string subject, string source = "") => $"{Data}/saved/{subject.Replace('/', ':')}~id{source}";
 
     /// <summary>Folder of the file lists that a job uses while copying the instance's data.</summary>
     public string CopyLists(InstanceId instance, long job) =>

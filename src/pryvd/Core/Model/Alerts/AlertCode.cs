@@ -505,6 +505,15 @@ public sealed record AlertCode(
         "pryvd data list {component}"
     );
 
+    public static readonly AlertCode SnapshotStorageFailed = Register(
+        "snapshot_storage_failed",
+        NoticeKind.Standby,
+        AlertSeverity.Warning,
+        "A node cannot create, mount or grow the snapshot storage that a continuous standby needs.",
+        "Syncs of {name} are less frequent and pause it for longer, or its data has no room to grow.",
+        "pryvd component show {name}"
+    );
+
     public static readonly AlertCode NoSecondCopy = Register(
         "no_second_copy",
         NoticeKind.Standby,

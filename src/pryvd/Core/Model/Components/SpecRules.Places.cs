@@ -39,13 +39,13 @@ public static partial class SpecRules
     private static IEnumerable<SpecError> Standby(ComponentSpec spec)
     {
         if (
-            spec.StandbyMs is not (null or 0)
+            spec.StandbyMs is not (null or 0 or Standbys.Continuous)
             && IsOutOfRange(spec.StandbyMs.Value, Standbys.MinIntervalMs, Standbys.MaxIntervalMs)
         )
         {
             yield return new SpecError(
                 "standby",
-                $"standby must be none, or from {FormatDuration(Standbys.MinIntervalMs)} to {FormatDuration(Standbys.MaxIntervalMs)}"
+                $"standby must be none, continuous, or from {FormatDuration(Standbys.MinIntervalMs)} to {FormatDuration(Standbys.MaxIntervalMs)}"
             );
         }
 
@@ -61,6 +61,14 @@ public static partial class SpecRules
                     + "'standby' or 'home'",
             };
             yield return new SpecError("standby", message);
+        }
+
+        if (spec is { StandbyMs: Standbys.Continuous, Home: HomePolicy.Wait or HomePolicy.Move } && Standbys.AreSupported(spec))
+        {
+            yield return new SpecError(
+                "home",
+                "'standby: continuous' fails over automatically; remove 'home', or give 'standby' an interval such as 10s"
+            );
         }
 
         if (spec.StandbyAfterMs is < 0 or > Standbys.MaxIntervalMs)

@@ -8,6 +8,17 @@ public static class Standbys
     public const int MinIntervalMs = 1_000;
     public const int MaxIntervalMs = SpecLimits.DayMs;
 
+    /// <summary>The value of <see cref="ComponentSpec.StandbyMs"/> for a standby that is synced whenever the data has changed.</summary>
+    public const int Continuous = -1;
+
+    public const string ContinuousWord = "continuous";
+
+    /// <summary>A continuous standby that is older than this lags.</summary>
+    public const int MaxContinuousLagMs = 10_000;
+
+    /// <summary>The shortest time between the starts of two syncs of a continuous standby.</summary>
+    private const int ContinuousIntervalMs = 500;
+
     /// <summary>
     /// The default interval for syncing the standby copy. It applies if a component needs a standby but no interval is
     /// configured.
@@ -18,6 +29,12 @@ public static class Standbys
     /// Returns true if the component can have standbys: it stores data, is not replicated, and does not run on every node.
     /// </summary>
     public static bool AreSupported(ComponentSpec spec) => spec is { KeepsData: true, IsReplicated: false, OnEachNode: false };
+
+    public static bool IsContinuous(ComponentSpec spec) => spec.StandbyMs == Continuous;
+
+    /// <summary>Whether the latest spec of the component asks for a continuous standby.</summary>
+    public static bool IsContinuous(ClusterState state, string component) =>
+        state.Running.Components.GetValueOrDefault(component) is { Deleting: false } found && IsContinuous(found.Spec);
 
     /// <summary>
     /// Returns the interval at which the standby copies of a component's data are updated, or 0 if the component has none.
@@ -31,7 +48,7 @@ public static class Standbys
 
         if (spec.StandbyMs is { } configured)
         {
-            return configured;
+            return configured == Continuous ? ContinuousIntervalMs : configured;
         }
 
         if (settings.StandbyMs > 0)
@@ -51,6 +68,16 @@ public static class Standbys
             state.Running.Components.GetValueOrDefault(assignment.Instance.Component)?.Spec.StandbyAfterMs
                 ?? state.Settings.StandbyAfterMs
         );
+
+    /// <summary>
+    /// Returns the delay of a failover to a standby that was current when the instance's node was last heard from. Waiting for
+    /// the node would save no writes, so a continuous standby has no delay unless its file sets one.
+    /// </summary>
+    public static TimeSpan ShortestFailoverDelay(ClusterState state, Assignment assignment) =>
+        state.Running.Components.GetValueOrDefault(assignment.Instance.Component)?.Spec
+            is { StandbyMs: Continuous, StandbyAfterMs: null }
+            ? TimeSpan.Zero
+            : FailoverDelay(state, assignment);
 
     /// <summary>
     /// Returns true if the instance's data must be snapshotted for a possible rollback before the instance is updated.

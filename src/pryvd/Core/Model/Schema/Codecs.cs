@@ -68,13 +68,28 @@ internal static class Codecs
         Quantities.Time
     );
 
-    /// <summary>A duration in milliseconds: null if unspecified, 0 for <c>none</c>.</summary>
-    public static readonly FieldCodec<int?> TimeOrNone = new ScalarCodec<int?>(
-        new EitherSchema(new DurationSchema(), new KeywordSchema(["none"])),
-        text => Quantities.TryMilliseconds(text, out var ms) ? ms : 0,
-        ms => ms is null or 0 ? "none" : Quantities.Time(ms.Value),
-        (row, name) => row.IsNull(name) ? null : row.Int(name),
-        (row, name, ms) => _ = ms is { } some ? row.Number(name, some) : row.Null(name)
+    /// <summary>The interval of a standby in milliseconds: null if unspecified, 0 for <c>none</c>, or <c>continuous</c>.</summary>
+    public static readonly FieldCodec<int?> StandbyInterval = new WidenedCodec<int?>(
+        new ScalarCodec<int?>(
+            new EitherSchema(new DurationSchema(), new KeywordSchema(["none", Standbys.ContinuousWord])),
+            text =>
+                text switch
+                {
+                    Standbys.ContinuousWord => Standbys.Continuous,
+                    _ => Quantities.TryMilliseconds(text, out var ms) ? ms : 0,
+                },
+            ms =>
+                ms switch
+                {
+                    null or 0 => "none",
+                    Standbys.Continuous => Standbys.ContinuousWord,
+                    _ => Quantities.Time(ms.Value),
+                },
+            (row, name) => row.IsNull(name) ? null : row.Int(name),
+            (row, name, ms) => _ = ms is { } some ? row.Number(name, some) : row.Null(name)
+        ),
+        stored => stored.GetInt64() != Standbys.Continuous,
+        since: 7
     );
 
     /// <summary>A duration in milliseconds, or null if the key is absent.</summary>

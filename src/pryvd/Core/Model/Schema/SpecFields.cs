@@ -94,6 +94,18 @@ internal static class SpecFields
     public static ComponentSpec WithoutHotReloadable(ComponentSpec spec) =>
         Table.Fields.Where(field => field.IsHotReloadable).Aggregate(spec, (rest, field) => field.Reset(rest));
 
+    private static ComponentSpec ReadStandby(ComponentSpec spec, YamlMap file)
+    {
+        if (file.Find("standby") is not { } node)
+        {
+            return spec;
+        }
+
+        spec = spec with { StandbyMs = Codecs.StandbyInterval.Read(node) };
+        var impliesHome = Standbys.IsContinuous(spec) && file.Find("home") is null && Standbys.AreSupported(spec);
+        return impliesHome ? spec with { Home = HomePolicy.Standby } : spec;
+    }
+
     private static RecordCodec<ComponentSpec> CreateTable()
     {
         var table = new RecordCodec<ComponentSpec>(Empty);
@@ -600,17 +612,23 @@ internal static class SpecFields
                 isHotReloadable: true,
                 scope: KeyScope.Component
             )
-            .Add(
+            .AddKey(
                 "standby",
-                Codecs.TimeOrNone,
+                Codecs.StandbyInterval.Schema,
+                ReadStandby,
+                (s, other) => Codecs.StandbyInterval.Write(s.StandbyMs, other.StandbyMs),
+                "how often the instance's data is copied to a standby on another node: `continuous`, which implies "
+                    + "`home: standby`, an interval such as `1m`, or `none`, [see standbys.md](standbys.md)",
+                "the setting `pryvd.standby`; `1m` with `home: standby`",
+                KeyScope.Component
+            )
+            .AddStored(
+                "standby",
+                Codecs.StandbyInterval,
                 s => s.StandbyMs,
                 (s, ms) => s with { StandbyMs = ms },
-                "how often the instance's data is copied to a standby on another node, such as `1m`, or `none`, [see "
-                    + "standbys.md](standbys.md)",
-                "the setting `pryvd.standby`; `1m` with `home: standby`",
-                isHotReloadable: true,
-                scope: KeyScope.Component,
-                since: 4
+                since: 4,
+                isHotReloadable: true
             )
             .Add(
                 "standby_after",

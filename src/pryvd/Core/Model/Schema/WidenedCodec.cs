@@ -4,12 +4,12 @@ using Pryvd.Model.Rows;
 namespace Pryvd.Model.Schema;
 
 /// <summary>
-/// Wraps the codec of a field that allows more values now than in pryvd 0.3. The additional values require version 4 of the Raft
-/// command set.
+/// Wraps the codec of a field that allows more values now than when it was introduced.
 /// </summary>
 /// <param name="codec">The codec to wrap.</param>
-/// <param name="isLegacyCompatible">Returns true if 0.3 nodes accept the stored value.</param>
-internal sealed class WidenedCodec<T>(FieldCodec<T> codec, Func<JsonElement, bool> isLegacyCompatible) : FieldCodec<T>
+/// <param name="isLegacyCompatible">Returns true if older nodes accept the stored value.</param>
+/// <param name="since">The version of the Raft command set that the additional values require.</param>
+internal sealed class WidenedCodec<T>(FieldCodec<T> codec, Func<JsonElement, bool> isLegacyCompatible, uint since = 4) : FieldCodec<T>
 {
     public override ValueSchema Schema => codec.Schema;
 
@@ -28,7 +28,7 @@ internal sealed class WidenedCodec<T>(FieldCodec<T> codec, Func<JsonElement, boo
     public override bool IsSame(T one, T other) => codec.IsSame(one, other);
 
     public override uint RequiredVersion(JsonElement stored, uint newest) =>
-        Math.Max(codec.RequiredVersion(stored, newest), isLegacyCompatible(stored) ? 1u : 4u);
+        Math.Max(codec.RequiredVersion(stored, newest), isLegacyCompatible(stored) ? 1u : since);
 }
 
 internal static class WidenedCodecExtensions

@@ -259,7 +259,7 @@ public static class BackupJob
     /// only for a folder on a node.
     /// </summary>
     /// <returns>Why the data must not go to the repository, or null if it may.</returns>
-    private static string? ResidencyViolation(ClusterState state, string name, NodeId home)
+    internal static string? ResidencyViolation(ClusterState state, string name, NodeId home)
     {
         var component = UserOf(name)?.Component ?? (InstanceId.TryParse(name, out var instance) ? instance.Component : "");
         return

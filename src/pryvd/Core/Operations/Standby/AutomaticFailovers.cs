@@ -30,7 +30,7 @@ public static class AutomaticFailovers
             .Running.Assignments.All.Where(assignment =>
                 assignment is { Spec.Home: HomePolicy.Standby, HomeMade: true, Standby: not null }
                 && IsWanted(state, assignment)
-                && (IsNodeLost(state, assignment, silenceOf) || HasLostData(state, assignment, timeMs))
+                && (IsNodeLost(state, assignment, silenceOf(assignment.Node), copyOf(assignment), timeMs) || HasLostData(state, assignment, timeMs))
                 && CopyPolicy.MayStartFromStandby(state, assignment, copyOf(assignment), timeMs) == StandbyVerdict.Allowed
                 && !CleanShutdown.LacksLastWrites(state, assignment, copyOf(assignment))
                 && IsRetryDue(state, assignment, timeMs)
@@ -50,12 +50,23 @@ public static class AutomaticFailovers
             && RunOnce.IsDone(assignment, state.Running.StatusOf(assignment))
         );
 
-    private static bool IsNodeLost(ClusterState state, Assignment assignment, Func<NodeId, TimeSpan> silenceOf) =>
-        state.Nodes.Find(assignment.Node) is null or { IsRemoved: true }
-        || (
-            state.Nodes.Find(assignment.Node)!.State == NodeState.Dead
-            && silenceOf(assignment.Node) >= Standbys.FailoverDelay(state, assignment)
-        );
+    private static bool IsNodeLost(ClusterState state, Assignment assignment, TimeSpan silence, StandbyCopy? copy, long timeMs)
+    {
+        if (state.Nodes.Find(assignment.Node) is not { IsRemoved: false } node)
+        {
+            return true;
+        }
+
+        if (node.State != NodeState.Dead)
+        {
+            return false;
+        }
+
+        // After a planned stop of the daemon, the instance keeps writing without syncs for the grace period.
+        var lastWriteMs = timeMs - (long)silence.TotalMilliseconds + state.Running.Graces.GetValueOrDefault(node.Id);
+        var wasCurrent = lastWriteMs - copy?.SnapshotTimeMs <= Standbys.MaxContinuousLagMs;
+        return silence >= (wasCurrent ? Standbys.ShortestFailoverDelay(state, assignment) : Standbys.FailoverDelay(state, assignment));
+    }
 
     private static bool HasLostData(ClusterState state, Assignment assignment, long timeMs) =>
         state.Running.StatusOf(assignment) is { State: InstanceState.DataLost } lost

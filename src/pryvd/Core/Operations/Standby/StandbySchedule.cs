@@ -26,6 +26,17 @@ public static class StandbySchedule
 
     private const int HistoryDelayFactor = 10;
 
+    /// <summary>
+    /// How long the instance's node waits for a change of its data before it confirms that a continuous standby is current. A node
+    /// that cannot detect changes asks for a sync after this time.
+    /// </summary>
+    public static readonly TimeSpan ChangeTimeout = TimeSpan.FromMilliseconds(Standbys.MaxContinuousLagMs / 2);
+
+    /// <summary>A continuous standby is synced this often even without changes, which keeps the snapshot on the sender.</summary>
+    public static readonly TimeSpan MaxTimeWithoutSync = TimeSpan.FromMinutes(10);
+
+    private static readonly TimeSpan MinContinuousHistoryDelay = TimeSpan.FromSeconds(10);
+
     private static readonly TimeSpan SlowHistorySnapshot = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromMinutes(10);
@@ -129,14 +140,23 @@ public static class StandbySchedule
     /// Returns how long standby syncs take no history snapshot after one that took the given time. The next sync waits for a
     /// snapshot, and on XFS a snapshot clones every file. Without a delay, every sync of many files would be late.
     /// </summary>
-    public static TimeSpan HistoryDelay(TimeSpan took) => took > SlowHistorySnapshot ? took * HistoryDelayFactor : TimeSpan.Zero;
+    public static TimeSpan HistoryDelay(TimeSpan took, bool isContinuous = false)
+    {
+        if (took > SlowHistorySnapshot)
+        {
+            return took * HistoryDelayFactor;
+        }
+
+        return isContinuous ? MinContinuousHistoryDelay : TimeSpan.Zero;
+    }
 
     /// <summary>Selects the standby refreshes to start now: urgent refreshes first, then the oldest standbys.</summary>
     /// <param name="running">The number of standby syncs in progress.</param>
     public static IEnumerable<DueRound> Choose(IEnumerable<DueRound> due, int running) =>
         due.OrderByDescending(round => round.IsUrgent)
+            .ThenByDescending(round => round.IsContinuous)
             .ThenBy(round => round.SnapshotTimeMs)
-            .TakeWhile((round, position) => running + position < MaxParallelRounds * (round.IsUrgent ? 2 : 1));
+            .TakeWhile((round, position) => running + position < MaxParallelRounds * (round.IsUrgent || round.IsContinuous ? 2 : 1));
 
     /// <summary>
     /// Whether the standby copy may be synced during the job's current step. It may not during steps that modify the instance's
@@ -157,4 +177,8 @@ public static class StandbySchedule
 /// <summary>A standby copy that is due to be synced.</summary>
 /// <param name="SnapshotTimeMs">When the current standby copy was taken, or 0 if there is none.</param>
 /// <param name="IsUrgent">Whether an update or a job is waiting for the refresh.</param>
-public sealed record DueRound(Assignment Assignment, long SnapshotTimeMs, bool IsUrgent);
+public sealed record DueRound(Assignment Assignment, long SnapshotTimeMs, bool IsUrgent)
+{
+    /// <summary>Whether this is a short sync of a continuous standby, which must not wait for first copies of other instances.</summary>
+    public bool IsContinuous => SnapshotTimeMs > 0 && Standbys.IsContinuous(Assignment.Spec);
+}

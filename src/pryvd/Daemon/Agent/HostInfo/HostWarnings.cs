@@ -177,11 +177,13 @@ internal static class HostWarnings
                 assignment.Standby?.Value == session.NodeId
                 && state.Nodes.Find(assignment.Node) is { IsUnresponsive: false, IsRemoved: false }
             let interval = TimeSpan.FromMilliseconds(Standbys.IntervalMs(state.Settings, assignment.Spec))
+            let maxAgeMs = Standbys.IsContinuous(assignment.Spec)
+                ? MaxMissedRounds * Standbys.MaxContinuousLagMs
+                : Math.Max(MaxMissedRounds * interval.TotalMilliseconds, MinStandbyAge.TotalMilliseconds)
             where
                 interval > TimeSpan.Zero
                 && context.Standbys.Find(assignment.Instance) is { IsComplete: true } copy
-                && session.Time.NowMs - state.PastMs(copy.SnapshotTimeMs)
-                    > Math.Max(MaxMissedRounds * interval.TotalMilliseconds, MinStandbyAge.TotalMilliseconds)
+                && session.Time.NowMs - state.PastMs(copy.SnapshotTimeMs) > maxAgeMs
             select assignment.Instance;
     }
 }

@@ -48,7 +48,8 @@ internal sealed class DiskUsage(AgentPaths paths, string root)
 
     private IEnumerable<(string Folder, string Name)> Folders(string backups) =>
         [
-            .. InstancesIn(paths.Homes),
+            .. InstancesIn(paths.Homes).Where(item => Path.GetFileName(Path.GetDirectoryName(item.Folder)) != SnapshotStorage.FilesName),
+            .. SnapshotStorage.All(paths.Homes).Select(storage => (storage.Image, $"snapshot storage of {storage.Component}")),
             .. InstancesIn(paths.Scratches),
             (paths.Logs, "output of instances"),
             (paths.Artifacts, "artifacts"),
@@ -81,7 +82,7 @@ internal sealed class DiskUsage(AgentPaths paths, string root)
 
     /// <summary>On a disk of homes the path decides, because each Btrfs subvolume has its own device number.</summary>
     private bool IsOnDisk(string folder) =>
-        root != paths.Data
+        root != paths.Data && SnapshotStorage.Containing(folder) is null
             ? $"{folder}/".StartsWith($"{root}/", StringComparison.Ordinal)
             : FileStat.FromPath(folder) is { } stat && stat.Device == FileStat.FromPath(paths.Data)?.Device;
 

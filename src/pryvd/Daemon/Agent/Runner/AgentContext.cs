@@ -43,6 +43,8 @@ internal sealed record AgentContext
 
     public required HomeFolders Folders { get; init; }
 
+    public required Storage.StorageManager Storage { get; init; }
+
     public required LeaderCalls Leader { get; init; }
 
     public required SecretCache Secrets { get; init; }

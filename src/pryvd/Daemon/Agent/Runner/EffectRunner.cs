@@ -387,6 +387,7 @@ internal sealed class EffectRunner : IAsyncDisposable
 
     private async Task PrepareFolderAsync(Assignment assignment)
     {
+        using var storage = await _context.Storage.UseForStartAsync(assignment.Instance, _stop);
         var result = CreateFolder(assignment);
         if (result is AgentEvent.FolderCreated created && assignment.Parent is { Spec.Kind: MemberKind.Database } replica)
         {
@@ -512,6 +513,8 @@ internal sealed class EffectRunner : IAsyncDisposable
 
     private async Task InstallVersionAsync(AgentEffect.InstallVersion version)
     {
+        await _context.Storage.CopyAheadAsync(version.Key.Component, _stop);
+
         // Images have a separate concurrency limit, so that a hung container engine does not block the installation of other
         // versions.
         var limiter = version.Spec.Image is null ? _versions : _images;
@@ -552,6 +555,7 @@ internal sealed class EffectRunner : IAsyncDisposable
     {
         var (request, paths) = (start.Request, _context.Self.Paths);
         await _context.ExecSessions.CloseShellAsync(request.Instance.Parent);
+        using var storage = await _context.Storage.UseForStartAsync(request.Instance, _stop);
         if (start.Releasing is { IsRelease: true } hook && ReleaseStamp.IsCurrent(paths, hook))
         {
             await _post(new AgentEvent.ReleaseSkipped(request.Instance, request.SpecVersion, request.Restart));

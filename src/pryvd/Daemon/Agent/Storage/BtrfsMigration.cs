@@ -1,12 +1,9 @@
-using System.ComponentModel;
-using System.Diagnostics;
 using System.Security.Cryptography;
 using System.Text;
 using Pryvd.Agent.Core;
 using Pryvd.Agent.Data;
 using Pryvd.Hosting;
 using Pryvd.Model;
-using Pryvd.Model.Copies;
 using Pryvd.Snapshots;
 
 namespace Pryvd.Agent.Storage;
@@ -30,7 +27,6 @@ internal sealed class BtrfsMigration(AgentPaths paths, string? device, long imag
     private const long SpareBytes = 256L << 20;
 
     private const int MaxNamedProcesses = 5;
-    private const int MaxErrorLength = 500;
 
     /// <summary>
     /// Mount options for the Btrfs file system. With nodatacow, files are overwritten in place between snapshots, which databases
@@ -98,14 +94,14 @@ internal sealed class BtrfsMigration(AgentPaths paths, string? device, long imag
         try
         {
             DurableFile.CreateFolder(NewMount);
-            Execute("mount", "-t", "btrfs", "-o", MountOptions, "--", Storage, NewMount);
+            SystemTool.Run("mount", "-t", "btrfs", "-o", MountOptions, "--", Storage, NewMount);
             try
             {
                 Copy(cancel);
             }
             finally
             {
-                Execute("umount", "--", NewMount);
+                SystemTool.Run("umount", "--", NewMount);
                 Directory.Delete(NewMount);
             }
 
@@ -142,33 +138,6 @@ internal sealed class BtrfsMigration(AgentPaths paths, string? device, long imag
             )
         );
 
-    private static void Execute(params string[] command)
-    {
-        var (exitCode, errors) = TryExecute(command);
-        Require(exitCode == 0, $"{command[0]} failed: {Clip.To(errors, MaxErrorLength)}");
-    }
-
-    private static (int ExitCode, string Errors) TryExecute(params string[] command)
-    {
-        var start = new ProcessStartInfo(command[0], command[1..])
-        {
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        };
-        try
-        {
-            using var process = Process.Start(start)!;
-            process.BeginOutputReadLine();
-            var errors = process.StandardError.ReadToEnd().Trim().ReplaceLineEndings(" ");
-            process.WaitForExit();
-            return (process.ExitCode, errors);
-        }
-        catch (Win32Exception)
-        {
-            throw new IOException($"{command[0]} is missing. Install the packages btrfs-progs and util-linux.");
-        }
-    }
-
     private string ReadFstab() => File.Exists(Fstab) ? File.ReadAllText(Fstab) : "";
 
     private bool MountsHomes(string fstabLine) =>
@@ -187,7 +156,7 @@ internal sealed class BtrfsMigration(AgentPaths paths, string? device, long imag
 
     private void CheckStorage()
     {
-        Execute("mkfs.btrfs", "--version");
+        SystemTool.Run("mkfs.btrfs", "--version");
         if (device is not null)
         {
             using var parent = DiskFolder.Open(Path.GetDirectoryName(device)!);
@@ -199,7 +168,7 @@ internal sealed class BtrfsMigration(AgentPaths paths, string? device, long imag
 
             // blkid succeeds if it recognizes the content of the disk.
             Require(
-                TryExecute("blkid", "--probe", device).ExitCode != 0,
+                SystemTool.TryRun("blkid", "--probe", device).ExitCode != 0,
                 $"{device} already has a file system or a partition table, and was not changed. Use an empty disk. If its "
                     + $"data is not needed, 'wipefs --all {device}' empties it."
             );
@@ -229,7 +198,7 @@ internal sealed class BtrfsMigration(AgentPaths paths, string? device, long imag
         if (device is not null)
         {
             // Without --force, mkfs refuses a disk that is in use or has a file system or a partition table.
-            Execute("mkfs.btrfs", "--quiet", "--uuid", _uuid, "--label", "pryvd-homes", device);
+            SystemTool.Run("mkfs.btrfs", "--quiet", "--uuid", _uuid, "--label", "pryvd-homes", device);
             return;
         }
 
@@ -242,7 +211,7 @@ internal sealed class BtrfsMigration(AgentPaths paths, string? device, long imag
                 Require(Libc.Allocate(image, 0, imageBytes) == 0, $"The space for {Storage} could not be reserved.");
             }
 
-            Execute("mkfs.btrfs", "--quiet", "--nodiscard", "--uuid", _uuid, Storage);
+            SystemTool.Run("mkfs.btrfs", "--quiet", "--nodiscard", "--uuid", _uuid, Storage);
             DurableFile.Flush(paths.Data);
         }
         catch (IOException)
@@ -266,7 +235,7 @@ internal sealed class BtrfsMigration(AgentPaths paths, string? device, long imag
         }
         else
         {
-            Execute("wipefs", "--all", "--quiet", device);
+            SystemTool.Run("wipefs", "--all", "--quiet", device);
         }
     }
 
@@ -279,43 +248,26 @@ internal sealed class BtrfsMigration(AgentPaths paths, string? device, long imag
             .Where(folder => FileStat.FromPath(folder)!.IsFolder)
             .Select(folder => Path.GetRelativePath(paths.Homes, folder))
             .ToList();
-        foreach (var folder in folders.Where(name => CopyCatalog.Classify(default, name).Role == CopyRole.Home))
+        foreach (var folder in folders.Where(HomesCopy.IsHome))
         {
             DurableFile.CreateFolder(Path.GetDirectoryName($"{NewMount}/{folder}")!);
             Subvolumes.CreateFolder($"{NewMount}/{folder}");
         }
 
         ReportProgress($"Copying and verifying {Quantities.FormatApproximateSize(DirectoryTree.Size(paths.Homes))}.");
-        using (var root = DiskFolder.Open(paths.Homes))
-        using (var copy = new TreeReplica(NewMount, manifestFile: null, bootId: ""))
+        using (var copy = new HomesCopy(paths.Homes, NewMount, manifests: null, bootId: ""))
         {
-            var flushes = new FlushTimes();
-            var copied = new TreeDiff(copy.Apply, flushes.Flush, cancel).Run(root, Manifests.Empty, copy.Manifest).Manifest;
-            copy.Scan();
-            var present = new TreeDiff(_ => { }, flushes.Flush, cancel).Run(root, copied, copied).Manifest;
+            copy.RunPass(cancel);
             Require(
-                Manifests.Digest(present, ManifestDetail.Content) == Manifests.Digest(copy.Manifest, ManifestDetail.Content),
+                copy.RunPass(cancel),
                 $"The copy differs from {paths.Homes}, which was not changed. Make sure that nothing writes to that "
                     + "folder, and check the disk."
             );
         }
 
-        folders.ForEach(CopyRetentionRecord);
+        folders.ForEach(folder => HomesCopy.CopyRetentionRecord($"{paths.Homes}/{folder}", $"{NewMount}/{folder}"));
         DurableFile.FlushAll(NewMount);
         RequireUnused();
-    }
-
-    /// <summary>
-    /// Copies the file that says how long a folder is retained. The file contains the folder's inode number, which is updated to
-    /// that of the copied folder.
-    /// </summary>
-    private void CopyRetentionRecord(string folder)
-    {
-        var (original, copy) = ($"{paths.Homes}/{folder}", $"{NewMount}/{folder}");
-        if (RetentionRecord.Read(original, FileStat.FromPath(original)!.Inode) is { } terms)
-        {
-            new RetentionRecord(FileStat.FromPath(copy)!.Inode, terms).Write(copy);
-        }
     }
 
     /// <summary>
@@ -333,7 +285,7 @@ internal sealed class BtrfsMigration(AgentPaths paths, string? device, long imag
         {
             DurableFile.CreateFolder(paths.Homes);
             WriteFstab($"{before}{separator}{source} {Escape(paths.Homes)} btrfs {MountOptions} 0 0\n");
-            Execute("mount", "--fstab", Fstab, "--target", paths.Homes);
+            SystemTool.Run("mount", "--fstab", Fstab, "--target", paths.Homes);
             Require(FileSystem.KindOf(paths.Homes) == FileSystemKind.Btrfs, $"{Storage} could not be mounted at {paths.Homes}.");
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
@@ -350,7 +302,7 @@ internal sealed class BtrfsMigration(AgentPaths paths, string? device, long imag
 
         if (Fstab == SystemFstab && Directory.Exists("/run/systemd/system"))
         {
-            Execute("systemctl", "daemon-reload");
+            SystemTool.Run("systemctl", "daemon-reload");
         }
     }
 

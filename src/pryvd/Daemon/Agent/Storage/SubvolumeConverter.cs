@@ -143,7 +143,7 @@ internal sealed class SubvolumeConverter(AgentContext context)
     /// </summary>
     private bool TryReserveSpace(InstanceId instance, string home, long bytes)
     {
-        var (disk, nowMs) = (new DriveInfo(home), context.Session.Time.NowMs);
+        var (disk, nowMs) = (new DataDisk(home), context.Session.Time.NowMs);
         var available = disk.AvailableFreeSpace - (disk.TotalSize / 10);
         lock (_lock)
         {

@@ -92,7 +92,7 @@ internal sealed class BackupHookCopies(AgentPaths paths, HookRunner hooks, IDriv
             Array.ForEach(Directory.GetFileSystemEntries(folder), CopyStore.Delete);
         }
 
-        var (needed, free) = (DirectoryTree.Size(home), new DriveInfo(paths.Homes).AvailableFreeSpace - ReservedBytes);
+        var (needed, free) = (DirectoryTree.Size(home), new DataDisk(home).AvailableFreeSpace - ReservedBytes);
         if (needed > free)
         {
             throw new IOException(

@@ -42,6 +42,18 @@ internal sealed class BackupProcessRunner(AgentContext context, JobProcess proce
             Tags = StoredBackup.TagsOf(BackupLocations.NameOf(State.Cluster!), context.Self.Name, generation),
         };
 
+    /// <summary>Creates a request to back up the working directory as the data of an instance.</summary>
+    public BackupTaskSpec CreateSaveRequest(Assignment assignment)
+    {
+        var request = CreateSaveRequest($"{assignment.Instance.First}", assignment.Generation, ".");
+        string[] version = DeployedVersion.Find(State.Running, assignment.Instance.Component) is { } found ? [found.Tag] : [];
+        return request with
+        {
+            Tags = [.. request.Tags, .. version, StoredBackup.ProjectTagOf(assignment.Spec.ProjectName)],
+            ParentFile = context.Self.Paths.LastBackupId(request.Subject),
+        };
+    }
+
     /// <summary>Defines a type of job step that runs a backup process.</summary>
     public WorkKind KindOf(string action, Func<WorkRequest, CancellationToken, Task<string>> work) =>
         new(action, work) { After = processes.ForgetAsync };

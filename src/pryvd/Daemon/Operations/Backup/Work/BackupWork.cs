@@ -32,12 +32,18 @@ internal sealed class BackupWork(AgentContext context, BackupProcessRunner runne
             var paths = context.Self.Paths;
             var needed = context
                 .Session.Store.Read()
-                .State.Running.Assignments.On(context.Self.Node)
-                .Select(assignment => paths.LastBackupInfo(assignment.Instance));
+                .State.Running.Assignments.All.Where(item => item.Node == context.Self.Node || item.Standby == context.Self.Node)
+                .SelectMany(item => new[] { paths.LastBackupInfo(item.Instance), paths.LastBackupInfo(item.Instance.First) })
+                .Select(Path.GetFileName)
+                .Append(StoredBackup.ClusterSubject)
+                .ToHashSet(StringComparer.Ordinal);
             var folder = Path.GetDirectoryName(paths.LastBackupInfo(new InstanceId("any", 0)))!;
-            foreach (var file in Directory.Exists(folder) ? Directory.GetFiles(folder).Except(needed) : [])
+            foreach (var file in Directory.Exists(folder) ? Directory.GetFiles(folder) : [])
             {
-                File.Delete(file);
+                if (!needed.Contains(Path.GetFileName(file).Split('~')[0]))
+                {
+                    File.Delete(file);
+                }
             }
         }) { DelaysFirstRun = true };
 
@@ -126,16 +132,7 @@ internal sealed class BackupWork(AgentContext context, BackupProcessRunner runne
             throw new WorkException($"{assignment.Instance} has no data on {context.Self.Name}: {lost.TrimEnd('.')}");
         }
 
-        var backupRequest = runner.CreateSaveRequest(assignment.Instance.First.ToString(), assignment.Generation, ".");
-        if (DeployedVersion.Find(context.Session.Store.Read().State.Running, assignment.Instance.Component) is { } version)
-        {
-            backupRequest = backupRequest with { Tags = [.. backupRequest.Tags, version.Tag] };
-        }
-
-        backupRequest = backupRequest with
-        {
-            Tags = [.. backupRequest.Tags, StoredBackup.ProjectTagOf(assignment.Spec.ProjectName)],
-        };
+        var backupRequest = runner.CreateSaveRequest(assignment);
         if (await _copies.PrepareAsync(job, assignment, cancel) is { } copy)
         {
             if (BackupJob.ArchivesLog(context.Session.Store.Read().State, assignment))
@@ -182,7 +179,7 @@ internal sealed class BackupWork(AgentContext context, BackupProcessRunner runne
             0,
             Path.GetRelativePath(context.Self.Paths.Data, file),
             Path.GetFileName(context.Self.Paths.Artifacts)
-        );
+        ) with { ParentFile = context.Self.Paths.LastBackupId(StoredBackup.ClusterSubject) };
         return new PreparedBackup(
             context.Self.Paths.Data,
             job.Get(DeployBackups.IsAfterDeploy) ? task with { Tags = [.. task.Tags, StoredBackup.AfterDeployTag] } : task

@@ -1,5 +1,7 @@
 using Pryvd.Agent.Images;
 using Pryvd.Agent.Runner;
+using Pryvd.Model.Components;
+using Pryvd.Model.Jobs;
 using Pryvd.Sessions;
 using Pryvd.Store;
 
@@ -30,7 +32,7 @@ internal static class NodeOperations
             .. new UserBackups(context, backupRunner).Kinds,
             .. new UserEraseWork(context, backupRunner).Kinds,
         ];
-        var work = new WorkLoop(context, kinds, backups);
+        var work = new WorkLoop(context, [.. kinds.Select(kind => WithStorage(context, kind))], backups);
         var standbys = new StandbyScheduler(context);
 
         // Failures of these tasks are logged and retried, because the daemon must keep supervising its instances.
@@ -67,9 +69,40 @@ internal static class NodeOperations
                 cancel,
                 FailurePolicy.LogAndRetryAll
             ),
+            faults.RunWithRestartAsync(new FrequentBackups(context, backupRunner).Periodic, ended, cancel, FailurePolicy.LogAndRetryAll),
             faults.RunWithRestartAsync(OwnedImages.Cleanup(context), ended, cancel, FailurePolicy.LogAndRetryAll),
             faults.RunWithRestartAsync(new RemovedUserCleanup(context).Periodic, ended, cancel, FailurePolicy.LogAndRetryAll),
             faults.RunWithRestartAsync(new UserRegistrar(context).Periodic, ended, cancel, FailurePolicy.LogAndRetryAll)
         );
+    }
+
+    /// <summary>Keeps the folders of a job's instances in place while a task runs. Data that arrives goes to snapshot storage.</summary>
+    private static WorkKind WithStorage(AgentContext context, WorkKind kind)
+    {
+        return kind with { Do = DoAsync };
+
+        async Task<string> DoAsync(WorkRequest request, CancellationToken cancel)
+        {
+            var usages = new List<IDisposable>();
+            try
+            {
+                var instances = request.Job.Subjects.Select(JobRules.InstanceOf).OfType<InstanceId>();
+                foreach (var component in instances.Select(instance => instance.Component).Distinct())
+                {
+                    usages.Add(
+                        kind.Action is JobWork.Copy or JobWork.Fetch && !request.IsResumed
+                            ? await context.Storage.UseForCopyAsync(component, request.Shutdown)
+                            : await context.Storage.UseAsync(component, request.Shutdown)
+                    );
+                    context.Storage.RequireMounted(component);
+                }
+
+                return await kind.Do(request, cancel);
+            }
+            finally
+            {
+                usages.ForEach(usage => usage.Dispose());
+            }
+        }
     }
 }

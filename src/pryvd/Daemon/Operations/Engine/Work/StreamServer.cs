@@ -37,6 +37,10 @@ internal sealed class StreamServer(
     };
 
     private readonly StreamSlots _slots = new();
+
+    /// <summary>Each continuous standby keeps one of these streams open, which transfers nothing.</summary>
+    private readonly StreamSlots _watchSlots = new(maxStreams: 1_000);
+
     private readonly PortConnections _ports = new();
 
     /// <summary>Rejects every stream request. Used on nodes that do not run instances.</summary>
@@ -81,7 +85,8 @@ internal sealed class StreamServer(
             return;
         }
 
-        using var lifetime = _slots.Enter(opening.What + opening.Replica, opening.Job, aborted);
+        var slots = opening.What == ChangeWatch.StreamName ? _watchSlots : _slots;
+        using var lifetime = slots.Enter(opening.What + opening.Replica, opening.Job, aborted);
         try
         {
             var (command, driver) = await buildCommand(node, opening, lifetime.Token);
@@ -120,7 +125,7 @@ internal sealed class StreamServer(
         }
         finally
         {
-            _slots.Leave(opening.What + opening.Replica, opening.Job, lifetime);
+            slots.Leave(opening.What + opening.Replica, opening.Job, lifetime);
         }
     }
 

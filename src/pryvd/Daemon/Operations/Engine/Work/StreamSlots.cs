@@ -6,10 +6,8 @@ namespace Pryvd.Operations.Work;
 /// Limits the number of open streams on this node. Only one stream is allowed per job and purpose. A new stream cancels the
 /// previous one, whose caller is assumed to have disconnected.
 /// </summary>
-internal sealed class StreamSlots
+internal sealed class StreamSlots(int maxStreams = 32)
 {
-    private const int MaxStreams = 32;
-
     private readonly Dictionary<(string What, long Job), CancellationTokenSource> _open = [];
     private readonly Lock _gate = new();
 
@@ -21,13 +19,13 @@ internal sealed class StreamSlots
         var slot = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         lock (_gate)
         {
-            if (!_open.Remove((purpose, job), out previous) && _open.Count >= MaxStreams)
+            if (!_open.Remove((purpose, job), out previous) && _open.Count >= maxStreams)
             {
                 slot.Dispose();
                 throw new RpcException(
                     new Status(
                         StatusCode.ResourceExhausted,
-                        $"This node has reached its limit of {MaxStreams} open streams; the request will be retried."
+                        $"This node has reached its limit of {maxStreams} open streams; the request will be retried."
                     )
                 );
             }

@@ -107,7 +107,7 @@ internal sealed class HomeMove(AgentContext context)
 
         var size = await CopySpaceCheck.RequireAsync(
             new SourceReader(home, progress),
-            context.Self.Paths.Homes,
+            context.Self.Paths.HomesOf(instance.Component),
             copies: 1,
             cancel
         );

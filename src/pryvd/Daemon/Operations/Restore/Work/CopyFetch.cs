@@ -37,7 +37,9 @@ internal sealed class CopyFetch(AgentContext parts)
         if (source.Node == parts.Self.Node)
         {
             var local = Find(parts, job, source, instance) ?? throw new WorkException($"copy {source.Id} no longer exists");
-            return local.Role == CopyRole.Staging
+
+            // A folder cannot be renamed out of the snapshot storage of the original.
+            return local.Role == CopyRole.Staging && SnapshotStorage.Containing(PathOf(parts, local)) is null
                 ? Task.Run(() => TakeSnapshot(job, local, instance), cancel)
                 : CopyLocalAsync(job, local, instance, cancel);
         }
@@ -116,7 +118,7 @@ internal sealed class CopyFetch(AgentContext parts)
         var (closed, expectedBytes) = (CopiedHome.CreateStaging(paths, instance, job.Id), 0L);
         if (!Directory.Exists(closed) && !await SharedCopy.TrySeedAsync(parts.Driver, seed, closed, cancel))
         {
-            expectedBytes = await CopySpaceCheck.RequireAsync(new SourceReader(source, progress), paths.Homes, copies: 1, cancel);
+            expectedBytes = await CopySpaceCheck.RequireAsync(new SourceReader(source, progress), paths.HomesOf(instance.Component), copies: 1, cancel);
             Subvolumes.CreateFolder(closed);
         }
 

@@ -24,6 +24,9 @@ internal sealed class StandbyHistory(AgentContext context)
     /// </summary>
     private const long IdleIntervalMs = 3_600_000;
 
+    /// <summary>A restore replays the project's database only up to the time of a snapshot, even if the files have not changed since.</summary>
+    private const long DatabaseIdleIntervalMs = 30_000;
+
     /// <summary>
     /// The last snapshot of each standby copy that has not changed since that snapshot, by instance.
     /// </summary>
@@ -53,6 +56,7 @@ internal sealed class StandbyHistory(AgentContext context)
         }
 
         var began = Stopwatch.GetTimestamp();
+        var isContinuous = Standbys.IsContinuous(context.Session.Store.Read().State, instance.Component);
         try
         {
             if (standby.Complete is { } complete && IsDue(instance, complete.MomentMs))
@@ -81,7 +85,7 @@ internal sealed class StandbyHistory(AgentContext context)
             );
         }
 
-        _delays[instance] = (Stopwatch.GetTimestamp(), StandbySchedule.HistoryDelay(Stopwatch.GetElapsedTime(began)));
+        _delays[instance] = (Stopwatch.GetTimestamp(), StandbySchedule.HistoryDelay(Stopwatch.GetElapsedTime(began), isContinuous));
     }
 
     /// <summary>
@@ -110,12 +114,14 @@ internal sealed class StandbyHistory(AgentContext context)
 
     private bool IsDue(InstanceId instance, long timeMs)
     {
+        var state = context.Session.Store.Read().State;
+        var idleMs = FrequentBackupSchedule.HasArchivedDatabase(state, instance.Component) ? DatabaseIdleIntervalMs : IdleIntervalMs;
         var isCovered =
             _upToDate.TryGetValue(instance, out var last)
-            && timeMs - last.TimeMs < IdleIntervalMs
+            && timeMs - last.TimeMs < idleMs
             && Directory.Exists(last.Folder);
         return !isCovered
-            && CopyPolicy.HistoryMs(context.Session.Store.Read().State) > 0
+            && CopyPolicy.HistoryMs(state) > 0
             && !CopyRetention.IsShortForHistory(context.Self.Paths);
     }
 

@@ -103,7 +103,7 @@ internal sealed class StandbyRound(IDriver? driver, StandbyFolder folder, IHomeS
         {
             // Without shared blocks, the next sync needs space for a new tree.
             var needed = Reflinks.AreSupported(folder.Path) ? 0 : DirectoryTree.Size(folder.TreeOf(current.Tree));
-            if (new DriveInfo(folder.Path).AvailableFreeSpace < needed + FreeSpaceGuard.MinFreeBytes)
+            if (new DataDisk(folder.Path).AvailableFreeSpace < needed + FreeSpaceGuard.MinFreeBytes)
             {
                 ReportWarning($"{cause}, but there is no space to keep the previous standby");
             }

@@ -29,7 +29,7 @@ internal sealed class StandbyScheduler(AgentContext context)
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
 
     /// <summary>The most recent update of each instance's standby copy, and when it started.</summary>
-    private readonly Dictionary<InstanceId, (long Began, Task<RoundEnd> Round)> _rounds = [];
+    private readonly Dictionary<InstanceId, LatestRound> _rounds = [];
 
     private readonly StandbyHistory _history = new(context);
 
@@ -56,6 +56,8 @@ internal sealed class StandbyScheduler(AgentContext context)
                 }
             }
 
+            // These tasks are listed first, so that one that ends during the decisions below is not missed.
+            var pending = PendingTasks().ToList();
             StartRounds(state, standbys, cancel);
 
             foreach (
@@ -68,9 +70,19 @@ internal sealed class StandbyScheduler(AgentContext context)
             }
 
             previous = [.. standbys.Select(assignment => assignment.Instance)];
-            await Task.Delay(PollInterval, context.Session.Clock, cancel);
+            foreach (var (instance, _) in _rounds.Where(item => !previous.Contains(item.Key) && item.Value.Watch.IsCompleted).ToList())
+            {
+                _rounds.Remove(instance, out var ended);
+                ended!.StopWatch.Dispose();
+            }
+
+            await Task.WhenAny([Task.Delay(PollInterval, context.Session.Clock, cancel), .. pending, .. PendingTasks()]);
+            cancel.ThrowIfCancellationRequested();
         }
     }
+
+    private IEnumerable<Task> PendingTasks() =>
+        _rounds.Values.SelectMany(latest => new[] { latest.Round, latest.Watch }).Where(task => !task.IsCompleted);
 
     /// <summary>
     /// Reports the standby folder that remains on this node after its instance moved here. The folder may still contain the
@@ -133,9 +145,12 @@ internal sealed class StandbyScheduler(AgentContext context)
             isUrgent && StandbySchedule.StoppedAtMs(state, assignment) is null
                 ? StandbySchedule.Backoff(configured, end.UrgentFailures, urgentInterval: PollInterval)
                 : StandbySchedule.Backoff(interval, end.Failures);
-        var isDue =
-            !_rounds.TryGetValue(assignment.Instance, out var latest)
-            || (Stopwatch.GetElapsedTime(latest.Began) >= interval && Stopwatch.GetElapsedTime(end.Timestamp) >= backoff);
+        var isDue = _rounds.GetValueOrDefault(assignment.Instance) switch
+        {
+            null => true,
+            var watched when end.IsWatched && !isUrgent => watched.Watch.IsCompleted,
+            var latest => Stopwatch.GetElapsedTime(latest.Began) >= interval && Stopwatch.GetElapsedTime(end.Timestamp) >= backoff,
+        };
         return isDue && StandbySchedule.MayCopy(state, assignment)
             ? new DueRound(assignment, copy?.SnapshotTimeMs ?? 0, isUrgent)
             : null;
@@ -148,17 +163,29 @@ internal sealed class StandbyScheduler(AgentContext context)
     private void Start(Assignment assignment, bool isUrgent, TaskCompletionSource<string>? lastRound, CancellationToken cancel)
     {
         var previous = LatestEnd(assignment.Instance);
-        _rounds[assignment.Instance] = (Stopwatch.GetTimestamp(), Task.Run(RunRoundAsync, cancel));
+        if (_rounds.TryGetValue(assignment.Instance, out var ended))
+        {
+            ended.StopWatch.Cancel();
+            ended.StopWatch.Dispose();
+        }
+
+        var (began, stopWatch) = (Stopwatch.GetTimestamp(), CancellationTokenSource.CreateLinkedTokenSource(cancel));
+        var round = Task.Run(RunRoundAsync, cancel);
+        _rounds[assignment.Instance] = new LatestRound(began, round, WatchAsync(assignment, began, round, stopWatch.Token), stopWatch);
 
         async Task<RoundEnd> RunRoundAsync()
         {
             var error = "the standby sync was interrupted";
             try
             {
-                error = await TryRoundAsync(assignment.Instance, isLast: lastRound is not null, cancel);
+                var result = await TryRoundAsync(assignment.Instance, isLast: lastRound is not null, cancel);
+                error = result ?? "";
                 var urgentFailures = isUrgent ? previous.UrgentFailures + 1 : 0;
                 return error.Length == 0
                     ? new RoundEnd(Stopwatch.GetTimestamp(), Failures: 0, UrgentFailures: 0)
+                    {
+                        IsWatched = result is not null && Standbys.IsContinuous(assignment.Spec),
+                    }
                     : new RoundEnd(Stopwatch.GetTimestamp(), previous.Failures + 1, urgentFailures);
             }
             finally
@@ -169,6 +196,55 @@ internal sealed class StandbyScheduler(AgentContext context)
     }
 
     /// <summary>
+    /// Follows a sync of a continuous standby, and ends when the next one is due. Any failure makes it due, and that sync then
+    /// reports the problem.
+    /// </summary>
+    private async Task WatchAsync(Assignment synced, long began, Task<RoundEnd> round, CancellationToken cancel)
+    {
+        if (!(await round).IsWatched)
+        {
+            return;
+        }
+
+        try
+        {
+            while (
+                Stopwatch.GetElapsedTime(began) < StandbySchedule.MaxTimeWithoutSync
+                && IsStillWatched(synced)
+                && await ChangeWatch.AskAsync(context, synced, cancel) is { } currentMs
+            )
+            {
+                await ConfirmAsync(synced, currentMs, cancel);
+            }
+        }
+        catch (IOException failure)
+        {
+            context.Session.Context.Logger.LogDebug("The standby of {Instance} is synced because: {Reason}", synced.Instance, failure.Message);
+        }
+
+        var remaining = TimeSpan.FromMilliseconds(Standbys.IntervalMs(State.Settings, synced.Spec)) - Stopwatch.GetElapsedTime(began);
+        await Task.Delay(remaining > TimeSpan.Zero ? remaining : TimeSpan.Zero, TimeProvider.System, cancel);
+    }
+
+    private bool IsStillWatched(Assignment synced) =>
+        State.Running.Assignments.Find(synced.Instance) is { } current
+        && (current.Node, current.Standby) == (synced.Node, synced.Standby)
+        && Standbys.IsContinuous(current.Spec)
+        && CopyPolicy.IsCurrent(current, context.Standbys.Find(synced.Instance));
+
+    /// <summary>Records that the standby has all writes up to the given time.</summary>
+    private async Task ConfirmAsync(Assignment synced, long currentMs, CancellationToken cancel)
+    {
+        using var instanceLock = await context.UserLocks.EnterAsync(synced.Instance, LockKey, cancel);
+        cancel.ThrowIfCancellationRequested();
+        var folder = new StandbyFolder(Paths.Standby(synced.Instance));
+        var complete = folder.Complete ?? throw new IOException("the standby is gone");
+        folder.MarkComplete(complete with { MomentMs = currentMs, HeldMs = 0 });
+        await _history.RecordAsync(synced.Instance, folder, hasChanged: false, cancel);
+        Report(synced.Instance, "");
+    }
+
+    /// <summary>
     /// Updates the standby copy of one instance and reports the result. Each distinct error is logged only once. A failed update
     /// is retried at the next interval.
     /// </summary>
@@ -176,12 +252,14 @@ internal sealed class StandbyScheduler(AgentContext context)
     /// Whether this is the last update of the standby copy before the instance's node shuts down. If true, the update runs
     /// regardless of the node's state and of running jobs.
     /// </param>
-    /// <returns>The error message, or an empty string on success.</returns>
-    private async Task<string> TryRoundAsync(InstanceId instance, bool isLast, CancellationToken cancel)
+    /// <returns>The error message, an empty string on success, or null if no sync is wanted any more.</returns>
+    private async Task<string?> TryRoundAsync(InstanceId instance, bool isLast, CancellationToken cancel)
     {
         var error = "";
         try
         {
+            using var storage = await context.Storage.UseForCopyAsync(instance.Component, cancel);
+            context.Storage.RequireMounted(instance.Component);
             using var instanceLock = await context.UserLocks.EnterAsync(instance, LockKey, cancel);
             var state = State;
             var assignment = state.Running.Assignments.Find(instance);
@@ -191,7 +269,7 @@ internal sealed class StandbyScheduler(AgentContext context)
                 || (!isLast && !StandbySchedule.MayCopy(state, assignment))
             )
             {
-                return "";
+                return null;
             }
 
             await RoundAsync(state, assignment, cancel);
@@ -274,8 +352,11 @@ internal sealed class StandbyScheduler(AgentContext context)
         });
         if (!Directory.Exists(folder.Path))
         {
+            var homes = Paths.HomesOf(assignment.Instance.Component);
             DurableFile.CreateFolder(Paths.Homes);
-            await CopySpaceCheck.RequireAsync(new SourceReader(source, progress: null), Paths.Homes, copies: 2, cancel);
+            DurableFile.CreateFolder(homes);
+            var copies = new SnapshotStorage(homes).Exists ? 1 : 2;
+            await CopySpaceCheck.RequireAsync(new SourceReader(source, progress: null), homes, copies, cancel);
         }
 
         var isRequested = context.Standbys.IsRoundRequested(assignment.Instance);
@@ -310,5 +391,12 @@ internal sealed class StandbyScheduler(AgentContext context)
     /// <summary>The result of updating a standby copy.</summary>
     /// <param name="Failures">The number of consecutive failed refreshes.</param>
     /// <param name="UrgentFailures">How many of them were urgent. A new urgent request is tried at once.</param>
-    private readonly record struct RoundEnd(long Timestamp, int Failures, int UrgentFailures);
+    private readonly record struct RoundEnd(long Timestamp, int Failures, int UrgentFailures)
+    {
+        /// <summary>Whether the next sync waits for a change of the data.</summary>
+        public bool IsWatched { get; init; }
+    }
+
+    /// <param name="Watch">Ends with the sync, or for a continuous standby when the next one is due.</param>
+    private sealed record LatestRound(long Began, Task<RoundEnd> Round, Task Watch, CancellationTokenSource StopWatch);
 }

@@ -23,6 +23,7 @@ internal sealed class StandbyScrubber(AgentContext context)
     private const int RepairRounds = 2;
 
     private static readonly TimeSpan Rest = TimeSpan.FromSeconds(4);
+    private static readonly TimeSpan ShortSlice = TimeSpan.FromMilliseconds(200);
 
     private readonly Dictionary<InstanceId, string> _lastErrors = [];
 
@@ -33,6 +34,10 @@ internal sealed class StandbyScrubber(AgentContext context)
     private long NowMs => context.Session.Time.NowMs;
 
     public static long BytesPerSecond(ClusterState state) => SettingRule.ScrubRateMb.Read(state.Vars) << 20;
+
+    /// <summary>Syncs wait for a slice, so the slices of a continuous standby are short.</summary>
+    public static SnapshotProcess ProcessFor(ClusterState state, InstanceId instance) =>
+        Standbys.IsContinuous(state, instance.Component) ? SnapshotProcess.Own with { SliceDuration = ShortSlice } : SnapshotProcess.Own;
 
     /// <summary>Returns a warning for each instance that has a damaged copy, or in which damage was found during the last day.</summary>
     public static IEnumerable<NodeWarning> Warnings(AgentContext context, IEnumerable<DataCopy> copies)
@@ -123,7 +128,7 @@ internal sealed class StandbyScrubber(AgentContext context)
         string? finding;
         if (scrub.StandbyPosition < TreeScrub.End)
         {
-            var result = await ScrubStandbyAsync(folder, scrub.StandbyPosition, cancel);
+            var result = await ScrubStandbyAsync(assignment.Instance, folder, scrub.StandbyPosition, cancel);
             scrub = scrub with { StandbyPosition = result.Next };
             finding =
                 result.Damaged > 0
@@ -161,9 +166,9 @@ internal sealed class StandbyScrubber(AgentContext context)
         scrub.Write(folder);
     }
 
-    private async Task<ScrubResult> ScrubStandbyAsync(StandbyFolder folder, long from, CancellationToken cancel)
+    private async Task<ScrubResult> ScrubStandbyAsync(InstanceId instance, StandbyFolder folder, long from, CancellationToken cancel)
     {
-        var command = SnapshotProcess.Own.ScrubStandby(folder, from, BytesPerSecond(State));
+        var command = ProcessFor(State, instance).ScrubStandby(folder, from, BytesPerSecond(State));
         var end = await (command with { Driver = context.Driver, MaxOutput = 2_000, IncludesStderr = true }).RunAsync(cancel);
         return ResultOf(end.ExitCode, end.LastLine);
     }

@@ -41,7 +41,7 @@ internal sealed class StandbySpace(StandbyFolder folder, IHomeSource source)
             // If the target folder is missing although the sync had begun, the disk was too full to clone the previous copy into
             // it.
             if (
-                new DriveInfo(folder.Path).AvailableFreeSpace < 2 * FreeSpaceGuard.MinFreeBytes
+                new DataDisk(folder.Path).AvailableFreeSpace < 2 * FreeSpaceGuard.MinFreeBytes
                 || (File.Exists(folder.TouchedOf(tree)) && !Directory.Exists(folder.TreeOf(tree)))
             )
             {

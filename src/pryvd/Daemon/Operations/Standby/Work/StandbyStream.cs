@@ -32,17 +32,36 @@ internal static class StandbyStream
         Create(Scrub, ScrubHome),
         Create(Prefix + CopySpaceCheck.StreamName, request => CopySpaceCheck.SizeCommand(HomeOf(request).Home)),
         LastRounds.Request,
+        new(ChangeWatch.StreamName, WatchAsync) { IsForJobs = false },
     ];
 
     private static StreamKind Create(string name, Func<StreamRequest, BoundedCommand> buildCommand) =>
         new(name, (request, cancel) => Task.Run(() => buildCommand(request), cancel)) { IsForJobs = false };
+
+    /// <summary>The exit code of the command is 0 if the home has not changed.</summary>
+    private static async Task<BoundedCommand> WatchAsync(StreamRequest request, CancellationToken cancel)
+    {
+        var (instance, home) = HomeOf(request);
+        var openedAt = Stopwatch.GetTimestamp();
+        var isUnchanged = await ChangeWatch.StaysUnchangedAsync(home, SourceStates.Create(request.Context.Self.Paths, instance), cancel);
+        if (isUnchanged)
+        {
+            _ = HomeOf(request with { State = request.Context.Session.Store.Read().State });
+            RecordUse(request, (long)Stopwatch.GetElapsedTime(openedAt).TotalMilliseconds);
+        }
+
+        return new BoundedCommand([isUnchanged ? "/bin/true" : "/bin/false"], new Dictionary<string, string>(), "/")
+        {
+            Timeout = StandbySchedule.ChangeTimeout,
+        };
+    }
 
     private static BoundedCommand ScrubHome(StreamRequest request)
     {
         var (instance, home) = HomeOf(request);
         var state = SourceStates.Create(request.Context.Self.Paths, instance);
         return long.TryParse(request.Opening.Since, NumberStyles.None, CultureInfo.InvariantCulture, out var from)
-            ? SnapshotProcess.Own.ScrubHome(home, state, from, StandbyScrubber.BytesPerSecond(request.State))
+            ? StandbyScrubber.ProcessFor(request.State, instance).ScrubHome(home, state, from, StandbyScrubber.BytesPerSecond(request.State))
             : throw Errors.Invalid("A scrub needs a position to start from.");
     }
 

@@ -88,7 +88,7 @@ internal sealed class ProjectCopy(IReadOnlyList<ProjectFolder> folders, string h
 
     private void RequireFreeSpace(long needed)
     {
-        var free = new DriveInfo(home).AvailableFreeSpace - ReservedBytes;
+        var free = new DataDisk(home).AvailableFreeSpace - ReservedBytes;
         if (needed > free)
         {
             throw new WorkException(

@@ -27,7 +27,7 @@ internal static class CopySpaceCheck
 
     /// <summary>Whether the disk that contains the folder has enough free space to duplicate the folder.</summary>
     public static bool HasSpaceForCopy(string folder) =>
-        DirectoryTree.Size(folder) <= new DriveInfo(folder).AvailableFreeSpace - ReservedBytes;
+        DirectoryTree.Size(folder) <= new DataDisk(folder).AvailableFreeSpace - ReservedBytes;
 
     /// <summary>Checks that the instance's data fits on the destination disk.</summary>
     /// <param name="source">The node that stores the data.</param>
@@ -37,7 +37,7 @@ internal static class CopySpaceCheck
     /// <exception cref="WorkException">There is not enough space, or the size is unknown.</exception>
     public static async Task<long> RequireAsync(SourceReader source, string folder, int copies, CancellationToken cancel)
     {
-        var (needed, free) = (copies * await SizeAsync(source, cancel), new DriveInfo(folder).AvailableFreeSpace - ReservedBytes);
+        var (needed, free) = (copies * await SizeAsync(source, cancel), new DataDisk(folder).AvailableFreeSpace - ReservedBytes);
         if (needed > free)
         {
             throw new WorkException(

@@ -59,6 +59,8 @@ internal sealed record SnapshotProcess(IReadOnlyList<string> Executable)
     /// <summary>Paths that <see cref="SendForMove"/> and <see cref="Receive(string, string)"/> leave alone, with a leading slash.</summary>
     public IReadOnlyList<string> Excluded { get; init; } = [];
 
+    public TimeSpan SliceDuration { get; init; } = ScrubSlice.DefaultDuration;
+
     /// <summary>Returns the command that sends a snapshot of an instance's data folder.</summary>
     /// <param name="pauseLimit">Maximum time for which the instance may be paused while it runs.</param>
     public BoundedCommand Send(AgentPaths paths, InstanceId instance, TimeSpan pauseLimit) =>
@@ -85,10 +87,10 @@ internal sealed record SnapshotProcess(IReadOnlyList<string> Executable)
         };
 
     public BoundedCommand ScrubStandby(StandbyFolder folder, long from, long bytesPerSecond) =>
-        InBackground(Command(ScrubStandbyMode, Text(from), Text(bytesPerSecond), folder.Path));
+        InBackground(Command(ScrubStandbyMode, Text(from), Text(bytesPerSecond), Text(SliceDuration.Ticks), folder.Path));
 
     public BoundedCommand ScrubHome(string home, SourceState state, long from, long bytesPerSecond) =>
-        InBackground(Command(ScrubHomeMode, Text(from), Text(bytesPerSecond), home, state.ManifestFile, state.References));
+        InBackground(Command(ScrubHomeMode, Text(from), Text(bytesPerSecond), Text(SliceDuration.Ticks), home, state.ManifestFile, state.References));
 
     /// <summary>
     /// Returns the command that receives a snapshot into an existing folder. The command does not flush the folder to disk.
@@ -138,11 +140,11 @@ internal sealed record SnapshotProcess(IReadOnlyList<string> Executable)
                 case [VerifyMode, var folder, var now, var rate]:
                     CopyChecksum.Verify(folder, Number(now), Number(rate));
                     return 0;
-                case [ScrubStandbyMode, var from, var rate, var folder]:
-                    await Console.Error.WriteLineAsync(SliceOf(from, rate).ScrubStandby(new StandbyFolder(folder)).Format());
+                case [ScrubStandbyMode, var from, var rate, var ticks, var folder]:
+                    await Console.Error.WriteLineAsync(SliceOf(from, rate, ticks).ScrubStandby(new StandbyFolder(folder)).Format());
                     return 0;
-                case [ScrubHomeMode, var from, var rate, var home, var manifest, var references]:
-                    var result = SliceOf(from, rate).ScrubHome(home, new SourceState(manifest, references));
+                case [ScrubHomeMode, var from, var rate, var ticks, var home, var manifest, var references]:
+                    var result = SliceOf(from, rate, ticks).ScrubHome(home, new SourceState(manifest, references));
                     await Console.Error.WriteLineAsync(result.Format());
                     return 0;
                 case [StandbyMode, var folder, var tree, var isForced]:
@@ -202,7 +204,7 @@ internal sealed record SnapshotProcess(IReadOnlyList<string> Executable)
         _ = new SnapshotReceiver(replica, () => replica).Run(input, output);
     }
 
-    private static ScrubSlice SliceOf(string from, string rate) => new(Number(from), Number(rate), ProcessTable.BootId);
+    private static ScrubSlice SliceOf(string from, string rate, string ticks) => new(Number(from), Number(rate), ProcessTable.BootId) { Duration = TimeSpan.FromTicks(Number(ticks)) };
 
     /// <summary>Lowers the priority. The kernel derives the priority for the disk from the one for the processor.</summary>
     private static BoundedCommand InBackground(BoundedCommand command) =>

@@ -28,7 +28,11 @@ internal static class SourceStates
     /// <summary>
     /// Returns the state that this node uses to find changed files when it sends an instance's data to the standby node.
     /// </summary>
-    public static SourceState Create(AgentPaths paths, InstanceId instance) => Create(paths, NameOf(instance));
+    public static SourceState Create(AgentPaths paths, InstanceId instance) => Create(paths, ReferencesOf(paths, instance), NameOf(instance));
+
+    /// <summary>Returns a place for the snapshot of a frequent backup. It is deleted as soon as it is not locked.</summary>
+    public static SourceState CreateForBackup(AgentPaths paths, InstanceId instance) =>
+        Create(paths, ReferencesOf(paths, instance), $"backup:{NameOf(instance)}");
 
     /// <summary>
     /// Returns the state that is used to find changed files while an instance is moved. A move needs its own state, because the
@@ -37,7 +41,7 @@ internal static class SourceStates
     /// <param name="readsAll">Whether to read all files, even those that were unchanged at the last standby sync.</param>
     public static SourceState CreateForMove(AgentPaths paths, InstanceId instance, long job, bool readsAll)
     {
-        var (state, ofStandby) = (Create(paths, NameOfMove(job)), Create(paths, instance));
+        var (state, ofStandby) = (Create(paths, ReferencesOf(paths, instance), NameOfMove(job)), Create(paths, instance));
         if (!readsAll && !File.Exists(state.ManifestFile) && File.Exists(ofStandby.ManifestFile))
         {
             File.Copy(ofStandby.ManifestFile, state.ManifestFile, overwrite: true);
@@ -54,7 +58,7 @@ internal static class SourceStates
             var state = context.Session.Store.Read().State;
             var sources = state.Running.Assignments.On(context.Self.Node).Where(assignment => assignment.Standby is not null);
             var jobs = state.Jobs.Values.Where(job => job.IsOpen);
-            var disk = Directory.Exists(paths.SnapshotReferences) ? new DriveInfo(paths.SnapshotReferences) : null;
+            var disk = Directory.Exists(paths.SnapshotReferences) ? new DataDisk(paths.SnapshotReferences) : null;
             var isShort = disk is not null && trend.Predict(disk.AvailableFreeSpace) < SourceState.ReserveOf(disk);
             Prune(paths, sources.Select(assignment => assignment.Instance), jobs.Select(job => job.Id), isShort);
         });
@@ -66,12 +70,18 @@ internal static class SourceStates
     /// </summary>
     /// <param name="sources">The instances on this node that have a standby.</param>
     /// <param name="jobs">The ids of the unfinished jobs.</param>
-    private static void Prune(AgentPaths paths, IEnumerable<InstanceId> sources, IEnumerable<long> jobs, bool isDiskShort)
+    private static void Prune(AgentPaths paths, IEnumerable<InstanceId> sources, IEnumerable<long> jobs, bool isHomesDiskShort)
     {
         var wanted = sources.Select(NameOf).Concat(jobs.Select(NameOfMove)).ToHashSet(StringComparer.Ordinal);
-        foreach (var name in NamesIn(Folder(paths)).Union(NamesIn(paths.SnapshotReferences)).ToList())
+        var places = SnapshotStorage
+            .All(paths.Homes)
+            .Select(storage => $"{storage.Folder}/{AgentPaths.SnapshotReferencesName}")
+            .SelectMany(references => NamesIn(references).Select(name => (references, name)))
+            .Concat(NamesIn(Folder(paths)).Union(NamesIn(paths.SnapshotReferences)).Select(name => (paths.SnapshotReferences, name)));
+        foreach (var (references, name) in places.ToList())
         {
-            var state = Create(paths, name);
+            var state = Create(paths, references, name);
+            var isDiskShort = references == paths.SnapshotReferences ? isHomesDiskShort : !SourceState.HasSpaceForReferences(references);
             var isWanted = wanted.Contains(name);
             using var stateLock = !isWanted || HasExpiredReferences(state, isDiskShort) ? state.TryLock() : null;
             if (stateLock is null)
@@ -101,12 +111,18 @@ internal static class SourceStates
 
     private static string NameOfMove(long job) => string.Create(CultureInfo.InvariantCulture, $"job-{job}");
 
-    private static SourceState Create(AgentPaths paths, string name)
+    /// <summary>A snapshot must be on the file system of its original.</summary>
+    private static string ReferencesOf(AgentPaths paths, InstanceId instance) =>
+        new SnapshotStorage(paths.HomesOf(instance.Component)) is { Exists: true } storage
+            ? $"{storage.Folder}/{AgentPaths.SnapshotReferencesName}"
+            : paths.SnapshotReferences;
+
+    private static SourceState Create(AgentPaths paths, string references, string name)
     {
         const UnixFileMode ownerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
         var folder = $"{Folder(paths)}/{name}";
         DiskReserve.RetryIfFull(() => Directory.CreateDirectory(folder, ownerOnly));
-        return new SourceState($"{folder}/manifest", $"{paths.SnapshotReferences}/{name}");
+        return new SourceState($"{folder}/manifest", $"{references}/{name}");
     }
 
     private static IEnumerable<string> NamesIn(string folder) =>

@@ -1,0 +1,66 @@
+using Pryvd.Commands;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+using Pryvd.Model.Projects;
+
+namespace Pryvd.Operations;
+
+/// <summary>
+/// Decides which files are backed up every few minutes, and by which node. These backups are not jobs: they write nothing to the
+/// cluster's log, and lock no instance.
+/// </summary>
+public static class FrequentBackupSchedule
+{
+    /// <summary>Leaves a minute for the upload, so that the repository is never more than five minutes behind.</summary>
+    public static readonly TimeSpan Interval = TimeSpan.FromMinutes(4);
+
+    /// <summary>A backup of the live data takes at most a tenth of the time, because it may have to copy the files first.</summary>
+    private const int RestFactor = 10;
+
+    private static readonly TimeSpan FirstRetryDelay = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan MaxDelay = TimeSpan.FromHours(1);
+
+    /// <summary>Whether the component's project has a database whose log goes to the backup repository.</summary>
+    public static bool HasArchivedDatabase(ClusterState state, string component) =>
+        Project.Find(state.Running, component) is { } project
+        && project.Databases.SelectMany(member => state.Running.Assignments.ForComponent(member.Name)).Any(replica => BackupJob.ArchivesLog(state, replica));
+
+    /// <summary>Returns the node that makes the frequent backups of an instance, or null if the instance has none.</summary>
+    public static NodeId? NodeOf(ClusterState state, Assignment assignment)
+    {
+        var spec = assignment.Spec;
+        if (
+            assignment is not { HomeMade: true, Spec: { KeepsData: true, Backup: true, IsReplicated: false, Cloned: null } }
+            || spec.Hooks.ContainsKey(HookNames.Backup)
+            || !(Standbys.IsContinuous(spec) || (DataSet.HasFiles(spec) && HasArchivedDatabase(state, spec.Name)))
+            || state.Cluster is not { ClusterVersion: >= FeatureVersions.FrequentBackups, Restoration: null or { IsDrill: false, IsFinished: true } }
+            || BackupSettings.From(state.Vars).To.Length == 0
+            || BackupJob.ResidencyViolation(state, $"{assignment.Instance}", assignment.Node) is not null
+        )
+        {
+            return null;
+        }
+
+        var intervalMs = Standbys.IntervalMs(state.Settings, spec);
+        if (assignment.Standby is { } standby && intervalMs > 0 && intervalMs <= Interval.TotalMilliseconds)
+        {
+            return standby;
+        }
+
+        // Only a job resumes the writes if a process is killed between the hooks 'freeze' and 'thaw'.
+        return spec.Hooks.ContainsKey(HookNames.Freeze) ? null : assignment.Node;
+    }
+
+    /// <summary>Returns the time from the start of one backup to the start of the next.</summary>
+    /// <param name="failures">The number of backups in a row that have failed, including this one.</param>
+    public static TimeSpan Delay(TimeSpan took, int failures, bool readsLiveData)
+    {
+        var delay = failures == 0 ? Interval : FirstRetryDelay * Math.Pow(2, Math.Min(failures - 1, 10));
+        if (readsLiveData && took * RestFactor > delay)
+        {
+            delay = took * RestFactor;
+        }
+
+        return delay < MaxDelay ? delay : MaxDelay;
+    }
+}

@@ -1,0 +1,103 @@
+using System.Globalization;
+using Microsoft.Win32.SafeHandles;
+using Pryvd.Hosting;
+
+namespace Pryvd.Agent.Storage;
+
+/// <summary>
+/// A Btrfs file system in a file. All blocks of the file are reserved, so a full disk cannot make its writes fail. All methods
+/// need the privileges of root, and throw <see cref="IOException"/> on failure.
+/// </summary>
+internal sealed class BtrfsImage(string file)
+{
+    /// <summary>
+    /// With nodatacow, files are overwritten in place between snapshots, which databases need. Discards would release the
+    /// reserved blocks.
+    /// </summary>
+    private const string Options = "loop,noatime,nodatacow,nodiscard,user_subvol_rm_allowed";
+
+    /// <summary>Unmounts a folder that <see cref="Mount"/> or <see cref="Bind"/> has mounted.</summary>
+    public static void Unmount(string folder) => RunForAllPrograms(folder, "umount", "--", folder);
+
+    public static void Bind(string mounted, string folder) => RunForAllPrograms(folder, "mount", "--bind", "--", mounted, folder);
+
+    public void Create(long bytes)
+    {
+        SystemTool.Run("mkfs.btrfs", "--version");
+        File.Delete(file);
+        var options = PrivateFile.WriteOptions(FileMode.CreateNew, UnixFileMode.UserRead | UnixFileMode.UserWrite);
+        using (var image = new FileStream(file, options))
+        {
+            Reserve(image.SafeFileHandle, bytes);
+        }
+
+        // A second copy of the metadata would be on the same disk, and would double the writes of each snapshot.
+        SystemTool.Run("mkfs.btrfs", "--quiet", "--nodiscard", "--metadata", "single", file);
+    }
+
+    public void Mount(string folder)
+    {
+        RunForAllPrograms(folder, "mount", "-t", "btrfs", "-o", Options, "--", file, folder);
+        if (!Subvolumes.IsSubvolume(folder))
+        {
+            throw new IOException($"{file} was mounted, but {folder} does not show it.");
+        }
+
+        // Direct I/O keeps the data from being cached twice. Some disks do not support it.
+        _ = SystemTool.TryRun("losetup", "--direct-io=on", LoopDevice());
+    }
+
+    /// <summary>
+    /// Changes the size while the file system is in use. The file is at least as large as the file system at every moment, also
+    /// after a power failure.
+    /// </summary>
+    public void Resize(string folder, long bytes)
+    {
+        using var image = Libc.Open(file, Libc.ReadWrite | Libc.CloseOnExec);
+        string[] resize = ["btrfs", "filesystem", "resize", bytes.ToString(CultureInfo.InvariantCulture), folder];
+        if (bytes >= Subvolumes.ReadDeviceSize(folder).Bytes)
+        {
+            Reserve(image, bytes);
+            SystemTool.Run("losetup", "--set-capacity", LoopDevice());
+            SystemTool.Run(resize);
+            return;
+        }
+
+        SystemTool.Run(resize);
+        DurableFile.FlushAll(folder);
+        RandomAccess.SetLength(image, Subvolumes.ReadDeviceSize(folder).Bytes);
+        SystemTool.Run("losetup", "--set-capacity", LoopDevice());
+    }
+
+    /// <summary>
+    /// Runs mount or umount so that the daemon and the container engine see the result. The guard's systemd unit has a mount
+    /// namespace that receives the mounts of the machine, but does not pass on its own.
+    /// </summary>
+    private static void RunForAllPrograms(string folder, params string[] command)
+    {
+        var parent = Path.GetDirectoryName(folder)!;
+        var isOfMachine =
+            FileSystem.ReceivesMounts(parent)
+            && FileStat.FromPath(MountTable.RealPath(parent))!.IsSameFile(FileStat.FromPath($"/proc/1/root{MountTable.RealPath(parent)}"));
+        SystemTool.Run(isOfMachine ? ["nsenter", "--target=1", "--mount", "--", .. command] : command);
+    }
+
+    /// <summary>Calls fallocate itself, because the C library's fallback would write zeros into a file that is in use.</summary>
+    private void Reserve(SafeFileHandle image, long bytes)
+    {
+        var before = RandomAccess.GetLength(image);
+        if (Libc.Allocate((int)image.DangerousGetHandle(), mode: 0, offset: 0, bytes) != 0)
+        {
+            var error = Libc.LastError();
+            RandomAccess.SetLength(image, before);
+            throw new IOException($"The space for {file} could not be reserved: {error}.");
+        }
+
+        DurableFile.Flush(image, file);
+    }
+
+    private string LoopDevice() =>
+        SystemTool.Run("losetup", "--noheadings", "--output", "NAME", "--associated", file).Split('\n') is [{ Length: > 0 } device]
+            ? device
+            : throw new IOException($"{file} is not attached to exactly one loop device.");
+}

@@ -1,0 +1,63 @@
+using System.Runtime.Versioning;
+using Pryvd.Model.Copies;
+
+namespace Pryvd.Hosting;
+
+/// <summary>
+/// A Btrfs file system in an image file, mounted on the folder that holds all data of one component on this node. Once
+/// <see cref="Image"/> exists, it is the only valid content of that folder.
+/// </summary>
+/// <param name="Folder">The mount point, such as <c>homes/shop</c>.</param>
+[SupportedOSPlatform("linux")]
+internal sealed record SnapshotStorage(string Folder)
+{
+    /// <summary>The subfolder of <c>homes</c> that has the files of all snapshot storage.</summary>
+    public const string FilesName = ".storage";
+
+    public string Component => Path.GetFileName(Folder);
+
+    public string Homes => Path.GetDirectoryName(Folder)!;
+
+    /// <summary>The folder with the image and the temporary files.</summary>
+    public string Files => $"{Homes}/{FilesName}/{Component}";
+
+    public string Image => $"{Files}/image";
+
+    /// <summary>The former content of <see cref="Folder"/>, while it is being replaced.</summary>
+    public string Previous => $"{Files}/previous/{Component}";
+
+    public bool Exists => File.Exists(Image);
+
+    public bool IsMounted => Subvolumes.IsSubvolume(Folder);
+
+    /// <summary>Whether <see cref="Folder"/> does not show the data, as after a reboot or an interrupted conversion.</summary>
+    public bool NeedsMount => Exists ? !IsMounted : Directory.Exists(Previous);
+
+    /// <summary>Lists the storage of all components, including storage that is still being filled.</summary>
+    public static IReadOnlyList<SnapshotStorage> All(string homes) =>
+        Directory.Exists($"{homes}/{FilesName}")
+            ? [.. Directory.GetDirectories($"{homes}/{FilesName}").Select(files => new SnapshotStorage($"{homes}/{Path.GetFileName(files)}"))]
+            : [];
+
+    /// <summary>Returns the storage that contains the path, or null.</summary>
+    public static SnapshotStorage? Containing(string path)
+    {
+        for (var folder = path; Path.GetDirectoryName(folder) is { Length: > 0 } parent; folder = parent)
+        {
+            if (new SnapshotStorage(folder) is { Exists: true } storage)
+            {
+                return storage;
+            }
+        }
+
+        return null;
+    }
+
+    /// <exception cref="IOException">The storage is not mounted.</exception>
+    public StorageSpace Measure()
+    {
+        var (bytes, allocated) = Subvolumes.ReadDeviceSize(Folder);
+        var disk = FileSystem.SpaceOf(Files);
+        return new StorageSpace(bytes, FileSystem.SpaceOf(Folder).FreeBytes, bytes - allocated, disk.Bytes, disk.FreeBytes);
+    }
+}
