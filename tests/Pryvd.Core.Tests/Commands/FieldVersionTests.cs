@@ -86,6 +86,8 @@ public sealed class FieldVersionTests
     [InlineData("""{"name":"a","container":{"a_new_one":["a"]}}""", 9)]
     [InlineData("""{"name":"a","nodes":3,"owner":"b","update_order":"start_first","networks":["c"]}""", 5)]
     [InlineData("""{"name":"a","ports":[{"name":"b","exposure":"private"}],"clone":{"of":"c"}}""", 5)]
+    [InlineData("""{"name":"a","standby":1000}""", 4)]
+    [InlineData("""{"name":"a","standby":-1}""", 7)]
     [InlineData("""{"name":"a","standby_after":1,"allow_from":["b"],"update":{"watch_requests":true}}""", 6)]
     [InlineData("""{"name":"a","separate":[{"without_follower":"refuse","cache":true,"postgres_major":15}]}""", 6)]
     [InlineData("""{"name":"a","routes":[{"host":"a","port":"b","sticky":true,"redirect":"c"}]}""", 6)]

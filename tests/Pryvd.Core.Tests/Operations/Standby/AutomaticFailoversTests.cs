@@ -11,6 +11,40 @@ namespace Pryvd.Tests.Operations;
 /// </summary>
 public sealed class AutomaticFailoversTests
 {
+    [Theory]
+    [InlineData(Standbys.Continuous, null, 500, 0, 5_000)]
+    [InlineData(Standbys.Continuous, null, Standbys.MaxContinuousLagMs, 0, 5_000)]
+    [InlineData(Standbys.Continuous, null, Standbys.MaxContinuousLagMs + 1, 0, 120_000)]
+    [InlineData(Standbys.Continuous, null, 500, 60_000, 120_000)]
+    [InlineData(Standbys.Continuous, 30_000, 500, 0, 30_000)]
+    [InlineData(1_000, null, 500, 0, 120_000)]
+    public void S8_only_a_continuous_standby_that_was_current_fails_over_without_a_delay(
+        int standbyMs,
+        int? afterMs,
+        int lagMs,
+        int graceMs,
+        int expectedMs
+    )
+    {
+        var world = new PlanWorld();
+        world.AddNode("n1", new NodeCapacity(8_000, 8_000));
+        world.AddNode("n2", new NodeCapacity(8_000, 8_000));
+        world.PutComponent(TestSpec.Create("db", 1, HomePolicy.Standby) with { StandbyMs = standbyMs, StandbyAfterMs = afterMs });
+        world.Settle();
+        var assignment = world.State.Running.Assignments.Find(new InstanceId("db", 0))!;
+        var lastContactMs = world.Input.TimeMs + 1_000_000;
+        var copy = new StandbyCopy(lastContactMs - lagMs, 0, "") { Term = assignment.History.StandbyTerm };
+        Assert.False(IsDue(1_000_000));
+
+        world.SetGrace(assignment.Node, graceMs);
+        world.SetState(world.State.Nodes.Find(assignment.Node)!.Name, NodeState.Dead);
+
+        Assert.Equal(expectedMs, Enumerable.Range(5, 200).Select(seconds => seconds * 1_000).First(IsDue));
+
+        bool IsDue(int silenceMs) =>
+            AutomaticFailovers.Due(world.State, _ => TimeSpan.FromMilliseconds(silenceMs), _ => copy, lastContactMs + silenceMs).Any();
+    }
+
     [Fact]
     public void S8_an_instance_without_its_data_waits_as_long_as_one_whose_node_is_unresponsive()
     {

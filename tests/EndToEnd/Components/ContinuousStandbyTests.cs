@@ -1,0 +1,180 @@
+using System.Globalization;
+using System.Text.Json;
+using EndToEnd.Faults.Lab;
+using EndToEnd.Harness;
+using Pryvd.Tests.Snapshots;
+using Xunit.Abstractions;
+
+namespace EndToEnd.Components;
+
+/// <summary>S8: 'standby: continuous' on machines that have one ext4 disk, with default settings.</summary>
+[Trait("requirement", "S8")]
+public sealed class ContinuousStandbyTests(ITestOutputHelper output) : StandbyDatabaseTest(output)
+{
+    private const string Name = "notes";
+    private const string Line = "standby: continuous";
+
+    private string Acknowledged => Nodes[0].PathOf("acknowledged");
+
+    private Node Any => Nodes.Running.First();
+
+    [LabFact("mkfs.btrfs")]
+    public async Task S8_the_line_is_added_survives_the_loss_of_a_machine_and_is_removed()
+    {
+        await Nodes.FormAsync(OnExt4(), OnExt4(), OnExt4());
+        await ApplyCounterAsync("");
+        await ApplyCounterAsync(Line);
+        var pair = await PairAsync(Name);
+        await RequireNewerAsync(pair, Now);
+        Assert.True(File.Exists(ImageOn(pair.Home)) && File.Exists(ImageOn(pair.Standby)), "a node has no snapshot storage");
+        Assert.Equal(2, (await File.ReadAllLinesAsync($"{HomeOn(pair.Home)}/starts")).Length);
+        Assert.Equal(Enumerable.Range(1, Read().Count).Take(50).Select(number => (long)number), Read().Take(50).Select(line => line.Number));
+        Assert.Distinct(Read().Select(line => line.Number));
+
+        // The standby cannot receive this file, because the daemon is gone.
+        await RequireNewerAsync(pair, Now);
+        pair.Home.Kill();
+        await File.WriteAllTextAsync($"{HomeOn(pair.Home)}/upload", "only here");
+        NodeProcesses.KillAll(pair.Home);
+        var last = Read()[^1];
+        await Until.Holds("the standby's node writes", () => Task.FromResult(Read()[^1].Node == pair.Standby.Name), Timeout);
+        var first = Read().First(line => line.Node == pair.Standby.Name);
+        var lost = Read().Where(line => line.Node == pair.Home.Name && line.Number >= first.Number).ToList();
+        var lostMs = lost.Count == 0 ? 0 : last.AtMs - lost[0].AtMs;
+        Measured("lost writes", TimeSpan.FromMilliseconds(lostMs));
+        Measured("outage", TimeSpan.FromMilliseconds(first.AtMs - last.AtMs));
+        Assert.InRange(lostMs, 0, 15_000);
+        Assert.InRange(first.AtMs - last.AtMs, 0, 45_000);
+
+        // A reboot has unmounted the storage.
+        Shell.Run(pair.Home.Habitat.CommandPrefix[0], [.. pair.Home.Habitat.CommandPrefix.Skip(1), "umount", Path.GetDirectoryName(HomeOn(pair.Home))!]);
+        await pair.Home.StartAsync();
+        await Until.Holds("the old data is retired", () => Task.FromResult(Directory.GetDirectories($"{pair.Home.DataDir}/homes/{Name}", "0.moved-*").Length == 1), Timeout);
+        await RecoverUploadAsync(pair.Standby);
+
+        await ApplyCounterAsync("");
+        var since = Read().Where(line => line.Node == pair.Standby.Name).Select(line => line.Number).ToList();
+        Assert.Distinct(since);
+
+        (await Any.Cli("component", "delete", Name, "--purge", "--yes")).Ok();
+        await Until.Holds(
+            "the storage is removed",
+            () => Task.FromResult(Nodes.Nodes.All(node => !Directory.Exists(Path.GetDirectoryName(ImageOn(node))))),
+            Timeout * 2
+        );
+    }
+
+    [LabFact("mkfs.btrfs", "restic")]
+    [Trait("Length", "Long")]
+    public async Task S8_an_idle_instance_is_not_paused_and_its_storage_grows_and_is_backed_up_and_cloned()
+    {
+        await Nodes.FormAsync(OnExt4(), OnExt4(), OnExt4());
+        var repository = Nodes[0].PathOf("repository");
+        await ApplyAsync($"command: [sleep, infinity]\n{Line}");
+        var pair = await PairAsync(Name);
+        var home = HomeOn(pair.Home);
+        await File.WriteAllTextAsync($"{home}/first", "1");
+        await RequireNewerAsync(pair, Now + 1_000);
+
+        var pauses = Pauses(pair.Home);
+        await RequireNewerAsync(pair, Now + 6_000);
+        Assert.Equal(pauses, Pauses(pair.Home));
+
+        (await Any.Cli("backup", "setup", repository, "--schedule", "none")).Ok();
+        await Until.Holds(
+            "the standby's node has made a backup",
+            async () => (await Any.Cli("backup", "list", Name)).Out.Contains(pair.Standby.Name, StringComparison.Ordinal),
+            Timeout
+        );
+        File.Delete($"{home}/first");
+        (await Any.Cli("backup", "restore", $"{Name}/0", "--yes", "--timeout", "90s")).Ok();
+        Assert.Equal("1", await File.ReadAllTextAsync($"{home}/first"));
+
+        (await Any.Cli("component", "clone", Name, "copy", "--yes", "--timeout", "90s")).Ok();
+        Assert.Contains(Nodes.Nodes, node => File.Exists($"{node.DataDir}/homes/copy/0/first"));
+
+        // The file is larger than the new storage.
+        var mebibytes = (new FileInfo(ImageOn(pair.Home)).Length >> 20) + 200;
+        Shell.Run(Timeout * 2, "sh", "-c", $"tr '\\0' x </dev/zero | head -c {mebibytes}M >{home}/large");
+        await RequireNewerAsync(pair, Now);
+        (await Any.Cli("component", "move", $"{Name}/0", "--to", pair.Standby.Name, "--timeout", "120s")).Ok();
+        Assert.Equal(mebibytes << 20, new FileInfo($"{HomeOn(pair.Standby)}/large").Length);
+    }
+
+    [LabFact("mkfs.btrfs")]
+    [Trait("Length", "Long")]
+    public async Task S8_without_space_for_the_storage_the_standby_is_synced_on_the_plain_disk_and_an_alert_says_why()
+    {
+        await Nodes.FormAsync(OnExt4(megabytes: 1_000), OnExt4(megabytes: 1_000));
+        await ApplyCounterAsync(Line);
+        await RequireNewerAsync(await PairAsync(Name), Now + 1_000);
+
+        await Until.Holds(
+            "the alert is raised",
+            async () => (await Any.CliJson("alert", "list")).Out is var alerts
+                && alerts.Contains("snapshot_storage_failed", StringComparison.Ordinal)
+                && alerts.Contains("Free space there", StringComparison.Ordinal),
+            Timeout
+        );
+    }
+
+    /// <summary>STORAGE_SEEDS sets the number of faults of each kind.</summary>
+    [LabFact("mkfs.btrfs")]
+    [Trait("Length", "Long")]
+    public void S8_kills_power_cuts_and_a_full_disk_do_not_damage_the_storage()
+    {
+        var script = Path.Combine(Pryvd.Tests.House.Repository.Root, "tests/EndToEnd/Components/storage_faults.py");
+        Output.WriteLine(Shell.Run(TimeSpan.FromMinutes(30), "/usr/bin/python3", script, PryvdProgram.Path));
+    }
+
+    private static string ImageOn(Node node) => $"{node.DataDir}/homes/.storage/{Name}/image";
+
+    private static string HomeOn(Node node) => $"{node.DataDir}/homes/{Name}/0";
+
+    private static int Pauses(Node node) =>
+        File.ReadLines($"{node.DataDir}/guard/guard.log").Count(line => line.Contains("were paused for", StringComparison.Ordinal));
+
+    private Habitat OnExt4(int megabytes = 8_000)
+    {
+        var disk = Own(new PrivateDisk("ext4", megabytes));
+        return new Habitat { Disk = disk.Shared, CommandPrefix = disk.Enter };
+    }
+
+    private async Task RecoverUploadAsync(Node home)
+    {
+        var files = (await Any.CliJson("data", "lost", Name)).Ok().Json.GetProperty("files").EnumerateArray().ToList();
+        Assert.Equal(["upload"], files.Where(file => file.GetProperty("missing").GetBoolean()).Select(PathOf));
+
+        var refusal = await Any.Cli("data", "lost", Name, "--recover", "starts");
+        Assert.True(refusal.ExitCode == 4, $"{refusal}");
+        (await Any.Cli("data", "lost", Name, "--recover", "upload")).Ok();
+        Assert.Equal("only here", await File.ReadAllTextAsync($"{HomeOn(home)}/upload"));
+
+        static string? PathOf(JsonElement file) => file.GetProperty("path").GetString();
+    }
+
+    private Task ApplyCounterAsync(string line) =>
+        ApplyAsync(
+            $"""
+            command: [sh, -c, 'echo >>"$PRYVD_DATA/starts"; exec /usr/bin/python3 {Shell.Script("count.py")} {Acknowledged}']
+            {line}
+            """
+        );
+
+    private async Task ApplyAsync(string keys)
+    {
+        var file = Nodes[0].PathOf($"{Name}.yaml");
+        await File.WriteAllTextAsync(file, $"component: {Name}\n{keys}\n");
+        (await Any.Cli("component", "apply", file, "--yes", "--timeout", "90s")).Ok();
+    }
+
+    private List<(long AtMs, long Number, string Node)> Read() =>
+        [
+            .. File.ReadAllLines(Acknowledged)
+                .Select(line => line.Split(' '))
+                .Where(fields => fields is [_, _, { Length: > 1 }])
+                .Select(fields =>
+                    (long.Parse(fields[0], CultureInfo.InvariantCulture), long.Parse(fields[1], CultureInfo.InvariantCulture), fields[2])
+                ),
+        ];
+}

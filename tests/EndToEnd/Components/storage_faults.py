@@ -1,0 +1,196 @@
+"""storage_faults.py PRYVD: kills the processes that change snapshot storage, cuts the power of its disk, and fills that disk.
+
+A power cut is a shutdown of the ext4 disk below the storage, which drops everything that was not flushed. Requires root.
+"""
+
+import contextlib
+import errno
+import fcntl
+import hashlib
+import itertools
+import os
+import pathlib
+import random
+import signal
+import struct
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+from collections.abc import Callable, Iterator
+
+EXT4_IOC_SHUTDOWN, DROP_UNFLUSHED = 0x8004587D, 2
+SEEDS = int(os.environ.get("STORAGE_SEEDS", "6"))
+MEBIBYTE = 1 << 20
+
+
+def run(*command: object) -> str:
+    done = subprocess.run([str(word) for word in command], capture_output=True, text=True, check=False)
+    assert done.returncode == 0, f"{command} exited with code {done.returncode}: {done.stdout}{done.stderr}"
+    return done.stdout
+
+
+def wait_until(what: str, condition: Callable[[], object]) -> None:
+    deadline = time.monotonic() + 60
+    while not condition():
+        assert time.monotonic() < deadline, f"timed out waiting until {what}"
+        time.sleep(0.0005)
+
+
+class Machine:
+    def __init__(self, folder: pathlib.Path, mebibytes: int) -> None:
+        self.disk, self.data = folder / "disk", folder / "data"
+        self.homes = self.data / "homes/notes"
+        self.files = self.data / "homes/.storage/notes"
+        self.data.mkdir()
+        run("truncate", "-s", f"{mebibytes}M", self.disk)
+        run("mkfs.ext4", "-q", "-m", "0", "-E", "lazy_itable_init=1,lazy_journal_init=1", self.disk)
+        self.boot()
+
+    def boot(self) -> None:
+        run("mount", "-o", "loop,noinit_itable", self.disk, self.data)
+
+    def cut_power(self) -> None:
+        descriptor = os.open(self.data, os.O_RDONLY)
+        fcntl.ioctl(descriptor, EXT4_IOC_SHUTDOWN, struct.pack("I", DROP_UNFLUSHED))
+        os.close(descriptor)
+
+    def switch_off(self) -> None:
+        """The loop device of the storage releases the disk a moment after it is unmounted."""
+        wait_until("the disk is unmounted", lambda: subprocess.run(["umount", "-R", self.data], capture_output=True, check=False).returncode == 0)
+
+    def command(self, action: str, size: int = 0) -> list[str]:
+        return [sys.argv[1], "storage-work", action, str(self.data), "notes", str(size)]
+
+    def check(self) -> None:
+        """Checks the storage's file system without mounting it."""
+        if (self.files / "image").exists():
+            run("btrfs", "check", "--readonly", self.files / "image")
+
+
+@contextlib.contextmanager
+def machine_with(mebibytes: int) -> Iterator[Machine]:
+    with tempfile.TemporaryDirectory() as folder:
+        machine = Machine(pathlib.Path(folder), mebibytes)
+        try:
+            yield machine
+        finally:
+            machine.switch_off()
+
+
+def content_of(folder: pathlib.Path) -> dict[str, str]:
+    return {str(path.relative_to(folder)): hashlib.sha256(path.read_bytes()).hexdigest() for path in folder.rglob("*") if path.is_file()}
+
+
+def kill(process: subprocess.Popen) -> None:
+    with contextlib.suppress(ProcessLookupError):
+        os.killpg(process.pid, signal.SIGKILL)
+    process.wait()
+
+
+def interrupt_conversion(seed: int) -> str:
+    generator = random.Random(seed)
+    with machine_with(3000) as machine:
+        for number in range(200):
+            path = machine.homes / generator.choice(["0/a", "0/b", "0.moved-7/a"]) / str(number)
+            path.parent.mkdir(parents=True, exist_ok=True)
+            path.write_bytes(generator.randbytes(generator.choice([10, 100_000])))
+        run("sync", "-f", machine.data)
+        before = content_of(machine.homes)
+        step = ["new/0", "previous/notes", "image"][seed % 3]
+        process = subprocess.Popen(machine.command("Switch"), start_new_session=True, stderr=subprocess.DEVNULL)
+        wait_until(f"{step} exists", lambda: (machine.files / step).exists() or process.poll() is not None)
+        if has_power_cut := seed % 2 == 0:
+            machine.cut_power()
+        kill(process)
+        if has_power_cut:
+            machine.switch_off()
+            machine.boot()
+            machine.check()
+        for action in ("Mount", "Switch"):
+            run(*machine.command(action))
+            assert content_of(machine.homes) == before, f"the data differs after {action}"
+        run("btrfs", "subvolume", "show", machine.homes / "0")
+    return f"{'power cut' if has_power_cut else 'kill'} when {step} appeared"
+
+
+def cut_power_during_growth(seed: int) -> str:
+    """A writer flushes files and takes snapshots, as an instance and its syncs do, while the storage grows and shrinks."""
+    generator, acknowledged, stop = random.Random(seed), {}, threading.Event()
+    with machine_with(4000) as machine:
+        (machine.homes / "0").mkdir(parents=True)
+        run(*machine.command("Switch"))
+        run("sync", "-f", machine.homes)
+
+        def write() -> None:
+            with contextlib.suppress(OSError, AssertionError):
+                for number in itertools.takewhile(lambda _: not stop.is_set(), itertools.count()):
+                    content = os.urandom(50_000)
+                    with open(machine.homes / f"0/{number}", "wb", buffering=0) as file:
+                        file.write(content)
+                        os.fsync(file.fileno())
+                    acknowledged[str(number)] = hashlib.sha256(content).hexdigest()
+                    if number % 5 == 0:
+                        run("btrfs", "subvolume", "snapshot", machine.homes / "0", machine.homes / f"snapshot-{number}")
+
+        writer = threading.Thread(target=write)
+        writer.start()
+        image = machine.files / "image"
+        size = image.stat().st_size
+        run(*machine.command("Resize", size + 600 * MEBIBYTE))
+        target = size + (1200 if seed % 3 else 100) * MEBIBYTE
+        process = subprocess.Popen(machine.command("Resize", target), start_new_session=True, stderr=subprocess.DEVNULL)
+        wait_until("the image has its new size", lambda: image.stat().st_size == target or process.poll() is not None)
+        time.sleep(generator.choice([0, 0.005, 0.02, 0.05]))  # This chooses the moment of the fault.
+        machine.cut_power()
+        stop.set()
+        writer.join()
+        kill(process)
+        machine.switch_off()
+        machine.boot()
+        machine.check()
+        run(*machine.command("Mount"))
+        found = content_of(machine.homes / "0")
+        assert acknowledged and acknowledged.items() <= found.items(), "flushed files are missing"
+        run(*machine.command("Resize", size + 1300 * MEBIBYTE))
+    return f"power cut while the storage {'grew' if seed % 3 else 'shrank'}, after {len(acknowledged)} files"
+
+
+def fill(path: pathlib.Path) -> None:
+    try:
+        with open(path, "wb", buffering=0) as file:
+            while True:
+                file.write(b"x" * MEBIBYTE)
+    except OSError as failure:
+        assert failure.errno == errno.ENOSPC, failure
+
+
+def fill_the_disk() -> str:
+    with machine_with(1500) as machine:
+        (machine.homes / "0").mkdir(parents=True)
+        run(*machine.command("Switch"))
+        fill(machine.data / "ballast")
+        assert subprocess.run(machine.command("Resize", 3000 * MEBIBYTE), capture_output=True, check=False).returncode == 1
+        fill(machine.homes / "0/large")
+        run("sync", "-f", machine.homes)
+        size = (machine.homes / "0/large").stat().st_size
+        machine.switch_off()
+        machine.boot()
+        machine.check()
+        run(*machine.command("Mount"))
+        assert size > 500 * MEBIBYTE and run("sh", "-c", f"tr -d x <{machine.homes}/0/large | wc -c").strip() == "0"
+        assert (machine.homes / "0/large").stat().st_size == size
+    return f"the storage took {size >> 20} MiB on a full disk"
+
+
+def main() -> None:
+    if os.getpid() != 1:
+        os.execvp("unshare", ["unshare", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc", sys.executable, "-u", *sys.argv])
+    assert " shared:" not in pathlib.Path("/proc/self/mountinfo").read_text(), "this must run in a mount namespace of its own"
+    for seed in range(SEEDS):
+        print(f"seed {seed}: {interrupt_conversion(seed)}; {cut_power_during_growth(seed)}")
+    print(fill_the_disk())
+
+
+main()
