@@ -248,6 +248,7 @@ internal static class CommandTree
             "Copies of instance data: live data, standbys, snapshots and backups",
             DataList.Create(globals),
             DataRestore.Create(globals),
+            DataLost.Create(globals),
             DataDelete.Create(globals)
         );
 

@@ -124,7 +124,7 @@ public sealed class ContinuousStandbyTests(ITestOutputHelper output) : StandbyDa
     public void S8_kills_power_cuts_and_a_full_disk_do_not_damage_the_storage()
     {
         var script = Path.Combine(Pryvd.Tests.House.Repository.Root, "tests/EndToEnd/Components/storage_faults.py");
-        Output.WriteLine(Shell.Run(TimeSpan.FromMinutes(30), "/usr/bin/python3", script, PryvdProgram.Path));
+        Output.WriteLine(Shell.Run(TimeSpan.FromMinutes(30), "/usr/bin/python3", script, PryvdProgram.Binary));
     }
 
     private static string ImageOn(Node node) => $"{node.DataDir}/homes/.storage/{Name}/image";

@@ -9,7 +9,7 @@ internal static class PryvdProgram
     /// <summary>Ends a command that hangs. It is longer than the --timeout that tests pass to a command.</summary>
     private static readonly TimeSpan CommandTimeout = TimeSpan.FromMinutes(4);
 
-    private static readonly string Binary = Environment.GetEnvironmentVariable("PRYVD_PROGRAM")
+    public static readonly string Binary = Environment.GetEnvironmentVariable("PRYVD_PROGRAM")
         ?? Path.Combine(AppContext.BaseDirectory, "pryvd");
 
     /// <summary>Starts pryvd with redirected streams and without this process's PRYVD_ variables.</summary>

@@ -62,6 +62,7 @@ public sealed class RoleTableTests(TenantCluster cluster) : IClassFixture<Tenant
         DataCopies/CreateClone         | deploy        | 'component':'$C','name':'_staging_copy','requestId':'!'
         DataCopies/CreateClone         | deploy        | 'component':'_staging_shop','name':'$C-copy','requestId':'!'
         DataCopies/DeleteCopy          | admin         | 'id':'$COPY'
+        DataCopies/FindLostFiles       | deploy        | 'instance':'$C/0'
         DataCopies/ListCopies          | view          |
         DataCopies/ListCopies          | view          | 'component':'$C'
         DataCopies/PlanClone           | deploy        | 'component':'_staging_shop','sources':[{'id':'$COPY','nodeId':'x'}]

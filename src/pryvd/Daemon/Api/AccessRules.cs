@@ -123,6 +123,7 @@ internal static class AccessRules
             ["DataCopies/Restore"] = Deploy.On<RestoreDataRequest>(CheckRestore),
             ["DataCopies/RestoreCopy"] = Deploy.On<RestoreCopyRequest>((may, r) => may.Copy(r.Id)),
             ["DataCopies/DeleteCopy"] = Admin.On<DeleteCopyRequest>((may, r) => may.Copy(r.Id)),
+            ["DataCopies/FindLostFiles"] = Deploy.On<LostFilesRequest>((may, r) => may.Operate(r.Instance)),
             ["Backups/ListBackups"] = View.Trim<ListBackupsReply>(
                 (sees, r) => r.Backups.Keep(backup => sees.Backup(backup.Subject, backup.Cluster))
             ),

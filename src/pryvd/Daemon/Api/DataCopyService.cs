@@ -143,6 +143,12 @@ internal sealed class DataCopyService(
             .DeleteCopyAsync(request, deadline: context.Deadline, cancellationToken: context.CancellationToken);
     }
 
+    public override Task<LostFilesReply> FindLostFiles(LostFilesRequest request, ServerCallContext context)
+    {
+        AuditLog.SetSubject(context, Clip.To(request.Instance, Names.MaxName));
+        return new LostFileRecovery(host.RequireSession(), context.CancellationToken).RunAsync(request);
+    }
+
     public override async Task<WriteReply> RestoreCopy(RestoreCopyRequest request, ServerCallContext context)
     {
         var session = host.RequireSession();

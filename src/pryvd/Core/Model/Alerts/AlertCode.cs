@@ -473,7 +473,7 @@ public sealed record AlertCode(
         AlertSeverity.Critical,
         "An instance failed over to its standby, and lost the writes since the snapshot.",
         "Data that users saved in that interval is missing.",
-        "pryvd data list {component}",
+        "pryvd data lost {name}",
         isLoss: true
     );
 

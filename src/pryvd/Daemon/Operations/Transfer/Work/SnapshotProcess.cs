@@ -151,6 +151,9 @@ internal sealed record SnapshotProcess(IReadOnlyList<string> Executable)
                     var receiver = new StandbyReceiver(new StandbyFolder(folder), tree, bool.Parse(isForced));
                     await Console.Error.WriteLineAsync(receiver.Run(input, output).Format());
                     return 0;
+                case [LostFileStreams.List or LostFileStreams.Compare or LostFileStreams.Send or LostFileStreams.Receive, var folder, var since]:
+                    LostFileStreams.Run(arguments[0], folder, Number(since), input, output);
+                    return 0;
                 default:
                     await Console.Error.WriteLineAsync($"The daemon starts 'pryvd {Verb}'; it is not meant to be run by hand.");
                     return 2;
@@ -221,7 +224,7 @@ internal sealed record SnapshotProcess(IReadOnlyList<string> Executable)
 
     private static string Text(long number) => number.ToString(CultureInfo.InvariantCulture);
 
-    private BoundedCommand Command(params string[] arguments)
+    public BoundedCommand Command(params string[] arguments)
     {
         var environment = new Dictionary<string, string>(OwnProgram.Variables, StringComparer.Ordinal)
         {
