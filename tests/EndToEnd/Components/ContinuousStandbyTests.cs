@@ -105,7 +105,7 @@ public sealed class ContinuousStandbyTests(ITestOutputHelper output) : StandbyDa
     [Trait("Length", "Long")]
     public async Task S8_without_space_for_the_storage_the_standby_is_synced_on_the_plain_disk_and_an_alert_says_why()
     {
-        await Nodes.FormAsync(OnExt4(megabytes: 1_000), OnExt4(megabytes: 1_000));
+        await Nodes.FormAsync(OnExt4(megabytes: 1_000), OnExt4(megabytes: 1_000), OnExt4(megabytes: 1_000));
         await ApplyCounterAsync(Line);
         await RequireNewerAsync(await PairAsync(Name), Now + 1_000);
 

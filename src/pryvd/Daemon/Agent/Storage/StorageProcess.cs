@@ -115,7 +115,8 @@ internal sealed class StorageProcess(AgentPaths paths, SnapshotStorage storage)
         {
             if (Directory.Exists(storage.Previous))
             {
-                ClearFolder();
+                SetAsideForeignFiles();
+                CopyStore.Delete(storage.Folder);
                 CopyStore.Rename(storage.Previous, storage.Folder);
             }
 
@@ -124,7 +125,7 @@ internal sealed class StorageProcess(AgentPaths paths, SnapshotStorage storage)
 
         if (!storage.IsMounted)
         {
-            ClearFolder();
+            SetAsideForeignFiles();
             DurableFile.CreateFolder(storage.Folder);
             if (Subvolumes.IsSubvolume(NewMount))
             {
@@ -140,15 +141,11 @@ internal sealed class StorageProcess(AgentPaths paths, SnapshotStorage storage)
     }
 
     /// <summary>Files that were put into the folder while the data was elsewhere become an orphan, which is never deleted.</summary>
-    private void ClearFolder()
+    private void SetAsideForeignFiles()
     {
         if (HasData(storage))
         {
             CopyStore.RenameToFree(storage.Folder, $"{storage.Folder}~unmounted-");
-        }
-        else
-        {
-            CopyStore.Delete(storage.Folder);
         }
     }
 
