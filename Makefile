@@ -16,7 +16,7 @@ WITHOUT_ANALYZERS = $(if $(CI),,-p:RunAnalyzers=false)
 # The compilers run too briefly to gain from instrumented code, and collect garbage less often with a larger first generation.
 COMPILER = DOTNET_TieredPGO=0 DOTNET_gcServer=0 DOTNET_gcConcurrent=0 DOTNET_GCgen0size=10000000 dotnet
 
-.PHONY: build format lint dev dev-parts install publish client docs picture deb rpm dpkg-deb rpmbuild packages packages-test e2e-machines e2e-disks e2e-setup e2e-mesh e2e-systems e2e-copies e2e-story e2e-restore e2e-defaults e2e-kernel reproducible test test-rest test-all sim sim-long e2e observers chaos fuzz bench clean needs
+.PHONY: build format lint dev dev-parts install publish client docs picture deb rpm dpkg-deb rpmbuild packages packages-test e2e-machines e2e-disks e2e-setup e2e-mesh e2e-systems e2e-copies e2e-story e2e-apps e2e-restore e2e-defaults e2e-kernel reproducible test test-rest test-all sim sim-long e2e observers chaos fuzz bench clean needs
 
 .DEFAULT_GOAL := build
 
@@ -113,16 +113,18 @@ packages-test: packages
 
 # The main test: the README's installation runs a shop through its bad days, on booted machines. Requires root.
 # make e2e ONLY=story STEPS="deploy reboots"
+# make e2e ONLY=apps does the same for Gitea and WordPress.
 # make e2e ONLY=restore tests more cases of 'cluster restore' on the same machines.
 # make e2e ONLY=defaults tests shutdown, NAT and a busy package manager on them.
 # SUITE=trixie, or SUITE=sid ENGINE=docker, gives the machines another system.
-e2e-story e2e-restore e2e-defaults:
+e2e-story e2e-apps e2e-restore e2e-defaults:
 ifndef MADE
 	sh tests/machines/install.sh
 	rm -rf $(MACHINES)/new
 	$(MAKE) --no-print-directory deb OUT=$(MACHINES)/new
 endif
 	bash tests/machines/story/prepare.sh $(MACHINES)
+	$(if $(filter e2e-apps,$@),bash tests/machines/apps/images.sh $(MACHINES)/apps)
 	cd tests/machines && PRYVD_MACHINES=$(abspath $(MACHINES)) /usr/bin/python3 run.py $(NUMBERS) test_$(@:e2e-%=%)$(addprefix .,$(ONLY))
 
 # Tests a node on Debian's own kernel, in QEMU. Requires root and a free core.
@@ -206,7 +208,7 @@ sim: build
 ifeq ($(ONLY),)
 e2e: build
 	$(TEST) tests/EndToEnd --filter "Category!=Observers30&Length!=Long" --logger "console;verbosity=normal"
-else ifneq ($(filter machines disks setup mesh systems copies story restore defaults kernel,$(ONLY)),)
+else ifneq ($(filter machines disks setup mesh systems copies story apps restore defaults kernel,$(ONLY)),)
 e2e:
 	@$(MAKE) --no-print-directory e2e-$(ONLY) ONLY=$(CLASS)
 else

@@ -29,6 +29,7 @@ QUICK = f"{ORDINARY}&Length!=Slow&Category!=Fuzz&Category!=Mutation&Category!=Co
 SMOKE_TESTS = "EndToEnd.StoryTests"
 # Its machines and containers need more than one CPU.
 STORY = "test_story.Story"
+APPS = "test_apps.Apps"
 # The names and filters of the jobs that plant bugs.
 SHORT_MUTATIONS = {"mutations": "Length!=Long"}
 LONG_MUTATIONS = {"mutations-Long": "Length=Long"}
@@ -59,7 +60,8 @@ MORE_MACHINES = Job(
     """,
     after=(MACHINES.name,),
 )
-PREPARATIONS = (PACKAGES, MACHINES, STORY_FILES, RELEASES, MORE_MACHINES)
+APP_IMAGES = Job("app-images", "bash tests/machines/apps/images.sh out/machines/apps")
+PREPARATIONS = (PACKAGES, MACHINES, STORY_FILES, RELEASES, MORE_MACHINES, APP_IMAGES)
 
 
 def is_root_on_debian() -> bool:
@@ -137,7 +139,10 @@ def all_jobs() -> Iterator[Job]:
     yield from quick_jobs()
     listing = subprocess.check_output(["/usr/bin/python3", "run.py", "--list"], cwd="tests/machines", text=True)
     for name, *marks in map(str.split, listing.splitlines()):
-        yield machine_job(name, Mode.ALONE if name == STORY else schedule.mode_of(marks), STORY_FILES, MORE_MACHINES)
+        if name == APPS:
+            yield machine_job(name, Mode.ALONE, STORY_FILES, APP_IMAGES)
+        else:
+            yield machine_job(name, Mode.ALONE if name == STORY else schedule.mode_of(marks), STORY_FILES, MORE_MACHINES)
     for name, mode in (("deploy", Mode.ALONE), ("docker", Mode.SHARED), ("observers", Mode.ALONE)):
         yield Job(name, f"{PACKAGED}\n{SUITES[name].script(name)}", mode, (PACKAGES.name,))
     yield Job("postgres", POSTGRES, Mode.ALONE, (PACKAGES.name,))

@@ -11,6 +11,7 @@ STARTED = time.monotonic()
 POSTGRES = max(glob.glob("/usr/lib/postgresql/*/bin"), default="")
 AS_POSTGRES = "setpriv --reuid postgres --regid postgres --clear-groups"
 CONNECTION = "-h /mnt/run -U postgres"
+HOST_DISK = "host"
 MOUNT_OPTIONS = {"btrfs": "noatime,nodatacow,user_subvol_rm_allowed", "xfs": "noatime", "ext4": "noatime"}
 
 
@@ -22,15 +23,16 @@ def parse_options():
     add = parser.add_argument
     add("--pryvd", default="out/publish/pryvd", type=os.path.abspath, help="the program to measure")
     add("--dir", default="out/bench", type=os.path.abspath, help="where the disk images are kept; needs 40 GB by default")
-    add("--only", default="postgres,files,scrub,undo,idle,mariadb", type=names, help="the workloads")
+    add("--only", default="postgres,files,scrub,undo,idle,mariadb,continuous", type=names, help="the workloads")
     add("--file-systems", default="btrfs,xfs,ext4", type=names, help="the file systems; SOURCE:STANDBY is a mixed pair")
-    add("--gigabytes", type=float, help="the size of the database; if not given, 3 on ext4 and 10 elsewhere")
+    add("--gigabytes", type=float, help="the size of the database; if not given, 5 for MariaDB, 3 on ext4 and 10 elsewhere")
     add("--rate", default=200, type=int, help="transactions per second")
-    add("--files", default=300_000, type=int, help="the number of files")
+    add("--files", type=int, help="the number of files; if not given, 100,000 beside MariaDB and 300,000 alone")
     add("--interval", default=60, type=int, help="seconds between rounds")
     add("--rounds", default=5, type=int, help="measured rounds")
     add("--slow-rounds", default=1, type=int, help="rounds of the database on a link with 20 ms and 50 Mbit/s")
     add("--moves", default=20, type=int, help="moves of MariaDB")
+    add("--minutes", default=30, type=float, help="how long the workload 'continuous' runs with its standby")
     add("--hold-ms", default=10_000, type=int, help="the pause limit; a high one shows how long a pause has to be")
     add("--preload", action="store_true", help="save time: copy the data locally, so that the first copy only compares it")
     add("--case", nargs=3, help=argparse.SUPPRESS)
@@ -113,6 +115,16 @@ class Node:
     def __init__(self, number, file_system, gigabytes):
         self.name, self.host, self.data = f"n{number}", f"127.0.0.{number}", f"/mnt/n{number}"
         run(f"mkdir -m 711 {self.data} {self.data}/homes")
+        if file_system != HOST_DISK:
+            self.mount_homes(file_system, gigabytes)
+        settings = f"--data-dir {self.data} --listen {self.host}:{PEER_PORT} --advertise {self.host}:{LINK_PORT}"
+        with open(f"{self.data}.log", "w") as log:
+            command = self.command("run", "--config", "/dev/null", "--name", self.name, *settings.split())
+            self.daemon = subprocess.Popen(command, stdout=log, stderr=log)
+        until(f"{self.name} has started", lambda: os.path.exists(f"{self.data}.sock") or self.daemon.poll() is not None)
+        assert self.daemon.poll() is None, f"the daemon of {self.name} has exited"
+
+    def mount_homes(self, file_system: str, gigabytes: float) -> None:
         run(f"truncate -s {int(gigabytes * 1e9)} {self.data}.img")
         run(f"mkfs.{file_system} -q {'-i 8192' if file_system == 'ext4' else ''} {self.data}.img")
         # With direct I/O the data is cached once, as on a real disk. A detached device goes away with its mount.
@@ -121,12 +133,6 @@ class Node:
             run(f"mount -o {MOUNT_OPTIONS[file_system]} {device} {self.data}/homes && chmod 711 {self.data}/homes")
         finally:
             run(f"losetup --detach {device}")
-        settings = f"--data-dir {self.data} --listen {self.host}:{PEER_PORT} --advertise {self.host}:{LINK_PORT}"
-        with open(f"{self.data}.log", "w") as log:
-            command = self.command("run", "--config", "/dev/null", "--name", self.name, *settings.split())
-            self.daemon = subprocess.Popen(command, stdout=log, stderr=log)
-        until(f"{self.name} has started", lambda: os.path.exists(f"{self.data}.sock") or self.daemon.poll() is not None)
-        assert self.daemon.poll() is None, f"the daemon of {self.name} has exited"
 
     def command(self, *arguments):
         return [options.pryvd, *arguments, "--socket", f"{self.data}.sock"]
@@ -204,6 +210,7 @@ class Files:
     slow_rounds = 0
 
     def __init__(self, _):
+        options.files = options.files or 300_000
         self.gigabytes = options.files * 10e3 / 1e9
         self.title = f"{options.files:,} files, 3 new ones per second"
 
@@ -410,10 +417,11 @@ def main():
     isolated = "unshare --net --mount --pid --fork --kill-child --mount-proc".split()
     failures = 0
     for workload in options.only:
-        for file_systems in options.file_systems:
+        for file_systems in [HOST_DISK] if workload == "continuous" else options.file_systems:
             with tempfile.TemporaryDirectory(dir=options.dir, prefix="standby-") as folder:
                 os.chmod(folder, 0o755)
-                script = __file__ if workload in ("postgres", "files") else f"{os.path.dirname(__file__)}/upkeep.py"
+                name = {"postgres": "standby", "files": "standby", "continuous": "continuous"}.get(workload, "upkeep")
+                script = f"{os.path.dirname(__file__)}/{name}.py"
                 case = [*isolated, sys.executable, "-uB", script, *sys.argv[1:], "--case", workload, file_systems, folder]
                 if subprocess.run(case, env=environment).returncode:
                     failures += 1

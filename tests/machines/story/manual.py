@@ -55,6 +55,9 @@ ROTATE_KEYS = command("guides/keys.md", "--new-recovery-key")
 BACK_UP = command("guides/backups.md", "backup create")
 RESTORE_AT = command("guides/restoring.md", "component restore", without="10 minutes ago")
 REPLACE = command("guides/lost-machine.md", "node add", without="root@n3")
+DRAIN = command("guides/machines.md", "node drain", without="n2")
+UNDRAIN = command("guides/machines.md", "node restore", without="n2")
+DRILL = command("guides/lost-cluster.md", "--drill")
 RESTORE_CLUSTER = command("guides/lost-cluster.md", "cluster restore")
 
 if __name__ == "__main__":

@@ -43,6 +43,21 @@ class Outcome:
         return [order for order in self.orders if order.error]
 
 
+def install_engine(laptop: Laptop) -> None:
+    podman = laptop.home / "bin/podman"
+    podman.write_text(f"#!/bin/sh\n{exceptions.LAPTOP_ENGINE.format(podman=shutil.which('podman'))}\n")
+    podman.chmod(0o755)
+    laptop.environment["PRYVD_LOCAL_ENGINE"] = "podman"
+
+
+def save_journals(site: lab.Lab, folder: pathlib.Path) -> None:
+    shutil.rmtree(folder, ignore_errors=True)
+    folder.mkdir()
+    for machine in site.machines:
+        with open(folder / f"{machine.name}.log", "w") as file:
+            subprocess.run(["journalctl", "-D", machine.root / "var/log/journal", "-o", "short-precise"], stdout=file)
+
+
 def timestamp(text: str) -> float:
     return datetime.datetime.fromisoformat(text).timestamp()
 
@@ -69,10 +84,7 @@ class Stage:
         self._lost: set[Order] = set()
 
     def _install_engine(self) -> None:
-        podman = self.laptop.home / "bin/podman"
-        podman.write_text(f"#!/bin/sh\n{exceptions.LAPTOP_ENGINE.format(podman=shutil.which('podman'))}\n")
-        podman.chmod(0o755)
-        self.laptop.environment["PRYVD_LOCAL_ENGINE"] = "podman"
+        install_engine(self.laptop)
         for image, settings in IMAGES.items():
             changes = [f"--change={setting}" for setting in ["ENV PATH=/usr/local/bin:/usr/bin:/bin", *settings]]
             self.laptop.run("podman", "import", "-q", *changes, lab.OUT / f"images/{image.split(':')[0]}.tar", f"docker.io/library/{image}")
@@ -150,11 +162,7 @@ class Stage:
     def save_evidence(self) -> None:
         """Saves the journals of the machines, and the cluster's own account of what happened."""
         folder = lab.OUT / "story-logs"
-        shutil.rmtree(folder, ignore_errors=True)
-        folder.mkdir()
-        for machine in self.site.machines:
-            with open(folder / f"{machine.name}.log", "w") as file:
-                subprocess.run(["journalctl", "-D", machine.root / "var/log/journal", "-o", "short-precise"], stdout=file)
+        save_journals(self.site, folder)
         failed = [f"{datetime.datetime.fromtimestamp(order.sent)} {order.error}\n" for order in self.customer.orders() if order.error]
         (folder / "failed-orders.log").write_text("".join(failed))
         commands = "pryvd status; pryvd component list; pryvd component show shop; pryvd job list; pryvd event list"

@@ -1,0 +1,250 @@
+"""Gitea (PostgreSQL with replicas, and files) and WordPress (MariaDB and files) on the README's installation, on ext4.
+
+No setting of pryvd is changed, and both users write throughout. story/exceptions.py lists what differs from a real installation.
+STEPS="pulled_plug reboots" runs only these steps after the first day. With "upgrade", both start on the previous release.
+"""
+
+import concurrent.futures
+import contextlib
+import dataclasses
+import datetime
+import os
+import re
+import time
+from collections.abc import Callable
+
+import lab
+from apps.site import APPS, Outcome, Site
+from on_machines import OnMachines
+from story import manual
+from story.stage import REPOSITORY, save_journals, timestamp, until
+
+STEPS = ["upgrade", "restart", "pulled_plug", "pulled_plug", "pulled_plug", "reboots", "drain", "broken_update", "deleted_issue", "drill",
+         "loss_of_all_machines"]
+
+LINE = "  standby: continuous\n"
+LINES_OF_PREVIOUS_RELEASE = "  home: standby\n  standby: 10s\n"
+
+# All times are in seconds.
+FAILOVER = 10
+LOST_AT_FAILOVER = 1
+LOST_WITH_ALL_MACHINES = 300
+# How much earlier than requested a restore may end without asking.
+RESTORE_TOLERANCE = 60
+
+
+@dataclasses.dataclass(frozen=True)
+class Allowed:
+    """The harm that a step may do. By default, nothing that was acknowledged is lost, and every row has its file."""
+
+    lost_between: tuple[float, float] = (0, 0)
+    # The applications whose database may be newer than their files.
+    broken: tuple[str, ...] = ()
+    # The time, beyond the application's own start, until writes succeed again.
+    outage: float = float("inf")
+
+
+class Apps(OnMachines):
+    MEASURES = True
+
+    def test_real_applications_survive_their_bad_days(self) -> None:
+        self.steps = os.environ.get("STEPS", "").split() or STEPS
+        self.assertLessEqual(set(self.steps), set(STEPS), "STEPS names an unknown step")
+        with contextlib.ExitStack() as cleanup:
+            self.site = Site(cleanup)
+            self.laptop = self.site.laptop
+            self.unplugged: list[str] = []
+            self.own_start = dict.fromkeys(APPS, 0.0)
+            self.release = "1"
+            try:
+                violations = [text for name in ["first_day", *self.steps] for text in self.play(getattr(self, name))]
+                self.assertFalse(violations, "\n".join(violations))
+            except Exception:
+                self.save_evidence()
+                raise
+
+    def play(self, step: Callable[[], Allowed]) -> list[str]:
+        self.started = time.time()
+        allowed = step()
+        found = [line for machine in self.site.machines if machine.is_on for line in machine.fatal_lines("pryvd*")]
+        for app, outcome in self.site.finish_step(self.started).items():
+            lost_for = max(write.answered for write in outcome.lost) - min(write.answered for write in outcome.lost) if outcome.lost else 0
+            self.measured(f"{step.__name__}, {app}", f"{time.time() - self.started:.0f} s, longest outage {outcome.outage:.1f} s, "
+                          f"{len(outcome.lost)} writes of {lost_for:.1f} s lost, {len(outcome.broken)} rows without their file")
+            if step.__name__ == "restart":
+                self.own_start[app] = outcome.outage
+            found += [f"{app}: {text}" for text in self.violations_of(app, allowed, outcome)]
+        return [f"{step.__name__}: {text}" for text in found]
+
+    def violations_of(self, app: str, allowed: Allowed, outcome: Outcome) -> list[str]:
+        found = []
+        if outcome.outage > allowed.outage + self.own_start[app]:
+            found.append(f"writes failed for {outcome.outage:.1f} s, and {allowed.outage + self.own_start[app]:.1f} s are allowed")
+        start, end = allowed.lost_between
+        if lost := [write for write in outcome.lost if write.answered < start or write.sent > end]:
+            found.append(f"{len(lost)} writes are lost that should be safe; the first was {start - lost[0].answered:.1f} s too early: {lost[0]}")
+        if outcome.broken and app not in allowed.broken:
+            found.append(f"these files do not open: {outcome.broken}")
+        if allowed.outage == FAILOVER and outcome.lost:
+            first, last = self.reported_loss(app)
+            if unreported := [write for write in outcome.lost if write.answered < first or write.sent > last + 1]:
+                found.append(f"the reported interval from {first} to {last} does not cover {unreported[0]}")
+        return found
+
+    def first_day(self) -> Allowed:
+        if "upgrade" in self.steps:
+            self.laptop.install("released")
+            for app in APPS:
+                self.site.edit(app, LINE, LINES_OF_PREVIOUS_RELEASE)
+        self.laptop.pryvd(*manual.CREATE, "--yes")
+        self.laptop.pryvd(*manual.ENABLE_HTTPS, *self.site.authority_options, "--yes")
+        for app in APPS:
+            self.apply(app)
+        self.laptop.pryvd(*manual.SET_UP_BACKUPS, REPOSITORY)
+        self.site.create_accounts()
+        self.site.start_users()
+        self.started = time.time()
+        return Allowed()
+
+    def upgrade(self) -> Allowed:
+        """Installs this release, and then moves both projects with their data to a continuous standby."""
+        self.laptop.install("new")
+        self.laptop.pryvd(*manual.UPGRADE, "--yes")
+        for app in APPS:
+            self.site.edit(app, LINES_OF_PREVIOUS_RELEASE, LINE)
+            self.apply(app)
+        self.wait_for_standbys()
+        return Allowed()
+
+    def restart(self) -> Allowed:
+        """Measures how long the applications need to start."""
+        for app in APPS:
+            self.laptop.pryvd("component", "restart", f"{app}/0", "--yes")
+        return Allowed()
+
+    def pulled_plug(self) -> Allowed:
+        """Switches off the next machine, beginning with one that has files, and switches it on when both users write again."""
+        self.wait_for_standbys()
+        homes = [self.site.instance(app)["node"] for app in APPS]
+        machine = min(self.site.machines, key=lambda item: (self.unplugged.count(item.name), -homes.count(item.name)))
+        self.unplugged.append(machine.name)
+        self.started = time.time()
+        self.site.provider.pull_the_plug(machine)
+        unplugged = time.time()
+        self.site.wait_for_uploads(unplugged)
+        self.site.provider.power_on(machine)
+        if homes[APPS.index("gitea")] == machine.name:
+            self.recover_lost_attachments()
+        return Allowed(lost_between=(self.started - LOST_AT_FAILOVER, unplugged), broken=("gitea",), outage=FAILOVER)
+
+    def reboots(self) -> Allowed:
+        self.wait_for_standbys()
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            roll = pool.submit(self.laptop.pryvd, *manual.REBOOT, "--yes")
+            while concurrent.futures.wait([roll], timeout=0.2).not_done:
+                self.site.provider.complete_reboots()
+            roll.result()
+        return Allowed()
+
+    def drain(self) -> Allowed:
+        self.wait_for_standbys()
+        node = self.site.instance("blog")["node"]
+        self.laptop.pryvd(*manual.DRAIN, node, "--yes")
+        self.assertNotEqual(node, self.site.instance("blog")["node"])
+        self.laptop.pryvd(*manual.UNDRAIN, node)
+        return Allowed()
+
+    def broken_update(self) -> Allowed:
+        """Deploys a good version of both applications, and then a version of WordPress that exits."""
+        self.release = "2"
+        for app in APPS:
+            self.site.edit(app, 'RELEASE: "1"', 'RELEASE: "2"')
+            self.apply(app)
+        self.site.edit("blog", 'RELEASE: "2"', 'RELEASE: "3"')
+        self.site.edit("blog", "    image: wordpress:6.1\n", '    image: wordpress:6.1\n    command: ["false"]\n')
+        self.assertIn("rolled back", self.apply("blog", code=1))
+        self.site.wait_for_uploads(time.time())
+        self.assert_release()
+        return Allowed()
+
+    def deleted_issue(self) -> Allowed:
+        self.wait_for_standbys()
+        self.wait_for_archive(0)
+        before = int(time.time())
+        self.site.gitea("DELETE", "repos/ana/notes/issues/1")
+        self.wait_for_archive(before)
+        restore = [word.replace("shop", "gitea") for word in manual.RESTORE_AT]
+        self.laptop.pryvd(*restore, datetime.datetime.fromtimestamp(before).strftime("%F %T"), "--yes")
+        restored = time.time()
+        until("the issue is back", lambda: self.site.gitea("GET", "repos/ana/notes/issues/1"))
+        return Allowed(lost_between=(before - RESTORE_TOLERANCE, restored))
+
+    def drill(self) -> Allowed:
+        spare = self.site.provider.install(4)
+        self.laptop.pryvd(*(word.replace("spare", spare.name) for word in manual.DRILL), "--yes")
+        for service in ("blog/wordpress", "gitea-drill/server"):
+            self.assertEqual(self.release, self.laptop.pryvd("--context", "prod-drill", "exec", service, "--", "sh", "-c", "echo $RELEASE").strip())
+        self.site.provider.pull_the_plug(spare)
+        return Allowed()
+
+    def loss_of_all_machines(self) -> Allowed:
+        """Nobody has made a backup by hand, and there has been no night yet."""
+        self.wait_for_archive(time.time())
+        for machine in self.site.machines:
+            self.site.provider.pull_the_plug(machine)
+        lost = time.time()
+        self.site.rent(4, 5, 6)
+        self.laptop.pryvd(*manual.RESTORE_CLUSTER, "--yes")
+        self.site.wait_for_uploads(time.time())
+        self.assert_release()
+        return Allowed(lost_between=(lost - LOST_WITH_ALL_MACHINES, lost), broken=("gitea",))
+
+    def apply(self, app: str, code: int = 0) -> str:
+        self.laptop.folder = self.laptop.home / app
+        try:
+            return self.laptop.pryvd(*manual.DEPLOY, "--yes", code=code)
+        finally:
+            self.laptop.folder = self.laptop.home
+
+    def assert_release(self) -> None:
+        for service in ("blog/wordpress", "gitea/server"):
+            self.assertEqual(self.release, self.laptop.pryvd("exec", service, "--", "sh", "-c", "echo $RELEASE").strip())
+
+    def recover_lost_attachments(self) -> None:
+        listing = until("the old machine has set its data aside", lambda: self.laptop.json("data", "lost", "gitea"))
+        for file in listing["files"]:
+            if file["missing"] and "/attachments/" in file["path"]:
+                self.laptop.pryvd("data", "lost", "gitea", "--recover", file["path"])
+
+    def reported_loss(self, app: str) -> tuple[float, float]:
+        events = [event for event in self.laptop.json("event", "list", "--limit", "1000")["events"] if f"{app}/0" in event["subject"]]
+        first, last = max(re.findall(r"Writes between (.+?) UTC and (.+?) UTC", str(events)))
+        return timestamp(f"{first}+00:00"), timestamp(f"{last}+00:00")
+
+    def wait_for_standbys(self) -> None:
+        """Waits until both standbys are on snapshot storage and current, and the database has its followers."""
+        since = time.time()
+
+        def is_ready(app: str) -> bool:
+            instance = self.site.instance(app)
+            standby = instance["standby"]
+            nodes = [machine for machine in self.site.machines if standby and machine.name in (instance["node"], standby["node"])]
+            has_storage = all(machine.has(f"/var/lib/pryvd/homes/.storage/{app}/image") for machine in nodes)
+            return bool(standby and standby["moment"] and timestamp(standby["moment"]) > since and has_storage)
+
+        until("both standbys are current", lambda: all(map(is_ready, APPS)), patience=300)
+        replicas = lambda: self.laptop.json("component", "show", "gitea")["component"]["instances"]
+        until("both followers are in sync", lambda: [item["in_sync"] and not item["missing"] for item in replicas() if item["role"] == "follower"] == [True, True])
+
+    def wait_for_archive(self, moment: float) -> None:
+        def is_archived() -> bool:
+            return any(copy["role"] == "archive" and timestamp(copy["time"]) > moment for copy in self.laptop.json("data", "list", "gitea/db")["copies"])
+
+        until("the WAL is archived", is_archived, pace=3)
+
+    def save_evidence(self) -> None:
+        folder = lab.OUT / "apps-logs"
+        save_journals(self.site.lab, folder)
+        commands = "pryvd status; pryvd component list; pryvd job list; pryvd event list --limit 1000; pryvd logs blog -t; pryvd logs gitea -t"
+        self.laptop.run("sh", "-c", f"cp *.jsonl {folder}; ({commands}) >{folder}/cluster.log 2>&1; true")
+        print(f"The logs are in {folder}.", flush=True)
