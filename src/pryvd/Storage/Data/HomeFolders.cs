@@ -271,14 +271,16 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
     /// </summary>
     public static void AllowTraversal(string data, params ReadOnlySpan<string> below)
     {
-        foreach (var file in new DirectoryInfo(data).GetFiles())
+        foreach (var entry in new DirectoryInfo(data).GetFileSystemInfos().Where(entry => entry is FileInfo || !Shared.Contains(entry.Name)))
         {
-            file.UnixFileMode &= UnixFileMode.UserRead | UnixFileMode.UserWrite;
-        }
-
-        foreach (var folder in new DirectoryInfo(data).GetDirectories().Where(d => !Shared.Contains(d.Name)))
-        {
-            folder.UnixFileMode &= OwnerOnly;
+            try
+            {
+                entry.UnixFileMode &= entry is FileInfo ? UnixFileMode.UserRead | UnixFileMode.UserWrite : OwnerOnly;
+            }
+            catch (IOException failure) when (failure is FileNotFoundException or DirectoryNotFoundException)
+            {
+                // Other tasks create and delete temporary files here.
+            }
         }
 
         MakeTraversable(data);

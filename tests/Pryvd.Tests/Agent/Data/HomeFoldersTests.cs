@@ -25,6 +25,24 @@ public sealed class HomeFoldersTests : IDisposable
     private HomeFolders Folders => new(Paths, "cluster-1", TimeProvider.System);
 
     [Fact]
+    public async Task Temporary_files_may_vanish_while_the_data_folder_is_made_traversable()
+    {
+        var paths = Enumerable.Range(0, 2_000).Select(number => $"{_folder.Path}/{number}.tmp").ToList();
+        paths.ForEach(path => File.WriteAllText(path, ""));
+        var kept = $"{_folder.Path}/kept";
+        await File.WriteAllTextAsync(kept, "");
+
+        var deletion = Task.Run(() => paths.ForEach(File.Delete));
+        do
+        {
+            HomeFolders.AllowTraversal(_folder.Path);
+        } while (!deletion.IsCompleted);
+
+        await deletion;
+        Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(kept));
+    }
+
+    [Fact]
     public void A_home_is_created_once_and_found_again_for_the_same_assignment()
     {
         var assignment = Make.Assignment(Make.Core0, 7);
