@@ -202,7 +202,7 @@ class Apps(OnMachines):
     def apply(self, app: str, code: int = 0) -> str:
         self.laptop.folder = self.laptop.home / app
         try:
-            return self.laptop.pryvd(*manual.DEPLOY, "--yes", code=code)
+            return self.laptop.pryvd(*manual.APPLY, "--yes", code=code)
         finally:
             self.laptop.folder = self.laptop.home
 
