@@ -28,7 +28,10 @@ public sealed class ContinuousStandbyTests(ITestOutputHelper output) : StandbyDa
         await RequireNewerAsync(pair, Now);
         Assert.True(File.Exists(ImageOn(pair.Home)) && File.Exists(ImageOn(pair.Standby)), "a node has no snapshot storage");
         Assert.Equal(2, (await File.ReadAllLinesAsync($"{HomeOn(pair.Home)}/starts")).Length);
-        Assert.Equal(Enumerable.Range(1, Read().Count).Take(50).Select(number => (long)number), Read().Take(50).Select(line => line.Number));
+        Assert.Equal(
+            Enumerable.Range(1, Read().Count).Take(50).Select(number => (long)number),
+            Read().Take(50).Select(line => line.Number)
+        );
         Assert.Distinct(Read().Select(line => line.Number));
 
         // The standby cannot receive this file, because the daemon is gone.
@@ -47,9 +50,16 @@ public sealed class ContinuousStandbyTests(ITestOutputHelper output) : StandbyDa
         Assert.InRange(first.AtMs - last.AtMs, 0, 45_000);
 
         // A reboot has unmounted the storage.
-        Shell.Run(pair.Home.Habitat.CommandPrefix[0], [.. pair.Home.Habitat.CommandPrefix.Skip(1), "umount", Path.GetDirectoryName(HomeOn(pair.Home))!]);
+        Shell.Run(
+            pair.Home.Habitat.CommandPrefix[0],
+            [.. pair.Home.Habitat.CommandPrefix.Skip(1), "umount", Path.GetDirectoryName(HomeOn(pair.Home))!]
+        );
         await pair.Home.StartAsync();
-        await Until.Holds("the old data is retired", () => Task.FromResult(Directory.GetDirectories($"{pair.Home.DataDir}/homes/{Name}", "0.moved-*").Length == 1), Timeout);
+        await Until.Holds(
+            "the old data is retired",
+            () => Task.FromResult(Directory.GetDirectories($"{pair.Home.DataDir}/homes/{Name}", "0.moved-*").Length == 1),
+            Timeout
+        );
         await RecoverUploadAsync(pair.Standby);
 
         await ApplyCounterAsync("");
@@ -111,7 +121,8 @@ public sealed class ContinuousStandbyTests(ITestOutputHelper output) : StandbyDa
 
         await Until.Holds(
             "the alert is raised",
-            async () => (await Any.CliJson("alert", "list")).Out is var alerts
+            async () =>
+                (await Any.CliJson("alert", "list")).Out is var alerts
                 && alerts.Contains("snapshot_storage_failed", StringComparison.Ordinal)
                 && alerts.Contains("Free space there", StringComparison.Ordinal),
             Timeout
@@ -132,7 +143,8 @@ public sealed class ContinuousStandbyTests(ITestOutputHelper output) : StandbyDa
     private static string HomeOn(Node node) => $"{node.DataDir}/homes/{Name}/0";
 
     private static int Pauses(Node node) =>
-        File.ReadLines($"{node.DataDir}/guard/guard.log").Count(line => line.Contains("were paused for", StringComparison.Ordinal));
+        File.ReadLines($"{node.DataDir}/guard/guard.log")
+            .Count(line => line.Contains("were paused for", StringComparison.Ordinal));
 
     private Habitat OnExt4(int megabytes = 8_000)
     {
@@ -174,7 +186,11 @@ public sealed class ContinuousStandbyTests(ITestOutputHelper output) : StandbyDa
                 .Select(line => line.Split(' '))
                 .Where(fields => fields is [_, _, { Length: > 1 }])
                 .Select(fields =>
-                    (long.Parse(fields[0], CultureInfo.InvariantCulture), long.Parse(fields[1], CultureInfo.InvariantCulture), fields[2])
+                    (
+                        long.Parse(fields[0], CultureInfo.InvariantCulture),
+                        long.Parse(fields[1], CultureInfo.InvariantCulture),
+                        fields[2]
+                    )
                 ),
         ];
 }

@@ -37,7 +37,9 @@ public sealed class BtrfsChangeTests
         [
             ("mapped write", () => view.Write(8, random.NextInt64())),
             ("second mapped write", () => view.Write(8, random.NextInt64())),
-            ("overwrite with the same time", () => Shell("t=$(stat -c %y $1); printf x | dd of=$1 conv=notrunc status=none; touch -d \"$t\" $1")),
+            ("overwrite with the same time", () =>
+                Shell("t=$(stat -c %y $1); printf x | dd of=$1 conv=notrunc status=none; touch -d \"$t\" $1")
+            ),
             ("append", () => File.AppendAllText(AnyFile(), "more")),
             ("mode", () => Shell("chmod 600 $1")),
             ("owner", () => Shell("chown 12:34 $1")),
@@ -65,7 +67,11 @@ public sealed class BtrfsChangeTests
         await lab.RoundAsync();
         Assert.Equal("", lab.CompareWith(lab.Home));
 
-        string AnyFile() => random.GetItems(Directory.GetFiles($"{lab.Home}/top/{random.Next(8, Folders)}/inner").Order(StringComparer.Ordinal).ToArray(), 1)[0];
+        string AnyFile() =>
+            random.GetItems(
+                Directory.GetFiles($"{lab.Home}/top/{random.Next(8, Folders)}/inner").Order(StringComparer.Ordinal).ToArray(),
+                1
+            )[0];
 
         void Shell(string script) => SnapshotLab.Run("sh", "-ec", script, "sh", AnyFile());
 
@@ -87,5 +93,6 @@ public sealed class BtrfsChangeTests
         }
     }
 
-    private static bool HasUntrustedTime(Pryvd.Snapshots.TreeEntry entry) => entry.Changed == 0 || entry.Children.Any(HasUntrustedTime);
+    private static bool HasUntrustedTime(Pryvd.Snapshots.TreeEntry entry) =>
+        entry.Changed == 0 || entry.Children.Any(HasUntrustedTime);
 }

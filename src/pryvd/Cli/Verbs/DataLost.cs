@@ -42,7 +42,10 @@ internal static class DataLost
                 Copy = call.Value(from) ?? "",
                 Recover = { call.Value(recover) ?? [] },
             };
-            var reply = await call.Once(options => call.Daemon.Data.FindLostFilesAsync(request, options), Call.DefaultLongTimeout);
+            var reply = await call.Once(
+                options => call.Daemon.Data.FindLostFilesAsync(request, options),
+                Call.DefaultLongTimeout
+            );
             Print(call, reply, isRecovered: request.Recover.Count > 0);
         });
     }
@@ -53,7 +56,12 @@ internal static class DataLost
         foreach (var file in reply.Files)
         {
             var state = file.Missing ? "missing" : "differs";
-            table.Row(isRecovered ? "recovered" : state, Quantities.FormatApproximateSize(file.Bytes), call.Output.Time(file.WrittenMs), Visible.Sanitize(file.Path));
+            table.Row(
+                isRecovered ? "recovered" : state,
+                Quantities.FormatApproximateSize(file.Bytes),
+                call.Output.Time(file.WrittenMs),
+                Visible.Sanitize(file.Path)
+            );
         }
 
         var json = new JsonObject
@@ -78,7 +86,10 @@ internal static class DataLost
 
         if (!isRecovered && reply.Files.Any(file => file.Missing))
         {
-            Report.Note(call.Terminal, $"these files are in copy {reply.Copy} on {reply.Node}. Add '--recover PATH' to bring back a missing file, or those in a folder.");
+            Report.Note(
+                call.Terminal,
+                $"these files are in copy {reply.Copy} on {reply.Node}. Add '--recover PATH' to bring back a missing file, or those in a folder."
+            );
         }
     }
 }

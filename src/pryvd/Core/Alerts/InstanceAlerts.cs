@@ -152,7 +152,9 @@ internal static class InstanceAlerts
             var delayMs = shutDown[false]
                 .Max(assignment =>
                     Math.Max(
-                        Operations.FailoverJob.IsUnderWay(state, assignment) ? 0 : Standbys.FailoverDelay(state, assignment).TotalMilliseconds,
+                        Operations.FailoverJob.IsUnderWay(state, assignment)
+                            ? 0
+                            : Standbys.FailoverDelay(state, assignment).TotalMilliseconds,
                         Health.HealthTiming.WaitFor(assignment.LongLease.MaxTtl).TotalMilliseconds
                     )
                 );

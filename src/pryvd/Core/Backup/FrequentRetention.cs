@@ -20,7 +20,12 @@ public static class FrequentRetention
         {
             var newest = series.Where(copy => copy is { IsIncomplete: false, IsPointInTime: not false }).MaxBy(copy => copy.Time);
             long? previousHour = null;
-            foreach (var copy in series.Where(copy => copy.IsFrequent).OrderBy(copy => copy.Time).ThenBy(copy => copy.Id, StringComparer.Ordinal))
+            foreach (
+                var copy in series
+                    .Where(copy => copy.IsFrequent)
+                    .OrderBy(copy => copy.Time)
+                    .ThenBy(copy => copy.Id, StringComparer.Ordinal)
+            )
             {
                 var hour = copy.Time.UtcTicks / TimeSpan.TicksPerHour;
                 var kept = hour == previousHour || copy.IsIncomplete ? AllKept : HourlyKept;

@@ -29,7 +29,14 @@ public static class Retention
         IReadOnlyList<StoredBackup> copies,
         BackupSubjects subjects,
         DateTimeOffset now
-    ) => keep.Length == 0 ? [] : [.. AllSeries(keep, copies, subjects).SelectMany(series => series.Thin(now)), .. FrequentRetention.Expired(copies, now)];
+    ) =>
+        keep.Length == 0
+            ? []
+            :
+            [
+                .. AllSeries(keep, copies, subjects).SelectMany(series => series.Thin(now)),
+                .. FrequentRetention.Expired(copies, now),
+            ];
 
     /// <summary>Predicts when each backup will be deleted, by simulating the future scheduled backups.</summary>
     /// <param name="settings">The retention policy and the schedule.</param>

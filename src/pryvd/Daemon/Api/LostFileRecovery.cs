@@ -29,13 +29,23 @@ internal sealed class LostFileRecovery(ClusterSession session, CancellationToken
     /// <exception cref="RpcException">There is no such copy or file, or a node has failed.</exception>
     public async Task<LostFilesReply> RunAsync(LostFilesRequest request)
     {
-        if (!InstanceId.TryParse(request.Instance, out var instance) || State.Running.Assignments.Find(instance) is not { } assignment)
+        if (
+            !InstanceId.TryParse(request.Instance, out var instance)
+            || State.Running.Assignments.Find(instance) is not { } assignment
+        )
         {
-            throw Errors.NotFound($"There is no instance '{Clip.To(request.Instance, Names.MaxName)}'. 'pryvd component list' shows all.");
+            throw Errors.NotFound(
+                $"There is no instance '{Clip.To(request.Instance, Names.MaxName)}'. 'pryvd component list' shows all."
+            );
         }
 
         var (copy, snapshotMs) = await FindCopyAsync(instance, request.Copy);
-        var opening = new StreamOpening { Replica = $"{instance}", Since = copy.Id, TimeMs = Math.Max(0, snapshotMs - ClockMarginMs) };
+        var opening = new StreamOpening
+        {
+            Replica = $"{instance}",
+            Since = copy.Id,
+            TimeMs = Math.Max(0, snapshotMs - ClockMarginMs),
+        };
         var (old, live) = (Connect(copy.Node, opening), Connect(assignment.Node, opening));
         var written = await ExchangeAsync(old, LostFileStreams.List, []);
         var files = await ExchangeAsync(live, LostFileStreams.Compare, written);
@@ -52,13 +62,16 @@ internal sealed class LostFileRecovery(ClusterSession session, CancellationToken
             Count = files.Count,
             Files =
             {
-                files.OrderByDescending(file => file.IsMissing).Take(MaxListed).Select(file => new LostFileInfo
-                {
-                    Path = file.DisplayPath,
-                    Bytes = file.Length,
-                    WrittenMs = file.Written / NanosPerMs,
-                    Missing = file.IsMissing,
-                }),
+                files
+                    .OrderByDescending(file => file.IsMissing)
+                    .Take(MaxListed)
+                    .Select(file => new LostFileInfo
+                    {
+                        Path = file.DisplayPath,
+                        Bytes = file.Length,
+                        WrittenMs = file.Written / NanosPerMs,
+                        Missing = file.IsMissing,
+                    }),
             },
         };
     }
@@ -73,7 +86,10 @@ internal sealed class LostFileRecovery(ClusterSession session, CancellationToken
             return missing;
         }
 
-        var reason = named.Count > 0 ? "The live data has another version of it, which is never overwritten" : "'pryvd data lost' lists the paths";
+        var reason =
+            named.Count > 0
+                ? "The live data has another version of it, which is never overwritten"
+                : "'pryvd data lost' lists the paths";
         throw Errors.NotFound($"Nothing was recovered, because no file is missing at '{Clip.To(path, 256)}'. {reason}.");
     }
 
@@ -81,7 +97,9 @@ internal sealed class LostFileRecovery(ClusterSession session, CancellationToken
     {
         if (result.Exit is not { ExitCode: 0 })
         {
-            var reason = result.Failure is { } failure ? ConnectionFailure.Reason(failure) : result.Exit?.LastWords ?? "it was interrupted";
+            var reason = result.Failure is { } failure
+                ? ConnectionFailure.Reason(failure)
+                : result.Exit?.LastWords ?? "it was interrupted";
             throw Errors.Conflict($"The lost files could not be handled on node {node.Name}: {reason}");
         }
     }
@@ -112,8 +130,14 @@ internal sealed class LostFileRecovery(ClusterSession session, CancellationToken
         }
 
         var silent = list.Unlisted.Where(node => node.Reason == UnlistedReason.NoAnswer).Select(node => node.Name).ToList();
-        var remedy = silent.Count > 0 ? $"Try again when {string.Join(", ", silent)} is back" : $"'pryvd data list {instance}' shows all copies";
-        var what = id.Length > 0 ? $"a retired copy '{Clip.To(id, Names.MaxName)}' of {instance}" : $"data that {instance} left behind at a failover";
+        var remedy =
+            silent.Count > 0
+                ? $"Try again when {string.Join(", ", silent)} is back"
+                : $"'pryvd data list {instance}' shows all copies";
+        var what =
+            id.Length > 0
+                ? $"a retired copy '{Clip.To(id, Names.MaxName)}' of {instance}"
+                : $"data that {instance} left behind at a failover";
         throw Errors.NotFound($"No reachable node has {what}. {remedy}.");
     }
 
@@ -123,7 +147,10 @@ internal sealed class LostFileRecovery(ClusterSession session, CancellationToken
     private async Task<List<LostFile>> ExchangeAsync(HomeSource node, string step, List<LostFile> files)
     {
         var output = new MemoryStream();
-        Require(node, await node.ConnectAsync(step, step == LostFileStreams.List ? Stream.Null : Serialize(files), output, cancel));
+        Require(
+            node,
+            await node.ConnectAsync(step, step == LostFileStreams.List ? Stream.Null : Serialize(files), output, cancel)
+        );
         return LostFile.ReadAll(new MemoryStream(output.ToArray()));
     }
 

@@ -36,7 +36,12 @@ internal sealed record SnapshotStorage(string Folder)
     /// <summary>Lists the storage of all components, including storage that is still being filled.</summary>
     public static IReadOnlyList<SnapshotStorage> All(string homes) =>
         Directory.Exists($"{homes}/{FilesName}")
-            ? [.. Directory.GetDirectories($"{homes}/{FilesName}").Select(files => new SnapshotStorage($"{homes}/{Path.GetFileName(files)}"))]
+            ?
+            [
+                .. Directory
+                    .GetDirectories($"{homes}/{FilesName}")
+                    .Select(files => new SnapshotStorage($"{homes}/{Path.GetFileName(files)}")),
+            ]
             : [];
 
     /// <summary>Returns the storage that contains the path, or null.</summary>

@@ -142,7 +142,9 @@ internal sealed class BackupWriter(Repository repository, Action<string> report)
 
     /// <summary>Lists only the ids, because reading the records of thousands of backups takes seconds.</summary>
     private async Task<bool> IsStoredAsync(string id, CancellationToken cancel) =>
-        Array.Exists(await new BackupCatalog(repository).ListIdsAsync(cancel), stored => stored.StartsWith(id, StringComparison.Ordinal));
+        Array.Exists(await new BackupCatalog(repository).ListIdsAsync(cancel), stored =>
+            stored.StartsWith(id, StringComparison.Ordinal)
+        );
 
     private void RecordParent(BackupTaskSpec task, string id)
     {

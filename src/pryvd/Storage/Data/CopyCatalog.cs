@@ -70,7 +70,10 @@ internal sealed partial class CopyCatalog(AgentPaths paths, string clusterId, No
     }
 
     public static IEnumerable<string> ComponentFolders(AgentPaths paths) =>
-        Subfolders(paths.Homes).Where(folder => Path.GetFileName(folder) is not ("lost+found" or AgentPaths.SnapshotReferencesName or SnapshotStorage.FilesName));
+        Subfolders(paths.Homes)
+            .Where(folder =>
+                Path.GetFileName(folder) is not ("lost+found" or AgentPaths.SnapshotReferencesName or SnapshotStorage.FilesName)
+            );
 
     /// <summary>Lists all copies of instance data on this node, without their sizes.</summary>
     /// <exception cref="IOException">The <c>homes</c> folder cannot be read.</exception>

@@ -42,7 +42,10 @@ internal sealed class CopyRetention(CopyCatalog catalog)
     {
         // Snapshot storage gives its free space back to a disk that is short of space, but only after a while.
         var disk = new DriveInfo(paths.Homes);
-        var inStorage = SnapshotStorage.All(paths.Homes).Where(storage => storage.IsMounted).Sum(storage => storage.Measure().SpareBytes);
+        var inStorage = SnapshotStorage
+            .All(paths.Homes)
+            .Where(storage => storage.IsMounted)
+            .Sum(storage => storage.Measure().SpareBytes);
         return CopyPolicy.IsShortForHistory(disk.AvailableFreeSpace + inStorage, disk.TotalSize);
     }
 

@@ -271,7 +271,11 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
     /// </summary>
     public static void AllowTraversal(string data, params ReadOnlySpan<string> below)
     {
-        foreach (var entry in new DirectoryInfo(data).GetFileSystemInfos().Where(entry => entry is FileInfo || !Shared.Contains(entry.Name)))
+        foreach (
+            var entry in new DirectoryInfo(data)
+                .GetFileSystemInfos()
+                .Where(entry => entry is FileInfo || !Shared.Contains(entry.Name))
+        )
         {
             try
             {

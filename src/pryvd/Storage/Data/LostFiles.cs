@@ -99,7 +99,10 @@ internal static class LostFiles
             var live = parent?.Stat(names[^1]);
             if (live is null || (live.Length, live.Written / NanosPerMs) != (file.Length, file.Written / NanosPerMs))
             {
-                yield return file with { IsMissing = live is null };
+                yield return file with
+                {
+                    IsMissing = live is null,
+                };
             }
         }
     }
@@ -112,7 +115,10 @@ internal static class LostFiles
         foreach (var file in files)
         {
             var names = NamesOf(file.Path);
-            using var content = new FileStream(root.OpenBelow(names) ?? throw new IOException("a file has disappeared"), FileAccess.Read);
+            using var content = new FileStream(
+                root.OpenBelow(names) ?? throw new IOException("a file has disappeared"),
+                FileAccess.Read
+            );
             writer.Write(true);
             writer.Write(file.Path);
             for (var depth = 0; depth < names.Length; depth++)
@@ -156,7 +162,10 @@ internal static class LostFiles
             {
                 Copy(reader.BaseStream, content, length);
                 owners[^1].Apply(content.SafeFileHandle);
-                File.SetLastWriteTimeUtc(content.SafeFileHandle, DateTime.UnixEpoch.AddTicks(written / TimeSpan.NanosecondsPerTick));
+                File.SetLastWriteTimeUtc(
+                    content.SafeFileHandle,
+                    DateTime.UnixEpoch.AddTicks(written / TimeSpan.NanosecondsPerTick)
+                );
                 DurableFile.Flush(content.SafeFileHandle, home);
                 if (!parent.TryLink(TemporaryName, parent, names[^1]))
                 {
@@ -177,7 +186,11 @@ internal static class LostFiles
     private static string[] NamesOf(string path)
     {
         var names = path.Split('/');
-        var isValid = !IsOwn(names[0]) && Array.TrueForAll(names, name => name is not ("" or "." or "..") && !name.Any(letter => letter is '\0' or > '\xff'));
+        var isValid =
+            !IsOwn(names[0])
+            && Array.TrueForAll(names, name =>
+                name is not ("" or "." or "..") && !name.Any(letter => letter is '\0' or > '\xff')
+            );
         return isValid ? names : throw new InvalidDataException("A file has an invalid name.");
     }
 
@@ -220,7 +233,8 @@ internal static class LostFiles
     {
         public static Ownership From(DiskEntry stat) => new(stat.User, stat.Group, stat.Mode & PermissionBits);
 
-        public static Ownership Read(BinaryReader reader) => new(reader.ReadUInt32(), reader.ReadUInt32(), reader.ReadUInt32() & PermissionBits);
+        public static Ownership Read(BinaryReader reader) =>
+            new(reader.ReadUInt32(), reader.ReadUInt32(), reader.ReadUInt32() & PermissionBits);
 
         public void Write(BinaryWriter writer)
         {

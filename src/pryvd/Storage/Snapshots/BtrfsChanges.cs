@@ -31,7 +31,18 @@ internal static class BtrfsChanges
         var (inodes, buffer) = (new HashSet<ulong>(), new byte[ResultOffset + ResultBytes]);
         for (var next = 0L; ; )
         {
-            ReadOnlySpan<long> key = [ownSubvolume, next, LastInode, 0, unlimited, generation + 1, unlimited, allTypes, int.MaxValue];
+            ReadOnlySpan<long> key =
+            [
+                ownSubvolume,
+                next,
+                LastInode,
+                0,
+                unlimited,
+                generation + 1,
+                unlimited,
+                allTypes,
+                int.MaxValue,
+            ];
             buffer.AsSpan(0, ResultOffset).Clear();
             MemoryMarshal.AsBytes(key).CopyTo(buffer);
             MemoryMarshal.Write(buffer.AsSpan(ResultOffset - sizeof(long)), (long)ResultBytes);

@@ -55,7 +55,10 @@ internal sealed class ManifestFile
             var manifest = new StoredManifest(reader.ReadString(), Manifests.Read(reader, ManifestDetail.Local, store));
             Array.ForEach(StoredDigests, detail => Manifests.SetDigest(manifest.Root, detail, reader.ReadString()));
             return reader.BaseStream.Position < reader.BaseStream.Length
-                ? manifest with { Version = (Guid.Parse(reader.ReadString()), reader.ReadInt64()) }
+                ? manifest with
+                {
+                    Version = (Guid.Parse(reader.ReadString()), reader.ReadInt64()),
+                }
                 : manifest;
         }
         catch (Exception failure) when (IsUnusable(failure))

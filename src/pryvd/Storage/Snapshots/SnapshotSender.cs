@@ -183,7 +183,8 @@ internal sealed class SnapshotSender(string folder, SourceState state, string bo
             {
                 Tracker = tracker,
                 ChangedInodes =
-                    SubvolumeVersion.Read(state.PreviousSnapshot) is { } before && before.Origin == SubvolumeVersion.Read(snapshot)?.Origin
+                    SubvolumeVersion.Read(state.PreviousSnapshot) is { } before
+                    && before.Origin == SubvolumeVersion.Read(snapshot)?.Origin
                         ? BtrfsChanges.FindAfter(current.Handle, before.Created)
                         : null,
                 Excluded = Excluded,

@@ -72,7 +72,12 @@ internal sealed class TreeDiff(Action<TreeChange> emit, Func<DiskFolder, uint, l
     /// <exception cref="IOException">A file cannot be read.</exception>
     public PassResult Run(DiskFolder root, TreeEntry known, TreeEntry copy)
     {
-        var scanner = new TreeScanner(settledBefore, Threads, cancel) { Excluded = Excluded, MaxEntries = MaxEntries, ChangedInodes = ChangedInodes };
+        var scanner = new TreeScanner(settledBefore, Threads, cancel)
+        {
+            Excluded = Excluded,
+            MaxEntries = MaxEntries,
+            ChangedInodes = ChangedInodes,
+        };
         var found = scanner.Scan(root, known);
         var manifest = IsSame(found, copy) ? known : VisitFolder(root, "", found, copy);
         var isQuiet = !scanner.SawChange && !_sawChange;

@@ -42,7 +42,9 @@ public sealed class AutomaticFailoversTests
         Assert.Equal(expectedMs, Enumerable.Range(5, 200).Select(seconds => seconds * 1_000).First(IsDue));
 
         bool IsDue(int silenceMs) =>
-            AutomaticFailovers.Due(world.State, _ => TimeSpan.FromMilliseconds(silenceMs), _ => copy, lastContactMs + silenceMs).Any();
+            AutomaticFailovers
+                .Due(world.State, _ => TimeSpan.FromMilliseconds(silenceMs), _ => copy, lastContactMs + silenceMs)
+                .Any();
     }
 
     [Fact]

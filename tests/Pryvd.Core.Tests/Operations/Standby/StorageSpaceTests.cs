@@ -41,7 +41,10 @@ public sealed class StorageSpaceTests
             var (used, initial) = (random.NextInt64(size), size);
             for (var steps = 0; Space(size, used, disk).NextSize() is var next && next != size; size = next)
             {
-                Assert.True(++steps < 1_000 && next > used, $"{used} bytes in {initial} on {disk} reach {next} after {steps} steps");
+                Assert.True(
+                    ++steps < 1_000 && next > used,
+                    $"{used} bytes in {initial} on {disk} reach {next} after {steps} steps"
+                );
             }
 
             Assert.True(size >= initial || disk - initial < disk / 5, $"{initial} bytes shrank on a disk of {disk}");

@@ -26,10 +26,16 @@ public sealed class LostFilesTests : IDisposable
         File.WriteAllText($"{Old}/database", "old");
         File.WriteAllText($"{Old}/{HomeMarker.FileName}", "{}");
         File.WriteAllText($"{Live}/database", "newer");
-        File.SetUnixFileMode($"{Old}/uploads", UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute | UnixFileMode.GroupRead);
+        File.SetUnixFileMode(
+            $"{Old}/uploads",
+            UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute | UnixFileMode.GroupRead
+        );
 
         var lost = LostFiles.Compare(Live, LostFiles.List(Old, sinceMs: 0)).ToList();
-        Assert.Equal([("database", false), ("uploads/2027/café.png", true), ("uploads/empty", true)], lost.Select(file => (file.DisplayPath, file.IsMissing)));
+        Assert.Equal(
+            [("database", false), ("uploads/2027/café.png", true), ("uploads/empty", true)],
+            lost.Select(file => (file.DisplayPath, file.IsMissing))
+        );
         Assert.Empty(LostFiles.List(Old, DateTimeOffset.UtcNow.AddMinutes(1).ToUnixTimeMilliseconds()));
 
         Recover(lost.FindAll(file => file.IsMissing));

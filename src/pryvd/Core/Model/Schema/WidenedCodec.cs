@@ -9,7 +9,8 @@ namespace Pryvd.Model.Schema;
 /// <param name="codec">The codec to wrap.</param>
 /// <param name="isLegacyCompatible">Returns true if older nodes accept the stored value.</param>
 /// <param name="since">The version of the Raft command set that the additional values require.</param>
-internal sealed class WidenedCodec<T>(FieldCodec<T> codec, Func<JsonElement, bool> isLegacyCompatible, uint since = 4) : FieldCodec<T>
+internal sealed class WidenedCodec<T>(FieldCodec<T> codec, Func<JsonElement, bool> isLegacyCompatible, uint since = 4)
+    : FieldCodec<T>
 {
     public override ValueSchema Schema => codec.Schema;
 

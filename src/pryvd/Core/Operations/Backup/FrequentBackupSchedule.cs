@@ -23,7 +23,9 @@ public static class FrequentBackupSchedule
     /// <summary>Whether the component's project has a database whose log goes to the backup repository.</summary>
     public static bool HasArchivedDatabase(ClusterState state, string component) =>
         Project.Find(state.Running, component) is { } project
-        && project.Databases.SelectMany(member => state.Running.Assignments.ForComponent(member.Name)).Any(replica => BackupJob.ArchivesLog(state, replica));
+        && project
+            .Databases.SelectMany(member => state.Running.Assignments.ForComponent(member.Name))
+            .Any(replica => BackupJob.ArchivesLog(state, replica));
 
     /// <summary>Returns the node that makes the frequent backups of an instance, or null if the instance has none.</summary>
     public static NodeId? NodeOf(ClusterState state, Assignment assignment)
@@ -33,7 +35,11 @@ public static class FrequentBackupSchedule
             assignment is not { HomeMade: true, Spec: { KeepsData: true, Backup: true, IsReplicated: false, Cloned: null } }
             || spec.Hooks.ContainsKey(HookNames.Backup)
             || !(Standbys.IsContinuous(spec) || (DataSet.HasFiles(spec) && HasArchivedDatabase(state, spec.Name)))
-            || state.Cluster is not { ClusterVersion: >= FeatureVersions.FrequentBackups, Restoration: null or { IsDrill: false, IsFinished: true } }
+            || state.Cluster
+                is not {
+                    ClusterVersion: >= FeatureVersions.FrequentBackups,
+                    Restoration: null or { IsDrill: false, IsFinished: true }
+                }
             || BackupSettings.From(state.Vars).To.Length == 0
             || BackupJob.ResidencyViolation(state, $"{assignment.Instance}", assignment.Node) is not null
         )

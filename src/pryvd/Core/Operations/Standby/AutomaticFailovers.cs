@@ -30,7 +30,10 @@ public static class AutomaticFailovers
             .Running.Assignments.All.Where(assignment =>
                 assignment is { Spec.Home: HomePolicy.Standby, HomeMade: true, Standby: not null }
                 && IsWanted(state, assignment)
-                && (IsNodeLost(state, assignment, silenceOf(assignment.Node), copyOf(assignment), timeMs) || HasLostData(state, assignment, timeMs))
+                && (
+                    IsNodeLost(state, assignment, silenceOf(assignment.Node), copyOf(assignment), timeMs)
+                    || HasLostData(state, assignment, timeMs)
+                )
                 && CopyPolicy.MayStartFromStandby(state, assignment, copyOf(assignment), timeMs) == StandbyVerdict.Allowed
                 && !CleanShutdown.LacksLastWrites(state, assignment, copyOf(assignment))
                 && IsRetryDue(state, assignment, timeMs)
@@ -65,7 +68,8 @@ public static class AutomaticFailovers
         // After a planned stop of the daemon, the instance keeps writing without syncs for the grace period.
         var lastWriteMs = timeMs - (long)silence.TotalMilliseconds + state.Running.Graces.GetValueOrDefault(node.Id);
         var wasCurrent = lastWriteMs - copy?.SnapshotTimeMs <= Standbys.MaxContinuousLagMs;
-        return silence >= (wasCurrent ? Standbys.ShortestFailoverDelay(state, assignment) : Standbys.FailoverDelay(state, assignment));
+        return silence
+            >= (wasCurrent ? Standbys.ShortestFailoverDelay(state, assignment) : Standbys.FailoverDelay(state, assignment));
     }
 
     private static bool HasLostData(ClusterState state, Assignment assignment, long timeMs) =>

@@ -156,7 +156,9 @@ public static class StandbySchedule
         due.OrderByDescending(round => round.IsUrgent)
             .ThenByDescending(round => round.IsContinuous)
             .ThenBy(round => round.SnapshotTimeMs)
-            .TakeWhile((round, position) => running + position < MaxParallelRounds * (round.IsUrgent || round.IsContinuous ? 2 : 1));
+            .TakeWhile(
+                (round, position) => running + position < MaxParallelRounds * (round.IsUrgent || round.IsContinuous ? 2 : 1)
+            );
 
     /// <summary>
     /// Whether the standby copy may be synced during the job's current step. It may not during steps that modify the instance's

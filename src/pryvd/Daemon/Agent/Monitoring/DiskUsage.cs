@@ -48,7 +48,8 @@ internal sealed class DiskUsage(AgentPaths paths, string root)
 
     private IEnumerable<(string Folder, string Name)> Folders(string backups) =>
         [
-            .. InstancesIn(paths.Homes).Where(item => Path.GetFileName(Path.GetDirectoryName(item.Folder)) != SnapshotStorage.FilesName),
+            .. InstancesIn(paths.Homes)
+                .Where(item => Path.GetFileName(Path.GetDirectoryName(item.Folder)) != SnapshotStorage.FilesName),
             .. SnapshotStorage.All(paths.Homes).Select(storage => (storage.Image, $"snapshot storage of {storage.Component}")),
             .. InstancesIn(paths.Scratches),
             (paths.Logs, "output of instances"),

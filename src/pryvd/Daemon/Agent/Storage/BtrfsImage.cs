@@ -78,7 +78,9 @@ internal sealed class BtrfsImage(string file)
         var parent = Path.GetDirectoryName(folder)!;
         var isOfMachine =
             FileSystem.ReceivesMounts(parent)
-            && FileStat.FromPath(MountTable.RealPath(parent))!.IsSameFile(FileStat.FromPath($"/proc/1/root{MountTable.RealPath(parent)}"));
+            && FileStat
+                .FromPath(MountTable.RealPath(parent))!
+                .IsSameFile(FileStat.FromPath($"/proc/1/root{MountTable.RealPath(parent)}"));
         SystemTool.Run(isOfMachine ? ["nsenter", "--target=1", "--mount", "--", .. command] : command);
     }
 
@@ -97,7 +99,8 @@ internal sealed class BtrfsImage(string file)
     }
 
     private string LoopDevice() =>
-        SystemTool.Run("losetup", "--noheadings", "--output", "NAME", "--associated", file).Split('\n') is [{ Length: > 0 } device]
+        SystemTool.Run("losetup", "--noheadings", "--output", "NAME", "--associated", file).Split('\n')
+            is [{ Length: > 0 } device]
             ? device
             : throw new IOException($"{file} is not attached to exactly one loop device.");
 }

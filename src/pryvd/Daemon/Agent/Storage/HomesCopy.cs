@@ -43,7 +43,11 @@ internal sealed class HomesCopy(string from, string to, string? manifests, strin
         _known ??= (SourceManifest is null ? null : ManifestFile.Load(SourceManifest, bootId))?.Root ?? Manifests.Empty;
         using var root = DiskFolder.Open(source ?? from);
         var before = Manifests.Digest(_known, ManifestDetail.Content);
-        var diff = new TreeDiff(_copy.Apply, new FlushTimes().Flush, cancel) { Excluded = Excluded, DirectWriters = new DirectWriters() };
+        var diff = new TreeDiff(_copy.Apply, new FlushTimes().Flush, cancel)
+        {
+            Excluded = Excluded,
+            DirectWriters = new DirectWriters(),
+        };
         _known = diff.Run(root, _known, _copy.Manifest).Manifest;
         _copy.Scan();
         var after = Manifests.Digest(_known, ManifestDetail.Content);

@@ -42,7 +42,9 @@ internal sealed class StorageManager(ClusterSession session, AgentPaths paths, I
     /// <summary>Mounts all storage. Until then, the node would report that it does not have the data.</summary>
     public Task MountAllAsync(CancellationToken cancel) =>
         Task.WhenAll(
-            SnapshotStorage.All(paths.Homes).Select(async storage => (await UseAsync(storage.Component, mayConvert: false, cancel)).Dispose())
+            SnapshotStorage
+                .All(paths.Homes)
+                .Select(async storage => (await UseAsync(storage.Component, mayConvert: false, cancel)).Dispose())
         );
 
     /// <summary>Copies the data of a running instance to new storage, so that its restart only has to copy the last changes.</summary>
@@ -83,7 +85,8 @@ internal sealed class StorageManager(ClusterSession session, AgentPaths paths, I
     }
 
     /// <summary>Mounts the component's storage, if it has one. The folder is not replaced until the result is disposed.</summary>
-    public Task<IDisposable> UseAsync(string component, CancellationToken cancel) => UseAsync(component, mayConvert: false, cancel);
+    public Task<IDisposable> UseAsync(string component, CancellationToken cancel) =>
+        UseAsync(component, mayConvert: false, cancel);
 
     /// <exception cref="IOException">The component's folder does not show its data.</exception>
     public void RequireMounted(string component)
@@ -101,7 +104,11 @@ internal sealed class StorageManager(ClusterSession session, AgentPaths paths, I
         {
             var (state, interval) = (State, IdleInterval);
             var local = LocalComponents(state);
-            var components = SnapshotStorage.All(paths.Homes).Select(storage => storage.Component).Union(local.Where(IsMissing)).ToList();
+            var components = SnapshotStorage
+                .All(paths.Homes)
+                .Select(storage => storage.Component)
+                .Union(local.Where(IsMissing))
+                .ToList();
             foreach (var entry in components.Select(EntryOf))
             {
                 var next = await MaintainAsync(entry, local.Contains(entry.Storage.Component), cancel);
@@ -125,10 +132,13 @@ internal sealed class StorageManager(ClusterSession session, AgentPaths paths, I
             .. state
                 .Running.Components.Values.Where(component => Standbys.IsContinuous(component.Spec))
                 .Select(component => component.Name)
-                .Where(name => state.Running.Assignments.ForComponent(name).Any(item => item.Node == Self || item.Standby == Self)),
+                .Where(name =>
+                    state.Running.Assignments.ForComponent(name).Any(item => item.Node == Self || item.Standby == Self)
+                ),
         ];
 
-    private Entry EntryOf(string component) => _entries.GetOrAdd(component, name => new Entry(new SnapshotStorage(paths.HomesOf(name))));
+    private Entry EntryOf(string component) =>
+        _entries.GetOrAdd(component, name => new Entry(new SnapshotStorage(paths.HomesOf(name))));
 
     /// <summary>Whether the component needs storage and has none. Homes that are on Btrfs already need none.</summary>
     private bool IsMissing(string component)
@@ -178,7 +188,10 @@ internal sealed class StorageManager(ClusterSession session, AgentPaths paths, I
         {
             if (!entry.Storage.Exists && entry.MayRetry)
             {
-                session.Context.Logger.LogInformation("Copying the data of {Component} to snapshot storage.", entry.Storage.Component);
+                session.Context.Logger.LogInformation(
+                    "Copying the data of {Component} to snapshot storage.",
+                    entry.Storage.Component
+                );
                 await RunAsync(entry, StorageAction.Copy, cancel);
             }
         }
@@ -199,7 +212,10 @@ internal sealed class StorageManager(ClusterSession session, AgentPaths paths, I
         {
             if (await RunAsync(entry, StorageAction.Switch, cancel))
             {
-                session.Context.Logger.LogInformation("The data of {Component} is on snapshot storage now.", entry.Storage.Component);
+                session.Context.Logger.LogInformation(
+                    "The data of {Component} is on snapshot storage now.",
+                    entry.Storage.Component
+                );
             }
             else if (entry.Storage.NeedsMount)
             {
@@ -251,7 +267,10 @@ internal sealed class StorageManager(ClusterSession session, AgentPaths paths, I
         }
 
         var warning = new NodeWarning(NodeWarningKind.SnapshotStorageFailed, storage.Component) { Detail = problem };
-        session.Problems.Set($"storage of {storage.Component}", problem.Length > 0 && (isNeeded || storage.Exists) ? warning : null);
+        session.Problems.Set(
+            $"storage of {storage.Component}",
+            problem.Length > 0 && (isNeeded || storage.Exists) ? warning : null
+        );
         if (entry.Work.IsCompleted)
         {
             var finished = entry.Work;
@@ -361,7 +380,14 @@ internal sealed class StorageManager(ClusterSession session, AgentPaths paths, I
             ["PATH"] = HostCommand.SearchPath,
             ["LC_ALL"] = "C",
         };
-        string[] arguments = [StorageProcess.Verb, $"{action}", paths.Data, component, bytes.ToString(CultureInfo.InvariantCulture)];
+        string[] arguments =
+        [
+            StorageProcess.Verb,
+            $"{action}",
+            paths.Data,
+            component,
+            bytes.ToString(CultureInfo.InvariantCulture),
+        ];
         var command = new BoundedCommand([.. OwnProgram.Command, .. arguments], environment, "/")
         {
             Driver = driver,
@@ -372,7 +398,10 @@ internal sealed class StorageManager(ClusterSession session, AgentPaths paths, I
         CommandOutcome end;
         try
         {
-            end = Libc.EffectiveUser() == 0 ? await command.RunAsync(cancel) : new CommandOutcome(1, "the daemon does not run as root");
+            end =
+                Libc.EffectiveUser() == 0
+                    ? await command.RunAsync(cancel)
+                    : new CommandOutcome(1, "the daemon does not run as root");
         }
         catch (DriverException failure)
         {
@@ -386,7 +415,12 @@ internal sealed class StorageManager(ClusterSession session, AgentPaths paths, I
         };
         if (error.Length > 0 && error != entry.Error)
         {
-            session.Context.Logger.LogWarning("Snapshot storage of {Component}: {Action} failed: {Reason}", component, action, error);
+            session.Context.Logger.LogWarning(
+                "Snapshot storage of {Component}: {Action} failed: {Reason}",
+                component,
+                action,
+                error
+            );
         }
 
         (entry.Error, entry.ActedAt) = (error, Stopwatch.GetTimestamp());

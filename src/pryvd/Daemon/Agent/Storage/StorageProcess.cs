@@ -50,7 +50,9 @@ internal sealed class StorageProcess(AgentPaths paths, SnapshotStorage storage)
     /// <summary>Whether the folder has any data. The snapshots that only serve to detect changes do not count.</summary>
     public static bool HasData(SnapshotStorage storage) =>
         Directory.Exists(storage.Folder)
-        && Directory.EnumerateFileSystemEntries(storage.Folder).Any(entry => Path.GetFileName(entry) != AgentPaths.SnapshotReferencesName);
+        && Directory
+            .EnumerateFileSystemEntries(storage.Folder)
+            .Any(entry => Path.GetFileName(entry) != AgentPaths.SnapshotReferencesName);
 
     /// <param name="arguments">The action, the daemon's data folder, the component, and a size in bytes.</param>
     /// <param name="errors">Receives the reason for a failure.</param>
@@ -205,14 +207,21 @@ internal sealed class StorageProcess(AgentPaths paths, SnapshotStorage storage)
         MountTable.RequireNoMount(storage.Folder);
 
         // The snapshots of the history share their blocks, and would each take the full size of the data as copies.
-        var entries = Directory.GetFileSystemEntries(storage.Folder).ToLookup(entry => Path.GetFileName(entry).Contains(CopyPolicy.HistorySuffix, StringComparison.Ordinal));
+        var entries = Directory
+            .GetFileSystemEntries(storage.Folder)
+            .ToLookup(entry => Path.GetFileName(entry).Contains(CopyPolicy.HistorySuffix, StringComparison.Ordinal));
         var dataBytes = entries[false].Sum(DirectoryTree.Size);
-        if (!Subvolumes.IsSubvolume(NewMount) || Subvolumes.ReadDeviceSize(NewMount).Bytes < dataBytes + (dataBytes / 10) + StorageSpace.DiskReserveBytes)
+        if (
+            !Subvolumes.IsSubvolume(NewMount)
+            || Subvolumes.ReadDeviceSize(NewMount).Bytes < dataBytes + (dataBytes / 10) + StorageSpace.DiskReserveBytes
+        )
         {
             CreateNew(dataBytes);
         }
 
-        foreach (var name in entries[false].Select(Path.GetFileName).Where(name => HomesCopy.IsHome($"{storage.Component}/{name}")))
+        foreach (
+            var name in entries[false].Select(Path.GetFileName).Where(name => HomesCopy.IsHome($"{storage.Component}/{name}"))
+        )
         {
             Subvolumes.CreateFolder($"{NewMount}/{name}");
         }

@@ -20,7 +20,11 @@ internal static class SystemTool
     /// <exception cref="IOException">The program is missing.</exception>
     public static (int ExitCode, string Output, string Errors) TryRun(params string[] command)
     {
-        var start = new ProcessStartInfo(command[0], command[1..]) { RedirectStandardOutput = true, RedirectStandardError = true };
+        var start = new ProcessStartInfo(command[0], command[1..])
+        {
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+        };
         try
         {
             using var process = Process.Start(start)!;

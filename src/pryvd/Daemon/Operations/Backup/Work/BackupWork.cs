@@ -179,7 +179,10 @@ internal sealed class BackupWork(AgentContext context, BackupProcessRunner runne
             0,
             Path.GetRelativePath(context.Self.Paths.Data, file),
             Path.GetFileName(context.Self.Paths.Artifacts)
-        ) with { ParentFile = context.Self.Paths.LastBackupId(StoredBackup.ClusterSubject) };
+        ) with
+        {
+            ParentFile = context.Self.Paths.LastBackupId(StoredBackup.ClusterSubject),
+        };
         return new PreparedBackup(
             context.Self.Paths.Data,
             job.Get(DeployBackups.IsAfterDeploy) ? task with { Tags = [.. task.Tags, StoredBackup.AfterDeployTag] } : task

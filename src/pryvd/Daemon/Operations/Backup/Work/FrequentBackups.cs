@@ -77,8 +77,10 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
         && (current.Node, current.Standby) == (assignment.Node, assignment.Standby)
         && (
             current.Node == context.Self.Node
-                ? JobRules.OpenJobOn(state, current.Instance) is null && state.Running.StatusOf(current)?.State != InstanceState.DataLost
-                : StandbySchedule.MayCopy(state, current) && CopyPolicy.IsCurrent(current, context.Standbys.Find(current.Instance))
+                ? JobRules.OpenJobOn(state, current.Instance) is null
+                    && state.Running.StatusOf(current)?.State != InstanceState.DataLost
+                : StandbySchedule.MayCopy(state, current)
+                    && CopyPolicy.IsCurrent(current, context.Standbys.Find(current.Instance))
         );
 
     private async Task RunAsync(Assignment assignment, Series series, CancellationToken cancel)
@@ -95,7 +97,11 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
             DurableFile.CreateFolder(place.References);
             var request = runner.CreateSaveRequest(assignment);
             request = request with { Tags = [.. request.Tags, StoredBackup.FrequentTag] };
-            await (isLive ? SaveHomeAsync(assignment, request, place, cancel) : SaveStandbyAsync(assignment, request, place, series, cancel));
+            await (
+                isLive
+                    ? SaveHomeAsync(assignment, request, place, cancel)
+                    : SaveStandbyAsync(assignment, request, place, series, cancel)
+            );
             series.Failures = 0;
             context.Session.Problems.Set(TaskOf(instance), null);
         }
@@ -109,10 +115,17 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
             // A single attempt can fail because the instance restarts or the repository is being pruned.
             if (++series.Failures > 1)
             {
-                context.Session.Problems.Set(TaskOf(instance), new NodeWarning(NodeWarningKind.FrequentBackupFailed, $"{instance}") { Detail = failure.Message });
+                context.Session.Problems.Set(
+                    TaskOf(instance),
+                    new NodeWarning(NodeWarningKind.FrequentBackupFailed, $"{instance}") { Detail = failure.Message }
+                );
             }
 
-            context.Session.Context.Logger.LogWarning("The frequent backup of {Instance} failed: {Reason}", instance, failure.Message);
+            context.Session.Context.Logger.LogWarning(
+                "The frequent backup of {Instance} failed: {Reason}",
+                instance,
+                failure.Message
+            );
         }
 
         series.Delay = FrequentBackupSchedule.Delay(Stopwatch.GetElapsedTime(series.BeganAt), series.Failures, isLive);
@@ -140,7 +153,13 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
         await SaveWhileReadyAsync(assignment, new PreparedBackup(home, request) { Hooks = hooks }, cancel);
     }
 
-    private async Task SaveStandbyAsync(Assignment assignment, BackupTaskSpec request, SourceState place, Series series, CancellationToken cancel)
+    private async Task SaveStandbyAsync(
+        Assignment assignment,
+        BackupTaskSpec request,
+        SourceState place,
+        Series series,
+        CancellationToken cancel
+    )
     {
         var standby = new StandbyFolder(context.Self.Paths.Standby(assignment.Instance));
         CompleteCopy complete;
@@ -178,7 +197,10 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
         && Stopwatch.GetElapsedTime(series.SavedAt) < UnchangedInterval
         && (
             saved.MomentMs == complete.MomentMs
-            || (saved.Content == complete.Content && !FrequentBackupSchedule.HasArchivedDatabase(State, assignment.Instance.Component))
+            || (
+                saved.Content == complete.Content
+                && !FrequentBackupSchedule.HasArchivedDatabase(State, assignment.Instance.Component)
+            )
         );
 
     /// <exception cref="OperationCanceledException">A job needs the data.</exception>
@@ -211,7 +233,11 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
         }
         catch (Exception failure) when (failure is WorkException or DriverException or RpcException)
         {
-            context.Session.Context.Logger.LogInformation("The frequent backups of {Instance} were not thinned: {Reason}", instance, failure.Message);
+            context.Session.Context.Logger.LogInformation(
+                "The frequent backups of {Instance} were not thinned: {Reason}",
+                instance,
+                failure.Message
+            );
         }
     }
 

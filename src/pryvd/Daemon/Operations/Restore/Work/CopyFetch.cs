@@ -118,7 +118,12 @@ internal sealed class CopyFetch(AgentContext parts)
         var (closed, expectedBytes) = (CopiedHome.CreateStaging(paths, instance, job.Id), 0L);
         if (!Directory.Exists(closed) && !await SharedCopy.TrySeedAsync(parts.Driver, seed, closed, cancel))
         {
-            expectedBytes = await CopySpaceCheck.RequireAsync(new SourceReader(source, progress), paths.HomesOf(instance.Component), copies: 1, cancel);
+            expectedBytes = await CopySpaceCheck.RequireAsync(
+                new SourceReader(source, progress),
+                paths.HomesOf(instance.Component),
+                copies: 1,
+                cancel
+            );
             Subvolumes.CreateFolder(closed);
         }
 

@@ -85,7 +85,10 @@ internal sealed class StandbyHistory(AgentContext context)
             );
         }
 
-        _delays[instance] = (Stopwatch.GetTimestamp(), StandbySchedule.HistoryDelay(Stopwatch.GetElapsedTime(began), isContinuous));
+        _delays[instance] = (
+            Stopwatch.GetTimestamp(),
+            StandbySchedule.HistoryDelay(Stopwatch.GetElapsedTime(began), isContinuous)
+        );
     }
 
     /// <summary>
@@ -115,14 +118,12 @@ internal sealed class StandbyHistory(AgentContext context)
     private bool IsDue(InstanceId instance, long timeMs)
     {
         var state = context.Session.Store.Read().State;
-        var idleMs = FrequentBackupSchedule.HasArchivedDatabase(state, instance.Component) ? DatabaseIdleIntervalMs : IdleIntervalMs;
+        var idleMs = FrequentBackupSchedule.HasArchivedDatabase(state, instance.Component)
+            ? DatabaseIdleIntervalMs
+            : IdleIntervalMs;
         var isCovered =
-            _upToDate.TryGetValue(instance, out var last)
-            && timeMs - last.TimeMs < idleMs
-            && Directory.Exists(last.Folder);
-        return !isCovered
-            && CopyPolicy.HistoryMs(state) > 0
-            && !CopyRetention.IsShortForHistory(context.Self.Paths);
+            _upToDate.TryGetValue(instance, out var last) && timeMs - last.TimeMs < idleMs && Directory.Exists(last.Folder);
+        return !isCovered && CopyPolicy.HistoryMs(state) > 0 && !CopyRetention.IsShortForHistory(context.Self.Paths);
     }
 
     /// <summary>

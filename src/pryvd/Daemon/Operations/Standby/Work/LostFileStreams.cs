@@ -60,14 +60,23 @@ internal static class LostFileStreams
             }
 
             return InstanceId.TryParse(request.Opening.Replica, out var instance)
-                ? SnapshotProcess.Own.Command(step, folderOf(request, instance), request.Opening.TimeMs.ToString(CultureInfo.InvariantCulture))
+                ? SnapshotProcess.Own.Command(
+                    step,
+                    folderOf(request, instance),
+                    request.Opening.TimeMs.ToString(CultureInfo.InvariantCulture)
+                )
                 : throw Errors.Invalid("The stream needs an instance.");
         }
     }
 
     private static string RetiredFolderOf(StreamRequest request, InstanceId instance) =>
-        CopyCatalog.Create(request.Context.Session).Scan()
-            .FirstOrDefault(copy => copy.Id == request.Opening.Since && copy.Instance == instance && copy.Role == CopyRole.Retired) is { } retired
+        CopyCatalog
+            .Create(request.Context.Session)
+            .Scan()
+            .FirstOrDefault(copy =>
+                copy.Id == request.Opening.Since && copy.Instance == instance && copy.Role == CopyRole.Retired
+            )
+            is { } retired
             ? $"{request.Context.Self.Paths.Homes}/{retired.Folder}"
             : throw Errors.Conflict($"Node {request.Context.Self.Name} no longer has that copy of {instance}.");
 
@@ -79,11 +88,17 @@ internal static class LostFileStreams
             throw Errors.Conflict($"{instance} is no longer on node {self.Name}; try again.");
         }
 
-        if (request.Opening.What == Receive && JobRules.OpenJobOn(request.State, instance) is { } job && job.Kind != BackupJob.Kind.Name)
+        if (
+            request.Opening.What == Receive
+            && JobRules.OpenJobOn(request.State, instance) is { } job
+            && job.Kind != BackupJob.Kind.Name
+        )
         {
             throw Errors.Conflict($"Job {job.Id} ({job.Kind}) is using {instance}; try again when it has ended.");
         }
 
-        return HomeFolders.FindDataError(assignment, self.Paths.Home(instance)) is { } lost ? throw Errors.Conflict(lost) : self.Paths.Home(instance);
+        return HomeFolders.FindDataError(assignment, self.Paths.Home(instance)) is { } lost
+            ? throw Errors.Conflict(lost)
+            : self.Paths.Home(instance);
     }
 }

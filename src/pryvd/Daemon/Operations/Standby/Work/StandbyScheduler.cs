@@ -70,7 +70,9 @@ internal sealed class StandbyScheduler(AgentContext context)
             }
 
             previous = [.. standbys.Select(assignment => assignment.Instance)];
-            foreach (var (instance, _) in _rounds.Where(item => !previous.Contains(item.Key) && item.Value.Watch.IsCompleted).ToList())
+            foreach (
+                var (instance, _) in _rounds.Where(item => !previous.Contains(item.Key) && item.Value.Watch.IsCompleted).ToList()
+            )
             {
                 _rounds.Remove(instance, out var ended);
                 ended!.StopWatch.Dispose();
@@ -149,7 +151,8 @@ internal sealed class StandbyScheduler(AgentContext context)
         {
             null => true,
             var watched when end.IsWatched && !isUrgent => watched.Watch.IsCompleted,
-            var latest => Stopwatch.GetElapsedTime(latest.Began) >= interval && Stopwatch.GetElapsedTime(end.Timestamp) >= backoff,
+            var latest => Stopwatch.GetElapsedTime(latest.Began) >= interval
+                && Stopwatch.GetElapsedTime(end.Timestamp) >= backoff,
         };
         return isDue && StandbySchedule.MayCopy(state, assignment)
             ? new DueRound(assignment, copy?.SnapshotTimeMs ?? 0, isUrgent)
@@ -171,7 +174,12 @@ internal sealed class StandbyScheduler(AgentContext context)
 
         var (began, stopWatch) = (Stopwatch.GetTimestamp(), CancellationTokenSource.CreateLinkedTokenSource(cancel));
         var round = Task.Run(RunRoundAsync, cancel);
-        _rounds[assignment.Instance] = new LatestRound(began, round, WatchAsync(assignment, began, round, stopWatch.Token), stopWatch);
+        _rounds[assignment.Instance] = new LatestRound(
+            began,
+            round,
+            WatchAsync(assignment, began, round, stopWatch.Token),
+            stopWatch
+        );
 
         async Task<RoundEnd> RunRoundAsync()
         {
@@ -219,10 +227,15 @@ internal sealed class StandbyScheduler(AgentContext context)
         }
         catch (IOException failure)
         {
-            context.Session.Context.Logger.LogDebug("The standby of {Instance} is synced because: {Reason}", synced.Instance, failure.Message);
+            context.Session.Context.Logger.LogDebug(
+                "The standby of {Instance} is synced because: {Reason}",
+                synced.Instance,
+                failure.Message
+            );
         }
 
-        var remaining = TimeSpan.FromMilliseconds(Standbys.IntervalMs(State.Settings, synced.Spec)) - Stopwatch.GetElapsedTime(began);
+        var remaining =
+            TimeSpan.FromMilliseconds(Standbys.IntervalMs(State.Settings, synced.Spec)) - Stopwatch.GetElapsedTime(began);
         await Task.Delay(remaining > TimeSpan.Zero ? remaining : TimeSpan.Zero, TimeProvider.System, cancel);
     }
 

@@ -37,7 +37,12 @@ internal sealed class StandbyScrubber(AgentContext context)
 
     /// <summary>Syncs wait for a slice, so the slices of a continuous standby are short.</summary>
     public static SnapshotProcess ProcessFor(ClusterState state, InstanceId instance) =>
-        Standbys.IsContinuous(state, instance.Component) ? SnapshotProcess.Own with { SliceDuration = ShortSlice } : SnapshotProcess.Own;
+        Standbys.IsContinuous(state, instance.Component)
+            ? SnapshotProcess.Own with
+            {
+                SliceDuration = ShortSlice,
+            }
+            : SnapshotProcess.Own;
 
     /// <summary>Returns a warning for each instance that has a damaged copy, or in which damage was found during the last day.</summary>
     public static IEnumerable<NodeWarning> Warnings(AgentContext context, IEnumerable<DataCopy> copies)
@@ -166,7 +171,12 @@ internal sealed class StandbyScrubber(AgentContext context)
         scrub.Write(folder);
     }
 
-    private async Task<ScrubResult> ScrubStandbyAsync(InstanceId instance, StandbyFolder folder, long from, CancellationToken cancel)
+    private async Task<ScrubResult> ScrubStandbyAsync(
+        InstanceId instance,
+        StandbyFolder folder,
+        long from,
+        CancellationToken cancel
+    )
     {
         var command = ProcessFor(State, instance).ScrubStandby(folder, from, BytesPerSecond(State));
         var end = await (command with { Driver = context.Driver, MaxOutput = 2_000, IncludesStderr = true }).RunAsync(cancel);

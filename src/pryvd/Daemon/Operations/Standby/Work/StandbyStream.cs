@@ -43,7 +43,11 @@ internal static class StandbyStream
     {
         var (instance, home) = HomeOf(request);
         var openedAt = Stopwatch.GetTimestamp();
-        var isUnchanged = await ChangeWatch.StaysUnchangedAsync(home, SourceStates.Create(request.Context.Self.Paths, instance), cancel);
+        var isUnchanged = await ChangeWatch.StaysUnchangedAsync(
+            home,
+            SourceStates.Create(request.Context.Self.Paths, instance),
+            cancel
+        );
         if (isUnchanged)
         {
             _ = HomeOf(request with { State = request.Context.Session.Store.Read().State });
@@ -61,7 +65,9 @@ internal static class StandbyStream
         var (instance, home) = HomeOf(request);
         var state = SourceStates.Create(request.Context.Self.Paths, instance);
         return long.TryParse(request.Opening.Since, NumberStyles.None, CultureInfo.InvariantCulture, out var from)
-            ? StandbyScrubber.ProcessFor(request.State, instance).ScrubHome(home, state, from, StandbyScrubber.BytesPerSecond(request.State))
+            ? StandbyScrubber
+                .ProcessFor(request.State, instance)
+                .ScrubHome(home, state, from, StandbyScrubber.BytesPerSecond(request.State))
             : throw Errors.Invalid("A scrub needs a position to start from.");
     }
 

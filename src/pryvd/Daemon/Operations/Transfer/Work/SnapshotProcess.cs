@@ -90,7 +90,17 @@ internal sealed record SnapshotProcess(IReadOnlyList<string> Executable)
         InBackground(Command(ScrubStandbyMode, Text(from), Text(bytesPerSecond), Text(SliceDuration.Ticks), folder.Path));
 
     public BoundedCommand ScrubHome(string home, SourceState state, long from, long bytesPerSecond) =>
-        InBackground(Command(ScrubHomeMode, Text(from), Text(bytesPerSecond), Text(SliceDuration.Ticks), home, state.ManifestFile, state.References));
+        InBackground(
+            Command(
+                ScrubHomeMode,
+                Text(from),
+                Text(bytesPerSecond),
+                Text(SliceDuration.Ticks),
+                home,
+                state.ManifestFile,
+                state.References
+            )
+        );
 
     /// <summary>
     /// Returns the command that receives a snapshot into an existing folder. The command does not flush the folder to disk.
@@ -141,7 +151,9 @@ internal sealed record SnapshotProcess(IReadOnlyList<string> Executable)
                     CopyChecksum.Verify(folder, Number(now), Number(rate));
                     return 0;
                 case [ScrubStandbyMode, var from, var rate, var ticks, var folder]:
-                    await Console.Error.WriteLineAsync(SliceOf(from, rate, ticks).ScrubStandby(new StandbyFolder(folder)).Format());
+                    await Console.Error.WriteLineAsync(
+                        SliceOf(from, rate, ticks).ScrubStandby(new StandbyFolder(folder)).Format()
+                    );
                     return 0;
                 case [ScrubHomeMode, var from, var rate, var ticks, var home, var manifest, var references]:
                     var result = SliceOf(from, rate, ticks).ScrubHome(home, new SourceState(manifest, references));
@@ -151,7 +163,14 @@ internal sealed record SnapshotProcess(IReadOnlyList<string> Executable)
                     var receiver = new StandbyReceiver(new StandbyFolder(folder), tree, bool.Parse(isForced));
                     await Console.Error.WriteLineAsync(receiver.Run(input, output).Format());
                     return 0;
-                case [LostFileStreams.List or LostFileStreams.Compare or LostFileStreams.Send or LostFileStreams.Receive, var folder, var since]:
+                case [
+                    LostFileStreams.List
+                    or LostFileStreams.Compare
+                    or LostFileStreams.Send
+                    or LostFileStreams.Receive,
+                    var folder,
+                    var since,
+                ]:
                     LostFileStreams.Run(arguments[0], folder, Number(since), input, output);
                     return 0;
                 default:
@@ -207,7 +226,8 @@ internal sealed record SnapshotProcess(IReadOnlyList<string> Executable)
         _ = new SnapshotReceiver(replica, () => replica).Run(input, output);
     }
 
-    private static ScrubSlice SliceOf(string from, string rate, string ticks) => new(Number(from), Number(rate), ProcessTable.BootId) { Duration = TimeSpan.FromTicks(Number(ticks)) };
+    private static ScrubSlice SliceOf(string from, string rate, string ticks) =>
+        new(Number(from), Number(rate), ProcessTable.BootId) { Duration = TimeSpan.FromTicks(Number(ticks)) };
 
     /// <summary>Lowers the priority. The kernel derives the priority for the disk from the one for the processor.</summary>
     private static BoundedCommand InBackground(BoundedCommand command) =>

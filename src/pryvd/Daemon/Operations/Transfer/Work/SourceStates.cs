@@ -28,7 +28,8 @@ internal static class SourceStates
     /// <summary>
     /// Returns the state that this node uses to find changed files when it sends an instance's data to the standby node.
     /// </summary>
-    public static SourceState Create(AgentPaths paths, InstanceId instance) => Create(paths, ReferencesOf(paths, instance), NameOf(instance));
+    public static SourceState Create(AgentPaths paths, InstanceId instance) =>
+        Create(paths, ReferencesOf(paths, instance), NameOf(instance));
 
     /// <summary>Returns a place for the snapshot of a frequent backup. It is deleted as soon as it is not locked.</summary>
     public static SourceState CreateForBackup(AgentPaths paths, InstanceId instance) =>
@@ -77,11 +78,14 @@ internal static class SourceStates
             .All(paths.Homes)
             .Select(storage => $"{storage.Folder}/{AgentPaths.SnapshotReferencesName}")
             .SelectMany(references => NamesIn(references).Select(name => (references, name)))
-            .Concat(NamesIn(Folder(paths)).Union(NamesIn(paths.SnapshotReferences)).Select(name => (paths.SnapshotReferences, name)));
+            .Concat(
+                NamesIn(Folder(paths)).Union(NamesIn(paths.SnapshotReferences)).Select(name => (paths.SnapshotReferences, name))
+            );
         foreach (var (references, name) in places.ToList())
         {
             var state = Create(paths, references, name);
-            var isDiskShort = references == paths.SnapshotReferences ? isHomesDiskShort : !SourceState.HasSpaceForReferences(references);
+            var isDiskShort =
+                references == paths.SnapshotReferences ? isHomesDiskShort : !SourceState.HasSpaceForReferences(references);
             var isWanted = wanted.Contains(name);
             using var stateLock = !isWanted || HasExpiredReferences(state, isDiskShort) ? state.TryLock() : null;
             if (stateLock is null)
