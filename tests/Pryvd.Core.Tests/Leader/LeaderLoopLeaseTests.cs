@@ -59,6 +59,57 @@ public sealed class LeaderLoopLeaseTests
     }
 
     [Fact]
+    public void Ticks_ask_for_a_confirmation_only_when_a_lease_has_run_out()
+    {
+        var leaseEnd = _now + HealthTiming.WaitFor(HealthTiming.From(_world.State).LeaseTtl);
+        Report(claim: _assignment.Generation);
+        ConfirmAll();
+        _effects.Clear();
+
+        while (_now < leaseEnd)
+        {
+            Assert.Empty(_effects.OfType<LeaderEffect.Confirm>());
+            _now += TimeSpan.FromMilliseconds(100);
+            Step(new LeaderEvent.Tick());
+        }
+
+        Confirm(Assert.Single(_effects.OfType<LeaderEffect.Confirm>()), leads: true);
+        Assert.True(_loop.Input!.LeaseHasExpired(_assignment));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void In_a_large_cluster_a_report_waits_for_a_later_report_or_the_next_tick(bool isTick)
+    {
+        for (var i = 3; i < 100; i++)
+        {
+            _world.AddNode($"n{i}", new NodeCapacity(8_000, 8_000));
+        }
+
+        Step(new LeaderEvent.Changed(_world.State, new LogIndex(++_applied)));
+        Report(claim: _assignment.Generation);
+        ConfirmAll();
+        _effects.Clear();
+
+        _now += TimeSpan.FromMilliseconds(10);
+        Report(claim: _assignment.Generation);
+        Assert.Empty(_effects);
+        if (isTick)
+        {
+            Step(new LeaderEvent.Tick());
+        }
+        else
+        {
+            _now += TimeSpan.FromMilliseconds(30);
+            Report(claim: _assignment.Generation, node: new NodeId("id-n99"));
+        }
+
+        Confirm(Assert.Single(_effects.OfType<LeaderEffect.Confirm>()), leads: true);
+        Assert.Single(Replies.SelectMany(reply => reply.Message.Leases));
+    }
+
+    [Fact]
     public void A_leader_that_no_quorum_confirms_grants_nothing()
     {
         Report(claim: _assignment.Generation);

@@ -91,6 +91,9 @@ public sealed record LeaseTable
 
     public int Count => Leases.Count;
 
+    /// <summary>Returns when the first of the granted leases expires, or null if there are none.</summary>
+    public TimeSpan? FindFirstEnd() => Leases.IsEmpty ? null : Leases.Min(item => item.Value.Until);
+
     /// <summary>
     /// Grants a lease that was requested in a node report received at <paramref name="receivedAt"/>. An existing lease is never
     /// shortened.

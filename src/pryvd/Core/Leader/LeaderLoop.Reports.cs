@@ -8,6 +8,12 @@ namespace Pryvd.Leader;
 /// <summary>Handles node reports and grants leases in the replies (see invariant 7 in docs/contributing/promises.md).</summary>
 public sealed partial class LeaderLoop
 {
+    /// <summary>With this many nodes, reports are so frequent that a later one can start the confirmation.</summary>
+    private const int MinNodesToShareRounds = 100;
+
+    /// <summary>In such a cluster, how long reports wait after a confirmation has begun. A tick does not wait.</summary>
+    private static readonly TimeSpan SharedRoundInterval = TimeSpan.FromMilliseconds(40);
+
     /// <summary>
     /// Node reports that are answered only after a quorum confirms that this node is still the leader. One map is for the next
     /// confirmation, the other for the one in progress. Each holds at most one report per node.
@@ -15,6 +21,7 @@ public sealed partial class LeaderLoop
     private readonly Dictionary<NodeId, PendingReport> _waiting = [];
     private readonly Dictionary<NodeId, PendingReport> _inRound = [];
     private long _lastRound;
+    private TimeSpan _nextSharedRoundAt;
     private (long Number, TimeSpan BeganAt)? _round;
 
     private sealed record PendingReport(long Ticket, NodeReport Report, TimeSpan ReceivedAt);
@@ -44,7 +51,15 @@ public sealed partial class LeaderLoop
 
         RejectOlderReport(_waiting, report.Node);
         _waiting[report.Node] = new PendingReport(reported.Ticket, report, _now);
-        StartRound(isNeeded: true);
+        StartRoundForReports();
+    }
+
+    private void StartRoundForReports()
+    {
+        if (_state.Nodes.Count < MinNodesToShareRounds || _now >= _nextSharedRoundAt)
+        {
+            StartRound(isNeeded: false);
+        }
     }
 
     private string? Validate(AgentReport report) =>
@@ -98,6 +113,7 @@ public sealed partial class LeaderLoop
         }
 
         _round = (++_lastRound, _now);
+        _nextSharedRoundAt = _now + SharedRoundInterval;
         _effects.Add(new LeaderEffect.Confirm(_lastRound));
     }
 
@@ -122,7 +138,7 @@ public sealed partial class LeaderLoop
         OnChanged(confirmed.State, confirmed.Applied);
         _freshAsOf = round.BeganAt;
         reports.ForEach(Answer);
-        StartRound(isNeeded: false);
+        StartRoundForReports();
     }
 
     private void Answer(PendingReport waiting)

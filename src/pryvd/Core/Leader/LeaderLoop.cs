@@ -71,6 +71,9 @@ public sealed partial class LeaderLoop(NodeId self)
     /// <summary>Cluster time at which the next scheduled component is due to start.</summary>
     private long? _dueMs;
     private TimeSpan _prunedAt;
+
+    /// <summary>When the first of the granted leases expires, as of the last pruning.</summary>
+    private TimeSpan? _firstLeaseEnd;
     private long? _longLeaseProposal;
     private string? _paused;
     private string _lastPlanErrors = "";
@@ -188,7 +191,7 @@ public sealed partial class LeaderLoop(NodeId self)
     {
         (Leads, _state, _applied, _epoch) = (true, led.State, led.Applied, led.Epoch);
         (_view, _leases) = (ClusterView.Create(_now), LeaseTable.Create(_now).Inherit(_state, _applied.Value));
-        _longLeaseProposal = null;
+        (_longLeaseProposal, _firstLeaseEnd) = (null, null);
         (_freshAsOf, _plannedAt, _prunedAt, _isDirty, _waits, _paused) = (_now, _now, _now, true, true, null);
         (_decidedAt, _isOutcomeUnknown, _mayStillApply, _time) = (null, false, false, (led.TimeMs, _now));
         _deciding.Clear();
@@ -279,7 +282,8 @@ public sealed partial class LeaderLoop(NodeId self)
             Decide();
         }
 
-        StartRound(isNeeded: _waitsForTime || _jobWaitsForLease || _leases.Count > 0 || _previousDeadTimeout is not null);
+        // A lease counts as expired only after a confirmation that began after its end.
+        StartRound(isNeeded: _waitsForTime || _jobWaitsForLease || _now >= _firstLeaseEnd || _previousDeadTimeout is not null);
     }
 
     /// <summary>
@@ -296,6 +300,7 @@ public sealed partial class LeaderLoop(NodeId self)
         }
 
         (_leases, _prunedAt) = (_leases.Prune(_freshAsOf), _now);
+        _firstLeaseEnd = _leases.FindFirstEnd();
         if (_longLeaseProposal is null && LongLeasePlanner.Plan(Input!) is { } command)
         {
             _longLeaseProposal = Propose("leases follow the failover delay", envelope => envelope.SetLongLeases = command);

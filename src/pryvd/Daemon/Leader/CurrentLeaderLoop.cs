@@ -43,7 +43,7 @@ internal sealed class CurrentLeaderLoop(NodeHost host)
         leader.Register<AgentReport>(
             "/pryv.internal.v1.Peer/ReportAgent",
             async (report, actor, cancel) => await ReportAsync(report, actor, cancel),
-            runsInline: false
+            runsInline: true
         );
         leader.Register<ReadIndexRequest>(ReadIndexClient.Method, async (_, _, _) => await ReadIndexAsync(), runsInline: true);
     }
