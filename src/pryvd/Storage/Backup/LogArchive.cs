@@ -23,12 +23,14 @@ internal sealed class LogArchive(Repository repository)
 
     /// <exception cref="ResticException">Not all files were stored.</exception>
     /// <param name="log">The snapshot to create, with the id of the previous one of its batch, or an empty id.</param>
+    /// <param name="endsBatch">Whether the files are deleted afterwards.</param>
     /// <returns>The id of the new snapshot.</returns>
     public async Task<string> SaveAsync(
         string subject,
         ArchivedLog log,
         string folder,
         IEnumerable<string> files,
+        bool endsBatch,
         CancellationToken cancel
     )
     {
@@ -58,9 +60,11 @@ internal sealed class LogArchive(Repository repository)
             line => saved = ResticOutput.Message(line, "summary")?.GetProperty("snapshot_id").GetString() ?? saved,
             cancel
         );
-        var stored = await new BackupCatalog(repository).ListIdsAsync(cancel);
-        return
-            errors.Length == 0 && saved.Length > 0 && Array.Exists(stored, id => id.StartsWith(saved, StringComparison.Ordinal))
+
+        // Each start of restic spends half a second on deriving the key. Within a batch, the next upload checks this snapshot,
+        // because restic fails if its parent is missing.
+        var isCheckedLater = parent.Length > 0 && !endsBatch;
+        return errors.Length == 0 && saved.Length > 0 && (isCheckedLater || await IsStoredAsync(saved, cancel))
             ? saved
             : throw new ResticException($"{repository.Location} did not store the log. {ResticOutput.Tail(errors)}");
     }
@@ -101,6 +105,12 @@ internal sealed class LogArchive(Repository repository)
         var json = await ListAsync(cancel);
         var expired = ArchivedLog.Expired(StoredBackup.ReadLogs(json), StoredBackup.ReadAll(json));
         await new BackupCatalog(repository).ForgetAsync([.. expired.Select(log => log.Id)], report, cancel);
+    }
+
+    private async Task<bool> IsStoredAsync(string shortId, CancellationToken cancel)
+    {
+        var stored = await new BackupCatalog(repository).ListIdsAsync(cancel);
+        return Array.Exists(stored, id => id.StartsWith(shortId, StringComparison.Ordinal));
     }
 
     private Task<string> ListAsync(CancellationToken cancel) =>

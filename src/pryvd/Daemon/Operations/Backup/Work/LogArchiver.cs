@@ -167,11 +167,12 @@ internal sealed class LogArchiver(AgentContext context, BackupProcessRunner back
         environment["HOME"] = Environment.GetFolderPath(Environment.SpecialFolder.UserProfile);
         var archive = new LogArchive(repository with { Environment = environment });
         log = log with { Version = DeployedVersion.Find(context.Session.Store.Read().State.Running, primary.Instance.Component) };
-        log = log with { Id = await archive.SaveAsync($"{primary.Instance.First}", log, folder.FullName, names, cancel) };
         var maxBytes = Math.Min(MaxBatchBytes, new DriveInfo(folder.FullName).AvailableFreeSpace / 16);
-        if (files.Count < MaxBatchFiles && files.Sum(file => file.Length) < maxBytes)
+        var endsBatch = files.Count >= MaxBatchFiles || files.Sum(file => file.Length) >= maxBytes;
+        var id = await archive.SaveAsync($"{primary.Instance.First}", log, folder.FullName, names, endsBatch, cancel);
+        if (!endsBatch)
         {
-            _batches[primary.Instance] = (log, names);
+            _batches[primary.Instance] = (log with { Id = id }, names);
             return;
         }
 
