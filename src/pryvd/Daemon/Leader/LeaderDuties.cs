@@ -66,7 +66,7 @@ internal sealed class LeaderDuties(
         {
             var (moved, appliedIndex) = (session.LeaderMoved, session.Store.Applied);
             var isIdle = await RoundAsync();
-            await Task.WhenAny(ended, session.IsElected ? Task.Delay(RoundInterval, host.Clock) : moved);
+            await Task.WhenAny(ended, session.IsElected ? AlignedDelay.WaitAsync(RoundInterval, host.Clock) : moved);
             if (isIdle)
             {
                 await WaitWhileIdleAsync(appliedIndex, moved, ended);
@@ -79,7 +79,7 @@ internal sealed class LeaderDuties(
     {
         using var awake = new CancellationTokenSource();
         var applied = session.Store.WaitAppliedAsync(appliedIndex.Next(), awake.Token);
-        await Task.WhenAny(ended, moved, applied, Task.Delay(IdleInterval - RoundInterval, host.Clock, awake.Token));
+        await Task.WhenAny(ended, moved, applied, AlignedDelay.WaitAsync(IdleInterval, host.Clock, awake.Token));
         await awake.CancelAsync();
     }
 

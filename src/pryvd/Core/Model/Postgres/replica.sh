@@ -76,8 +76,8 @@ ask_session() {
     return 1
 }
 
-# Runs a frequent query that changes nothing.
-query() { (ask_session "$1") || sql "$1"; }
+# Runs a frequent query that changes nothing. Call it in a subshell, whose end releases the session.
+query() { ask_session "$1" || { exec 6<&- 8>&-; sql "$1"; }; }
 
 primary() { echo "host=$(< "$run/primary") port=$(< "$run/port") keepalives_idle=5 keepalives_interval=2 keepalives_count=5"; }
 sql_primary() { client psql -XAtq -d "$(primary) ${2:-}" -c "$1"; }
@@ -251,6 +251,18 @@ check() {
         [[ $is_follower == f ]] || fail 'this replica does not accept writes yet'
     fi
 }
+
+position() {
+    apply_decision
+    if [[ $role == follower ]]; then follower_position; else primary_position; fi
+}
+
+# The frequent actions end here, so that bash does not parse the rest for them.
+if [[ $1 == check || $1 == position ]]; then
+    umask 077
+    "$1"
+    exit
+fi
 
 # Writes a copy with the layout of the instance's data folder.
 backup() {
@@ -713,10 +725,6 @@ options=("$@")
 [[ $action == start || $action == backup ]] || umask 077
 
 case $action in
-position)
-    apply_decision
-    if [[ $role == follower ]]; then follower_position; else primary_position; fi
-    ;;
 follow) apply_decision ;;
 # A checkpoint now shortens the one during the shutdown, for which clients have to wait.
 demote) sql "set statement_timeout = '8s'; checkpoint" || true ;;
@@ -725,6 +733,6 @@ promote)
     maintain_slots
     promote
     ;;
-start | prepare | watch | check | backup | archive | spool | unspool) "$action" "$@" ;;
+start | prepare | watch | backup | archive | spool | unspool) "$action" "$@" ;;
 *) fail "unknown action $action" ;;
 esac

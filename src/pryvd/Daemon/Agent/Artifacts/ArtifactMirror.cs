@@ -33,7 +33,7 @@ internal static class ArtifactMirror
             }
 
             var all = session is MemberSession && await CopyAsync(session, store, fetcher, cancel);
-            await Task.Delay(all ? Interval : RetryInterval, session.Clock, cancel);
+            await AlignedDelay.WaitAsync(all ? Interval : RetryInterval, session.Clock, cancel);
             audit.Run();
         }
     }

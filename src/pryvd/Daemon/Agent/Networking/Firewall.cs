@@ -1,7 +1,5 @@
 using System.Diagnostics;
 using System.Globalization;
-using System.Net;
-using System.Net.Sockets;
 using Pryvd.Hosting;
 using Pryvd.Model.Networking;
 using Pryvd.Network;
@@ -20,28 +18,6 @@ internal sealed class Firewall(NetworkTools tools)
     private const int ListingBudget = 100;
 
     private (long At, TimeSpan Duration) _lastListing;
-
-    /// <summary>
-    /// Tests whether pryvd's nftables rules are loaded, by sending this node a datagram that the rules drop. The test needs no
-    /// privileges and starts no program, so it can run several times a second.
-    /// </summary>
-    public static bool DropsOwnProbe(Ipv4 own)
-    {
-        var address = IPAddress.Parse($"{own}");
-        try
-        {
-            using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp);
-            socket.Bind(new IPEndPoint(address, 0));
-            socket.Connect(address, Ruleset.ProbePort);
-            socket.Send([0], SocketFlags.None, out var error);
-            return error != SocketError.Success;
-        }
-        catch (SocketException)
-        {
-            // The interface with the node's address is missing.
-            return false;
-        }
-    }
 
     /// <summary>
     /// Loads the whole nftables table, or only the changes if an earlier version of the table is already loaded.

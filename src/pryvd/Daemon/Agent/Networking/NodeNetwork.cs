@@ -52,6 +52,7 @@ internal sealed partial class NodeNetwork : IDisposable
     private readonly LinkMonitor _links;
     private readonly NetworkKeyReporter _keyReporter;
     private readonly ContainerNames _containers;
+    private readonly RulesProbe _rulesProbe = new();
     private readonly SemaphoreSlim _wakeUp = new(0);
     private readonly ConcurrentDictionary<Assignment, long> _departed = new(ReferenceEqualityComparer.Instance);
     private List<Assignment> _assigned = [];
@@ -252,7 +253,11 @@ internal sealed partial class NodeNetwork : IDisposable
         return node;
     }
 
-    public void Dispose() => _wakeUp.Dispose();
+    public void Dispose()
+    {
+        _rulesProbe.Dispose();
+        _wakeUp.Dispose();
+    }
 
     private static string RangePath(NetworkTools tools) => Path.Combine(tools.Folder, "range");
 
@@ -326,7 +331,7 @@ internal sealed partial class NodeNetwork : IDisposable
 
     private Task WatchRulesAsync()
     {
-        if (_plan is { } plan && !Firewall.DropsOwnProbe(plan.Address))
+        if (_plan is { } plan && !_rulesProbe.IsDropped(plan.Address))
         {
             _isSuspect = true;
             WakeUp();
@@ -337,11 +342,18 @@ internal sealed partial class NodeNetwork : IDisposable
 
     private async Task FindDownAsync(CancellationToken cancel)
     {
-        var down = await _links.FindDownAsync(State, cancel);
+        var changed = _session.Store.WorkloadChanged;
+        var state = State;
+        var down = await _links.FindDownAsync(state, cancel);
         if (!down.SetEquals(_down))
         {
             _down = down;
             WakeUp();
+        }
+
+        if (!state.Nodes.Active.Any(node => node.IsUnresponsive))
+        {
+            await changed.WaitAsync(cancel);
         }
     }
 

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using Pryvd.Agent.Core;
+using Pryvd.Hosting;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Planning;
@@ -51,6 +52,13 @@ internal sealed class PositionPoller(AgentContext context, Func<AgentEvent, Valu
             var due = copies.FindAll(copy => now != lastSuccess || !QuorumPlanner.IsSettled(view.State, copy));
             var positions = await Task.WhenAll(due.Select(copy => ReadAsync(view.State, copy, now.Applied, cancel)));
             lastSuccess = Array.TrueForAll(positions, position => position is not null) ? now : null;
+            if (copies.Count > 0 && due.Count == 0)
+            {
+                await Task.WhenAny(moved, AlignedDelay.WaitAsync(Interval, context.Session.Clock, cancel));
+                cancel.ThrowIfCancellationRequested();
+                continue;
+            }
+
             await WaitForNextPollAsync(view.State, copies, moved, Interval - Stopwatch.GetElapsedTime(startedAt), cancel);
         }
     }

@@ -3,6 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using Microsoft.Extensions.Logging;
 using Pryvd.Agent.Runner;
+using Pryvd.Hosting;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Peers.Addresses;
@@ -52,7 +53,7 @@ internal sealed partial class TrafficCollector(AgentContext context, LocalStore 
 
     /// <summary>Waits for the poll interval. If this node runs no proxy, waits until the assigned instances change.</summary>
     private Task WaitAsync(Task ended, Task moved, TimeSpan interval) =>
-        Task.WhenAny(ended, _proxies.Count > 0 ? Task.Delay(interval, context.Session.Clock) : moved);
+        Task.WhenAny(ended, _proxies.Count > 0 ? AlignedDelay.WaitAsync(interval, context.Session.Clock) : moved);
 
     /// <summary>
     /// Resolves the host names of nodes in the background, so that a hanging DNS server does not block the log reading.

@@ -6,6 +6,7 @@ using Pryv.Internal.V1;
 using Pryvd.Api;
 using Pryvd.Commands;
 using Pryvd.Discovery;
+using Pryvd.Hosting;
 using Pryvd.Membership;
 using Pryvd.Model;
 using Pryvd.Model.Alerts;
@@ -61,7 +62,7 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
             );
             await Task.WhenAny([
                 session.Ended,
-                session.IsElected ? Task.Delay(delay, host.Clock) : moved,
+                session.IsElected ? AlignedDelay.WaitAsync(delay, host.Clock) : moved,
                 .. _sessions.Values.Select(receiver => receiver.Sending).OfType<Task>(),
             ]);
         }
