@@ -240,9 +240,21 @@ sim-long: build
 
 # Benchmarks pryvd and etcd in the same run: make bench ARGS="--pairs 1 --only write-64"
 # The same with Nomad, which requires root: make bench ARGS="nomad --pairs 1 --only failover"
-bench: publish
+# ARGS=compose compares with docker compose on booted machines. It requires root, and MADE=1 reuses the package.
+bench: $(if $(filter compose,$(firstword $(ARGS))),,publish)
 ifeq ($(firstword $(ARGS)),nomad)
 	python3 tests/Benchmarks/Nomad/compare.py $(wordlist 2,$(words $(ARGS)),$(ARGS))
+else ifeq ($(firstword $(ARGS)),compose)
+ifndef MADE
+	sh tests/machines/install.sh
+	rm -rf $(MACHINES)/new
+	$(MAKE) --no-print-directory deb OUT=$(MACHINES)/new
+endif
+	bash tests/machines/machine.sh tree $(abspath $(MACHINES))/tree
+	bash tests/machines/bare.sh $(abspath $(MACHINES))/tree $(abspath $(MACHINES))/bare
+	bash tests/machines/story/images.sh $(MACHINES)/images
+	tests/docker.sh $(abspath out/docker)
+	PRYVD_MACHINES=$(abspath $(MACHINES)) tests/Benchmarks/Compose/compare.py $(wordlist 2,$(words $(ARGS)),$(ARGS))
 else ifeq ($(ARGS),patroni)
 	for product in patroni patroni-fast pryvd; do PRYVD=$(OUT)/publish/pryvd tests/postgres/patroni.py $$product || exit; done
 else
