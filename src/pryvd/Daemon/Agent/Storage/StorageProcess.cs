@@ -38,10 +38,9 @@ internal sealed class StorageProcess(AgentPaths paths, SnapshotStorage storage)
     public const int InUse = 3;
 
     private const int MaxLivePasses = 4;
-    private const int UserChecks = 3;
 
     private static readonly TimeSpan TargetPassTime = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan UserCheckInterval = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan UserTimeout = TimeSpan.FromMilliseconds(300);
 
     private string NewImage => $"{storage.Files}/new-image";
 
@@ -303,15 +302,14 @@ internal sealed class StorageProcess(AgentPaths paths, SnapshotStorage storage)
     /// </summary>
     private string? FindUser(string folder)
     {
-        for (var check = 1; ; check++)
-        {
-            var user = FolderUsers.Find(folder, exceptArgument: paths.Data).FirstOrDefault();
-            if (user is null || check == UserChecks)
-            {
-                return user;
-            }
+        string? user = null;
+        _ = SpinWait.SpinUntil(IsUnused, UserTimeout);
+        return user;
 
-            Thread.Sleep(UserCheckInterval);
+        bool IsUnused()
+        {
+            user = FolderUsers.Find(folder, exceptArgument: paths.Data).FirstOrDefault();
+            return user is null;
         }
     }
 }
