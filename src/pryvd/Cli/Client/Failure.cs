@@ -32,6 +32,7 @@ internal static class Failure
             ),
             IOException { HResult: BrokenPipe } => new CliException(ExitCode.Done, ""),
             IOException or UnauthorizedAccessException => CliException.Failed(e.Message),
+            ArgumentException { ParamName: "path" } => CliException.Usage("A file name is empty or contains a null character."),
             _ => CliException
                 .Failed(
                     $"Internal error in pryvd ({e.GetType().Name}): {e.Message}",
