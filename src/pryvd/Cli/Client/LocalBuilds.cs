@@ -19,9 +19,9 @@ internal sealed class LocalBuilds(Call call, LocalEngine engine, string folder) 
     /// <param name="architecture">The architecture of the nodes.</param>
     public async Task RunAsync(IReadOnlyList<ServiceBuild> builds, string architecture)
     {
-        // A Dockerfile can read the result of another build only under its shared name.
-        var chained = builds.SelectMany(build => build.Inputs.Except(build.Names));
-        using var names = await ImageNameLock.AcquireAsync(call, chained.Intersect(builds.SelectMany(build => build.Names)));
+        // A Dockerfile can read the result of another build only under its shared name. Also, podman 4.3 has returned the same
+        // image for simultaneous builds of one project with different files.
+        using var names = await ImageNameLock.AcquireAsync(call, builds.SelectMany(build => build.Names).Distinct());
         foreach (var same in builds.GroupBy(build => build.Recipe, StringComparer.Ordinal))
         {
             var image = await BuildAsync(same.First(), [.. same.Select(build => build.Image).Distinct()], architecture);
