@@ -22,8 +22,10 @@ from story.previews import Previews
 from story.stage import REPOSITORY, Outcome, Stage, timestamp, until
 from story.team import Team
 
-STEPS = ["upgrade", "network_outage", "replicas", "rehearsal", "network_outage", "reboots", "staging", "key_rotation", "dropped_table",
-         "deploy", "failing_orders", "pulled_plug", "pulled_plug", "pulled_plug", "replacement", "loss_of_all_machines"]
+STEPS = ["upgrade", "network_outage", "replicas", "deploy", "failing_orders", "rehearsal", "network_outage", "reboots", "staging", "key_rotation",
+         "dropped_table", "pulled_plug", "pulled_plug", "pulled_plug", "replacement", "loss_of_all_machines"]
+# This step runs only on request, instead of "deploy": STEPS="deploy_with_previews pulled_plug".
+OPTIONAL_STEPS = ["deploy_with_previews"]
 
 # All times are in seconds.
 NETWORK_OUTAGE = 12
@@ -50,7 +52,7 @@ class Story(OnMachines):
 
     def test_the_shop_survives_its_bad_days(self) -> None:
         self.steps = os.environ.get("STEPS", "").split() or STEPS
-        self.assertLessEqual(set(self.steps), set(STEPS), "STEPS names an unknown step")
+        self.assertLessEqual(set(self.steps), set(STEPS + OPTIONAL_STEPS), "STEPS names an unknown step")
         with contextlib.ExitStack() as cleanup:
             self.stage = Stage(cleanup)
             self.laptop = self.stage.laptop
@@ -111,17 +113,21 @@ class Story(OnMachines):
         self.stage.wait_for_followers()
         return Allowed(failures_for=2 * RESTART)
 
-    def deploy(self) -> Allowed:
-        """Deploys a version with a migration, and then a version that crashes.
+    def deploy_with_previews(self) -> Allowed:
+        """Three previews are deployed at the same time as the first version. They run until a machine has been lost."""
+        self.running_previews = Previews(self.stage, self)
+        return self.deploy()
 
-        Three previews are deployed at the same time as the first version. They run until a machine has been lost.
-        """
+    def deploy(self) -> Allowed:
+        """Deploys a version with a migration, and then a version that crashes."""
         web = self.stage.project / "app/web.py"
         good = web.read_text().replace('VERSION = "1"', 'VERSION = "2"')
         web.write_text(good)
         (self.stage.project / "app/migrations/002.sql").write_text("alter table orders add column note text;")
-        self.running_previews = Previews(self.stage, self)
-        self.running_previews.deploy_beside(self.apply)
+        if self.running_previews:
+            self.running_previews.deploy_beside(self.apply)
+        else:
+            self.apply()
         self.assertIn("note", self.columns())
         web.write_text("import a_missing_module\n" + good)
         self.assertIn("a_missing_module", self.apply(code=1))
