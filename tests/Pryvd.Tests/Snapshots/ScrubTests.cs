@@ -104,13 +104,16 @@ public sealed class ScrubTests
             File.GetLastWriteTimeUtc(lab.Home).AddSeconds(0.3) < DateTime.UtcNow
         );
         await lab.RoundAsync();
-        await lab.RoundAsync();
-        string[] manifests = [lab.State.ManifestFile, lab.Standby.ManifestOf(lab.Standby.Complete!.Tree)];
-        var before = Array.ConvertAll(manifests, File.ReadAllBytes);
+        var source = await File.ReadAllBytesAsync(lab.State.ManifestFile);
 
+        // The standby reads the files that it has just written once more.
+        await lab.RoundAsync();
+        var standbyManifest = lab.Standby.ManifestOf(lab.Standby.Complete!.Tree);
+        var standby = await File.ReadAllBytesAsync(standbyManifest);
         await lab.RoundAsync();
 
-        Assert.Equal(before, Array.ConvertAll(manifests, File.ReadAllBytes));
+        Assert.Equal(source, await File.ReadAllBytesAsync(lab.State.ManifestFile));
+        Assert.Equal(standby, await File.ReadAllBytesAsync(standbyManifest));
     }
 
     [DiskTheory]

@@ -167,6 +167,12 @@ internal sealed class SnapshotSender(string folder, SourceState state, string bo
 
         // If nothing has changed, the previous snapshot is sent again, and the instance is not paused.
         var isUnchanged = state.HasChanged(folder) == false;
+        if (isUnchanged && ReferenceEquals(_known, _copy) && _known.Files().All(file => file.File.Changed != 0))
+        {
+            // A scan would find only the change time that the snapshot got when it was renamed, and save the manifest for it.
+            return new SnapshotTiming(flushMs, PausedMs: 0);
+        }
+
         var snapshot = isUnchanged ? state.PreviousSnapshot : state.CurrentSnapshot;
         var (isTaken, pausedMs) = isUnchanged ? (true, 0) : SnapshotSubvolume();
         if (!isTaken)
