@@ -177,9 +177,12 @@ class Apps(OnMachines):
         self.laptop.pryvd(*restore, datetime.datetime.fromtimestamp(before).strftime("%F %T"), "--yes")
         restored = time.time()
         until("the issue is back", lambda: self.site.gitea("GET", "repos/ana/notes/issues/1"))
+        self.site.check_all_files()
         return Allowed(lost_between=(before - RESTORE_TOLERANCE, restored))
 
     def drill(self) -> Allowed:
+        self.wait_for_archive(time.time())
+        until("no backup runs", lambda: not any((job["kind"], job["state"]) == ("backup", "running") for job in self.laptop.json("job", "list")["jobs"]))
         spare = self.site.provider.install(4)
         self.laptop.pryvd(*(word.replace("spare", spare.name) for word in manual.DRILL), "--yes")
         for service in ("blog/wordpress", "gitea-drill/server"):
@@ -197,6 +200,7 @@ class Apps(OnMachines):
         self.laptop.pryvd(*manual.RESTORE_CLUSTER, "--yes")
         self.site.wait_for_uploads(time.time())
         self.assert_release()
+        self.site.check_all_files()
         return Allowed(lost_between=(lost - LOST_WITH_ALL_MACHINES, lost), broken=("gitea",))
 
     def apply(self, app: str, code: int = 0) -> str:

@@ -125,6 +125,10 @@ class Site:
     def wait_for_uploads(self, since: float) -> None:
         until("both users upload again", lambda: all(any(write.kind == "file" and write.sent > since and not write.error for write in self.writes(app)) for app in APPS), patience=300)
 
+    def check_all_files(self) -> None:
+        """Makes the end of this step download all uploads, instead of only the recent ones."""
+        self._checked = 0
+
     def finish_step(self, started: float) -> dict[str, Outcome]:
         self.wait_for_uploads(time.time())
         since, self._checked = min(self._checked, started) - 60, time.time()

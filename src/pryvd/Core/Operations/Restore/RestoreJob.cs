@@ -35,6 +35,10 @@ public static class RestoreJob
     /// <summary>The <see cref="JobWork.Put"/> mode that adds the downloaded folders to the data of a new clone.</summary>
     public const string Merged = "merged";
 
+    internal const string FetchStep = "fetch";
+    internal const string StopStep = "stop";
+
+    private const string FollowStep = "follow";
     private const string Name = "restore";
     private static readonly JobField<string> Copy = JobField.Text("copy");
     private static readonly JobField<string> Failure = JobField.Text("why");
@@ -68,8 +72,8 @@ public static class RestoreJob
     public static readonly JobKind Kind = new(
         Name,
         [
-            new("fetch", Fetch, WorkStep.Stop),
-            new("stop", StopUnlessWaived, LocksSubjects: true),
+            new(FetchStep, Fetch, WorkStep.Stop),
+            new(StopStep, StopUnlessWaived, LocksSubjects: true),
             new(
                 "put",
                 (job, input) => WithRollback(job, input, SwapData(job, input, Restored)),
@@ -77,7 +81,7 @@ public static class RestoreJob
                 LocksSubjects: true
             ),
             new("start", Start, IsFinal: true, LocksOtherSubjects: true),
-            new("follow", ResetFollowers, IsFinal: true, LocksOtherSubjects: true),
+            new(FollowStep, ResetFollowers, IsFinal: true, LocksOtherSubjects: true),
             // The following steps run only if the restore failed.
             new("stop-again", Stop, IsFinal: true, LocksSubjects: true),
             new("put-back", (job, input) => SwapData(job, input, Back), IsFinal: true, LocksSubjects: true),
@@ -85,7 +89,7 @@ public static class RestoreJob
     );
 
     /// <summary>A job that only verifies that a backup can be restored.</summary>
-    public static readonly JobKind Verification = new("verify", [new("fetch", Fetch, WorkStep.Stop)]);
+    public static readonly JobKind Verification = new("verify", [new(FetchStep, Fetch, WorkStep.Stop)]);
 
     /// <param name="copies">The instance, or all its replicas with the primary first.</param>
     /// <param name="copy">Id of the backup.</param>
@@ -164,6 +168,7 @@ public static class RestoreJob
 
             return input.ResultOf(work) switch
             {
+                { State: WorkState.Done } when RestoreSiblings.AwaitDownloads(job, input) is { } wait => wait,
                 { State: WorkState.Done } result => StepResult.Done(
                     $"{NameOf(job)} of {assignment.Instance} is complete: {result.Detail}"
                 ) with
@@ -186,18 +191,28 @@ public static class RestoreJob
     /// <summary>The instance may have started on its current data during the download, and accepted new writes.</summary>
     private static StepResult StopUnlessWaived(Job job, StepInput input) =>
         WithAssignment(job, input, assignment =>
-            DataRollbackScheduler.IsWaived(job, assignment)
-                ? StepResult.RollBack($"a later rollback keeps the data of {assignment.Instance}, so nothing was changed")
-                : Stop(job, input)
-        );
+        {
+            if (DataRollbackScheduler.IsWaived(job, assignment))
+            {
+                return StepResult.RollBack($"a later rollback keeps the data of {assignment.Instance}, so nothing was changed");
+            }
+
+            var stop = Stop(job, input);
+            return stop.Outcome == StepOutcome.Done ? RestoreSiblings.AwaitStops(job, input) ?? stop : stop;
+        });
+
+    /// <summary>Returns the assignments of the job's instance and of its other replicas.</summary>
+    internal static List<Assignment> CopiesOf(Job job, StepInput input) =>
+        [
+            .. job
+                .Subjects.Select(subject => input.State.Running.Assignments.Find(JobRules.InstanceOf(subject)!.Value))
+                .OfType<Assignment>(),
+        ];
 
     /// <summary>Stops all replicas. Otherwise a follower would take over with data that is newer than the backup.</summary>
     private static StepResult Stop(Job job, StepInput input) => WithAssignment(job, input, first =>
         {
-            var copies = job
-                .Subjects.Select(subject => input.State.Running.Assignments.Find(JobRules.InstanceOf(subject)!.Value))
-                .OfType<Assignment>()
-                .ToList();
+            var copies = CopiesOf(job, input);
             if (copies.Exists(copy => copy.Wanted))
             {
                 return StepResult.Wait($"stopping {first.Instance}") with
@@ -343,8 +358,21 @@ public static class RestoreJob
                 );
             }
 
+            // The services cannot work before their databases do, and may crash until then.
+            var databases = assignment.Spec.Kind == MemberKind.Database ? [] : RestoreSiblings.DatabaseJobs(job, input);
+            if (databases.Find(IsUndone) is { } undone)
+            {
+                return StartRollback(job, $"job {undone.Id} could not restore the project's database");
+            }
+
+            if (databases.Find(other => other is { IsOpen: true, Step: not FollowStep }) is { } replaying)
+            {
+                return StepResult.Wait($"waiting until job {replaying.Id} has restored the project's database");
+            }
+
             var hasFailed =
-                assignment.Wanted
+                databases.Count == 0
+                && assignment.Wanted
                 && input.HasReported(assignment)
                 && status?.State is InstanceState.CrashLoop or InstanceState.DataLost;
             if (
@@ -412,6 +440,10 @@ public static class RestoreJob
             yield return HookNames.CheckRestore;
         }
     }
+
+    /// <summary>Whether the job has given up, so that its instance keeps or gets back its previous data.</summary>
+    internal static bool IsUndone(Job job) =>
+        job.Get(Failure).Length > 0 || (!job.Get(Swapped) && job.State is not (JobState.Running or JobState.Waiting or JobState.Halted));
 
     private static StepResult StartRollback(Job job, string reason) =>
         job.Get(RolledBack)
