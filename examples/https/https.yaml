@@ -384,7 +384,7 @@ files:
       }
       seconds() { date -d "$1" +%s; }
       of() { openssl x509 -noout -in "$current" "$@" 2>/dev/null; }
-      covers() { openssl x509 -noout -in "$1" -checkhost "$(echo "$2" | sed 's/^\*/any-name/')" 2>/dev/null | grep -q 'does match'; }
+      covers() { [ -s "$1" ] && openssl x509 -noout -in "$1" -checkhost "$(echo "$2" | sed 's/^\*/any-name/')" 2>/dev/null | grep -q 'does match'; }
       expiry() { seconds "$(openssl x509 -noout -in "$1" -enddate | cut -d= -f2)"; }
       # Sets a variable only if its value differs, because each change is an event.
       store() { [ "$(pryvd var get "$1" 2>/dev/null || true)" = "$2" ] || printf %s "$2" | pryvd var set --string "$1=-" >/dev/null; }

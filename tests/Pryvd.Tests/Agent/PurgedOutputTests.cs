@@ -90,7 +90,7 @@ public sealed class PurgedOutputTests : IDisposable
     [Theory]
     [InlineData("purged", false)]
     [InlineData("expires", true)]
-    public void The_next_owner_sees_neither_the_events_nor_the_backup_times_of_the_previous_one(string data, bool areVisible)
+    public void The_next_owner_sees_no_events_jobs_or_backup_times_of_the_previous_one(string data, bool areVisible)
     {
         var created = _world.State.Running.Components[Name].Changed.Value;
         var saved = new PutJob
@@ -124,6 +124,10 @@ public sealed class PurgedOutputTests : IDisposable
         var sees = new Visibility(grant, "", _world.State);
         Assert.Equal(areVisible, _world.State.Backups.ContainsKey($"{Name}/0"));
         Assert.Equal(areVisible, sees.Event($"component/{Name}", created));
+        Assert.Equal(areVisible, sees.Event("var/namespace/qa/db.user", created));
+        Assert.Equal(areVisible, sees.Event($"var/component/{Name}/db.user", created));
+        var job = _world.State.Jobs.Values.Single() with { Kind = "move", Subjects = [$"instance/{Name}/0"] };
+        Assert.Equal(areVisible, !Visibility.IsOfPreviousOwner(_world.State, job));
         Assert.True(sees.Event($"component/{Name}", _world.State.Running.Components[Name].Changed.Value));
     }
 

@@ -65,7 +65,7 @@ public static class VarResolution
             ];
 
     /// <summary>Returns the scope of the namespace, and then the patterns that match it, the longest first.</summary>
-    private static IEnumerable<VarScope> ScopesOfNamespace(string space)
+    internal static IEnumerable<VarScope> ScopesOfNamespace(string space)
     {
         yield return VarScope.ForNamespace(space);
         for (var length = space.Length; length >= 0; length--)

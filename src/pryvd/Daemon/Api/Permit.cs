@@ -116,7 +116,8 @@ internal sealed class Permit(NodeHost host, ClusterBackups backups, ServerCallCo
                 await Reads.ConfirmPromptlyAsync(host.RequireSession(), context);
             }
 
-            var components = State.Jobs.TryGetValue(id, out var job) ? Visibility.ComponentsOf(job) : [];
+            var components =
+                State.Jobs.TryGetValue(id, out var job) && !Visibility.IsOfPreviousOwner(State, job) ? Visibility.ComponentsOf(job) : [];
             RequireOwn(components, $"job {id}").Each(operate ? components : [], name => Operate(name!));
         });
 

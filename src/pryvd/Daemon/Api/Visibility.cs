@@ -17,6 +17,8 @@ internal sealed class Visibility(Grant? grant, string selected, ClusterState sta
 {
     public static readonly Visibility Everything = new(null, "", ClusterState.Empty);
 
+    private Dictionary<string, long>? _lastPurges;
+
     public bool Cluster => grant is not { IsClusterWide: false };
 
     public bool IsEverything => Cluster && selected.Length == 0;
@@ -53,7 +55,14 @@ internal sealed class Visibility(Grant? grant, string selected, ClusterState sta
 
     public bool Scope(string text) => VarScope.TryParse(text, out var scope) ? Scope(scope) : Cluster;
 
-    public bool Job(long id) => state.Jobs.TryGetValue(id, out var job) ? All(ComponentsOf(job)) : Cluster;
+    public bool Job(long id) =>
+        state.Jobs.TryGetValue(id, out var job) ? All(ComponentsOf(job)) && (Cluster || !IsOfPreviousOwner(state, job)) : Cluster;
+
+    /// <summary>Whether the job ended before one of its components was purged. Another team may have the name now.</summary>
+    public static bool IsOfPreviousOwner(ClusterState state, Job job) =>
+        !job.IsOpen
+        && ComponentsOf(job)
+            .Any(name => name is not null && NamespaceName.IsQualified(name) && job.Changed.Value < state.Running.EmptyFrom(name));
 
     public bool Host(string host) =>
         IsEverything || All([.. state.Running.Components.Values.Where(item => Serves(item, host)).Select(item => item.Name)]);
@@ -70,15 +79,8 @@ internal sealed class Visibility(Grant? grant, string selected, ClusterState sta
             _ => Namespace(NamespaceName.OfSubject(subject)),
         };
 
-    /// <summary>The events of a purged component contain the spec of the name's previous owner.</summary>
-    public bool Event(string subject, long index) =>
-        Subject(subject)
-        && (
-            Cluster
-            || ComponentOfSubject(subject) is not { } component
-            || !NamespaceName.IsQualified(component)
-            || index >= state.Running.EmptyFrom(component)
-        );
+    /// <summary>The events from before a purge contain the specs and variables of the name's previous owner.</summary>
+    public bool Event(string subject, long index) => Subject(subject) && (Cluster || index >= LastPurgeOf(subject));
 
     /// <summary>Returns null for an alert of others. An alert that also concerns others is reduced to the caller's part.</summary>
     public Notice? Alert(Notice notice)
@@ -108,6 +110,22 @@ internal sealed class Visibility(Grant? grant, string selected, ClusterState sta
 
     private static string? ComponentOfSubject(string subject) =>
         subject.Split('/') is ["component" or "instance" or "user" or "restore-test", var component, ..] ? component : null;
+
+    private long LastPurgeOf(string subject)
+    {
+        if (NamespaceName.OfSubject(subject) is { } space and not NamespaceName.Default && subject.StartsWith("var/", StringComparison.Ordinal))
+        {
+            _lastPurges ??= state
+                .Running.Components.Keys.Concat(state.Running.Deleted.Keys)
+                .GroupBy(NamespaceName.OfComponent)
+                .ToDictionary(names => names.Key, names => names.Max(state.Running.EmptyFrom));
+            return _lastPurges.GetValueOrDefault(space);
+        }
+
+        return ComponentOfSubject(subject) is { } component && NamespaceName.IsQualified(component)
+            ? state.Running.EmptyFrom(component)
+            : 0;
+    }
 
     private bool Serves(Component component, string host) =>
         component

@@ -21,7 +21,10 @@ internal static class HostLogins
     /// <summary>Ignores an oversized value, which 0.6 stored without checking or using it.</summary>
     public static ExtraVar? Find(ClusterState state, string space, string key)
     {
-        var login = state.Vars.Find(new VarName(VarScope.ForNamespace(space), key));
+        var login = VarResolution
+            .ScopesOfNamespace(space)
+            .Select(scope => state.Vars.Find(new VarName(scope, key)))
+            .FirstOrDefault(found => found is not null);
         return
             login is not null && (login.IsSecret ? login.Sealed.Length : Encoding.UTF8.GetByteCount(login.Json)) <= MaxStoredBytes
             ? login
