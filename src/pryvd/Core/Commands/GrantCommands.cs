@@ -9,7 +9,7 @@ namespace Pryvd.Commands;
 internal static class GrantCommands
 {
     private const int MaxGrants = 1_000;
-    private const long MaxLifetimeSeconds = 3_650L * 24 * 3_600;
+    public const long MaxLifetimeSeconds = 3_650L * 24 * 3_600;
     private const int HashBytes = 32;
 
     public static CommandReply Apply(StateTransaction transaction, CreateGrant command)

@@ -73,7 +73,7 @@ internal sealed class GrantService(NodeHost host, LeaderCalls leader, Reads read
             Namespace = request.Namespace,
             KeyHash = request.KeyHash,
             ProofKey = request.ProofKey,
-            LifetimeSeconds = request.TtlSeconds == 0 ? DefaultLifetimeSeconds : request.TtlSeconds,
+            LifetimeSeconds = LifetimeOf(request),
             Replace = request.Replace,
             Issuer = actor.Grant?.Name ?? "",
         };
@@ -83,6 +83,16 @@ internal sealed class GrantService(NodeHost host, LeaderCalls leader, Reads read
         return stored is not null && stored.KeyHash == request.KeyHash
             ? new CreateGrantReply { Grant = ToProto(stored, state.TimeMs) }
             : throw Errors.Conflict("The request id has already been used. Send a new request with 'replace'.");
+    }
+
+    /// <summary>After days without power, the cluster time stays in the past for an hour. The lifetime counts from today.</summary>
+    private long LifetimeOf(CreateGrantRequest request)
+    {
+        var seconds = request.TtlSeconds == 0 ? DefaultLifetimeSeconds : request.TtlSeconds;
+        var leap = host.RequireSession().Time.IgnoredLeap;
+        return seconds is > 0 and < Commands.GrantCommands.MaxLifetimeSeconds && leap < Health.ClusterTime.MaxOutage
+            ? Math.Min(seconds + (long)leap.TotalSeconds, Commands.GrantCommands.MaxLifetimeSeconds)
+            : seconds;
     }
 
     private async Task<WriteReply> RevokeAsync(RevokeGrantRequest request, Actor actor, CancellationToken cancel)
