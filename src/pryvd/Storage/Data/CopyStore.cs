@@ -141,6 +141,34 @@ internal static class CopyStore
         }
     }
 
+    /// <summary>Deletes the empty folders that the instances of purged components leave behind.</summary>
+    public static void DeleteEmptyFolders(AgentPaths paths, ComponentTables running)
+    {
+        string[] parents = [paths.Homes, paths.Scratches, paths.Files];
+        foreach (var folder in parents.Where(Directory.Exists).SelectMany(path => new DirectoryInfo(path).GetDirectories()))
+        {
+            var isPurged =
+                !running.Components.ContainsKey(folder.Name)
+                && running.Deleted.GetValueOrDefault(folder.Name) is { DataRetention: DataRetention.Purged };
+            if (!isPurged || folder.LinkTarget is not null || new SnapshotStorage(paths.HomesOf(folder.Name)).Exists)
+            {
+                continue;
+            }
+
+            try
+            {
+                if (!folder.EnumerateFileSystemInfos().Any())
+                {
+                    folder.Delete();
+                }
+            }
+            catch (IOException)
+            {
+                // The folder is a mount point, or a new component of that name has begun to use it.
+            }
+        }
+    }
+
     /// <summary>
     /// Renames a data folder before its deletion, so that a half-deleted folder is never mistaken for valid data.
     /// </summary>

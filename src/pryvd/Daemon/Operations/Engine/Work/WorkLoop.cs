@@ -181,6 +181,7 @@ internal sealed class WorkLoop(AgentContext context, IReadOnlyList<WorkKind> kin
             .. StandbyScrubber.Warnings(context, remaining),
         ];
         CopyStore.DeleteStaleRecords(context.Self.Paths);
+        CopyStore.DeleteEmptyFolders(context.Self.Paths, State.Running);
         UserBackups.Prune(context.Self.Paths, State);
         DeleteOutputBefore(context.Self.Paths.Logs, State.Jobs.Keys.FirstOrDefault());
         new Agent.Logs.PurgedOutput(context.Self.Paths, () => State).DeleteAll();
