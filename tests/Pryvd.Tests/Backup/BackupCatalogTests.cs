@@ -271,7 +271,7 @@ public sealed class BackupCatalogTests : IDisposable
     [ResticFact]
     public async Task User_names_do_not_appear_on_the_restic_command_line()
     {
-        await PrepareAsync();
+        await InitAsync();
         await ShellAsync("mkdir -p user/core/ana; echo one >user/core/ana/data");
         var saving = SaveAsync("user/core/ana", "user/core/ana");
         var commandLines = new HashSet<string>();
@@ -543,7 +543,7 @@ public sealed class BackupCatalogTests : IDisposable
     [ResticFact]
     public async Task A_backup_and_the_deletion_of_old_ones_wait_for_each_other()
     {
-        await PrepareAsync();
+        await InitAsync();
         await ShellAsync("echo one >one");
         await SaveAsync("core/1");
         await Task.WhenAll(
@@ -625,6 +625,32 @@ public sealed class BackupCatalogTests : IDisposable
         Assert.Equal(2, (await new BackupCatalog(Open()).ListAsync(default)).Count);
     }
 
+    [ResticFact(mounts: true)]
+    public async Task An_exclusive_lock_is_released_only_if_its_machine_is_lost_and_has_not_renewed_it()
+    {
+        await PrepareAsync();
+        await ShellAsync("head -c 30000000 /dev/urandom >data");
+        await SaveAsync("core/1");
+        using var lost = await LockedAsync(
+            "exec unshare --uts sh -c 'hostname N2.example.com; exec restic --limit-download 3000 check --read-data'"
+        );
+        lost.Kill();
+        await lost.WaitForExitAsync();
+        var waiting = new BackupWriter(Open(), _progress.Add).WaitAsync(default);
+        var clock = new FakeTimeProvider();
+        var abandoned = new AbandonedLock(clock);
+
+        Assert.Null(await abandoned.TryReleaseAsync(Open(), ["n2"], default));
+        clock.Advance(TimeSpan.FromMinutes(5));
+        Assert.Null(await abandoned.TryReleaseAsync(Open(), ["n2"], default));
+        clock.Advance(AbandonedLock.MinAge);
+        Assert.Null(await abandoned.TryReleaseAsync(Open(), ["n3"], default));
+        Assert.False(waiting.IsCompleted);
+
+        Assert.Equal("N2.example.com", await abandoned.TryReleaseAsync(Open(), ["n2"], default));
+        await waiting.WaitAsync(TimeSpan.FromSeconds(60));
+    }
+
     [ResticFact]
     public async Task Sparse_files_stay_sparse_after_a_restore()
     {
@@ -643,7 +669,7 @@ public sealed class BackupCatalogTests : IDisposable
     [ResticFact]
     public async Task Backups_open_with_restic_alone()
     {
-        await PrepareAsync();
+        await InitAsync();
         await ShellAsync("echo one >one");
         await SaveAsync("core/1");
         var page = await File.ReadAllTextAsync(Path.Combine(House.Repository.Root, "docs/reference/backups.md"));
@@ -731,7 +757,18 @@ public sealed class BackupCatalogTests : IDisposable
     private Repository Open(string key = "right", string repository = "place") =>
         BackupLocations.Open(_folder.In(repository), Key(key), rate: 0);
 
+    /// <summary>
+    /// Copies an empty repository whose key is cheap to derive. With a key from 'restic init', each start of restic takes half a
+    /// second of CPU time.
+    /// </summary>
     private async Task PrepareAsync()
+    {
+        Directory.CreateDirectory(Home);
+        var empty = Path.Combine(House.Repository.Root, "tests/Pryvd.Tests/Backup/empty-repository");
+        await RunAsync(_folder.Path, $"cp -r '{empty}' place; cd place; mkdir data index locks snapshots");
+    }
+
+    private async Task InitAsync()
     {
         Directory.CreateDirectory(Home);
         Assert.False(await new BackupCatalog(Open()).ExistsAsync(default));

@@ -126,7 +126,7 @@ class Stage:
             time.sleep(0.02)  # The lock exists too briefly for the growing interval of 'until'.
 
     def wait_for_backup_jobs(self) -> None:
-        """A machine that is lost while it deletes old backups blocks the repository for 30 minutes (docs/reference/backups.md)."""
+        """A machine that is lost while it deletes old backups blocks the repository for seven minutes (docs/reference/backups.md)."""
         until("no backup runs", lambda: not any(job["kind"] == "backup" and job["state"] == "running" for job in self.laptop.json("job", "list")["jobs"]))
 
     def wait_until_served(self, patience: float = 180) -> list[dict]:

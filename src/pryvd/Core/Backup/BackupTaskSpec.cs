@@ -26,7 +26,7 @@ public sealed partial record BackupTaskSpec
     /// <summary>Deletes the backups that the retention policy <see cref="Keep"/> does not retain.</summary>
     public const string Prune = "tidy";
 
-    /// <summary>Removes the expired frequent backups of <see cref="Subject"/>. Their data stays until the next prune.</summary>
+    /// <summary>Removes the expired frequent backups of <see cref="Cluster"/>. Their data stays until the next prune.</summary>
     public const string Thin = "thin";
 
     /// <summary>

@@ -77,12 +77,7 @@ public static class BackupProcess
                         Subjects = task.Subjects ?? BackupSubjects.Unknown,
                         ReportWaiting = report,
                     }.RunAsync(task.Subject, task.Keep, Now(), cancel),
-                    BackupTaskSpec.Thin => await new BackupPruner(repository).ThinAsync(
-                        task.Cluster,
-                        task.Subject,
-                        Now(),
-                        cancel
-                    ),
+                    BackupTaskSpec.Thin => await new BackupPruner(repository).ThinAsync(task.Cluster, Now(), cancel),
                     BackupTaskSpec.Forget => await new UserBackupEraser(repository, report).RunAsync(task, Now(), cancel),
                     _ => throw new JsonException($"This version does not support the backup action '{task.Action}'."),
                 }

@@ -30,12 +30,12 @@ internal sealed class BackupPruner(Repository repository)
             : $"deleted the last backups of {Model.Clip.To(string.Join(", ", ended), 200)} (no longer in the cluster)";
     }
 
-    /// <summary>Removes the expired frequent backups of one instance, without the slow deletion of their data.</summary>
+    /// <summary>Removes the expired frequent backups, without the slow deletion of their data.</summary>
     /// <exception cref="ResticException">The backups could not be removed.</exception>
-    public async Task<string> ThinAsync(string cluster, string subject, DateTimeOffset now, CancellationToken cancel)
+    public async Task<string> ThinAsync(string cluster, DateTimeOffset now, CancellationToken cancel)
     {
         var copies = new BackupCatalog(repository);
-        var own = (await copies.ListAsync(cancel)).Where(copy => copy.Cluster == cluster && copy.Subject == subject);
+        var own = (await copies.ListAsync(cancel)).Where(copy => copy.Cluster == cluster);
         var expired = FrequentRetention.Expired(own, now).Select(copy => copy.Id).ToList();
         await copies.ForgetAsync(expired, ReportWaiting, cancel);
         return $"removed {expired.Count} frequent backups";

@@ -130,6 +130,12 @@ internal sealed class BackupWriter(Repository repository, Action<string> report)
     {
         if (parentId is null)
         {
+            // Without a parent, restic would read the records of all backups to find one. The export of a user is a new file anyway.
+            if (task.ParentFile.Length == 0 && task.Subject.StartsWith("user/", StringComparison.Ordinal))
+            {
+                return ["--force"];
+            }
+
             var recorded = File.Exists(task.ParentFile) ? await File.ReadAllTextAsync(task.ParentFile, cancel) : "";
             return recorded.Length > 0 && await IsStoredAsync(recorded, cancel) ? ["--parent", recorded] : [];
         }

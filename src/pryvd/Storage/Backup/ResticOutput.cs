@@ -17,7 +17,7 @@ internal static partial class ResticOutput
 
     private const string Locked = "already locked";
 
-    public const string LockExpiry = "The lock of a machine that went down expires after 30 minutes.";
+    public const string LockExpiry = "The lock of a machine that went down ends after 7 to 30 minutes.";
 
     /// <summary>Error texts that indicate a denied write to a folder, SFTP server or bucket.</summary>
     private static readonly string[] AccessErrors =

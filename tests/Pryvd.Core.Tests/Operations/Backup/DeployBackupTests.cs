@@ -68,6 +68,20 @@ public sealed class DeployBackupTests
     }
 
     [Fact]
+    public void A_continuous_standby_needs_a_backup_after_the_setup_and_without_a_schedule_one_a_day()
+    {
+        Apply(Put(Spec("blog") with { Home = HomePolicy.Standby, StandbyMs = Standbys.Continuous }));
+        Apply(Make.Set("cluster", BackupSettings.ToKey, "\"/other\""));
+        Assert.Equal(20, SecondsUntilDue());
+
+        Start(DeployBackups.CreateJob(State));
+        Finish(WorkState.Done);
+        Assert.Null(SecondsUntilDue());
+        _nowMs += 86_400_000;
+        Assert.Equal(0, SecondsUntilDue());
+    }
+
+    [Fact]
     public void A_backup_by_hand_waits_for_it()
     {
         Start(DeployBackups.CreateJob(State));

@@ -15,6 +15,7 @@ public static class DeployBackups
 
     private const long MinIntervalMs = 60_000;
     private const long RetryIntervalMs = 600_000;
+    private const long UnscheduledIntervalMs = 86_400_000;
 
     public static readonly JobField<bool> IsAfterDeploy = JobField.Flag("after_deploy");
 
@@ -50,6 +51,10 @@ public static class DeployBackups
         var hasChanged = saved?.Get(Fingerprint) is { Length: > 0 } fingerprint
             ? fingerprint != FingerprintOf(state)
             : firstUnsavedMs is not null;
+
+        // Frequent backups cannot be restored without a backup of the state, and only a backup job frees their space.
+        var isMissing = savedMs <= setupMs || (settings.Schedule.Length == 0 && nowMs > savedMs + UnscheduledIntervalMs);
+        hasChanged |= isMissing && Deployed(state).Any(component => Standbys.IsContinuous(component.Spec));
         return hasChanged && nowMs >= (firstUnsavedMs ?? setupMs) + DelayMs;
     }
 

@@ -14,7 +14,7 @@ public static class FrequentBackupSchedule
     /// <summary>Leaves a minute for the upload, so that the repository is never more than five minutes behind.</summary>
     public static readonly TimeSpan Interval = TimeSpan.FromMinutes(4);
 
-    /// <summary>A backup of the live data takes at most a tenth of the time, because it may have to copy the files first.</summary>
+    /// <summary>A backup that disturbs the instance or its standby takes at most a tenth of the time.</summary>
     private const int RestFactor = 10;
 
     private static readonly TimeSpan FirstRetryDelay = TimeSpan.FromSeconds(30);
@@ -59,10 +59,11 @@ public static class FrequentBackupSchedule
 
     /// <summary>Returns the time from the start of one backup to the start of the next.</summary>
     /// <param name="failures">The number of backups in a row that have failed, including this one.</param>
-    public static TimeSpan Delay(TimeSpan took, int failures, bool readsLiveData)
+    /// <param name="disturbs">Whether the backup reads the live data, or keeps the standby from being synced.</param>
+    public static TimeSpan Delay(TimeSpan took, int failures, bool disturbs)
     {
         var delay = failures == 0 ? Interval : FirstRetryDelay * Math.Pow(2, Math.Min(failures - 1, 10));
-        if (readsLiveData && took * RestFactor > delay)
+        if (disturbs && took * RestFactor > delay)
         {
             delay = took * RestFactor;
         }

@@ -141,6 +141,16 @@ internal sealed class BackupProcessRunner(AgentContext context, JobProcess proce
         return ([.. OwnProgram.Command, BackupTaskSpec.Verb], environment);
     }
 
+    /// <summary>Returns the repository for a restic that the daemon starts itself. Restic keeps its cache below HOME.</summary>
+    /// <exception cref="WorkException">No backup repository is set.</exception>
+    public async Task<Repository> OpenForDaemonAsync(CancellationToken cancel)
+    {
+        var repository = await OpenAsync(cancel);
+        var environment = repository.Environment.ToDictionary();
+        environment["HOME"] = Environment.GetFolderPath(Environment.SpecialFolder.UserProfile);
+        return repository with { Environment = environment };
+    }
+
     /// <summary>Returns the backup repository with its decrypted credentials.</summary>
     /// <exception cref="WorkException">No backup repository is set.</exception>
     public async Task<Repository> OpenAsync(CancellationToken cancel)

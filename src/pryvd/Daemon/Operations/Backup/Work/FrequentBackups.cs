@@ -24,11 +24,15 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
     private static readonly TimeSpan MaxRunTime = TimeSpan.FromDays(20);
     private static readonly TimeSpan ThinInterval = TimeSpan.FromHours(1);
     private static readonly TimeSpan ThinLockTimeout = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan MaxSyncDelay = TimeSpan.FromMinutes(1);
 
     /// <summary>Unchanged files are backed up this often, because each frequent backup expires.</summary>
     private static readonly TimeSpan UnchangedInterval = TimeSpan.FromHours(12);
 
     private readonly Dictionary<InstanceId, Series> _series = [];
+
+    /// <summary>Thinning reads the records of all backups, so a node does it once for all instances.</summary>
+    private long _thinnedAt = Stopwatch.GetTimestamp();
 
     public PeriodicTask Periodic => new("frequent backups", CheckInterval, StartDueAsync) { DelaysFirstRun = true };
 
@@ -128,11 +132,16 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
             );
         }
 
-        series.Delay = FrequentBackupSchedule.Delay(Stopwatch.GetElapsedTime(series.BeganAt), series.Failures, isLive);
-        if (series.Failures == 0 && Stopwatch.GetElapsedTime(series.ThinnedAt) > ThinInterval)
+        var took = Stopwatch.GetElapsedTime(series.BeganAt);
+        series.Delay = FrequentBackupSchedule.Delay(took, series.Failures, disturbs: isLive || series.DelaysSyncs);
+        var thinnedAt = Interlocked.Read(ref _thinnedAt);
+        if (
+            series.Failures == 0
+            && Stopwatch.GetElapsedTime(thinnedAt) > ThinInterval
+            && Interlocked.CompareExchange(ref _thinnedAt, Stopwatch.GetTimestamp(), thinnedAt) == thinnedAt
+        )
         {
-            series.ThinnedAt = Stopwatch.GetTimestamp();
-            await ThinAsync(instance, cancel);
+            await ThinAsync(cancel);
         }
     }
 
@@ -175,11 +184,12 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
             var tree = standby.TreeOf(complete.Tree);
             request = request with { DataTimeMs = complete.MomentMs };
             isSnapshot = await Task.Run(() => Subvolumes.TrySnapshot(tree, place.CurrentSnapshot), cancel);
+            series.DelaysSyncs = !isSnapshot;
             if (!isSnapshot)
             {
-                // Syncs wait while the tree is read. The trees have different inodes, so each is compared with its own backup.
+                // The trees have different inodes, so each is compared with its own backup.
                 request = request with { ParentFile = context.Self.Paths.LastBackupId(request.Subject, complete.Tree) };
-                await SaveWhileReadyAsync(assignment, new PreparedBackup(tree, request), cancel);
+                await SaveWhileSyncsWaitAsync(assignment, new PreparedBackup(tree, request), cancel);
             }
         }
 
@@ -189,6 +199,23 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
         }
 
         (series.Saved, series.SavedAt) = (complete, Stopwatch.GetTimestamp());
+    }
+
+    private async Task SaveWhileSyncsWaitAsync(Assignment assignment, PreparedBackup backup, CancellationToken cancel)
+    {
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        limit.CancelAfter(MaxSyncDelay);
+        try
+        {
+            await SaveWhileReadyAsync(assignment, backup, limit.Token);
+        }
+        catch (OperationCanceledException) when (limit.IsCancellationRequested && !cancel.IsCancellationRequested)
+        {
+            throw new WorkException(
+                "it was stopped after a minute, because the standby is not synced while a backup reads it. With "
+                    + "'standby: continuous', backups read a snapshot instead"
+            );
+        }
     }
 
     /// <summary>Beside a database, unchanged files are backed up too, because a restore replays the database to their time.</summary>
@@ -218,13 +245,12 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
     }
 
     /// <summary>A failure is harmless, because the cleanup after a scheduled backup removes the same backups and reports failures.</summary>
-    private async Task ThinAsync(InstanceId instance, CancellationToken cancel)
+    private async Task ThinAsync(CancellationToken cancel)
     {
         var request = new BackupTaskSpec
         {
             Action = BackupTaskSpec.Thin,
             Cluster = BackupLocations.NameOf(State.Cluster!),
-            Subject = $"{instance}",
             LockTimeout = ThinLockTimeout,
         };
         try
@@ -233,11 +259,7 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
         }
         catch (Exception failure) when (failure is WorkException or DriverException or RpcException)
         {
-            context.Session.Context.Logger.LogInformation(
-                "The frequent backups of {Instance} were not thinned: {Reason}",
-                instance,
-                failure.Message
-            );
+            context.Session.Context.Logger.LogInformation("The frequent backups were not thinned: {Reason}", failure.Message);
         }
     }
 
@@ -278,7 +300,7 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
 
         public int Failures { get; set; }
 
-        public long ThinnedAt { get; set; } = Stopwatch.GetTimestamp();
+        public bool DelaysSyncs { get; set; }
 
         public CompleteCopy? Saved { get; set; }
 

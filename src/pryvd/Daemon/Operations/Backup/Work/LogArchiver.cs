@@ -24,8 +24,12 @@ internal sealed class LogArchiver(AgentContext context, BackupProcessRunner back
     private static readonly TimeSpan SlowUpload = TimeSpan.FromMinutes(2);
     private static readonly TimeSpan ForgetTimeout = TimeSpan.FromSeconds(20);
 
+    /// <summary>Removing expired snapshots reads the records of all databases, so a node does it once for all of them.</summary>
+    private static readonly TimeSpan ForgetInterval = TimeSpan.FromHours(1);
+
     private readonly Dictionary<InstanceId, (ArchivedLog Log, List<string> Files)> _batches = [];
     private HashSet<string> _failedBefore = [];
+    private long? _forgotAt;
 
     public PeriodicTask Periodic => new("archiving database logs", TimeSpan.FromSeconds(30), RunAsync);
 
@@ -162,10 +166,7 @@ internal sealed class LogArchiver(AgentContext context, BackupProcessRunner back
             throw new WorkException(error);
         }
 
-        var repository = await backups.OpenAsync(cancel);
-        var environment = repository.Environment.ToDictionary();
-        environment["HOME"] = Environment.GetFolderPath(Environment.SpecialFolder.UserProfile);
-        var archive = new LogArchive(repository with { Environment = environment });
+        var archive = new LogArchive(await backups.OpenForDaemonAsync(cancel));
         log = log with { Version = DeployedVersion.Find(context.Session.Store.Read().State.Running, primary.Instance.Component) };
         var maxBytes = Math.Min(MaxBatchBytes, new DriveInfo(folder.FullName).AvailableFreeSpace / 16);
         var endsBatch = files.Count >= MaxBatchFiles || files.Sum(file => file.Length) >= maxBytes;
@@ -182,6 +183,12 @@ internal sealed class LogArchiver(AgentContext context, BackupProcessRunner back
 
     private async Task TryForgetAsync(LogArchive archive, CancellationToken cancel)
     {
+        if (_forgotAt is { } last && context.Session.Clock.GetElapsedTime(last) < ForgetInterval)
+        {
+            return;
+        }
+
+        _forgotAt = context.Session.Clock.GetTimestamp();
         using var timeout = new CancellationTokenSource(ForgetTimeout, context.Session.Clock);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancel, timeout.Token);
         try
