@@ -164,6 +164,19 @@ public sealed class ProjectOutputTests
         Assert.Contains("all services are healthy.\nhttps://shop.example\n", run.Out.ToString(), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("standby: continuous", "after 5 s, and the writes of about the last 1 s are lost")]
+    [InlineData("standby: continuous\nstandby_after: 30s", "after 30 s, and the writes of about the last 1 s are lost")]
+    [InlineData("home: standby\nstandby: 10s", "after 120 s, and the writes of about the last 10 s are lost")]
+    public void The_cost_of_a_lost_machine_follows_the_kind_of_standby(string keys, string expected)
+    {
+        var spec = _cluster.Read($"component: blog\n{keys}\nparts: {{ web: {{ image: web, data: {{ uploads: /uploads }} }} }}");
+
+        var loss = Pryvd.Model.Components.MachineLoss.Describe(_cluster.State.Settings, spec);
+
+        Assert.Equal([$"If the machine of web is lost: restart on another node {expected}."], loss);
+    }
+
     private async Task<FakeDaemon> StartAsync(Component component)
     {
         var daemon = await FakeDaemon.Started();

@@ -24,7 +24,9 @@ public sealed class ProjectRestoreTests
         var jobs = new[] { Files, Database }
             .Select(instance => new Pryv.V1.RestoreSource { Instance = instance, Id = "0123456789abcdef" })
             .Select(source => JobRecords.ToProto(new JobChange(Restores.CreateJob(_cluster.State, source), [])).Job);
-        var reply = _cluster.Apply(Make.Envelope(envelope => envelope.StartJobs = new Pryv.Internal.V1.StartJobs { Jobs = { jobs } }));
+        var reply = _cluster.Apply(
+            Make.Envelope(envelope => envelope.StartJobs = new Pryv.Internal.V1.StartJobs { Jobs = { jobs } })
+        );
         Assert.True(reply.Code == ReplyCodes.Ok, reply.Message);
     }
 
@@ -75,7 +77,11 @@ public sealed class ProjectRestoreTests
     }
 
     /// <param name="report">The state that an instance reports, or null if it does what it should.</param>
-    private void Run(Func<string, WorkState>? download = null, Func<Assignment, string?>? report = null, TimeSpan waited = default)
+    private void Run(
+        Func<string, WorkState>? download = null,
+        Func<Assignment, string?>? report = null,
+        TimeSpan waited = default
+    )
     {
         for (var round = 0; round < 30; round++)
         {

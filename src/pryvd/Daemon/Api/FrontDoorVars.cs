@@ -65,7 +65,11 @@ internal static class FrontDoorVars
             return $"The proxies ignore {name.Key} in the scope of a component. Set it in the scope namespace/{space}.";
         }
 
-        var hosts = RouteTable.Build(state).Where(route => NamespaceName.Matches(space, route.Namespace)).Select(route => route.Host).ToList();
+        var hosts = RouteTable
+            .Build(state)
+            .Where(route => NamespaceName.Matches(space, route.Namespace))
+            .Select(route => route.Host)
+            .ToList();
         if (!hosts.Contains(host))
         {
             var known = hosts.Count > 0 ? $" Its host names include {string.Join(", ", hosts.Take(MaxHostsShown))}." : "";

@@ -117,7 +117,9 @@ internal sealed class Permit(NodeHost host, ClusterBackups backups, ServerCallCo
             }
 
             var components =
-                State.Jobs.TryGetValue(id, out var job) && !Visibility.IsOfPreviousOwner(State, job) ? Visibility.ComponentsOf(job) : [];
+                State.Jobs.TryGetValue(id, out var job) && !Visibility.IsOfPreviousOwner(State, job)
+                    ? Visibility.ComponentsOf(job)
+                    : [];
             RequireOwn(components, $"job {id}").Each(operate ? components : [], name => Operate(name!));
         });
 

@@ -62,7 +62,9 @@ internal sealed class Visibility(Grant? grant, string selected, ClusterState sta
     public static bool IsOfPreviousOwner(ClusterState state, Job job) =>
         !job.IsOpen
         && ComponentsOf(job)
-            .Any(name => name is not null && NamespaceName.IsQualified(name) && job.Changed.Value < state.Running.EmptyFrom(name));
+            .Any(name =>
+                name is not null && NamespaceName.IsQualified(name) && job.Changed.Value < state.Running.EmptyFrom(name)
+            );
 
     public bool Host(string host) =>
         IsEverything || All([.. state.Running.Components.Values.Where(item => Serves(item, host)).Select(item => item.Name)]);
@@ -113,7 +115,10 @@ internal sealed class Visibility(Grant? grant, string selected, ClusterState sta
 
     private long LastPurgeOf(string subject)
     {
-        if (NamespaceName.OfSubject(subject) is { } space and not NamespaceName.Default && subject.StartsWith("var/", StringComparison.Ordinal))
+        if (
+            NamespaceName.OfSubject(subject) is { } space and not NamespaceName.Default
+            && subject.StartsWith("var/", StringComparison.Ordinal)
+        )
         {
             _lastPurges ??= state
                 .Running.Components.Keys.Concat(state.Running.Deleted.Keys)

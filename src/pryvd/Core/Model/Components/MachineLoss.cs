@@ -58,12 +58,13 @@ public static class MachineLoss
             return $"restart on another node {detection}{(StandIns.WritesData(part) ? ", with empty volumes" : "")}";
         }
 
+        var defaultDelayMs = Standbys.IsContinuous(spec) ? settings.DeadTimeoutMs : settings.StandbyAfterMs;
         var outage =
             spec.Home == HomePolicy.Standby
-                ? $"restart on another node after {(spec.StandbyAfterMs ?? settings.StandbyAfterMs) / 1_000} s"
+                ? $"restart on another node after {(spec.StandbyAfterMs ?? defaultDelayMs) / 1_000} s"
                 : "no restart until you act";
         var since = Standbys.IntervalMs(settings, spec) is > 0 and var ms
-            ? $"of about the last {ms / 1_000} s"
+            ? $"of about the last {Math.Max(1, ms / 1_000)} s"
             : "since the last backup";
         return StandIns.WritesData(part) ? $"{outage}, and the writes {since} are lost" : outage;
     }

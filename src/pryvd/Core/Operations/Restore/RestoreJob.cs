@@ -189,8 +189,7 @@ public static class RestoreJob
     private static bool IsBackupId(string copy) => copy.All(char.IsAsciiHexDigit);
 
     /// <summary>The instance may have started on its current data during the download, and accepted new writes.</summary>
-    private static StepResult StopUnlessWaived(Job job, StepInput input) =>
-        WithAssignment(job, input, assignment =>
+    private static StepResult StopUnlessWaived(Job job, StepInput input) => WithAssignment(job, input, assignment =>
         {
             if (DataRollbackScheduler.IsWaived(job, assignment))
             {
@@ -443,7 +442,8 @@ public static class RestoreJob
 
     /// <summary>Whether the job has given up, so that its instance keeps or gets back its previous data.</summary>
     internal static bool IsUndone(Job job) =>
-        job.Get(Failure).Length > 0 || (!job.Get(Swapped) && job.State is not (JobState.Running or JobState.Waiting or JobState.Halted));
+        job.Get(Failure).Length > 0
+        || (!job.Get(Swapped) && job.State is not (JobState.Running or JobState.Waiting or JobState.Halted));
 
     private static StepResult StartRollback(Job job, string reason) =>
         job.Get(RolledBack)

@@ -18,18 +18,20 @@ internal static class RestoreSiblings
 
     /// <summary>Returns null when the instances of all other jobs have stopped.</summary>
     public static StepResult? AwaitStops(Job job, StepInput input) =>
-        Await(job, input, "has stopped its instance", other =>
-            other.Step switch
+        Await(job, input, "has stopped its instance", other => other.Step switch
             {
                 RestoreJob.FetchStep => false,
-                RestoreJob.StopStep => RestoreJob.CopiesOf(other, input).TrueForAll(copy => !copy.Wanted && input.HasStopped(copy)),
+                RestoreJob.StopStep => RestoreJob
+                    .CopiesOf(other, input)
+                    .TrueForAll(copy => !copy.Wanted && input.HasStopped(copy)),
                 _ => true,
-            }
-        );
+            });
 
     public static List<Job> DatabaseJobs(Job job, StepInput input) =>
         OtherJobs(job, input)
-            .FindAll(other => input.State.Running.Components.GetValueOrDefault(ComponentOf(other))?.Spec.Kind == MemberKind.Database);
+            .FindAll(other =>
+                input.State.Running.Components.GetValueOrDefault(ComponentOf(other))?.Spec.Kind == MemberKind.Database
+            );
 
     private static StepResult? Await(Job job, StepInput input, string goal, Predicate<Job> isReady)
     {
@@ -39,7 +41,9 @@ internal static class RestoreSiblings
             return StepResult.RollBack($"job {undone.Id} did not restore the project's other data, so nothing was changed");
         }
 
-        return others.Find(other => !isReady(other)) is { } slower ? StepResult.Wait($"waiting until job {slower.Id} {goal}") : null;
+        return others.Find(other => !isReady(other)) is { } slower
+            ? StepResult.Wait($"waiting until job {slower.Id} {goal}")
+            : null;
     }
 
     /// <summary>One command starts all jobs of a restore, so they have the same start time.</summary>

@@ -75,7 +75,12 @@ internal static class NodeOperations
                 cancel,
                 FailurePolicy.LogAndRetryAll
             ),
-            faults.RunWithRestartAsync(new LostNodeLocks(context, backupRunner).Periodic, ended, cancel, FailurePolicy.LogAndRetryAll),
+            faults.RunWithRestartAsync(
+                new LostNodeLocks(context, backupRunner).Periodic,
+                ended,
+                cancel,
+                FailurePolicy.LogAndRetryAll
+            ),
             faults.RunWithRestartAsync(OwnedImages.Cleanup(context), ended, cancel, FailurePolicy.LogAndRetryAll),
             faults.RunWithRestartAsync(new RemovedUserCleanup(context).Periodic, ended, cancel, FailurePolicy.LogAndRetryAll),
             faults.RunWithRestartAsync(new UserRegistrar(context).Periodic, ended, cancel, FailurePolicy.LogAndRetryAll)
