@@ -22,10 +22,11 @@ from story.previews import Previews
 from story.stage import REPOSITORY, Outcome, Stage, timestamp, until
 from story.team import Team
 
-STEPS = ["upgrade", "network_outage", "replicas", "deploy", "failing_orders", "rehearsal", "network_outage", "reboots", "staging", "key_rotation",
-         "dropped_table", "pulled_plug", "pulled_plug", "pulled_plug", "replacement", "loss_of_all_machines"]
-# This step runs only on request, instead of "deploy": STEPS="deploy_with_previews pulled_plug".
-OPTIONAL_STEPS = ["deploy_with_previews"]
+STEPS = ["upgrade", "network_outage", "replicas", "failing_orders", "rehearsal", "network_outage", "reboots", "staging", "key_rotation",
+         "dropped_table", "deploy_with_previews", "pulled_plug", "pulled_plug", "pulled_plug", "replacement", "loss_of_all_machines"]
+# CI has time for neither the previews nor every machine's plug.
+SHORT_STEPS = ["upgrade", "network_outage", "replicas", "deploy", "failing_orders", "rehearsal", "network_outage", "reboots", "staging",
+               "key_rotation", "dropped_table", "pulled_plug", "replacement", "loss_of_all_machines"]
 
 # All times are in seconds.
 NETWORK_OUTAGE = 12
@@ -51,8 +52,8 @@ class Story(OnMachines):
     MEASURES = True
 
     def test_the_shop_survives_its_bad_days(self) -> None:
-        self.steps = os.environ.get("STEPS", "").split() or STEPS
-        self.assertLessEqual(set(self.steps), set(STEPS + OPTIONAL_STEPS), "STEPS names an unknown step")
+        self.steps = os.environ.get("STEPS", "").split() or (SHORT_STEPS if os.environ.get("CI") else STEPS)
+        self.assertLessEqual(set(self.steps), set(STEPS + SHORT_STEPS), "STEPS names an unknown step")
         with contextlib.ExitStack() as cleanup:
             self.stage = Stage(cleanup)
             self.laptop = self.stage.laptop

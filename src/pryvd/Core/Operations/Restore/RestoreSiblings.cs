@@ -1,4 +1,3 @@
-using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
 using Pryvd.Model.Projects;
 
