@@ -272,6 +272,12 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
 
     private (IPNetwork Block, IPNetwork Subnet)? FindFreeSubnet()
     {
+        // podman hands out small subnets anyway. Listing its networks takes many seconds on a node with many containers.
+        if (engine.IsPodman())
+        {
+            return null;
+        }
+
         var networks = ListNetworks();
         var blocks = networks.Select(network => LabelOf(network, BlockLabel)).OfType<string>().Distinct();
         return Subnets.FindFree(blocks.Select(block => IPNetwork.Parse(block)), [.. networks.SelectMany(SubnetsOf)]);
