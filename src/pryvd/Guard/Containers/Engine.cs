@@ -36,6 +36,15 @@ internal sealed class Engine(string path)
             {
                 return answer.Status == NotFoundStatus ? null : answer.Json();
             }
+            catch (EngineException other)
+                when (tries < MaxAttempts
+                    && target.StartsWith("/networks", StringComparison.Ordinal)
+                    && other.Message.Contains("no such container", StringComparison.Ordinal)
+                )
+            {
+                // podman inspects all containers to describe a network, and fails if one of them is removed meanwhile.
+                _ = Sys.Poll([], 0, RetryDelayMs);
+            }
             catch (EngineException notFound) when (notFound.Message.Contains("no such container", StringComparison.Ordinal))
             {
                 // Treat the container as missing, because podman returns this error while it is removing the container.
