@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.IO.MemoryMappedFiles;
 using Pryvd.Hosting;
 
@@ -84,15 +85,14 @@ public sealed class BtrfsChangeTests
         // A sync trusts no recent change time, and would find the next change to such a file anyway.
         async Task SettleAsync()
         {
+            var started = Stopwatch.GetTimestamp();
             do
             {
+                Assert.True(Stopwatch.GetElapsedTime(started) < TimeSpan.FromMinutes(2), "the syncs never recorded all change times");
                 await lab.RoundAsync();
-            } while (HasUntrustedTime(Pryvd.Snapshots.ManifestFile.Load(lab.State.ManifestFile, "boot")!.Root));
+            } while (!Pryvd.Snapshots.ManifestFile.Load(lab.State.ManifestFile, "boot")!.Root.HasAllChangeTimes());
             await lab.RoundAsync();
             Assert.Equal((false, 0), (HasChanged(), lab.Pauses));
         }
     }
-
-    private static bool HasUntrustedTime(Pryvd.Snapshots.TreeEntry entry) =>
-        entry.Changed == 0 || entry.Children.Any(HasUntrustedTime);
 }

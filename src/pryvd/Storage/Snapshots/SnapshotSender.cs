@@ -167,7 +167,7 @@ internal sealed class SnapshotSender(string folder, SourceState state, string bo
 
         // If nothing has changed, the previous snapshot is sent again, and the instance is not paused.
         var isUnchanged = state.HasChanged(folder) == false;
-        if (isUnchanged && ReferenceEquals(_known, _copy) && _known.Files().All(file => file.File.Changed != 0))
+        if (isUnchanged && ReferenceEquals(_known, _copy) && _known.HasAllChangeTimes())
         {
             // A scan would find only the change time that the snapshot got when it was renamed, and save the manifest for it.
             return new SnapshotTiming(flushMs, PausedMs: 0);

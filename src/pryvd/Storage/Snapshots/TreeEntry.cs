@@ -60,6 +60,9 @@ internal sealed record TreeEntry(string Name, uint Kind, FileMetadata Metadata)
     public bool IsCurrent(DiskEntry stat) =>
         Changed != 0 && Changed == stat.Changed && Inode == stat.Inode && Kind == (stat.Mode & DiskEntry.KindBits);
 
+    /// <summary>Whether the change time is known for this entry and for everything below it.</summary>
+    public bool HasAllChangeTimes() => Changed != 0 && Array.TrueForAll(Children, child => child.HasAllChangeTimes());
+
     public TreeEntry? Child(string name)
     {
         var index = Children.AsSpan().BinarySearch(new NameKey(name));
