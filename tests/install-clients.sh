@@ -1,7 +1,7 @@
 #!/bin/sh
 # Installs the third-party programs that tests use, unless they are already installed:
 # - gRPC clients, a YAML 1.1 parser, dig, promtool, sshd and chromium, to test the daemon's interfaces and the dashboard;
-# - redis-server, PostgreSQL, MariaDB, LMDB, LevelDB and nginx, which run as components;
+# - redis-server, PostgreSQL, pgbouncer, MariaDB, LMDB, LevelDB and nginx, which run as components;
 # - podman for containers, restic for backups, and rsync for the imports in the manual.
 set -eu
 
@@ -12,6 +12,7 @@ packages=""
 /usr/bin/python3 -c 'import yaml' 2>/dev/null || packages="$packages python3-yaml"
 command -v redis-server >/dev/null || packages="$packages redis-server"
 [ -d /usr/lib/postgresql ] || packages="$packages postgresql"
+[ -x /usr/sbin/pgbouncer ] || packages="$packages pgbouncer"
 [ -x /usr/sbin/mariadbd ] || packages="$packages mariadb-server"
 [ -d /usr/lib/python3/dist-packages/lmdb ] || packages="$packages python3-lmdb"
 [ -d /usr/lib/python3/dist-packages/plyvel ] || packages="$packages python3-plyvel"

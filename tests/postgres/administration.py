@@ -1,20 +1,21 @@
 """What administrators and their tools do to the database with SQL."""
 
-import shutil
+import re
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from datetime import datetime, timezone
-from pathlib import Path
 from typing import Any
 
 import psycopg2
 import psycopg2.extras
+from archive import repository_away
 from backups import clone_to_second, newest
-from lab import attempt, until
+from checks import find, stopped
+from lab import attempt, run, until
 from shop import Shop
 
-FOLLOWER_COUNT = "select count(*) from pg_stat_replication where usename = 'pryvd_replication' and state = 'streaming'"
+FOLLOWER_COUNT = "select count(*) from pg_stat_replication where application_name ~ '^pryvd_' and state = 'streaming'"
 
 
 def await_answer(shop: Shop, what: str, statement: str, expected: object) -> None:
@@ -27,13 +28,60 @@ def await_answer(shop: Shop, what: str, statement: str, expected: object) -> Non
     until(what, has_answer, 120)
 
 
-def drop_role(shop: Shop) -> None:
+def await_repair(shop: Shop) -> None:
     repaired = "select count(*) from pg_roles where rolname = 'pryvd_replication' and rolsuper and rolcanlogin"
-    for statement in ("drop role pryvd_replication", "alter role pryvd_replication nosuperuser"):
-        shop.query(statement)
-        await_answer(shop, "the role is repaired", repaired, 1)
-        await_answer(shop, "the followers stream", FOLLOWER_COUNT, 2)
+    await_answer(shop, "the role is repaired", repaired, 1)
+    await_answer(shop, "the followers stream", FOLLOWER_COUNT, 2)
+
+
+def drop_role(shop: Shop) -> None:
+    """The role is repaired without a restart."""
+    started = shop.query("select pg_postmaster_start_time()")
+    for change in ("drop role {}", "alter role {} nosuperuser", "alter role {} nologin", "alter role {} rename to renamed"):
+        shop.query(change.format("pryvd_replication"))
+        await_repair(shop)
         shop.settle()
+    assert shop.query("select pg_postmaster_start_time()") == started
+
+
+def override_settings(shop: Shop) -> None:
+    """SQL turns off what pryvd needs, and drops the database that it connects to. A switchover works all the same."""
+    shop.query("create role guest; alter role pryvd_replication set role = guest")
+    for setting in ("synchronous_standby_names = ''", "archive_command = 'true'", "recovery_min_apply_delay = '1h'"):
+        shop.query(f"alter system set {setting}")
+    shop.query("select pg_reload_conf()")
+    shop.query("drop database postgres with (force)")
+    shop.history.await_commits()
+    repaired = "current_setting('synchronous_standby_names') ~ '^ANY 1' and current_setting('archive_command') ~ ' spool '"
+    await_answer(shop, "the settings are repaired", f"select {repaired}", True)
+    shop.any.pryvd("component", "switchover", "shop/db")
+    shop.settle()
+    [(position,)] = shop.query("select pg_current_wal_lsn()")
+    await_answer(shop, "the followers replay", f"{FOLLOWER_COUNT} and replay_lsn >= '{position}'", 2)
+    shop.query("create database postgres")
+
+
+def block_replay(shop: Shop) -> None:
+    """A follower receives WAL and replays none. It is reported, is no longer healthy, and is restarted."""
+    follower = shop.holding("follower")[0]
+
+    def lag() -> float:
+        metrics = run("curl", "-s", "--unix-socket", follower.socket, "http://localhost/metrics")
+        return max(map(float, re.findall(r"^pryvd_replica_replay_lag_seconds\S* (\S+)", metrics, re.MULTILINE)), default=-1)
+
+    until("the metric", lambda: 0 <= lag() < 15)
+    shop.history.writing.clear()
+    await_answer(shop, "the followers replay", f"{FOLLOWER_COUNT} and replay_lsn = pg_current_wal_lsn()", 2)
+    [startup] = find(follower, "^postgres: .*startup")
+    run("kill", "-STOP", startup)
+    # Without the script's watch, the lag looks like that of a slow replay.
+    with stopped(find(follower, "pryvd-postgres.sh watch")):
+        shop.history.writing.set()
+        until("the alert", lambda: shop.has_alert("replica_lagging"), 120)
+        assert lag() > 30
+    until("the follower is no longer healthy", lambda: not shop.is_settled())
+    shop.settle()
+    until("the end of the alert", lambda: not shop.has_alert("replica_lagging"))
 
 
 def expire_role(shop: Shop) -> None:
@@ -80,13 +128,10 @@ def stall_replication_client(shop: Shop) -> None:
 def switch_without_repository(shop: Shop) -> None:
     """The WAL that a primary could not upload must survive its time as a follower."""
     first, other = shop.primary, shop.holding("follower")[0]
-    Path("repository").rename("away")
-    for target in (other, first):
-        shop.settle()
-        shop.any.pryvd("component", "switchover", "shop/db", "--to", target.name)
-    # A running restic may have created a folder for its lock.
-    shutil.rmtree("repository", ignore_errors=True)
-    Path("away").rename("repository")
+    with repository_away():
+        for target in (other, first):
+            shop.settle()
+            shop.any.pryvd("component", "switchover", "shop/db", "--to", target.name)
     shop.settle()
     clone_to_second(shop)
 
@@ -113,4 +158,5 @@ def restore_dropped_database(shop: Shop) -> None:
     shop.history.writing.set()
 
 
-ALL = [drop_role, expire_role, raise_limit, stall_replication_client, switch_without_repository, restore_dropped_database]
+ALL = [drop_role, override_settings, block_replay, expire_role, raise_limit, stall_replication_client, switch_without_repository,
+       restore_dropped_database]

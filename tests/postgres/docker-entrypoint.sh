@@ -3,7 +3,7 @@
 set -euo pipefail
 shopt -s nullglob
 [[ $1 != -* ]] || set -- postgres "$@"
-[[ $1 == postgres ]] || exec "$@"
+[[ $1 == postgres && ${2:-} != --version ]] || exec "$@"
 
 for variable in POSTGRES_USER POSTGRES_PASSWORD POSTGRES_DB; do
   file=${variable}_FILE
@@ -20,7 +20,8 @@ fi
 if [[ ! -s $PGDATA/PG_VERSION ]]; then
   user=${POSTGRES_USER:-postgres}
   database=${POSTGRES_DB:-$user}
-  initdb --username "$user" --pwfile <(echo "$POSTGRES_PASSWORD")
+  read -ra arguments <<<"${POSTGRES_INITDB_ARGS:-}"
+  initdb --username "$user" --pwfile <(echo "$POSTGRES_PASSWORD") "${arguments[@]}"
   echo "host all all all ${POSTGRES_HOST_AUTH_METHOD:-scram-sha-256}" >>"$PGDATA/pg_hba.conf"
   pg_ctl -w -o "$(printf '%q ' "${@:2}" -c listen_addresses=)" start
   [[ $database == postgres ]] || psql -U "$user" -c "create database \"$database\"" postgres

@@ -1,5 +1,6 @@
 """Writes numbered orders from every machine, and checks that each acknowledged one still exists."""
 
+import os
 import threading
 import time
 import uuid
@@ -10,6 +11,7 @@ from typing import Any
 import psycopg2
 from lab import Machine, until
 
+WRITE_INTERVAL = float(os.environ.get("WRITE_INTERVAL", "0.03"))
 # The counter is a row, not a sequence, so a lost commit makes the database issue a number twice.
 SCHEMA = "create table counter as select 0 as last; create table orders (number int primary key, token text);"
 ORDER = """with next as (update counter set last = last + 1 returning last)
@@ -26,6 +28,7 @@ def connect(host: str) -> Any:
 class History:
     def __init__(self, machines: list[Machine], host_of: Callable[[Machine], str]) -> None:
         self.acknowledged: list[tuple[int, str, float]] = []
+        self.sent: dict[str, float] = {}
         self.host_of = host_of
         self.writing = threading.Event()
         self.writing.set()
@@ -39,9 +42,10 @@ class History:
                 with closing(connect(self.host_of(machine))) as connection, connection.cursor() as cursor:
                     while self.writing.wait():
                         token = uuid.uuid4().hex
+                        self.sent[token] = time.monotonic()
                         cursor.execute(ORDER, [token])
                         self.acknowledged.append((cursor.fetchone()[0], token, time.monotonic()))
-                        time.sleep(0.03)
+                        time.sleep(WRITE_INTERVAL)
             except (OSError, psycopg2.Error):
                 time.sleep(0.2)
 

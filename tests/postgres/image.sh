@@ -10,6 +10,7 @@ chmod 755 "$root"
 mkdir -p "$root"/{bin,etc,docker-entrypoint-initdb.d,usr/local/bin,var/lib/postgresql,var/run/postgresql}
 mkdir -m 1777 "$root/tmp"
 chown 999:999 "$root"/var/{lib,run}/postgresql
+chmod 3777 "$root/var/run/postgresql"
 cp /bin/busybox "$root/bin/"
 for name in $(/bin/busybox --list | grep -vx busybox); do ln -s busybox "$root/bin/$name"; done
 printf 'root:x:0:0::/:/bin/sh\npostgres:x:999:999::/var/lib/postgresql:/bin/sh\n' >"$root/etc/passwd"

@@ -7,8 +7,8 @@ import time
 from pathlib import Path
 
 from faults import dropping, has_no_follower
-from lab import attempt, until
-from shop import Shop
+from lab import PRYVD, attempt, run, until
+from shop import DATABASE, Shop
 
 LINE = f"replicas: {os.environ.get('REPLICAS', '3')}"
 
@@ -24,14 +24,15 @@ def create_plain(shop: Shop) -> None:
 
 
 def create_with_wrapper(shop: Shop) -> None:
-    """The image has an entry point of its own, whose setting must reach the server."""
+    """The image's own entry point adds a setting, and writes the configuration file that the command names, as Immich's does."""
     script = Path("wrap.sh")
-    script.write_text('#!/bin/sh\nexec docker-entrypoint.sh "$@" -c cluster_name=wrapped\n')
+    configure = """echo "listen_addresses = '*'" > /etc/generated.conf"""
+    script.write_text(f'#!/bin/sh\n{configure}\nexec docker-entrypoint.sh "$@" -c cluster_name=wrapped\n')
     script.chmod(0o755)
     with tarfile.open("image.tar", "a") as image:
         image.add(script, "usr/local/bin/wrap.sh")
     shop.any.import_image("localhost/wrapped:1", "image.tar", "ENV PG_MAJOR=15", f"ENV PGDATA={shop.values['volume']}", 'ENTRYPOINT ["wrap.sh"]')
-    shop.apply(image="localhost/wrapped:1", line=LINE)
+    shop.apply(image="localhost/wrapped:1", work_mem="5MB -c config_file=/etc/generated.conf", line=LINE)
     assert shop.query("show cluster_name") == [("wrapped",)]
 
 
@@ -97,21 +98,29 @@ def undo_deletion(shop: Shop) -> None:
 
 
 def upgrade(shop: Shop) -> None:
-    """Another major version is refused, and the steps in the message work."""
-    image, volume = shop.any.import_postgres(shop.programs[1])
+    """Another major version is refused, and the steps in the message work. Without a second one, an image only claims to be it."""
+    if len(shop.programs) > 1:
+        image, volume = shop.any.import_postgres(shop.programs[1])
+    else:
+        image, volume = "localhost/newer:1", shop.values["volume"]
+        [(data,)] = shop.query("show data_directory")
+        shop.any.import_image(image, "image.tar", "ENV PG_MAJOR=99", f"ENV PGDATA={data}", 'ENTRYPOINT ["docker-entrypoint.sh"]', 'CMD ["postgres"]')
     for path in {volume, shop.values["volume"]}:
         refusal = attempt(*shop.any.command("component", "apply", shop.write(image=image, volume=path), "--yes"))
-        assert refusal.returncode == 5 and "pg_dumpall" in refusal.stderr, refusal
-    settings = "restart: always, environment: { POSTGRES_USER: shop, POSTGRES_PASSWORD: secret }"
-    check = "healthcheck: { test: [CMD, pg_isready, -h, 127.0.0.1] }"
-    shop.others = f"  next: {{ image: '{image}', volumes: ['nextdata:{volume}'], {settings}, {check} }}\n"
+        assert refusal.returncode == 5, refusal
+    [name], [copy] = re.findall(r"Add (\w+) with", refusal.stderr), re.findall(r"2\. (pryvd .*)", refusal.stderr)
+
+    application, new = shop.others, {"name": name, "image": image, "volume": volume}
+    shop.volumes.append(f"{name}data")
+    shop.others = DATABASE.format_map(shop.values | new)
     shop.history.writing.clear()
+    shop.schema = ""
     shop.apply()
-    psql = ["exec", "-T", "shop/next", "psql", "-U", "shop"]
-    shop.any.pryvd(*psql, "-d", "postgres", text=shop.any.pryvd("exec", "-T", "shop/db", "pg_dumpall", "-U", "shop"))
-    count = "select count(*) from orders"
-    assert [(int(shop.any.pryvd(*psql, "-Atc", count)),)] == shop.query(count)
+    run("bash", "-o", "pipefail", "-c", copy.replace("pryvd ", f"{PRYVD} --socket {shop.any.socket} "))
+    shop.others = application.replace("@db/", f"@{name}/").replace("{ db:", f"{{ {name}:")
+    shop.apply(**new)
     shop.history.writing.set()
+    until("the old database is gone", lambda: not any("shop.db/" in item["id"] for item in shop.instances()))
 
 
 DEFAULT = [create_plain, add_line, switchover, change_setting, restart, drain, undo_deletion, remove_line]

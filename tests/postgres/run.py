@@ -8,7 +8,9 @@ import time
 from pathlib import Path
 
 import administration
+import archive
 import backups
+import cases
 import checks
 import faults
 import large
@@ -18,7 +20,7 @@ import users
 from lab import Machine, attempt, enter, say
 from shop import Shop
 
-MODULES = (operations, backups, checks, faults, large, users, projects, administration)
+MODULES = (operations, backups, checks, faults, large, users, projects, administration, cases, archive)
 STEPS = {step.__name__: step for module in MODULES for step in module.ALL}
 
 
@@ -28,6 +30,7 @@ def main() -> None:
     parser.add_argument("--faults", type=int, default=0, help="number of random faults after the steps")
     parser.add_argument("--seed", type=int, default=random.randrange(10_000))
     parser.add_argument("--programs", action="append", help="folder with PostgreSQL's programs; a second one for 'upgrade'")
+    parser.add_argument("--nodes", type=int, default=3)
     parser.add_argument("--disk-gb", type=int, default=8)
     parser.add_argument("--folder", type=Path, default=Path(f"/tmp/pryvd-postgres-{int(time.time())}"))
     options = parser.parse_args()
@@ -35,7 +38,7 @@ def main() -> None:
     say(f"seed {options.seed}, logs in {options.folder}")
     random.seed(options.seed)
     steps = [STEPS[name] for name in options.steps] + random.choices(faults.ALL, k=options.faults)
-    machines = [Machine(number, options.disk_gb) for number in (1, 2, 3)]
+    machines = [Machine(number, options.disk_gb) for number in range(1, options.nodes + 1)]
     try:
         shop = Shop(machines, options.programs or sorted(glob.glob("/usr/lib/postgresql/*/bin")))
         for step in steps:

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from history import SCHEMA, History, connect
-from lab import TIMEOUT, Machine, create_cluster, until
+from lab import TIMEOUT, Machine, attempt, create_cluster, until
 
 DATABASE = """  {name}:
     image: {image}
@@ -15,9 +15,10 @@ DATABASE = """  {name}:
     environment: {{ POSTGRES_USER: shop, POSTGRES_PASSWORD_FILE: /run/secrets/password, PGPASSWORD: secret }}
     secrets: [password]
     stop_signal: SIGINT
-    volumes: ["{name}data:{volume}", "./schema.sql:/docker-entrypoint-initdb.d/schema.sql:ro"]
+    volumes: ["{name}data:{volume}", "./schema.sql:/docker-entrypoint-initdb.d/schema.sql:ro"{mounts}]
     healthcheck: {{ test: [CMD, pg_isready, -h, 127.0.0.1], interval: 5s }}
     restart: always
+    {keys}
     x-pryvd: {{ {hooks}{line} }}
 """
 APPLICATION = """  migrate:
@@ -41,6 +42,8 @@ class Shop:
         image, volume = machines[0].import_postgres(programs[0])
         machines[0].import_image("localhost/client:1", "image.tar")
         self.values = {"name": "db", "image": image, "volume": volume, "work_mem": "5MB", "hooks": "", "line": ""}
+        self.values |= {"mounts": "", "keys": ""}
+        self.schema, self.volumes = SCHEMA, ["dbdata", "nextdata", "cache"]
         self.others = APPLICATION
         self.history = History(machines, self.host_of)
 
@@ -48,18 +51,21 @@ class Shop:
     def any(self) -> Machine:
         return next(machine for machine in self.machines if machine.pid)
 
+    def host_of(self, machine: Machine) -> str:
+        return machine.resolve(f"{self.values['name']}.shop.internal")
+
     @staticmethod
-    def host_of(machine: Machine) -> str:
-        return machine.resolve("db.shop.internal")
+    def add_file(name: str, text: str) -> None:
+        Path("shop").mkdir(exist_ok=True)
+        Path("shop", name).write_text(text)
 
     def write(self, **changes: str) -> Path:
-        folder = Path("shop")
-        folder.mkdir(exist_ok=True)
-        (folder / "password").write_text("secret")
-        (folder / "schema.sql").write_text(SCHEMA)
-        head = "secrets: { password: { file: ./password } }\nvolumes: { dbdata: {}, nextdata: {}, cache: {} }\nservices:\n"
-        (folder / "compose.yaml").write_text(head + DATABASE.format_map(self.values | changes) + self.others)
-        return folder / "compose.yaml"
+        volumes = ", ".join(f"{name}: {{}}" for name in self.volumes)
+        head = f"secrets: {{ password: {{ file: ./password }} }}\nvolumes: {{ {volumes} }}\nservices:\n"
+        self.add_file("password", "secret")
+        self.add_file("schema.sql", self.schema)
+        self.add_file("compose.yaml", head + DATABASE.format_map(self.values | changes) + self.others)
+        return Path("shop/compose.yaml")
 
     def apply(self, **changes: str) -> str:
         self.values |= changes
@@ -79,12 +85,15 @@ class Shop:
         return list(self.any.api("Components/GetComponent", name="shop").get("component", {}).get("instances", []))
 
     def holding(self, role: str) -> list[Machine]:
-        nodes = [item["node"] for item in until("a leader answers", self.instances) if item.get("role") == role]
+        nodes = [item["node"] for item in until("a leader answers", self.instances) if item.get("role") == role and "shop.stats/" not in item["id"]]
         return [machine for machine in self.machines if machine.name in nodes]
 
     @property
     def primary(self) -> Machine:
         return self.holding("primary")[0]
+
+    def has_alert(self, code: str) -> bool:
+        return f'"{code}"' in attempt(*self.any.command("alert", "list", "-o", "json")).stdout
 
     def retired_copies(self) -> set[str]:
         copies = json.loads(self.any.pryvd("data", "list", "shop.db", "-o", "json"))["copies"]

@@ -11,10 +11,17 @@ from .suites import SUITES
 
 PACKAGED = 'export PRYVD_PROGRAM="$PWD/out/machines/new/publish/pryvd"'
 POSTGRES = 'PRYVD="$PWD/out/machines/new/publish/pryvd" tests/postgres/run.py'
-PROJECT_STEPS = "create_with_files use_service_names clone_project set_up_backups restore_one_moment test_restore"
+PROJECT_STEPS = "create_with_files use_service_names clone_project set_up_backups restore_one_moment test_restore fail_two_databases"
 ADMINISTRATION_STEPS = (
-    "create drop_role expire_role raise_limit stall_replication_client set_up_backups switch_without_repository restore_dropped_database"
+    "create drop_role override_settings block_replay expire_role raise_limit stall_replication_client set_up_backups "
+    "switch_without_repository restore_dropped_database"
 )
+POSTGRES_CASES = {
+    "archive": "create set_up_backups restore_random_seconds close_gap",
+    "alone": "--nodes 1 create_plain add_archive restart_with_archive restore_to_second reset_disk_with_archive roll_back_password",
+    "cases": "create_with_bad_init use_pooler exceed_memory change_collation set_up_backups damage_page keep_logical_slot own_access_rules",
+    "images": "create_with_wrapper upgrade",
+}
 PREVIOUS_RELEASE = "3dac8157"
 # This many seeds kill every participant of a standby sync at every step.
 ALL_STANDBY_FAULTS = 28
@@ -150,6 +157,10 @@ def all_jobs() -> Iterator[Job]:
     yield Job("postgres-projects", f"{POSTGRES} {PROJECT_STEPS}", Mode.ALONE, (PACKAGES.name,))
     checks = "create report_idle full_connections hung_engines hung_postmaster"
     yield Job("postgres-checks", f"{POSTGRES} {checks}", Mode.ALONE, (PACKAGES.name,))
+    for name, steps in POSTGRES_CASES.items():
+        yield Job(f"postgres-{name}", f"{POSTGRES} {steps}", Mode.ALONE, (PACKAGES.name,))
+    on_docker = f'tests/docker.sh out/docker; PATH="$PWD/out/docker:$PATH" ENGINE=docker {POSTGRES}'
+    yield Job("postgres-user", f"{on_docker} create_with_own_user cut_primary", Mode.ALONE, (PACKAGES.name,))
     for name in ("years", "crowd"):
         yield Job(name, f'export PRYVD="$PWD/out/machines/new/publish/pryvd"\n{SUITES[name].script()}', Mode.ALONE, (PACKAGES.name,))
     yield Job("copies", f"{PACKAGED}; make e2e-copies MADE=1", after=(PACKAGES.name, MORE_MACHINES.name))

@@ -44,7 +44,7 @@ internal sealed class SessionTasks(
         _members.Register(leader);
         _leaderLoop.Register(leader);
         new Admissions(host, _members, _leaderLoop).Register(leader);
-        new ComponentPlans(_leaderLoop).Register(leader);
+        new ComponentPlans(_leaderLoop, host).Register(leader);
         NodeInfoReporter.Register(leader, host);
         DataReports.Register(leader, host);
         AuditSender.Register(leader, host);

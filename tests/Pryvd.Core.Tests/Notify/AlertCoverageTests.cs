@@ -21,7 +21,11 @@ public sealed class AlertCoverageTests
     [Fact]
     public void Every_alert_code_is_named_in_a_test_with_real_daemons_or_cannot_be_caused_from_outside()
     {
-        var sources = Repository.Sources("tests/EndToEnd").Select(File.ReadAllText).ToList();
+        var sources = Repository
+            .Sources("tests/EndToEnd")
+            .Concat(Directory.GetFiles($"{Repository.Root}/tests/postgres", "*.py"))
+            .Select(File.ReadAllText)
+            .ToList();
         var untested = AlertCode.All.Where(code =>
             !sources.Exists(source => source.Contains($"\"{code.Name}\"", StringComparison.Ordinal))
         );

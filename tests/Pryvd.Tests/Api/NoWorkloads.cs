@@ -49,6 +49,8 @@ internal sealed class NoWorkloads : IWorkloads
 
     public IReadOnlyCollection<KeyValuePair<InstanceId, StandbyCopy>> ReadStandbys() => [];
 
+    public IReadOnlyCollection<KeyValuePair<InstanceId, ReplayLag>> ReadReplayLags() => [];
+
     public GetFiguresReply ReadMetrics(GetFiguresRequest request) => new();
 
     private static RpcException NoComponents() => Errors.Conflict("This node runs no components.");

@@ -172,7 +172,7 @@ public sealed class ProjectOutputTests
     {
         var spec = _cluster.Read($"component: blog\n{keys}\nparts: {{ web: {{ image: web, data: {{ uploads: /uploads }} }} }}");
 
-        var loss = Pryvd.Model.Components.MachineLoss.Describe(_cluster.State.Settings, spec);
+        var loss = _cluster.DescribeLoss(spec);
 
         Assert.Equal([$"If the machine of web is lost: restart on another node {expected}."], loss);
     }
@@ -180,10 +180,7 @@ public sealed class ProjectOutputTests
     private async Task<FakeDaemon> StartAsync(Component component)
     {
         var daemon = await FakeDaemon.Started();
-        var loss = Pryvd.Model.Components.MachineLoss.Describe(
-            _cluster.State.Settings,
-            _cluster.State.Running.Components["shop"].Spec
-        );
+        var loss = _cluster.DescribeLoss(_cluster.State.Running.Components["shop"].Spec);
         daemon.On<ListComponentsRequest>(_ => new ListComponentsReply { Components = { component }, Info = new ReadInfo() });
         daemon.On<GetComponentRequest>(_ => new GetComponentReply
         {

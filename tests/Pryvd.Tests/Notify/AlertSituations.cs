@@ -135,6 +135,8 @@ internal static class AlertSituations
         ["metrics_export_failed"] = Warn(NodeWarningKind.MetricsExportFailed, ""),
         ["forwarding_failed"] = Warn(NodeWarningKind.ForwardingFailed, ""),
         ["tag_plugin_failed"] = Warn(NodeWarningKind.TagPluginFailed, ""),
+        ["replica_lagging"] = Warn(NodeWarningKind.ReplayLagging, "db/0"),
+        ["collation_changed"] = Warn(NodeWarningKind.CollationChanged, "db/0"),
         ["copy_damaged"] = Warn(NodeWarningKind.CopyDamaged, "db/0"),
         ["snapshot_storage_failed"] = Warn(NodeWarningKind.SnapshotStorageFailed, "db"),
         ["history_failed"] = Warn(NodeWarningKind.HistoryFailed, "db/0"),

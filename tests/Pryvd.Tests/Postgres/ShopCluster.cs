@@ -24,13 +24,14 @@ internal sealed class ShopCluster
           web: { image: web, data: { uploads: /uploads }, after: { db: healthy } }
         """;
 
-    private readonly MemoryRecords _records = ComponentCommandBuilder.Cluster().WithLatestVersion();
+    private readonly MemoryRecords _records;
     private ClusterView _view = ClusterView.Create(TimeSpan.Zero);
     private TimeSpan _now = TimeSpan.FromHours(1);
     private long _sequence;
 
-    public ShopCluster()
+    public ShopCluster(int nodes = 3)
     {
+        _records = ComponentCommandBuilder.Cluster(nodes).WithLatestVersion();
         var network = new Wire.SetNetwork
         {
             Enabled = true,
@@ -78,6 +79,10 @@ internal sealed class ShopCluster
 
         return SpecCompiler.Compile(State, [file], previous: null, space)[0];
     }
+
+    /// <param name="voters">How many of the nodes vote.</param>
+    public List<string> DescribeLoss(ComponentSpec spec, int voters = 3) =>
+        [.. new MachineLoss(State, [.. State.Nodes.Active.Select(node => node.Id).Take(voters)]).Describe(spec)];
 
     public Wire.CommandReply Apply(Wire.CommandEnvelope command)
     {

@@ -47,6 +47,26 @@ public sealed class WrapperTests
         _cluster.Deploy(ShopCluster.File.Replace("replicas: 3", "replicas: 3, command: [postgres]", StringComparison.Ordinal));
     }
 
+    [Fact]
+    public void The_image_timescaledb_ha_is_replicated_with_its_own_data_directory()
+    {
+        const string Data = "/home/postgres/pgdata/data";
+        _cluster.Image = new ImageConfig
+        {
+            Entrypoint = { "/docker-entrypoint.sh" },
+            Command = { "postgres" },
+            Environment = { $"PGDATA={Data}" },
+        };
+
+        _cluster.Deploy(
+            ShopCluster
+                .File.Replace("postgres:17", "timescale/timescaledb-ha:pg17", StringComparison.Ordinal)
+                .Replace("/var/lib/postgresql/data", Data, StringComparison.Ordinal)
+        );
+
+        Assert.Equal(3, _cluster.Replicas.Count);
+    }
+
     private string Refusal() => Assert.Throws<RpcException>(() => _cluster.Read(ShopCluster.File)).Status.Detail;
 
     private void UseImage(string entrypoint, string command) =>

@@ -98,6 +98,7 @@ internal static class SpecEdits
         ["nodes"] = ["1", "2"],
         ["without_follower"] = ["refuse"],
         ["cache"] = ["true"],
+        ["archive"] = ["true", "false"],
     };
 
     /// <summary>Every value of every key, and the removal of every key, which is a null value.</summary>

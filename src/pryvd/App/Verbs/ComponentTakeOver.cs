@@ -50,11 +50,12 @@ internal static class ComponentTakeOver
                 call.Value(file)![1..]
             );
             var (name, spec) = (call.Value(project) ?? input.Project, input.Spec);
-            if (spec.WithAllParts().Parts.FirstOrDefault(part => part.IsReplicated) is { } replicated)
+            if (spec.WithAllParts().Parts.FirstOrDefault(part => part.RunsApart) is { } database)
             {
+                var key = database.IsReplicated ? "replicas" : "archive";
                 throw CliException.Failed(
-                    $"The service {replicated.Name} has 'replicas', which a take-over does not support.",
-                    "remove 'replicas' for the take-over, then add it again and apply the file"
+                    $"The service {database.Name} has '{key}', which a take-over does not support.",
+                    $"remove '{key}' for the take-over, then add it again and apply the file"
                 );
             }
 

@@ -178,6 +178,10 @@ internal sealed record ProjectFile(string Project, ComponentSpec Spec, Component
                 "A service cannot get replicas during a take-over.",
                 "take the project over without 'replicas', then add the line and apply the file"
             ),
+            ([var spec], _) when spec.Parts.Any(part => part.Archives) => throw CliException.Failed(
+                "A service cannot get an archive during a take-over.",
+                "take the project over without 'archive', then add the line and apply the file"
+            ),
             ([{ Count: 1, Replicas: 1, KeepsData: true } spec], _) => spec,
             _ => throw CliException.Failed(
                 "A take-over needs exactly one component, with one instance and persistent data.",

@@ -191,6 +191,24 @@ internal static class MachineAlerts
                 $"instance/{warning.Subject}",
                 $"{node} found damaged data of {warning.Subject}{CauseOf(warning)}"
             ),
+            NodeWarningKind.ReplayLagging => new Notice(
+                AlertCode.ReplicaLagging,
+                $"instance/{warning.Subject}",
+                $"The follower {warning.Subject} on {node} is behind with replaying what it has received. Look for a long query "
+                    + "on it, or a slow disk."
+            ),
+            NodeWarningKind.CollationChanged => new Notice(
+                AlertCode.CollationChanged,
+                $"instance/{warning.Subject}",
+                $"The image of {warning.Subject} has another collation version than its data. In each database, run REINDEX "
+                    + "DATABASE and then ALTER DATABASE ... REFRESH COLLATION VERSION, or return to the previous image."
+            ),
+            NodeWarningKind.ArchiveFailed when warning.ExpiresMs > 0 => new Notice(
+                AlertCode.BackupFailed,
+                $"instance/{warning.Subject}",
+                $"The archive of {warning.Subject} has a gap, so the time until its next backup cannot be restored. That backup "
+                    + "starts by itself."
+            ),
             NodeWarningKind.ArchiveFailed => new Notice(
                 AlertCode.BackupFailed,
                 $"instance/{warning.Subject}",

@@ -10,6 +10,8 @@ public sealed record ArchivedLog(string Id, string Series, string Batch, DateTim
 {
     public const string SeriesTag = "pryvd-series:";
     public const string BatchTag = "pryvd-batch:";
+    public const string WalTag = "pryvd-wal:";
+    public const string FromTag = "pryvd-wal-from:";
 
     /// <summary>The time at which a backup began, in Unix milliseconds. It needs no log from before.</summary>
     public const string StartTag = "started:";
@@ -25,6 +27,9 @@ public sealed record ArchivedLog(string Id, string Series, string Batch, DateTim
 
     public DeployedVersion? Version { get; init; }
 
+    /// <summary>Null for snapshots from before 0.7, which are assumed to have no gap.</summary>
+    public WalCoverage? Wal { get; init; }
+
     /// <summary>Returns the versions that have written to a backup's log and are newer than the backup.</summary>
     public static DeployedVersion[] VersionsAfter(IEnumerable<ArchivedLog> logs, StoredBackup backup) =>
         [
@@ -36,15 +41,24 @@ public sealed record ArchivedLog(string Id, string Series, string Batch, DateTim
     /// <summary>Returns the snapshots that bring a backup to the given time, oldest first.</summary>
     public static List<ArchivedLog> Between(IEnumerable<ArchivedLog> logs, StoredBackup backup, DateTimeOffset until)
     {
-        var later = Newest(logs).Where(log => Follows(log, backup)).OrderBy(log => log.Time).ToList();
-        return [.. later.Take(later.Count(log => log.Time < until) + 1)];
+        var following = Following(logs, backup);
+        var last = Reachable(following, backup).FirstOrDefault(log => log.Time >= until);
+        return last is null ? following : following[..(following.IndexOf(last) + 1)];
     }
 
     /// <summary>Returns the latest time to which a backup can be rolled forward, or null.</summary>
     public static DateTimeOffset? EndFor(IReadOnlyList<ArchivedLog> logs, IEnumerable<StoredBackup> backups, StoredBackup backup)
     {
-        var end = logs.Where(log => log.Series == backup.Series).Max(log => (DateTimeOffset?)log.Time);
-        return end > backup.Time && backup.Time >= OldestCovered(backups, backup.Series, end.Value)?.Time ? end : null;
+        var following = Following(logs, backup);
+        var end = Reachable(following, backup).LastOrDefault()?.Time;
+        return end > backup.Time && backup.Time >= OldestCovered(backups, backup.Series, following[^1].Time)?.Time ? end : null;
+    }
+
+    /// <summary>Whether WAL is missing between a backup and the newest snapshot of its series.</summary>
+    public static bool HasGapAfter(IEnumerable<ArchivedLog> logs, StoredBackup backup)
+    {
+        var following = Following(logs, backup);
+        return following is [.., var newest] && Reachable(following, backup).LastOrDefault()?.Time != newest.Time;
     }
 
     /// <summary>Returns the snapshots that none of the backups needs.</summary>
@@ -59,6 +73,37 @@ public sealed record ArchivedLog(string Id, string Series, string Batch, DateTim
             select log
         );
     }
+
+    /// <summary>Returns the snapshots to whose end a backup can be replayed, oldest first. A later snapshot can fill a gap.</summary>
+    private static IEnumerable<ArchivedLog> Reachable(List<ArchivedLog> following, StoredBackup backup)
+    {
+        var from = backup.LogFrom;
+        var available = new List<SegmentRange>();
+        foreach (var log in following)
+        {
+            if (log.Wal is not { } wal)
+            {
+                from = log.Time < backup.Started ? from : null;
+                yield return log;
+                continue;
+            }
+
+            if (backup.LogFrom is null && log.Time < backup.Time)
+            {
+                from = null;
+            }
+
+            from ??= wal.Position;
+            available = WalCoverage.Merge([.. available, .. wal.Stored]);
+            if (wal.IsReachedFrom(from.Value, available))
+            {
+                yield return log;
+            }
+        }
+    }
+
+    private static List<ArchivedLog> Following(IEnumerable<ArchivedLog> logs, StoredBackup backup) =>
+        [.. Newest(logs.Where(log => Follows(log, backup))).OrderBy(log => log.Time)];
 
     private static bool Follows(ArchivedLog log, StoredBackup backup) =>
         log.Series == backup.Series && log.Time + Margin >= backup.Started;

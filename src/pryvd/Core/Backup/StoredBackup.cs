@@ -63,6 +63,12 @@ public sealed record StoredBackup(
     /// <summary>When the database began to write this backup. Only set with <see cref="Series"/>.</summary>
     public DateTimeOffset Started { get; init; }
 
+    /// <summary>The position in bytes from which this backup needs the archived log. Null for backups from before 0.7.</summary>
+    public long? LogFrom { get; init; }
+
+    /// <summary>Whether the archived log continues beyond <see cref="LogUntil"/>, after a gap.</summary>
+    public bool HasLogGap { get; init; }
+
     /// <summary>The latest time to which the archived log can bring this backup, or null.</summary>
     public DateTimeOffset? LogUntil { get; init; }
 
@@ -167,6 +173,7 @@ public sealed record StoredBackup(
                     backup with
                     {
                         LogUntil = ArchivedLog.EndFor(logs, backups, backup),
+                        HasLogGap = ArchivedLog.HasGapAfter(logs, backup),
                         LogVersions = ArchivedLog.VersionsAfter(logs, backup),
                     }
                 )
@@ -186,6 +193,7 @@ public sealed record StoredBackup(
                 )
                 {
                     Version = DeployedVersion.Parse(Tag(TagsIn(item), DeployedVersion.TagPrefix)),
+                    Wal = WalCoverage.Parse(Tag(TagsIn(item), ArchivedLog.WalTag)),
                 }
                 : null
         );
@@ -229,6 +237,7 @@ public sealed record StoredBackup(
                 Version = DeployedVersion.Parse(Tag(tags, DeployedVersion.TagPrefix))?.Number ?? 0,
                 Project = Tag(tags, ProjectTag) ?? "",
                 Series = Tag(tags, ArchivedLog.SeriesTag) ?? "",
+                LogFrom = Number(tags, ArchivedLog.FromTag),
                 Started = Number(tags, ArchivedLog.StartTag) is { } ms ? DateTimeOffset.FromUnixTimeMilliseconds(ms) : default,
                 IsIncomplete = item.GetProperty("hostname").GetString()!.StartsWith(IncompletePrefix, StringComparison.Ordinal),
                 IsPointInTime = Tag(tags, ConsistencyTag) is { } consistency

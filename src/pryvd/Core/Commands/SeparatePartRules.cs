@@ -30,7 +30,8 @@ internal static class SeparatePartRules
 
         if (state.Cluster?.Network is null)
         {
-            return $"the replicas of {part.Name} need the private network; run 'pryvd network enable' first";
+            var subject = part.Archives ? $"the archive of {part.Name} needs" : $"the replicas of {part.Name} need";
+            return $"{subject} the private network; run 'pryvd network enable' first";
         }
 
         var isNew = !stored.Exists(item => item.Parts[0].Name == part.Name);

@@ -119,7 +119,10 @@ public enum NodeWarningKind
     /// <summary>A stored image lacks layers. <c>Subject</c> contains the component, and <c>Detail</c> the image.</summary>
     ImageIncomplete,
 
-    /// <summary>The log of a database does not reach the backup repository. <c>Subject</c> contains the instance id.</summary>
+    /// <summary>
+    /// The log of a database does not reach the backup repository, or has a gap. <c>Subject</c> contains the instance id. For a gap,
+    /// <c>ExpiresMs</c> is the cluster time from which the earlier backups do not count, so that the leader starts a new one.
+    /// </summary>
     ArchiveFailed,
 
     /// <summary>The data of a component is not on working snapshot storage. <c>Subject</c> contains the component.</summary>
@@ -127,6 +130,12 @@ public enum NodeWarningKind
 
     /// <summary>The frequent backups of an instance's files fail. <c>Subject</c> contains the instance id.</summary>
     FrequentBackupFailed,
+
+    /// <summary>A follower is slow to replay the log that it has received. <c>Subject</c> contains the instance id.</summary>
+    ReplayLagging,
+
+    /// <summary>A database runs with another collation version than it has recorded. <c>Subject</c> contains the instance id.</summary>
+    CollationChanged,
 
     /// <summary>The list of warnings was truncated. <c>Subject</c> contains the number of omitted warnings.</summary>
     MoreOmitted,

@@ -218,6 +218,8 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
 
     public IReadOnlyCollection<KeyValuePair<InstanceId, StandbyCopy>> ReadStandbys() => Context?.Standbys.All ?? [];
 
+    public IReadOnlyCollection<KeyValuePair<InstanceId, ReplayLag>> ReadReplayLags() => Context?.ReplayLags.ToArray() ?? [];
+
     public GetFiguresReply ReadMetrics(GetFiguresRequest request) => Metrics.Read(request);
 
     private AgentRunner RequireRunner() => _runner ?? throw Errors.NoLeader("This node is changing its cluster membership");

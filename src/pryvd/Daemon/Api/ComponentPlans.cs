@@ -15,7 +15,7 @@ using SpecJson = Pryvd.Model.Components.SpecJson;
 namespace Pryvd.Api;
 
 /// <summary>Handles dry-run and explain requests for components, using the leader's current planner input.</summary>
-internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop)
+internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop, NodeHost host)
 {
     /// <summary>Maximum number of overloaded nodes for which a move is planned.</summary>
     private const int MaxNodesShown = 20;
@@ -100,7 +100,7 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop)
             MovesPerHour = input.State.Settings.InstanceMovesPerHour,
         };
 
-    private static PlanComponentsReply Plan(PlanComponentsRequest request, PlanInput input, Model.Grant? grant)
+    private PlanComponentsReply Plan(PlanComponentsRequest request, PlanInput input, Model.Grant? grant)
     {
         var space = RequestNames.Namespace(request.Namespace);
         var specs = SpecCompiler.Compile(input.State, request.Files, request.Former, space);
@@ -140,9 +140,14 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop)
         {
             reply.Notes.AddRange(specs.Select(spec => DataRollbackPlans.UpdateNote(input.State, spec)).OfType<string>());
         }
+        else if (DatabasePasswords.Describe(input.State, request.Former.Version, specs[0]) is { } passwords)
+        {
+            reply.Notes.Add(passwords);
+        }
 
         reply.Notes.AddRange(specs.SelectMany(spec => Model.Components.UpdateOrders.FindGaps(input.Running, spec)));
-        reply.Notes.AddRange(specs.SelectMany(spec => Model.Components.MachineLoss.Describe(input.State.Settings, spec)));
+        reply.Notes.AddRange(specs.SelectMany(new MachineLoss(input.State, host.RequireSession().Voters).Describe));
+        reply.Notes.AddRange(specs.SelectMany(spec => Model.Postgres.PostgresNotes.For(input.State, spec)));
         reply.Notes.AddRange(SharedHosts.FindWarnings(desired.Running, specs));
         reply.Notes.AddRange(OmittedRoutes.FindWarnings(desired.State, space));
         reply.Notes.AddRange(Network.ShortNameClashes.FindWarnings(input.State, desired.State));

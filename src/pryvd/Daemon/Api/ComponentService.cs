@@ -144,7 +144,7 @@ internal sealed class ComponentService(
             Info = info,
             File = request.WithFile ? SpecYaml.Format(component.Spec) : "",
             AfterDelete = VersionMessages.AfterDelete(view.State, new DeleteComponent { Name = name }),
-            MachineLoss = { MachineLoss.Describe(view.State.Settings, component.Spec) },
+            MachineLoss = { new Planning.MachineLoss(view.State, host.RequireSession().Voters).Describe(component.Spec) },
         };
     }
 

@@ -61,6 +61,9 @@ public interface IWorkloads
     /// <summary>Returns the standby copies of instance data that are stored on this node.</summary>
     IReadOnlyCollection<KeyValuePair<InstanceId, StandbyCopy>> ReadStandbys();
 
+    /// <summary>Returns the replay lag of the followers on this node.</summary>
+    IReadOnlyCollection<KeyValuePair<InstanceId, ReplayLag>> ReadReplayLags();
+
     /// <summary>Returns the resource usage of this node and its instances.</summary>
     GetFiguresReply ReadMetrics(GetFiguresRequest request);
 }

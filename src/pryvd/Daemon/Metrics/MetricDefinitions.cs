@@ -114,6 +114,18 @@ internal static class MetricDefinitions
                 s.Host.Workloads.ReadStandbys()
                     .Select(standby => new MetricSample(standby.Value.SnapshotTimeMs / 1_000, $"{standby.Key}"))
         ),
+        Gauge(
+            "pryvd_replica_replay_lag_seconds",
+            "How long ago each follower on the node received the oldest log record that it has not replayed.",
+            ["instance"],
+            s => s.Host.Workloads.ReadReplayLags().Select(lag => new MetricSample(lag.Value.Age.TotalSeconds, $"{lag.Key}"))
+        ),
+        Gauge(
+            "pryvd_replica_replay_lag_bytes",
+            "The log that each follower on the node has received but not replayed.",
+            ["instance"],
+            s => s.Host.Workloads.ReadReplayLags().Select(lag => new MetricSample(lag.Value.Bytes, $"{lag.Key}"))
+        ),
         Counter(
             "pryvd_traffic_requests_total",
             "Requests forwarded by proxies on the node, by route, instance and result. The result is done, or failed "

@@ -81,6 +81,8 @@ public abstract class ClusterSession : IAsyncDisposable
     /// <summary>The Raft membership according to this node's current knowledge.</summary>
     public abstract Configuration Configuration { get; }
 
+    public IReadOnlyList<Model.NodeId> Voters => [.. Configuration.Voters.Select(member => new Model.NodeId(member.Node))];
+
     /// <summary>The leader, or null if it is unknown or is this node.</summary>
     public abstract PeerEndpoint? Leader { get; }
 

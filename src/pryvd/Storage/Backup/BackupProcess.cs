@@ -147,7 +147,8 @@ public static class BackupProcess
         var unseen = new UnseenWrites(folder, task.Paths, DateTimeOffset.UtcNow);
         try
         {
-            async Task<string> RunAsync(CancellationToken stop) => (await writer.RunAsync(task, folder, null, stop)).Summary;
+            async Task<string> RunAsync(CancellationToken stop) =>
+                (await writer.RunAsync(LogArchive.WithLogStart(task, folder), folder, null, stop)).Summary;
             return await (hooks?.DuringAsync(RunAsync, cancel) ?? RunAsync(cancel));
         }
         finally

@@ -21,6 +21,29 @@ internal sealed class LogArchive(Repository repository)
             ? until
             : null;
 
+    /// <summary>Adds the position from which a backup needs the log, which is known only after the hook 'backup'.</summary>
+    /// <param name="copy">The folder that the hook has filled.</param>
+    [SupportedOSPlatform("linux")]
+    public static BackupTaskSpec WithLogStart(BackupTaskSpec task, string copy) =>
+        task.Tags.Any(tag => tag.StartsWith(ArchivedLog.SeriesTag, StringComparison.Ordinal))
+        && RegularFile.Read($"{copy}/../{ReplicaFolders.BackupEnd}", MaxTimeBytes) is { } text
+        && long.TryParse(text, CultureInfo.InvariantCulture, out var position)
+            ? task with
+            {
+                Tags = [.. task.Tags, FormattableString.Invariant($"{ArchivedLog.FromTag}{position}")],
+            }
+            : task;
+
+    /// <summary>Whether a complete backup can be replayed to the end of the series.</summary>
+    public async Task<bool> IsRestorableAsync(string series, CancellationToken cancel) =>
+        StoredBackup
+            .ReadAll(await ListAsync(cancel))
+            .Any(backup => backup.Series == series && backup is { IsIncomplete: false, HasLogGap: false });
+
+    /// <summary>Returns the highest position that the series has, or 0.</summary>
+    public async Task<long> EndOfAsync(string series, CancellationToken cancel) =>
+        StoredBackup.ReadLogs(await ListAsync(cancel)).Where(log => log.Series == series).Max(log => log.Wal?.Position) ?? 0;
+
     /// <exception cref="ResticException">Not all files were stored.</exception>
     /// <param name="log">The snapshot to create, with the id of the previous one of its batch, or an empty id.</param>
     /// <param name="endsBatch">Whether the files are deleted afterwards.</param>
@@ -37,6 +60,7 @@ internal sealed class LogArchive(Repository repository)
         var saved = "";
         var tags = $"{ArchivedLog.SeriesTag}{log.Series},{ArchivedLog.BatchTag}{log.Batch}";
         tags += log.Version is { } version ? $",{version.Tag}" : "";
+        tags += log.Wal is { } wal ? $",{ArchivedLog.WalTag}{wal.Format()}" : "";
         string[] parent = log.Id.Length > 0 ? ["--parent", log.Id] : [];
         var errors = await new Restic(repository)
         {

@@ -541,6 +541,24 @@ public sealed record AlertCode(
         "pryvd component show {component}"
     );
 
+    public static readonly AlertCode ReplicaLagging = Register(
+        "replica_lagging",
+        NoticeKind.Standby,
+        AlertSeverity.Warning,
+        "A follower has not replayed what it received more than 30 seconds ago.",
+        "Reads from {name} are outdated, and a failover to it takes longer.",
+        "pryvd logs {name}"
+    );
+
+    public static readonly AlertCode CollationChanged = Register(
+        "collation_changed",
+        NoticeKind.Instance,
+        AlertSeverity.Warning,
+        "The image of a PostgreSQL database may sort text differently than the one that built its indexes.",
+        "Queries of {name} may miss rows, and unique indexes may accept duplicates.",
+        "pryvd logs {name}"
+    );
+
     public static readonly AlertCode DiskProblem = Register(
         "disk_problem",
         NoticeKind.Disk,

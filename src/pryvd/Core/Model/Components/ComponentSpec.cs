@@ -168,6 +168,9 @@ public sealed record ComponentSpec : ProcessSpec
     /// <summary>Whether the cluster chooses the followers that a commit waits for (<see cref="CommitQuorum"/>).</summary>
     public bool IsSynchronous => Kind == MemberKind.Database && IsReplicated;
 
+    /// <summary>Whether this is a database whose log is archived once backups are set up.</summary>
+    public bool HasLog => Kind == MemberKind.Database && (IsReplicated || Archives);
+
     public bool IsReplicated => Replicas > 1;
 
     /// <summary>Total number of replicas across all instances.</summary>

@@ -30,4 +30,7 @@ public sealed record PartSpec : ProcessSpec
     public ScheduleSpec? Schedule { get; init; }
 
     public bool IsReplicated => Replicas > 1;
+
+    /// <summary>Whether the part asks for instances of its own.</summary>
+    public bool RunsApart => IsReplicated || Archives;
 }

@@ -123,6 +123,9 @@ public abstract record ProcessSpec
 
     public WithoutFollower WithoutFollower { get; init; }
 
+    /// <summary>Whether this database sends its log to the backup repository even without replicas.</summary>
+    public bool Archives { get; init; }
+
     /// <summary>Whether this part may start with empty volumes on another node.</summary>
     public bool IsCache { get; init; }
 

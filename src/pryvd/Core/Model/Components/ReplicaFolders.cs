@@ -14,6 +14,18 @@ public static class ReplicaFolders
     /// <summary>A follower writes this file to ask for an empty data folder.</summary>
     public const string ReplaceRequest = State + "/replace";
 
+    /// <summary>The hook 'archive' describes the end of the log in this file.</summary>
+    public const string LogEnd = State + "/log-end";
+
+    /// <summary>The hook 'backup' writes the position in bytes at which its copy ends into this file.</summary>
+    public const string BackupEnd = State + "/backup-end";
+
+    /// <summary>This file exists while the database counts pages with a wrong checksum.</summary>
+    public const string Damaged = State + "/damaged";
+
+    /// <summary>This file exists while a database records another collation version than the image has.</summary>
+    public const string CollationChanged = State + "/collation-changed";
+
     public static readonly IReadOnlyList<string> All = [State, Backup, Archive];
 
     public static string MountOf(string folder) => $"/var/lib/{folder}";

@@ -115,7 +115,7 @@ public static partial class SpecRules
             return $"a schedule and its time zone must each have 1 to {ScheduleCharacters} characters";
         }
 
-        if (spec.Schedule is not null || spec.Parts.All(other => RunOnce.AppliesTo(other) || other.IsReplicated))
+        if (spec.Schedule is not null || spec.Parts.All(other => RunOnce.AppliesTo(other) || other.RunsApart))
         {
             return "a scheduled service needs another one beside it that keeps running and has no replicas; without one, put 'schedule' at the top";
         }

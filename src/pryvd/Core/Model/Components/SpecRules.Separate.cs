@@ -3,15 +3,17 @@ using Pryvd.Model.Projects;
 
 namespace Pryvd.Model.Components;
 
-/// <summary>Validation of parts with replicas.</summary>
+/// <summary>Validation of parts with replicas or an archive.</summary>
 public static partial class SpecRules
 {
     private static IEnumerable<SpecError> ReplicatedParts(ComponentSpec spec) =>
         from part in spec.Parts
-        where part.Replicas != 1
+        where part.Replicas != 1 || part.Archives
         let reason = WhyNotSeparate(spec, part)
         where reason is not null
-        select new SpecError($"parts.{part.Name}.replicas", $"{part.Name} cannot have replicas: {reason}");
+        select part.Replicas == 1
+            ? new SpecError($"parts.{part.Name}.archive", $"{part.Name} cannot have an archive: {reason}")
+            : new SpecError($"parts.{part.Name}.replicas", $"{part.Name} cannot have replicas: {reason}");
 
     internal static string? WhyNotSeparate(ComponentSpec spec, PartSpec part)
     {

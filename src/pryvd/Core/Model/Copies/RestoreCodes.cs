@@ -18,6 +18,7 @@ public static class RestoreCodes
     public const string NotStarted = "not_started";
     public const string DifferentMoments = "different_moments";
     public const string EarlierMoment = "earlier_moment";
+    public const string ArchiveGap = "archive_gap";
     public const string Partial = "partial";
 
     /// <summary>Whether a copy with this warning is restored only if the caller accepts warnings.</summary>

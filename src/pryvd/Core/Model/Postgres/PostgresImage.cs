@@ -15,12 +15,19 @@ public static partial class PostgresImage
     /// <summary>Has one line for each word with which replica.sh starts the server. Absent for the official image.</summary>
     private const string ProgramVariable = "REPLICA_PROGRAM";
     private const string DataRoot = "/var/lib/postgresql";
+    private const string TimescaleRoot = "/home/postgres/pgdata";
 
     /// <summary>Returns the major version, or 0 if the program is not known to be PostgreSQL.</summary>
     public static int MajorOf(ProcessSpec process) =>
         process.PostgresMajor > 0
             ? process.PostgresMajor
             : Number(VersionInName().Match(process.Image?.Name ?? "").Groups[1].Value);
+
+    public static bool IsDatabase(PartSpec part) => MajorOf(part) > 0 && DataMountsOf(part).Any();
+
+    /// <summary>Whether the part has its volume where only timescaledb-ha keeps its data, which 0.6 does not know.</summary>
+    public static bool UsesTimescaleFolder(PartSpec part) =>
+        !part.Environment.ContainsKey(DataVariable) && part.Folders.Keys.Any(path => IsWithin(path, TimescaleRoot));
 
     /// <summary>Records the major version if the image's name does not tell it, as with <c>postgres:latest</c>.</summary>
     public static T WithMajor<T>(T process, ImageConfig config)
@@ -121,9 +128,9 @@ public static partial class PostgresImage
     private static int Number(string text) =>
         byte.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : 0;
 
-    [GeneratedRegex(@"(?:^|/)(?:(?:postgres|postgis):|(?:pgvector|timescaledb):(?:[^@]*-)?pg)([1-9][0-9])(?:$|[.@-])")]
+    [GeneratedRegex(@"(?:^|/)(?:(?:postgres|postgis):|(?:pgvector|timescaledb(?:-ha)?):(?:[^@]*-)?pg)([1-9][0-9])(?:$|[.@-])")]
     private static partial Regex VersionInName();
 
-    [GeneratedRegex("^" + DataRoot + "(/data|/[0-9]+(/docker)?)?$")]
+    [GeneratedRegex("^(" + DataRoot + "(/data|/[0-9]+(/docker)?)?|" + TimescaleRoot + "(/data)?)$")]
     private static partial Regex DefaultMount();
 }

@@ -69,6 +69,7 @@ public static class PostgresReplicas
             Name = MemberNames.Create(owner.Name, part.Name),
             Parts = [Wrap(part, $"${{{ClusterVariables.Prefix}{PasswordKey}}}")],
             Replicas = part.Replicas,
+            Archives = part.Archives,
             Hooks = hooks,
             Resources = part.Resources,
             Home = isLikeOwner ? owner.Home : HomePolicy.Wait,
@@ -113,6 +114,7 @@ public static class PostgresReplicas
         return part with
         {
             Replicas = 1,
+            Archives = false,
             After = new SortedDictionary<string, PartStage>(StringComparer.Ordinal),
             Command = part.Command.Count > 0 ? part.Command : ["postgres"],
             Environment = environment,

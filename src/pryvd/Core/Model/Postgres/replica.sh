@@ -23,7 +23,11 @@ limit_seconds=30
 page_bytes=8192
 # Has a row only while our role can log in, and changes with its password.
 account_query="select md5(row(rolpassword, rolvaliduntil)::text) from pg_authid where rolname = '$account' and rolcanlogin and rolsuper"
-own_settings='^(primary_conninfo|primary_slot_name|synchronous_standby_names) '
+create_account="do \$\$ begin if to_regrole('$account') is null then create role $account; end if; end \$\$;
+    alter role $account superuser login;"
+# The lines that ALTER SYSTEM must not leave behind. A command that really archives is the user's own.
+own_settings='^(primary_conninfo|primary_slot_name|synchronous_standby_names|recovery_target[a-z_]*|promote_trigger_file) '
+own_settings+="|^archive_mode = 'off'|^archive_command = '(/bin/)?(true)?'"
 
 log() { echo "pryvd: $*" >&2; }
 fail() { log "$@"; exit 1; }
@@ -34,14 +38,20 @@ forget() { rm -f "$state/$1" && sync "$state"; }
 control() { LC_ALL=C pg_controldata | sed -n "s/^$1: *//p"; }
 is_shut_down() { [[ $(control 'Database cluster state') == 'shut down'* ]]; }
 lock() { exec 9> "$run/lock" && flock 9; }
-bytes() { echo $(((0x${1%/*} << 32) + 0x${1#*/})); }
+
+bytes() {
+    local position numbers=()
+    for position; do numbers+=($(((0x${position%/*} << 32) + 0x${position#*/}))); done
+    echo "${numbers[@]}"
+}
 
 # Our own statements must not wait for a follower, and must not depend on the defaults of the user's sessions.
 client() {
     PGUSER=$account PGPASSWORD=$REPLICA_PASSWORD PGDATABASE=postgres PGCONNECT_TIMEOUT=3 \
         PGOPTIONS='-c synchronous_commit=local -c default_transaction_read_only=off -c default_transaction_isolation=read\ committed
             -c statement_timeout=0 -c idle_session_timeout=0 -c log_statement=none -c log_min_duration_statement=-1
-            -c search_path=pg_catalog' "$@"
+            -c search_path=pg_catalog -c role=none -c lock_timeout=0 -c idle_in_transaction_session_timeout=0
+            -c session_preload_libraries= -c local_preload_libraries=' "$@"
 }
 
 here() {
@@ -51,9 +61,14 @@ here() {
 }
 
 # The application may have taken all of max_connections. A replication connection counts towards max_wal_senders instead.
+# The database 'postgres' may have been dropped or closed.
 sql() {
-    here psql -XAtq -v ON_ERROR_STOP=1 <<< "$1" ||
-        { (($? == 2)) && here psql -XAtq -v ON_ERROR_STOP=1 -d replication=database <<< "$1"; }
+    local target
+    for target in postgres replication=database template1; do
+        here psql -XAtq -v ON_ERROR_STOP=1 -d "$target" <<< "$1" && return
+        (($? == 2)) || return 1
+    done
+    return 1
 }
 
 # Asks the session that 'watch' keeps open. Fails if there is none, or if it is busy or silent.
@@ -80,7 +95,8 @@ ask_session() {
 query() { ask_session "$1" || { exec 6<&- 8>&-; sql "$1"; }; }
 
 primary() { echo "host=$(< "$run/primary") port=$(< "$run/port") keepalives_idle=5 keepalives_interval=2 keepalives_count=5"; }
-sql_primary() { client psql -XAtq -d "$(primary) ${2:-}" -c "$1"; }
+sql_remote() { client psql -XAtq -d "$1" -c "$2" || { (($? == 2)) && client psql -XAtq -d "$1 dbname=template1" -c "$2"; }; }
+sql_primary() { sql_remote "$(primary) ${2:-}" "$1"; }
 
 # Fails unless the primary is reachable and has been promoted. $1 has further connection parameters.
 primary_timeline() {
@@ -116,19 +132,41 @@ wanted_standbys() {
 
 # Succeeds if the file has changed.
 write_role() {
-    local text
+    local text database='' slots=''
+    [[ ! -e $run/syncs-slots ]] || database=' dbname=postgres'
     # PostgreSQL logs each change of primary_conninfo, so the password is in a file. The empty one hides the user's PGPASSWORD.
     has "$run/pgpass" "*:*:*:*:$REPLICA_PASSWORD" || put "$run/pgpass" "*:*:*:*:$REPLICA_PASSWORD"
     text="synchronous_standby_names = '$1'
 primary_slot_name = '$name'
-primary_conninfo = '$(primary) user=$account password='''' passfile=$run/pgpass application_name=$name connect_timeout=3'"
+primary_conninfo = '$(primary) user=$account password='''' passfile=$run/pgpass application_name=$name connect_timeout=3$database'"
+    if [[ -e $run/syncs-slots ]]; then
+        # A logical client must not get ahead of a follower that may be promoted.
+        [[ ! $1 =~ \((.*)\) ]] || slots=${BASH_REMATCH[1]}
+        text+=$'\n'"synchronized_standby_slots = '$slots'"
+    fi
     ! has "$run/role.conf" "$text" && put "$run/role.conf" "$text"
 }
 
+# Succeeds if the user's rules have changed. Relative names of other files must keep their meaning in the copy.
 write_access() {
+    local file rules
+    file=$(< "$run/hba_file")
+    rules=$(< "$file") && ! has "$run/user_hba.conf" "$rules" || return 1
     put "$run/pg_hba.conf" "local all,replication $account trust
 host all,replication $account all scram-sha-256
-$(< "$(< "$run/hba_file")")"
+$(sed -E -e "s#(^|[[:space:],])@([^/[:space:]])#\1@${file%/*}/\2#g" \
+        -e "s#^([[:space:]]*include(_if_exists|_dir)?[[:space:]]+\"?)([^/\"[:space:]])#\1${file%/*}/\3#" <<< "$rules")" &&
+        put "$run/user_hba.conf" "$rules"
+}
+
+# Succeeds if the file of ALTER SYSTEM had settings that override ours.
+reset_own_settings() {
+    local file=$PGDATA/postgresql.auto.conf line kept='' has_own=''
+    [[ -e $file ]] || return 1
+    while IFS= read -r line || [[ -n $line ]]; do
+        if [[ $line =~ $own_settings ]]; then has_own=1; else kept+=$line$'\n'; fi
+    done < "$file"
+    [[ -n $has_own ]] && put "$file" "${kept%$'\n'}" && sync "$file"
 }
 
 # A quarter of the space that WAL could use, rounded down to a power of two so that it rarely changes.
@@ -165,7 +203,7 @@ apply_decision() {
 
 maintain_slots() {
     sql "select pg_drop_replication_slot(slot_name) from pg_replication_slots where slot_name ~ '^pryvd_[0-9]$' and not active
-            and (wal_status = 'lost' or strpos('$PRYVD_FOLLOWER_COPIES', right(slot_name, 1)) = 0);
+            and (wal_status = 'lost' or slot_type <> 'physical' or strpos('$PRYVD_FOLLOWER_COPIES', right(slot_name, 1)) = 0);
         select pg_create_physical_replication_slot('pryvd_' || copy, true)
             from unnest(string_to_array('$PRYVD_FOLLOWER_COPIES', ' ')) copy
             where 'pryvd_' || copy not in (select slot_name from pg_replication_slots)" > /dev/null
@@ -183,7 +221,7 @@ primary_position() {
             (select from pg_stat_replication where sync_priority > 0 and application_name !~ '^pryvd_[x$copies]$'),
         exists (select from pg_stat_activity where wait_event in ('CheckpointerMain', 'CheckpointWriteDelay')),
         (select string_agg(right(slot_name, 1), ' ' order by slot_name) from pg_replication_slots
-            where slot_name ~ '^pryvd_[0-9]$' and wal_status <> 'lost')")
+            where slot_name ~ '^pryvd_[0-9]$' and wal_status <> 'lost' and slot_type = 'physical')")
     IFS='|' read -r position is_applied is_idle slots <<< "$answer"
     has "$state/followers" "$PRYVD_PRIMARY_TERM|$PRYVD_SYNC_ADDRESSES" || record followers "$PRYVD_PRIMARY_TERM|$PRYVD_SYNC_ADDRESSES"
     [[ $slots == "$PRYVD_FOLLOWER_COPIES" ]] || maintain_slots
@@ -193,9 +231,7 @@ primary_position() {
         put "$run/password" "$REPLICA_PASSWORD"
     fi
     if [[ $is_applied != t ]]; then
-        if grep -q '^synchronous_standby_names' "$PGDATA/postgresql.auto.conf"; then
-            sql 'alter system reset synchronous_standby_names'
-        fi
+        reset_own_settings || true
         pg_ctl -s reload
         fail 'the synchronous followers are being changed'
     fi
@@ -219,25 +255,30 @@ has_joined() {
         forget unused && record joined "$term" && forget rewound
 }
 
+# Prints how far the WAL has been received, and how far it has been replayed.
 follower_position() {
     local position='' attempt
     has_joined || fail 'this replica has not streamed from its primary yet'
     for attempt in 1 2 3 4 5; do
         # The received position is null until all local WAL has been replayed.
-        position=$(query "select greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn())
+        position=$(query "select greatest(pg_last_wal_receive_lsn(), replayed), replayed from pg_last_wal_replay_lsn() replayed
             where pg_is_in_recovery() and pg_last_wal_receive_lsn() is not null
             and ('$PRYVD_PRIMARY_DEAD' = '' or not exists (select from pg_stat_wal_receiver))")
         [[ -z $position && -n $PRYVD_PRIMARY_DEAD ]] || break
         sleep "0.0$attempt"
     done
     [[ -n $position ]] || fail 'this replica is still replaying its WAL'
-    bytes "$position"
+    bytes "${position%|*}" "${position#*|}"
 }
 
 promote() {
     touch "$run/promoted"
     forget joined
-    [[ ! -e $PGDATA/standby.signal ]] || pg_ctl -s -w -t 3600 promote
+    [[ -e $PGDATA/standby.signal ]] || return 0
+    # A reading transaction can block the replay of the remaining WAL.
+    sql "select pg_terminate_backend(pid) from pg_stat_activity
+        where backend_type = 'client backend' and usename <> '$account' and xact_start is not null" > /dev/null || true
+    pg_ctl -s -w -t 3600 promote
 }
 
 check() {
@@ -247,6 +288,7 @@ check() {
     [[ -z ${REPLICA_PROGRAM:-} || $(< "$PGDATA/postmaster.opts") == *"--config_file=$run/"* ]] || fail "the server lacks the settings of a replica; $rule"
     if [[ $role == follower ]]; then
         [[ $is_follower == t && -e $state/joined ]] || fail 'this replica has not streamed from its primary yet'
+        [[ ! -e $run/blocked ]] || fail "this replica receives WAL, but has replayed none of it for $stall_seconds s"
     else
         [[ $is_follower == f ]] || fail 'this replica does not accept writes yet'
     fi
@@ -266,7 +308,7 @@ fi
 
 # Writes a copy with the layout of the instance's data folder.
 backup() {
-    local folder path copy='' longest=''
+    local folder path errors copy='' longest=''
     refuse_tablespaces sql
     while IFS='=' read -r folder path; do
         if [[ $PGDATA/ != "$path"/* ]]; then
@@ -277,18 +319,46 @@ backup() {
         fi
     done <<< "$REPLICA_FOLDERS"
     mkdir -p "$copy"
-    here pg_basebackup -D "$copy" -c fast --no-sync
+    if ! errors=$(LC_ALL=C here pg_basebackup -D "$copy" -c fast --no-sync 2>&1); then
+        # PostgreSQL's statistics do not count a single damaged page that a backup finds.
+        [[ $errors != *'checksum error'* ]] || record damaged-in-backup
+        fail "$errors"
+    fi
+    forget damaged-in-backup
     pg_verifybackup -q "$copy"
+    # The daemon stores this position with the backup, which needs the archived WAL from there on.
+    record backup-end "$(bytes "$(sed -n 's/.*"End-LSN": "\([^"]*\)".*/\1/p' "$copy/backup_manifest")")"
 }
 
-# Makes all commits so far appear in the archive folder.
+# Data that has gone back in time reuses the names of archived WAL, so it needs a series of its own in the archive.
+begin_series() {
+    cat /proc/sys/kernel/random/uuid > "$PGDATA/pryvd.series"
+    sync "$PGDATA/pryvd.series" "$PGDATA"
+}
+
+# Tells the daemon the series of the data, and removes the files of another series.
+publish_series() {
+    ! cmp -s "$PGDATA/pryvd.series" "$state/series" || return 0
+    rm -f "$REPLICA_ARCHIVE"/0* "$state/log-end"
+    sync "$REPLICA_ARCHIVE"
+    record series "$(< "$PGDATA/pryvd.series")"
+}
+
+# Makes all commits so far appear in the archive folder, and describes the end of the WAL for WalCoverage.cs.
 archive() {
-    local answer file deadline=$((SECONDS + 30))
+    local answer now segment end size file switches='' deadline=$((SECONDS + 30))
     [[ $(sql 'show archive_command') == *' spool '* ]] || fail 'the configuration sets its own archive_mode or archive_command'
+    [[ -z ${REPLICA_NEW_SERIES:-} ]] || { begin_series && publish_series; }
+    printf -v now '%(%s)T' -1
     # Recovery to a time needs a commit after that time.
     answer=$(sql "select pg_logical_emit_message(true, 'pryvd', '') \\g /dev/null
-        select file_name, file_offset + 1 from pg_walfile_name_offset(pg_current_wal_flush_lsn() - 1)")
-    spool_unfinished "${answer%|*}" "${answer#*|}"
+        select file_name, file_offset + 1, setting from pg_walfile_name_offset(pg_current_wal_flush_lsn() - 1), pg_settings
+        where name = 'wal_segment_size'")
+    IFS='|' read -r segment end size <<< "$answer"
+    spool_unfinished "$segment" "$end"
+    file=$PGDATA/pg_wal/${segment:0:8}.history
+    [[ ! -e $file ]] || switches=$(grep '^[0-9]' "$file" | tail -n 32 | cut -f 1,2)
+    record log-end "$now $size $segment $end"$'\n'"$switches"
     for file in "$PGDATA"/pg_wal/archive_status/*.ready; do
         while [[ -e $file ]]; do
             ((SECONDS < deadline)) || fail "PostgreSQL has not archived $(basename "$file" .ready)"
@@ -300,10 +370,7 @@ archive() {
 # If the daemon does not collect the files, new ones are dropped before they fill the disk.
 may_spool() {
     [[ -e $REPLICA_ARCHIVE/.enabled ]] || return 1
-    if (($(du -sk "$REPLICA_ARCHIVE" | cut -f 1) * 4096 > $(stat -f -c '%a * %S' "$REPLICA_ARCHIVE"))); then
-        touch "$REPLICA_ARCHIVE/.gap"
-        return 1
-    fi
+    ! (($(du -sk "$REPLICA_ARCHIVE" | cut -f 1) * 4096 > $(stat -f -c '%a * %S' "$REPLICA_ARCHIVE")))
 }
 
 finish_spooled() {
@@ -317,15 +384,19 @@ spool() {
     may_spool || return 0
     # A shutdown waits for the last files, so they are not compressed.
     local file=$2.gz filter=(gzip -1)
-    ! grep -q ^stopping "$PGDATA/postmaster.pid" || file=$2.raw filter=(cat)
+    ! grep -qs ^stopping "$PGDATA/postmaster.pid" || file=$2.raw filter=(cat)
     "${filter[@]}" < "$1" > "$REPLICA_ARCHIVE/.partial"
     finish_spooled .partial "$file"
 }
 
 # Saves the new bytes of the segment that is being written as SEGMENT-END-FIRSTPAGE.gz. The names sort in the order of writing.
 spool_unfinished() {
-    local segment=$1 end=$2 saved=0 page pieces=("$REPLICA_ARCHIVE/$1"-*.gz)
+    local segment=$1 end=$2 history=${1:0:8}.history saved=0 page pieces=("$REPLICA_ARCHIVE/$1"-*.gz)
     may_spool || return 0
+    if [[ -e $PGDATA/pg_wal/$history && ! -e $REPLICA_ARCHIVE/$history.gz ]]; then
+        gzip -1 < "$PGDATA/pg_wal/$history" > "$REPLICA_ARCHIVE/.piece"
+        finish_spooled .piece "$history.gz"
+    fi
     ((${#pieces[@]} == 0)) || IFS=- read -r _ saved _ <<< "${pieces[-1]##*/}"
     page=$((10#$saved / page_bytes))
     head -c "$end" "$PGDATA/pg_wal/$segment" | tail -c +$((page * page_bytes + 1)) | gzip -1 > "$REPLICA_ARCHIVE/.piece"
@@ -383,15 +454,46 @@ copy_primary() {
     forget copying
 }
 
-single_user() {
-    postgres --single "${options[@]}" -c exit_on_error=on -c synchronous_commit=local -c default_transaction_read_only=off \
-        -c log_statement=none -c archive_mode=on -c archive_command=false -c wal_level=logical -c wal_log_hints=on \
-        -c wal_keep_size=1TB postgres > /dev/null
+# Starts a server without a TCP port, and sets $server.
+start_privately() {
+    postgres "${options[@]}" -c listen_addresses= "$@" &
+    server=$!
+    until is_accepting "$server"; do
+        kill -0 "$server" 2> /dev/null || return 1
+        sleep 0.2
+    done
+}
+
+stop_privately() { kill -INT "$server" && wait "$server"; }
+
+# Runs statements as the superuser that the image has created.
+sql_as_creator() {
+    local user=${POSTGRES_USER:-postgres} password=${POSTGRES_PASSWORD:-}
+    [[ ! -r ${POSTGRES_USER_FILE:-} ]] || user=$(< "$POSTGRES_USER_FILE")
+    [[ ! -r ${POSTGRES_PASSWORD_FILE:-} ]] || password=$(< "$POSTGRES_PASSWORD_FILE")
+    PGUSER=$user PGPASSWORD=$password psql -wXAtq -v ON_ERROR_STOP=1 -d template1 <<< "$1"
+}
+
+# Runs statements while the server is stopped, after a crash recovery if one is needed.
+sql_offline() {
+    local server settings=(-c synchronous_commit=local -c default_transaction_read_only=off -c log_statement=none
+        -c archive_mode=on -c archive_command= -c wal_level=logical -c wal_log_hints=on -c wal_keep_size=1TB)
+    # The single-user mode needs no role, but refuses a Unix user without a name, as with 'user: 1000:1000'.
+    if id -un &> /dev/null; then
+        postgres --single "${options[@]}" "${settings[@]}" -c exit_on_error=on postgres <<< "$1" > /dev/null ||
+            postgres --single "${options[@]}" "${settings[@]}" -c exit_on_error=on template1 <<< "$1" > /dev/null
+        return
+    fi
+    put "$run/private_hba.conf" 'local all all trust'
+    start_privately "${settings[@]}" -c "hba_file=$run/private_hba.conf" -c "unix_socket_directories=$run" -c unix_socket_permissions=0700
+    [[ -z $1 ]] || here sql_as_creator "$1"
+    stop_privately
 }
 
 rewind() {
-    local timeline has_crashed=''
+    local timeline database file has_crashed=''
     timeline=$(await_primary)
+    [[ ! -e $state/damaged ]] || { forget damaged-in-backup && forget damaged && replace 'the replica has a damaged page'; }
     [[ $(sql_primary 'select system_identifier from pg_control_system()') == "$(control 'Database system identifier')" ]] ||
         replace 'the primary has another database'
     [[ ! -e $state/rewound ]] || replace 'the replica does not catch up after a rewind'
@@ -400,14 +502,21 @@ rewind() {
 
     # Before PostgreSQL 16, pg_rewind sees the new timeline only after a checkpoint.
     sql_primary checkpoint
+    database=$(sql_primary 'select current_database()')
+    # pg_rewind deletes these segments, and the new primary may lack them.
+    for file in "$PGDATA"/pg_wal/archive_status/*.ready; do
+        file=$(basename "$file" .ready)
+        [[ ! -e $PGDATA/pg_wal/$file ]] || spool "$PGDATA/pg_wal/$file" "$file"
+    done
     # After an interrupted rewind, the whole database must be copied again. A stop therefore waits for it.
     trap '' TERM
     forget joined
     record rewinding
-    rm -f "$PGDATA/standby.signal"
+    # The slots of a former primary would retain WAL, and would return at an old position with its next promotion.
+    rm -rf "$PGDATA/standby.signal" "$PGDATA"/pg_replslot/*
     is_shut_down || has_crashed=1
-    [[ -z $has_crashed ]] || single_user < /dev/null
-    client pg_rewind -D "$PGDATA" --source-server="$(primary)" --no-ensure-shutdown || replace 'pg_rewind failed'
+    [[ -z $has_crashed ]] || sql_offline ''
+    client pg_rewind -D "$PGDATA" --source-server="$(primary) dbname=$database" --no-ensure-shutdown || replace 'pg_rewind failed'
     # Crash recovery has written WAL that the primary lacks. pg_rewind overlooks that if it lies before the promotion.
     [[ -z $has_crashed || -e $PGDATA/backup_label ]] || replace 'the data is older than the last failover'
     touch "$PGDATA/standby.signal"
@@ -423,7 +532,7 @@ prepare_follower() {
     [[ ! -e $state/rewinding || -e $state/copying ]] || replace 'a rewind was interrupted'
     if [[ ! -s $PGDATA/PG_VERSION || -e $state/copying ]]; then
         copy_primary
-    elif [[ ! -e $PGDATA/standby.signal || -e $state/stalled ]]; then
+    elif [[ ! -e $PGDATA/standby.signal || -e $state/stalled ]] || { [[ -e $state/damaged ]] && primary_timeline > /dev/null; }; then
         rewind
     fi
 }
@@ -452,7 +561,7 @@ find_drop() {
 
 # Recovers a restored backup without listening, up to the time that the daemon has chosen.
 replay() {
-    local server moment drop recovery=(-c hot_standby=off -c listen_addresses= -c archive_mode=off -c recovery_target_action=promote)
+    local server moment drop history timeline recovery=(-c hot_standby=off -c archive_mode=off -c recovery_target_action=promote)
     moment=$(< "$state/replay-until")
     drop=$(find_drop "${moment%+00:00}000")
     if [[ -n $drop ]]; then
@@ -461,14 +570,15 @@ replay() {
         recovery+=(-c "recovery_target_time=$moment")
     fi
     [[ ! -e $PGDATA/backup_label ]] || touch "$PGDATA/recovery.signal"
-    postgres "${options[@]}" "${recovery[@]}" -c "restore_command=bash $0 unspool %f %p" &
-    server=$!
-    until is_accepting $server; do
-        kill -0 $server 2> /dev/null || fail 'the archived WAL could not be replayed up to the requested time'
-        sleep 0.2
+    # By itself, PostgreSQL finds a timeline only if it has the history files of all earlier ones.
+    timeline=$(control "Latest checkpoint's TimeLineID")
+    for history in "$state"/replay/*.history.*; do
+        history=${history##*/}
+        ((0x${history:0:8} <= timeline)) || recovery+=(-c "recovery_target_timeline=$((0x${history:0:8}))")
     done
-    kill -INT $server
-    wait $server
+    start_privately "${recovery[@]}" -c "restore_command=bash $0 unspool %f %p" ||
+        fail 'the archived WAL could not be replayed up to the requested time'
+    stop_privately
     forget replay-until
 }
 
@@ -491,7 +601,7 @@ require_all_commits() {
     local term addresses address position deadline=$((SECONDS + follower_wait_seconds))
     IFS='|' read -r term addresses < "$state/followers"
     for address in $addresses; do
-        until position=$(client psql -XAtq -h "$address" -p "$(< "$run/port")" -c "select
+        until position=$(sql_remote "host=$address port=$(< "$run/port")" "select
             case when pg_read_file('$state/joined', 0, 1000, true) = E'$term\n' then pg_last_wal_replay_lsn() else '0/0' end
             where pg_last_wal_receive_lsn() is not null" 2> /dev/null) && [[ -n $position ]]; do
             ((SECONDS < deadline)) || continue 2
@@ -508,15 +618,12 @@ prepare_primary() {
     [[ ! -e $state/replay-until ]] || replay
     rm -rf "$state"/{replay,unused}
     if [[ (! -e $state/started || -e $state/account-lost) && ! -e $PGDATA/standby.signal ]]; then
-        single_user <<< "do \$\$ begin if to_regrole('$account') is null then create role $account; end if; end \$\$
-            alter role $account superuser login"
+        sql_offline "$create_account"
         forget account-lost
     fi
-    # Restored data starts a new series in the archive, because it reuses the WAL names of the data that it replaces.
-    if [[ ! -e $state/started || $role == alone ]]; then
-        cat /proc/sys/kernel/random/uuid > "$PGDATA/pryvd.series"
-        rm -f "$PGDATA/backup_manifest" "$REPLICA_ARCHIVE"/*
-        sync "$PGDATA/pryvd.series" "$PGDATA"
+    if [[ ! -e $state/started ]]; then
+        rm -f "$PGDATA/backup_manifest" "$REPLICA_ARCHIVE/.enabled"
+        begin_series
     fi
 }
 
@@ -524,7 +631,8 @@ prepare_primary() {
 required_options() {
     local key label own needed
     printf '%s\n' "--config_file=$run/postgresql.conf" "--hba_file=$run/pg_hba.conf" --hot_standby=on --wal_log_hints=on \
-        --full_page_writes=on --fsync=on --update_process_title=on
+        --full_page_writes=on --fsync=on --update_process_title=on --recovery_min_apply_delay=0 --recovery_target_timeline=latest
+    [[ -n $(setting unix_socket_directories) ]] || echo "--unix_socket_directories=$run"
     [[ $(setting wal_level) != minimal ]] || echo --wal_level=replica
     [[ $role == alone || $(setting synchronous_commit) == remote_apply ]] || echo --synchronous_commit=on
     (($(setting max_replication_slots) >= 10)) || echo --max_replication_slots=10
@@ -541,24 +649,29 @@ required_options() {
 }
 
 prepare() {
-    local version standbys=pryvd_nobody
+    local version standbys=pryvd_nobody slot_settings=''
     [[ ! -e $state/replace ]] || fail "waiting until the data is set aside: $(< "$state/replace")"
     version=$(postgres -V | sed 's/^[^0-9]*\([0-9]*\).*/\1/')
     [[ ! -s $PGDATA/PG_VERSION ]] || has "$PGDATA/PG_VERSION" "$version" ||
         fail "the data is of PostgreSQL $(< "$PGDATA/PG_VERSION"), but the image has PostgreSQL $version"
     [[ -e $run/primary ]] || put "$run/primary" "${PRYVD_PRIMARY_ADDRESS:-/no-primary}"
     touch "$run/postgresql.conf"
-    { setting port 2> /dev/null || PGDATA=$run setting port; } > "$run/port"
+    { setting port 2> /dev/null || PGDATA=$run setting port || echo "${PGPORT:-5432}"; } > "$run/port"
     # Process ids repeat in a new container, so the lock file of the previous one may look valid.
     rm -f "$PGDATA/postmaster.pid"
+    reset_own_settings || true
     if [[ $role == follower ]]; then prepare_follower; else prepare_primary; fi
     [[ $(setting data_directory) -ef $PGDATA ]] || fail 'data_directory differs from PGDATA; set PGDATA instead'
     [[ $role == primary ]] || rm -rf "$PGDATA"/pg_replslot/pryvd_[0-9]
     [[ -e $state/started ]] || record started
-    cmp -s "$PGDATA/pryvd.series" "$state/series" || cp "$PGDATA/pryvd.series" "$state/series"
+    rm -f "$state/initializing"
+    publish_series
 
-    if grep -qsE "$own_settings" "$PGDATA/postgresql.auto.conf"; then
-        sed -i -E "/$own_settings/d" "$PGDATA/postgresql.auto.conf"
+    # A copy or a rewind has brought the primary's file.
+    reset_own_settings || true
+    if [[ $version -ge 17 && $role != alone && $(setting wal_level) == logical ]]; then
+        slot_settings=$'sync_replication_slots = on\nhot_standby_feedback = on'
+        touch "$run/syncs-slots"
     fi
     setting hba_file > "$run/hba_file"
     write_access
@@ -569,6 +682,7 @@ wal_receiver_timeout = 15s
 wal_retrieve_retry_interval = 500ms
 archive_mode = always
 archive_command = 'bash $0 spool %p %f'
+$slot_settings
 include '$run/limit.conf'
 include '$(setting config_file)'
 include '$run/role.conf'"
@@ -583,13 +697,18 @@ include '$run/role.conf'"
 
 # ---- While the server runs
 
-# Prints how far a follower has come if it should be streaming but is not. Prints nothing if all is well, or unknown.
+# Prints how far a follower has come if it should be streaming but is not, or 'blocked' and that position if received WAL waits for
+# something other than the disk. Prints nothing if all is well, or unknown.
 stall_point() {
-    local title='' process
-    if [[ -e $run/term ]] && has "$state/joined" "$(< "$run/term")" &&
-        [[ $(query "select count(*) from pg_stat_wal_receiver where status = 'streaming' and not pg_is_wal_replay_paused()") == 1 ]]; then
-        return
+    local title='' process answer=''
+    if [[ -e $run/term ]] && has "$state/joined" "$(< "$run/term")"; then
+        answer=$(query "select case when flushed_lsn > replayed and exists
+                (select from pg_stat_activity where backend_type = 'startup' and wait_event_type <> 'IO')
+                then 'blocked ' || replayed else 'replaying' end
+            from pg_stat_wal_receiver, pg_last_wal_replay_lsn() replayed where status = 'streaming' and not pg_is_wal_replay_paused()")
     fi
+    [[ $answer != blocked* ]] || echo "$answer"
+    [[ -z $answer ]] || return
     # If the primary's higher limits have paused the replay, this stops the server, and its next start raises them.
     sql 'select pg_wal_replay_resume()' > /dev/null
     [[ $(sql_primary "select not pg_is_in_recovery() and exists (select from pg_replication_slots where slot_name = '$name')") == t ]] || return
@@ -610,18 +729,37 @@ renew_session() {
     session=$! session_since=$SECONDS
 }
 
-# SQL can change our role. The hook 'position' sets the password again, but only the single-user mode can give its rights back.
+# SQL can change our role. The hook 'position' sets the password again, but its rights need another superuser.
 repair_account() {
     local answer
-    answer=$(query "$account_query" 2>&1) || [[ -n $answer ]] || return
-    if [[ $answer =~ ^[0-9a-f]{32}$ ]]; then
+    if answer=$(query "$account_query" 2> "$run/errors"); then
         [[ ! -e $run/password ]] || has "$run/account" "$answer" || rm "$run/password"
-    # The errors may be translated. Only a superuser can connect with our value of log_statement.
-    elif [[ -z $answer || $answer == *"$account"* || $answer == *log_statement* ]]; then
-        log "the role $account was dropped or has lost its rights; restarting to repair it"
-        record account-lost
-        pg_ctl -s -W -m fast stop
+        [[ -z $answer ]] || return
+    else
+        # The errors may be translated. Only a superuser can connect with our value of log_statement.
+        [[ $(< "$run/errors") =~ $account|log_statement ]] || return
     fi
+    log "the role $account was dropped or has lost its rights; repairing it"
+    rm -f "$run/password"
+    here sql_as_creator "$create_account" && return
+    log 'restarting, because the superuser of the image cannot log in'
+    record account-lost
+    pg_ctl -s -W -m fast stop
+}
+
+set_flag() {
+    if [[ $2 == t ]]; then [[ -e $state/$1 ]] || record "$1"; else [[ ! -e $state/$1 ]] || forget "$1"; fi
+}
+
+# The daemon raises an alert for each of these files. PostgreSQL 14 does not record the collation version of a database.
+note_problems() {
+    local answer collation='datcollversion <> pg_database_collation_actual_version(oid)'
+    ! has "$PGDATA/PG_VERSION" 14 || collation=false
+    answer=$(query "select exists (select from pg_stat_database where checksum_failures > 0),
+        exists (select from pg_database where datallowconn and $collation)") || return
+    [[ ! -e $state/damaged-in-backup ]] || answer="t|${answer#*|}"
+    set_flag damaged "${answer%|*}"
+    set_flag collation-changed "${answer#*|}"
 }
 
 # A shutdown waits until each replication client has confirmed all WAL, which a client of the user may never do.
@@ -634,7 +772,7 @@ end_foreign_senders() {
 }
 
 watch() {
-    local point last='' since=$SECONDS session='' session_since=0 limit_since=$SECONDS
+    local point last='' since=$SECONDS session='' session_since=0 limit_since=$((SECONDS - limit_seconds))
     if [[ $role != follower && -e $PGDATA/standby.signal ]]; then
         until is_accepting "$1"; do sleep 0.1; done
         promote
@@ -647,15 +785,20 @@ watch() {
         fi
         [[ $role == follower && ! -e $run/promoted ]] || repair_account
         renew_session
-        [[ $(< "$run/hba_file") -nt $run/pg_hba.conf ]] && write_access && pg_ctl -s reload
+        write_access && pg_ctl -s reload
+        reset_own_settings && pg_ctl -s reload
         if ((SECONDS - limit_since >= limit_seconds)); then
             limit_since=$SECONDS
             write_limit && pg_ctl -s reload
+            note_problems 2> /dev/null
         fi
         [[ $role == follower && ! -e $run/promoted ]] || continue
         point=$(stall_point 2> /dev/null)
         if [[ -z $point || $point != "$last" ]]; then
             last=$point since=$SECONDS
+            [[ ! -e $run/blocked ]] || rm "$run/blocked"
+        elif [[ $point == blocked* ]]; then
+            ((SECONDS - since < stall_seconds)) || touch "$run/blocked"
         elif ((SECONDS - since >= stall_seconds)); then
             log "the primary is reachable, but this replica has received nothing for $stall_seconds s; restarting to rejoin"
             record stalled
@@ -680,14 +823,39 @@ await_child() {
 # The image's entry script creates the database and runs the init scripts, and then replaces itself with the server.
 initialize() {
     [[ ! -e $state/started ]] || fail "the database in $PGDATA is gone. It is not created again, because the followers would copy it."
+    if is_half_initialized; then
+        log 'the init scripts did not finish; creating the database again'
+        rm -rf "${PGDATA:?}"/*
+    fi
+    forget initializing
+    # Checksums add no WAL to that of wal_log_hints, and keep a damaged page out of backups and new followers.
+    [[ -n ${POSTGRES_INITDB_ARGS_FILE:-} ]] || export POSTGRES_INITDB_ARGS="--data-checksums ${POSTGRES_INITDB_ARGS:-}"
     "${program[@]}" "${options[@]}" -c listen_addresses= &
     child=$!
     until is_accepting $child; do
+        [[ -e $state/initializing || ! -s $PGDATA/global/pg_control ]] || record initializing "$(control 'Database system identifier')"
         kill -0 $child 2> /dev/null || fail 'the database could not be created'
         sleep 0.1
     done
     kill -INT $child
     await_child
+    forget initializing
+}
+
+# The image's script would skip the remaining init scripts. The identifier tells this database from one that the user has put there.
+is_half_initialized() {
+    [[ ! -e $state/started && -e $state/initializing && $(< "$state/initializing") == [0-9]* ]] &&
+        has "$state/initializing" "$(control 'Database system identifier')"
+}
+
+# Some wrappers write the configuration file that their command names. With --version, the image's script starts no server.
+let_wrapper_configure() {
+    local option
+    for option in "${options[@]}"; do
+        if [[ -n ${REPLICA_PROGRAM:-} && $option =~ config[_-]file=(.*) && ! -e ${BASH_REMATCH[1]} ]]; then
+            "${program[@]}" --version > /dev/null
+        fi
+    done
 }
 
 start() {
@@ -700,7 +868,10 @@ start() {
     if ((EUID == 0)); then
         find "$PGDATA" "$state" "$run" "$REPLICA_ARCHIVE" ! -user postgres -exec chown -h postgres {} +
     fi
-    [[ $role == follower || -s $PGDATA/PG_VERSION || -e $state/copying ]] || initialize
+    let_wrapper_configure
+    if [[ $role != follower && ! -e $state/copying ]] && { [[ ! -s $PGDATA/PG_VERSION ]] || is_half_initialized; }; then
+        initialize
+    fi
     "${as_owner[@]}" bash "$0" prepare "${options[@]}" &
     child=$!
     trap 'kill -TERM $child || true; await_child || true; exit 143' INT TERM

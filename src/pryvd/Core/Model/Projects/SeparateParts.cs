@@ -5,7 +5,7 @@ using Pryvd.Model.Postgres;
 namespace Pryvd.Model.Projects;
 
 /// <summary>
-/// Gives a part with <c>replicas</c> instances of its own. A file lists all parts together. The stored spec has such a part, with
+/// Gives a part with <c>replicas</c> or <c>archive</c> instances of its own. A file lists all parts together. The stored spec has such a part, with
 /// its ports, routes and hooks, under <see cref="ComponentSpec.Separate"/>, and a generated component such as <c>shop.db</c> runs it.
 /// The part stays separate when <c>replicas</c> is removed or rolled back, because the generated component has its data.
 /// </summary>
@@ -14,7 +14,7 @@ public static class SeparateParts
     /// <summary>Returns the form in which the cluster stores a spec.</summary>
     public static ComponentSpec Split(ComponentTables running, ComponentSpec spec) =>
         Split(spec, part =>
-            part.IsReplicated || FindStored(running, spec.Name, MemberNames.Create(spec.Name, part.Name)) is not null
+            part.RunsApart || FindStored(running, spec.Name, MemberNames.Create(spec.Name, part.Name)) is not null
         );
 
     internal static ComponentSpec Split(ComponentSpec spec, Func<PartSpec, bool> isSeparate)
@@ -52,6 +52,15 @@ public static class SeparateParts
 
     public static bool HasDatabase(this ComponentSpec spec, string part) => spec.Separate.Any(item => item.Name == part);
 
+    /// <summary>Returns the spec of the database member that runs a service, or the stored spec itself for any other service.</summary>
+    public static ComponentSpec MemberWith(this ComponentSpec spec, string part) =>
+        spec.Separate.FirstOrDefault(item => item.Name == part) is { } separate
+            ? PostgresReplicas.Derive(spec, separate) with
+            {
+                Owner = spec.Name,
+            }
+            : spec;
+
     /// <summary>
     /// Returns the generated components that hold data of the owner, including deleted ones that were not purged.
     /// </summary>
@@ -76,7 +85,13 @@ public static class SeparateParts
         if (spec.Kind == MemberKind.Database)
         {
             var hooks = spec.Hooks.Where(hook => hook.Key == HookNames.Delete);
-            return spec with { Owner = "", Replicas = 1, Hooks = hooks.ToImmutableSortedDictionary(StringComparer.Ordinal) };
+            return spec with
+            {
+                Owner = "",
+                Replicas = 1,
+                Archives = false,
+                Hooks = hooks.ToImmutableSortedDictionary(StringComparer.Ordinal),
+            };
         }
 
         if (!spec.HasDatabases)

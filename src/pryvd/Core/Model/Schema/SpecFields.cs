@@ -772,6 +772,17 @@ internal static class SpecFields
                 since: 6
             )
             .Add(
+                "archive",
+                Codecs.Flag,
+                s => s.Archives,
+                (s, archives) => s with { Archives = archives },
+                "for PostgreSQL without replicas: whether its WAL goes to the backup repository, so that any second can be "
+                    + "restored, [see postgres.md](postgres.md#without-replicas)",
+                isHotReloadable: true,
+                scope: KeyScope.Part,
+                since: 7
+            )
+            .Add(
                 "cache",
                 Codecs.Flag,
                 s => s.IsCache,

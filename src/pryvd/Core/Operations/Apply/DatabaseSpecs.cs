@@ -31,7 +31,8 @@ internal sealed class DatabaseSpecs(ClusterState state, IEnumerable<Pryv.V1.Comp
         {
             if ((PostgresImage.FindObstacle(part, ConfigOf(part)) ?? FindStartObstacle(part, current?.Spec)) is { } obstacle)
             {
-                throw Errors.Invalid($"{part.Name} cannot have replicas: {obstacle}.");
+                var feature = part is { Archives: true, IsReplicated: false } ? "an archive" : "replicas";
+                throw Errors.Invalid($"{part.Name} cannot have {feature}: {obstacle}.");
             }
         }
 
@@ -75,7 +76,7 @@ internal sealed class DatabaseSpecs(ClusterState state, IEnumerable<Pryv.V1.Comp
             return "its image has a command of its own, which pryvd does not try on existing data. Add 'command: postgres'";
         }
 
-        var isFirst = program.Length > 0 && current?.HasDatabase(part.Name) != true;
+        var isFirst = (program.Length > 0 || PostgresImage.UsesTimescaleFolder(part)) && current?.HasDatabase(part.Name) != true;
         return isFirst && CommandVersions.FindNodeBehind(state, FeatureVersions.PostgresWrappers) is { } node
             ? $"an image with its own entry point or command needs pryvd 0.7 on all nodes, so upgrade node {node.Name} first"
             : null;

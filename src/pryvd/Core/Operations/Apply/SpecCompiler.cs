@@ -30,11 +30,12 @@ internal static class SpecCompiler
         }
 
         var name = RequestNames.Component(space, previous.Component);
-        return state.Running.Versions.Find(name, previous.Version) is { } retained
-            ? [SeparateParts.Split(state.Running, InNamespace(state, space, retained.Spec))]
-            : throw Errors.NotFound(
+        var retained = state.Running.Versions.Find(name, previous.Version)
+            ?? throw Errors.NotFound(
                 $"Version {previous.Version} of {name} is not retained; 'pryvd component history {name}' shows the retained versions."
             );
+        var spec = previous.WithData ? retained.Spec : DatabasePasswords.Keep(state, retained);
+        return [SeparateParts.Split(state.Running, InNamespace(state, space, spec))];
     }
 
     /// <summary>Parses the files into specs.</summary>

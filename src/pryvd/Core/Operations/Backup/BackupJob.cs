@@ -80,7 +80,7 @@ public static class BackupJob
         }.With(SubjectNames, ordered);
 
         bool IsDatabase(string name) =>
-            InstanceId.TryParse(name, out var instance) && SourceAssignment(state, instance) is { Spec.IsSynchronous: true };
+            InstanceId.TryParse(name, out var instance) && SourceAssignment(state, instance) is { Spec.HasLog: true };
     }
 
     public static Job CreateScheduled(ClusterState state, IEnumerable<string> names) =>
@@ -156,20 +156,23 @@ public static class BackupJob
 
     /// <summary>Whether a replica's log goes to the backup repository.</summary>
     public static bool ArchivesLog(ClusterState state, Assignment replica) =>
-        replica.Spec is { IsSynchronous: true, Backup: true }
+        replica.Spec is { HasLog: true, Backup: true }
         && BackupSettings.From(state.Vars).To.Length > 0
         && state.Cluster?.Restoration is not { IsDrill: true }
         && ResidencyViolation(state, $"{replica.Instance.First}", replica.Node) is null;
 
     /// <summary>
-    /// Returns the databases whose archived log is useless until they have a new backup. A failed attempt is repeated hourly.
+    /// Returns the databases whose archived log is useless until they have a new backup: after a restore, in a new repository and
+    /// after a gap. A failed attempt is repeated hourly.
     /// </summary>
     public static IReadOnlyList<string> AwaitedByLogs(ClusterState state, long nowMs) =>
         [
             .. from primary in state.Running.Assignments.All
-            where primary.Quorum.Holders != 0 && ArchivesLog(state, primary) && state.Running.IsServing(primary)
+            where primary.Quorum.Holders != 0 || primary.Role == InstanceRole.Alone
+            where ArchivesLog(state, primary) && state.Running.IsServing(primary)
             let name = $"{primary.Instance.First}"
-            let sinceMs = Math.Max(primary.History.ReplacedMs, BackupSettings.From(state.Vars).RepositorySetMs)
+            let gapMs = GapMsOf(state, primary)
+            let sinceMs = Math.Max(LogStartMsOf(state, primary), gapMs <= nowMs ? gapMs : 0)
             where state.Backups.GetValueOrDefault(name) <= sinceMs && JobOn(state, name) is null
             where nowMs - BackupSettings.From(state.Vars).RepositorySetMs > RepositorySetupMs
             let recentMs = Math.Max(sinceMs, nowMs - FirstBackupRetryMs)
@@ -177,8 +180,30 @@ public static class BackupJob
                 !state.Jobs.Values.Any(job =>
                     job.Kind == Name && (job.IsOpen || (job.StartedMs >= recentMs && job.Get(SubjectNames).Contains(name)))
                 )
-            select name,
+            from subject in UnsavedBeside(state, primary).Prepend(name)
+            group subject by subject into same
+            select same.Key,
         ];
+
+    /// <summary>Without replicas, the other services keep a data folder, and the project cannot be restored without its backup.</summary>
+    private static IEnumerable<string> UnsavedBeside(ClusterState state, Assignment database) =>
+        from instance in Scheduled(state)
+        where database.Role == InstanceRole.Alone && instance.Component == database.Spec.ProjectName
+        where state.Backups.GetValueOrDefault($"{instance}") <= BackupSettings.From(state.Vars).RepositorySetMs
+        select $"{instance}";
+
+    /// <summary>Returns the time after which a database needs a backup for its log to be of use.</summary>
+    public static long LogStartMsOf(ClusterState state, Assignment primary) =>
+        Math.Max(primary.History.ReplacedMs, BackupSettings.From(state.Vars).RepositorySetMs);
+
+    private static long GapMsOf(ClusterState state, Assignment primary) =>
+        state
+            .Nodes.Find(primary.Node)
+            ?.Warnings.FirstOrDefault(item =>
+                item.Kind == NodeWarningKind.ArchiveFailed && item.Subject == $"{primary.Instance.First}"
+            )
+            ?.ExpiresMs
+        ?? 0;
 
     private static string SubjectOf(string name) =>
         InstanceId.TryParse(name, out var instance) ? JobRules.SubjectOf(instance) : name;

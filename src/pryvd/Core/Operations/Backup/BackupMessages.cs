@@ -105,7 +105,8 @@ public static class BackupMessages
             copies.Add(copy);
             if (
                 backup.LogUntil is { } until
-                && backup == own.Where(other => other.Series == backup.Series).MaxBy(other => other.Time)
+                && backup
+                    == own.Where(other => other.Series == backup.Series && other.LogUntil == until).MaxBy(other => other.Time)
             )
             {
                 var log = new CopyInfo(copy)

@@ -20,7 +20,7 @@ internal sealed class ProjectRestore(string project, IReadOnlyList<ProjectRestor
         var data = (
             from member in members ?? []
             from instance in member.Spec.Instances().Select(replica => replica.First).Distinct()
-            select new Item($"{instance}", project!.DisplayNameOf(instance), member.Name, member.Spec.IsSynchronous)
+            select new Item($"{instance}", project!.DisplayNameOf(instance), member.Name, member.Spec.HasLog)
         ).ToList();
         var hasSeveralMembers = data.DistinctBy(item => item.Member).Count() > 1;
         return new ProjectRestore(project?.Name ?? component, hasSeveralMembers ? data : [], selected);

@@ -158,8 +158,23 @@ public sealed class RestorePlanner(
             return;
         }
 
+        if (request.Copy.Length == 0 && atMs - fromMs > RestoreMoment.ResolutionMs && IsInArchive(instance, toMs))
+        {
+            var gap =
+                $"The archive of {instance} has a gap at that time, so the data returns to {ClusterTimeText.Format(fromMs)}.";
+            plan.Warnings.Add(Notice(RestoreCodes.ArchiveGap, instance, gap));
+        }
+
         plan.Copies.Add(candidates[choice.Copy]);
         plan.Warnings.Add(choice.Codes.Select(code => Notice(code, instance, RestoreCodes.Explain(code, instance))));
+    }
+
+    /// <summary>Whether the instance has archived its log both before and after that time.</summary>
+    private bool IsInArchive(string instance, long atMs)
+    {
+        var time = DateTimeOffset.FromUnixTimeMilliseconds(atMs);
+        var own = backups.Where(backup => backup.Subject == instance && backup.Series.Length > 0).ToList();
+        return own.Exists(backup => backup.Time < time) && own.Exists(backup => backup.Time > time || backup.HasLogGap);
     }
 
     private Dictionary<RestoreCandidate, CopyInfo> CandidatesOf(string instance, long? atMs, bool replaysLog)

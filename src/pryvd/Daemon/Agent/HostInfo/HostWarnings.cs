@@ -90,7 +90,12 @@ internal static class HostWarnings
         session.Problems.Set("clock", CheckClock(session.Clock.GetUtcNow() - session.Time.Now));
         var (state, self) = (session.Store.Read().State, new NodeId(session.NodeId));
         session.Problems.RemoveWhere(warning => IsObsolete(state, self, warning));
-        return session.Problems.Warnings;
+
+        // A warning must not raise the cluster version, and a report with an unknown one would be refused.
+        return session.Problems.Warnings.Where(warning =>
+            state.Cluster?.ClusterVersion >= Commands.FeatureVersions.DatabaseWarnings
+            || warning.Kind is not (NodeWarningKind.ReplayLagging or NodeWarningKind.CollationChanged)
+        );
     }
 
     private static NodeWarning? CheckClock(TimeSpan offset) =>

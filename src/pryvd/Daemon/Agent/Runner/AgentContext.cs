@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Grpc.Core;
 using Pryv.Internal.V1;
 using Pryvd.Agent.Artifacts;
@@ -83,6 +84,9 @@ internal sealed record AgentContext
 
     /// <summary>The standby copies of instance data that this node stores.</summary>
     public StandbyRegistry Standbys { get; } = new();
+
+    /// <summary>The followers on this node that report how far they have replayed their log.</summary>
+    public ConcurrentDictionary<InstanceId, ReplayLag> ReplayLags { get; } = new();
 
     /// <summary>Takes a running instance out of service until the data of removed users is deleted from it.</summary>
     public Action<InstanceId> SuspendForRemovedUsers { get; set; } = _ => { };

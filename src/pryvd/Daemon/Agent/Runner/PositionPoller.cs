@@ -48,6 +48,7 @@ internal sealed class PositionPoller(AgentContext context, Func<AgentEvent, Valu
                 .State.Running.Assignments.On(context.Self.Node)
                 .Where(copy => ShouldPoll(view.State, copy))
                 .ToList();
+            ForgetLags(view.State, copies);
             var now = (Applied: view.Position.Index.Value, Period: context.Session.Time.NowMs / SettledPeriodMs);
             var due = copies.FindAll(copy => now != lastSuccess || !QuorumPlanner.IsSettled(view.State, copy));
             var positions = await Task.WhenAll(due.Select(copy => ReadAsync(view.State, copy, now.Applied, cancel)));
@@ -110,6 +111,33 @@ internal sealed class PositionPoller(AgentContext context, Func<AgentEvent, Valu
         }
     }
 
+    private static long? ParsePosition(string text) =>
+        long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var position) ? position : null;
+
+    private void ObserveReplay(Assignment copy, long received, long replayed)
+    {
+        var before = context.ReplayLags.GetValueOrDefault(copy.Instance, ReplayLag.None);
+        var lag = before.Observe(received, replayed, Stopwatch.GetElapsedTime(0));
+        context.ReplayLags[copy.Instance] = lag;
+        var warning = new NodeWarning(NodeWarningKind.ReplayLagging, $"{copy.Instance}");
+        context.Session.Problems.Set(LagTaskOf(copy.Instance), lag.Age > ReplayLag.Limit ? warning : null);
+    }
+
+    /// <summary>The log of a failed primary can end within a record, which no follower ever replays.</summary>
+    private void ForgetLags(ClusterState state, List<Assignment> copies)
+    {
+        var following = copies
+            .Where(copy => copy.Role == InstanceRole.Follower && RoleInfo.From(state, copy) is { Primary.IsServing: true })
+            .Select(copy => copy.Instance);
+        foreach (var instance in context.ReplayLags.Keys.Except(following))
+        {
+            context.ReplayLags.TryRemove(instance, out _);
+            context.Session.Problems.Set(LagTaskOf(instance), null);
+        }
+    }
+
+    private static string LagTaskOf(InstanceId instance) => $"replay of {instance}";
+
     private async Task<long?> ReadAsync(ClusterState state, Assignment copy, long applied, CancellationToken cancel)
     {
         var isAwaited =
@@ -126,16 +154,13 @@ internal sealed class PositionPoller(AgentContext context, Func<AgentEvent, Valu
                 readsOutput: true,
                 timeout.Token
             );
-            value =
-                outcome.Error is null
-                && long.TryParse(
-                    outcome.Output.AsSpan().Trim(),
-                    NumberStyles.None,
-                    CultureInfo.InvariantCulture,
-                    out var position
-                )
-                    ? position
-                    : null;
+            // A follower may add the position up to which it has replayed what it received.
+            var words = outcome.Output.Trim().Split(' ');
+            value = words.Length <= 2 ? ParsePosition(words[0]) : null;
+            if (!isAwaited && value is { } received && words is [_, var second] && ParsePosition(second) is { } replayed)
+            {
+                ObserveReplay(copy, received, replayed);
+            }
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {

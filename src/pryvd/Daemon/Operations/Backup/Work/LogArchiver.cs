@@ -5,20 +5,26 @@ using Pryvd.Backup;
 using Pryvd.Hosting;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Projects;
 
 namespace Pryvd.Operations.Work;
 
 /// <summary>
 /// Sends the log files of this node's primaries to the backup repository. Followers keep their recent files, so that a new
-/// primary has those that its predecessor did not send.
+/// primary has those that its predecessor did not send. A gap that remains makes the leader start a backup.
 /// </summary>
 internal sealed class LogArchiver(AgentContext context, BackupProcessRunner backups)
 {
     private const string EnabledFile = ".enabled";
-    private const string GapFile = ".gap";
     private const int MaxBatchFiles = 120;
     private const long MaxBatchBytes = 256L << 20;
     private const int MaxSeriesBytes = 64;
+    private const int MaxLogEndBytes = 4_096;
+
+    /// <summary>The shortest time between two backups that gaps cause.</summary>
+    private const long GapBackupIntervalMs = 300_000;
+
+    private static readonly Dictionary<string, string> NewSeries = new(StringComparer.Ordinal) { ["REPLICA_NEW_SERIES"] = "1" };
 
     private static readonly TimeSpan FollowerRetention = TimeSpan.FromMinutes(20);
     private static readonly TimeSpan SlowUpload = TimeSpan.FromMinutes(2);
@@ -28,6 +34,9 @@ internal sealed class LogArchiver(AgentContext context, BackupProcessRunner back
     private static readonly TimeSpan ForgetInterval = TimeSpan.FromHours(1);
 
     private readonly Dictionary<InstanceId, (ArchivedLog Log, List<string> Files)> _batches = [];
+
+    /// <summary>For each primary whose archive has a gap, the cluster time after which it needs a backup.</summary>
+    private readonly Dictionary<InstanceId, long> _gaps = [];
     private HashSet<string> _failedBefore = [];
     private long? _forgotAt;
 
@@ -59,28 +68,46 @@ internal sealed class LogArchiver(AgentContext context, BackupProcessRunner back
     private async Task RunAsync(CancellationToken cancel)
     {
         var state = context.Session.Store.Read().State;
-        var failing = new HashSet<string>();
-        foreach (
-            var replica in state
-                .Running.Assignments.On(context.Self.Node)
-                .Where(item => item.Spec.IsSynchronous && state.Running.IsServing(item))
-        )
+        var databases = state
+            .Running.Assignments.On(context.Self.Node)
+            .Where(item => item.Spec.Kind == MemberKind.Database && state.Running.IsServing(item))
+            .ToList();
+        var primaries = databases.Where(item => item.Role != InstanceRole.Follower && BackupJob.ArchivesLog(state, item));
+        foreach (var former in _batches.Keys.Union(_gaps.Keys).Except(primaries.Select(item => item.Instance)).ToList())
         {
+            _batches.Remove(former);
+            _gaps.Remove(former);
+        }
+
+        var failing = new HashSet<string>();
+        var warnings = new Dictionary<string, long>();
+        foreach (var replica in databases)
+        {
+            var subject = $"{replica.Instance.First}";
             if (await TryArchiveAsync(state, replica, cancel) is { } error)
             {
                 // A single attempt fails whenever the database is stopped during it.
-                if (_failedBefore.Contains($"{replica.Instance.First}"))
+                if (_failedBefore.Contains(subject))
                 {
                     Warn(replica, error);
                 }
 
-                failing.Add($"{replica.Instance.First}");
+                failing.Add(subject);
+                warnings[subject] = 0;
+            }
+            else if (_gaps.TryGetValue(replica.Instance, out var gapMs))
+            {
+                context.Session.Problems.Set(
+                    $"gap of {replica.Instance} at {gapMs}",
+                    new NodeWarning(NodeWarningKind.ArchiveFailed, subject, gapMs)
+                );
+                warnings[subject] = gapMs;
             }
         }
 
         _failedBefore = failing;
         context.Session.Problems.RemoveWhere(warning =>
-            warning.Kind == NodeWarningKind.ArchiveFailed && !failing.Contains(warning.Subject)
+            warning.Kind == NodeWarningKind.ArchiveFailed && warnings.GetValueOrDefault(warning.Subject, -1) != warning.ExpiresMs
         );
     }
 
@@ -110,7 +137,6 @@ internal sealed class LogArchiver(AgentContext context, BackupProcessRunner back
 
     private async Task<string?> ArchiveAsync(ClusterState state, Assignment replica, CancellationToken cancel)
     {
-        var subject = $"{replica.Instance.First}";
         var folder = new DirectoryInfo($"{context.Self.Paths.Home(replica.Instance)}/{ReplicaFolders.Archive}");
         if (!BackupJob.ArchivesLog(state, replica))
         {
@@ -119,67 +145,130 @@ internal sealed class LogArchiver(AgentContext context, BackupProcessRunner back
         }
 
         Enable(folder.FullName);
-        if (replica.Role == InstanceRole.Follower)
+        if (replica.Role != InstanceRole.Follower)
         {
-            var isBehind = state
-                .Nodes.Active.SelectMany(node => node.Warnings)
-                .Any(item => item.Kind == NodeWarningKind.ArchiveFailed && item.Subject == subject);
-            var limit = context.Session.Clock.GetUtcNow() - FollowerRetention;
-            foreach (
-                var file in folder
-                    .GetFiles()
-                    .Where(file => !isBehind && file.Name != EnabledFile && file.LastWriteTimeUtc < limit)
-            )
-            {
-                file.Delete();
-            }
-
-            return null;
+            return await UploadAsync(replica, folder, cancel);
         }
 
-        await UploadAsync(replica, folder, cancel);
-        var lastBackup = DateTimeOffset.FromUnixTimeMilliseconds(state.Backups.GetValueOrDefault(subject));
-        return File.GetLastWriteTimeUtc($"{folder.FullName}/{GapFile}") > lastBackup
-            ? $"log files were dropped to keep the disk from filling; 'pryvd backup create {subject}' closes the gap"
-            : null;
+        await UploadLeftoversAsync(replica, folder, cancel);
+        var isBehind = state
+            .Nodes.Active.SelectMany(node => node.Warnings)
+            .Any(item => item.Kind == NodeWarningKind.ArchiveFailed && item.Subject == $"{replica.Instance.First}");
+        var limit = context.Session.Clock.GetUtcNow() - FollowerRetention;
+        foreach (
+            var file in folder.GetFiles().Where(file => !isBehind && file.Name != EnabledFile && file.LastWriteTimeUtc < limit)
+        )
+        {
+            file.Delete();
+        }
+
+        return null;
     }
 
-    private async Task UploadAsync(Assignment primary, DirectoryInfo folder, CancellationToken cancel)
+    /// <summary>A former primary sends its files once more, because its successor may be too new to have them.</summary>
+    private async Task UploadLeftoversAsync(Assignment follower, DirectoryInfo folder, CancellationToken cancel)
     {
+        var files = FilesIn(folder);
+        var names = files.ConvertAll(file => file.Name);
+        if (names.Exists(WalCoverage.IsPiece) && ReadLogEnd(folder, names) is { } end)
+        {
+            var log = new ArchivedLog("", SeriesOf(folder.Parent!.FullName), $"{Guid.NewGuid():N}", end.Time) { Wal = end.Wal };
+            var archive = new LogArchive(await backups.OpenForDaemonAsync(cancel));
+            await archive.SaveAsync($"{follower.Instance.First}", log, folder.FullName, names, endsBatch: true, cancel);
+            files.FindAll(file => WalCoverage.IsPiece(file.Name)).ForEach(file => file.Delete());
+        }
+    }
+
+    /// <returns>The reason why the uploaded log does not reach the present, or null.</returns>
+    private async Task<string?> UploadAsync(Assignment primary, DirectoryInfo folder, CancellationToken cancel)
+    {
+        var archive = new LogArchive(await backups.OpenForDaemonAsync(cancel));
+        var hasBatch = _batches.Remove(primary.Instance, out var batch);
+        var isOutdated = !hasBatch && primary.Role == InstanceRole.Alone && await IsBehindArchiveAsync(archive, folder, cancel);
+
         // The database stamps its commits with this machine's clock, so the cluster time would not do.
         var time = context.Session.Clock.GetUtcNow();
-        var error = (
-            await context.Hooks.RunAsync(primary, HookNames.Archive, HookRunner.NoVariables, readsOutput: false, cancel)
-        ).Error;
-        var files = folder.GetFiles().Where(file => !file.Name.StartsWith('.')).ToList();
+        var variables = isOutdated ? NewSeries : HookRunner.NoVariables;
+        var error = (await context.Hooks.RunAsync(primary, HookNames.Archive, variables, readsOutput: false, cancel)).Error;
+        var files = FilesIn(folder);
         var names = files.ConvertAll(file => file.Name);
         var series = SeriesOf(folder.Parent!.FullName);
-
-        // A snapshot replaces the previous one of its batch, so it must have all of that one's files.
-        var continues =
-            _batches.Remove(primary.Instance, out var batch)
-            && batch.Log.Series == series
-            && batch.Files.TrueForAll(names.Contains);
-        var log = continues ? batch.Log with { Time = time } : new ArchivedLog("", series, $"{Guid.NewGuid():N}", time);
-        if (error is not null && !File.Exists($"{folder.FullName}/{GapFile}"))
-        {
-            throw new WorkException(error);
-        }
-
-        var archive = new LogArchive(await backups.OpenForDaemonAsync(cancel));
-        log = log with { Version = DeployedVersion.Find(context.Session.Store.Read().State.Running, primary.Instance.Component) };
+        var wal = ReadLogEnd(folder, names)?.Wal
+            ?? throw new WorkException(error ?? "the database has not recorded its position");
+        error ??= wal.HasEnd ? null : "log files are dropped to keep the disk from filling";
+        wal = wal with { HasEnd = error is null };
         var maxBytes = Math.Min(MaxBatchBytes, new DriveInfo(folder.FullName).AvailableFreeSpace / 16);
         var endsBatch = files.Count >= MaxBatchFiles || files.Sum(file => file.Length) >= maxBytes;
+        if (error is not null && !endsBatch)
+        {
+            return error;
+        }
+
+        // A snapshot replaces the previous one of its batch, so it must have all of that one's files, and no new gap.
+        var continues =
+            hasBatch
+            && batch.Log.Series == series
+            && batch.Files.TrueForAll(names.Contains)
+            && wal.IsReachedFrom(batch.Log.Wal!.Position, wal.Stored);
+        var log = continues ? batch.Log with { Time = time } : new ArchivedLog("", series, $"{Guid.NewGuid():N}", time);
+        var state = context.Session.Store.Read().State;
+        log = log with { Version = DeployedVersion.Find(state.Running, primary.Instance.Component), Wal = wal };
         var id = await archive.SaveAsync($"{primary.Instance.First}", log, folder.FullName, names, endsBatch, cancel);
+        if (endsBatch)
+        {
+            files.ForEach(file => file.Delete());
+            await TryForgetAsync(archive, cancel);
+        }
+
+        if (error is null && (!continues || _gaps.ContainsKey(primary.Instance)))
+        {
+            await CheckContinuityAsync(archive, primary, series, cancel);
+        }
+
         if (!endsBatch)
         {
             _batches[primary.Instance] = (log with { Id = id }, names);
-            return;
         }
 
-        files.ForEach(file => file.Delete());
-        await TryForgetAsync(archive, cancel);
+        return error;
     }
+
+    /// <summary>
+    /// Whether the data has gone back in time, as after a failover to a standby or a reset to a disk image. It then writes other
+    /// WAL under names that the archive already has. Replicas continue on a new timeline instead.
+    /// </summary>
+    private static async Task<bool> IsBehindArchiveAsync(LogArchive archive, DirectoryInfo folder, CancellationToken cancel) =>
+        await archive.EndOfAsync(SeriesOf(folder.Parent!.FullName), cancel) > (ReadLogEnd(folder, [])?.Wal.Position ?? 0);
+
+    private async Task CheckContinuityAsync(LogArchive archive, Assignment primary, string series, CancellationToken cancel)
+    {
+        // Without a backup since the start of the log, the leader is already making one.
+        var state = context.Session.Store.Read().State;
+        var backupMs = state.Backups.GetValueOrDefault($"{primary.Instance.First}");
+        if (backupMs <= BackupJob.LogStartMsOf(state, primary) || await archive.IsRestorableAsync(series, cancel))
+        {
+            _gaps.Remove(primary.Instance);
+        }
+        else if (!_gaps.TryGetValue(primary.Instance, out var gapMs))
+        {
+            _gaps[primary.Instance] = context.Session.Time.NowMs;
+        }
+        else if (backupMs > gapMs)
+        {
+            _gaps[primary.Instance] = backupMs + GapBackupIntervalMs;
+        }
+    }
+
+    private static List<FileInfo> FilesIn(DirectoryInfo folder) =>
+        [.. folder.GetFiles().Where(file => !file.Name.StartsWith('.'))];
+
+    private static (DateTimeOffset Time, WalCoverage Wal)? ReadLogEnd(DirectoryInfo folder, List<string> files) =>
+        WalCoverage.Read(
+            Encoding.ASCII.GetString(
+                RegularFile.Read($"{folder.Parent!.FullName}/{ReplicaFolders.LogEnd}", MaxLogEndBytes) ?? []
+            ),
+            files
+        );
 
     private async Task TryForgetAsync(LogArchive archive, CancellationToken cancel)
     {

@@ -1,4 +1,5 @@
 using Pryvd.Agent.Images;
+using Pryvd.Agent.Replicas;
 using Pryvd.Agent.Runner;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
@@ -62,6 +63,7 @@ internal static class NodeOperations
                 FailurePolicy.LogAndRetryAll
             ),
             faults.RunWithRestartAsync(new RetiredCopyScrubber(context).Periodic, ended, cancel, FailurePolicy.LogAndRetryAll),
+            faults.RunWithRestartAsync(new DatabaseWarnings(context).Periodic, ended, cancel, FailurePolicy.LogAndRetryAll),
             faults.RunWithRestartAsync(backups.Cleanup, ended, cancel, FailurePolicy.LogAndRetryAll),
             faults.RunWithRestartAsync(
                 new LogArchiver(context, backupRunner).Periodic,

@@ -1,0 +1,118 @@
+using System.Text.RegularExpressions;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+using Pryvd.Model.Projects;
+using Pryvd.Specs;
+
+namespace Pryvd.Operations;
+
+/// <summary>
+/// A database stores its password in its data, and its image reads the variable only when it creates the database. A rollback of
+/// the code must therefore not give the services an earlier password.
+/// </summary>
+internal static partial class DatabasePasswords
+{
+    /// <summary>Returns the spec of an earlier version with the database passwords that are in use now.</summary>
+    public static ComponentSpec Keep(ClusterState state, ComponentVersion target)
+    {
+        if (state.Running.Components.GetValueOrDefault(target.Component) is not { } current)
+        {
+            return target.Spec;
+        }
+
+        // A password that has never run was probably never set in the database.
+        var history = state
+            .Running.Versions.ForComponent(target.Component)
+            .Where(item => item.Version >= target.Version)
+            .ToList();
+        var passwords = PasswordsOf(current.Spec);
+        if (!history.Exists(item => item.Outcome == VersionOutcome.Ran && PasswordsOf(item.Spec).SetEquals(passwords)))
+        {
+            return target.Spec;
+        }
+
+        // A client may have the password under another name, as in a URL. Such secrets changed together with the database's.
+        var changed = history
+            .Zip(history.Skip(1))
+            .Where(pair => !PasswordsOf(pair.First.Spec).SetEquals(PasswordsOf(pair.Second.Spec)))
+            .SelectMany(pair => UsesOf(pair.Second.Spec).Except(UsesOf(pair.First.Spec)))
+            .Select(use => use.Place)
+            .ToHashSet();
+        var replacements = UsesOf(target.Spec)
+            .Where(use => changed.Contains(use.Place))
+            .Join(UsesOf(current.Spec), use => use.Place, use => use.Place, (old, now) => (Old: old.Key, Now: now.Key))
+            .Where(pair => state.Vars.Find(new VarName(VarScope.ForComponent(current.Name), pair.Now)) is { IsSecret: true })
+            .DistinctBy(pair => pair.Old)
+            .ToDictionary(pair => pair.Old, pair => pair.Now);
+        var json = KeyInJson().Replace(target.SpecJson, key => replacements.GetValueOrDefault(key.Value, key.Value));
+
+        // If nothing else differs, the user wants to take back the change of the password itself.
+        return json == current.SpecJson ? target.Spec : SpecJson.Read(json);
+    }
+
+    /// <summary>Returns what a rollback does to the passwords, or null if they have not changed since that version.</summary>
+    /// <param name="result">The spec that the rollback applies.</param>
+    public static string? Describe(ClusterState state, long version, ComponentSpec result)
+    {
+        if (
+            state.Running.Components.GetValueOrDefault(result.Name) is not { } current
+            || state.Running.Versions.Find(result.Name, version) is not { } target
+            || PasswordsOf(target.Spec).SetEquals(PasswordsOf(current.Spec))
+        )
+        {
+            return null;
+        }
+
+        return PasswordsOf(result).SetEquals(PasswordsOf(current.Spec))
+            ? $"{result.Name} keeps its current database password, because a rollback does not change the one in the database."
+            : $"{result.Name} gets the database password of version {version}. Make sure that the database has that password.";
+    }
+
+    private static HashSet<Use> PasswordsOf(ComponentSpec spec) =>
+        [
+            .. from part in ProgramsOf(spec)
+            from variable in part.Environment
+            where PasswordVariable().IsMatch(variable.Key) && part.Image is { Data.Count: > 0 }
+            from use in UsesOf(part)
+            where use.Place.Name == (variable.Key.EndsWith("_FILE", StringComparison.Ordinal) ? variable.Value : variable.Key)
+            select use,
+        ];
+
+    private static IEnumerable<Use> UsesOf(ComponentSpec spec) => ProgramsOf(spec).SelectMany(UsesOf);
+
+    private static IEnumerable<Use> UsesOf(ProcessSpec part)
+    {
+        var empty = new ComponentSpec
+        {
+            Name = part.Name,
+            Count = 1,
+            Command = [],
+        };
+        var places = part
+            .Environment.Select(variable =>
+                (Name: variable.Key, Keys: ClusterVariables.KeysOf(empty with { Command = [variable.Value] }))
+            )
+            .Append((Name: "", Keys: ClusterVariables.KeysOf(empty with { Command = part.Command })))
+            .Concat(
+                part.Files.Select(file =>
+                    (
+                        Name: file.Mount.Length > 0 ? file.Mount : file.Path,
+                        Keys: TemplateVariables.RequiredBy(empty with { Files = [file] })
+                    )
+                )
+            );
+        return places.SelectMany(place => place.Keys.Select((key, index) => new Use((part.Name, place.Name, index), key)));
+    }
+
+    private static IEnumerable<ProcessSpec> ProgramsOf(ComponentSpec spec) => spec.WithAllParts().ProcessSpecs;
+
+    [GeneratedRegex("^(?:POSTGRES|MYSQL|MARIADB|MONGO_INITDB)(?:_ROOT)?_PASSWORD(?:_FILE)?$")]
+    private static partial Regex PasswordVariable();
+
+    /// <summary>Matches the key in <c>${var.KEY}</c>, and in a template's <c>var["KEY"]</c>.</summary>
+    [GeneratedRegex(@"(?<=\$\{var\.|var\[\\""|var\[\\u0022)[\w.-]+")]
+    private static partial Regex KeyInJson();
+
+    /// <summary>The variable that a program reads in one of its environment variables or files, or in its command.</summary>
+    private sealed record Use((string Part, string Name, int Index) Place, string Key);
+}

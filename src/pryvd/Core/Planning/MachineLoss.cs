@@ -1,0 +1,167 @@
+using Pryvd.Model;
+using Pryvd.Model.Components;
+using Pryvd.Model.Postgres;
+using Pryvd.Model.Projects;
+
+namespace Pryvd.Planning;
+
+/// <summary>
+/// Says for each service of a project what the loss of its machine would cost now. For a service that is not placed yet, it assumes
+/// the loss of a voter.
+/// </summary>
+/// <param name="voters">The nodes that vote in Raft.</param>
+public sealed class MachineLoss(ClusterState state, IReadOnlyList<NodeId> voters)
+{
+    private const int NodesForFailover = 3;
+    private const string NoRestart = "no restart until you act";
+    private const string NoQuorum = $"{NoRestart}, because the cluster loses its quorum";
+
+    private string Detection => $"after {state.Settings.DeadTimeoutMs / 1_000} s";
+
+    public IEnumerable<string> Describe(ComponentSpec spec)
+    {
+        var parts = spec.WithAllParts().Parts;
+        if (
+            spec.Cloned is not null
+            || spec.Kind != MemberKind.Main
+            || spec.IsReplicated
+            || !(spec.Count == 1 || parts.Any(PostgresImage.IsDatabase))
+        )
+        {
+            yield break;
+        }
+
+        foreach (var same in parts.Where(part => !RunOnce.AppliesTo(part)).GroupBy(part => CostOf(spec, part)))
+        {
+            yield return $"If the machine of {string.Join(", ", same.Select(part => part.Name))} is lost: {same.Key}.";
+        }
+
+        foreach (var part in parts.Where(PostgresImage.IsDatabase))
+        {
+            if (!part.IsReplicated)
+            {
+                var nodes = voters.Count < NodesForFailover ? "three nodes and " : "";
+                yield return $"With {nodes}'x-pryvd: {{ replicas: 3 }}', {part.Name} fails over in seconds and loses no commit.";
+            }
+            else if (part.Folders.Except(PostgresImage.DataMountsOf(part)).ToList() is [_, ..] others)
+            {
+                yield return $"Each replica of {part.Name} has its own {string.Join(", ", others.Select(mount => mount.Key))}; "
+                    + "only the database is replicated.";
+            }
+        }
+    }
+
+    private string CostOf(ComponentSpec project, PartSpec part)
+    {
+        var member = project.MemberWith(part.Name);
+        var assignment = Find(member.Name);
+
+        // A new database member starts on the node of its project.
+        var node = (assignment ?? Find(project.Name))?.Node;
+        if (part.IsReplicated)
+        {
+            return CostOfPrimary(member, assignment, node);
+        }
+
+        if (part.Nodes > 1 && HasOtherNode(member, node))
+        {
+            return "the copies on other nodes keep running";
+        }
+
+        if (!member.KeepsData)
+        {
+            var volumes = StandIns.WritesData(part) ? ", with empty volumes" : "";
+            return FindBlocker(member, node) ?? $"restart on another node {Detection}{volumes}";
+        }
+
+        var hasStandby = HasStandby(member, assignment, node);
+        var outage = NoRestart;
+        if (hasStandby && member.Home == HomePolicy.Standby)
+        {
+            var defaultMs = Standbys.IsContinuous(member) ? state.Settings.DeadTimeoutMs : state.Settings.StandbyAfterMs;
+            outage = KeepsQuorum(node)
+                ? $"restart on another node after {(member.StandbyAfterMs ?? defaultMs) / 1_000} s"
+                : NoQuorum;
+        }
+
+        if (!StandIns.WritesData(part))
+        {
+            return outage;
+        }
+
+        return hasStandby
+            ? $"{outage}, and the writes of about the last {Math.Max(1, Standbys.IntervalMs(state.Settings, member) / 1_000)} s are lost"
+            : $"{outage}, and {LossWithoutCopy(member, assignment, node)}";
+    }
+
+    private string CostOfPrimary(ComponentSpec member, Assignment? primary, NodeId? node)
+    {
+        var hasFollower = HasOtherNode(member, node);
+        if (primary is { Spec.IsSynchronous: true })
+        {
+            var holders = CommitQuorum.HoldersOf(state.Running, primary);
+            hasFollower = holders.Count > 0 && holders.TrueForAll(holder => Succession.IsAvailable(state, holder));
+        }
+
+        if (!hasFollower)
+        {
+            return $"{NoRestart}, because no follower is in sync, and {LossWithoutCopy(member, primary, node)}";
+        }
+
+        return KeepsQuorum(node)
+            ? $"a follower is promoted {Detection}, and no commit is lost"
+            : $"{NoQuorum}, but a follower has every commit";
+    }
+
+    private string LossWithoutCopy(ComponentSpec member, Assignment? assignment, NodeId? node)
+    {
+        var repository = BackupSettings.From(state.Vars).To;
+        var isStoredThere = BackupSettings.NodeOf(repository) is { } name && state.Nodes.FindActive(name)?.Id == node;
+        var awaitsFirst = assignment is { HomeMade: true } && !state.Backups.ContainsKey($"{assignment.Instance.First}");
+        if (repository.Length == 0 || !member.Backup || isStoredThere || awaitsFirst)
+        {
+            return "all data is lost, for lack of a backup elsewhere";
+        }
+
+        var isArchiveBehind = state
+            .Nodes.Active.SelectMany(item => item.Warnings)
+            .Any(warning => warning.Kind == NodeWarningKind.ArchiveFailed && warning.Subject == $"{assignment?.Instance.First}");
+        return member.HasLog && !isArchiveBehind
+            ? "the commits of about the last 30 s are lost"
+            : "the writes since the last backup are lost";
+    }
+
+    private string? FindBlocker(ComponentSpec member, NodeId? node)
+    {
+        if (!HasOtherNode(member, node))
+        {
+            return $"{NoRestart}, because no other node can run it";
+        }
+
+        return KeepsQuorum(node) ? null : NoQuorum;
+    }
+
+    private bool HasStandby(ComponentSpec member, Assignment? assignment, NodeId? node) =>
+        Standbys.IntervalMs(state.Settings, member) > 0
+        && (assignment?.Standby is { } standby ? IsResponsive(standby) : HasOtherNode(member, node));
+
+    private bool KeepsQuorum(NodeId? lost) => CountWithout([.. voters.Where(IsResponsive)], lost) > voters.Count / 2;
+
+    private bool HasOtherNode(ComponentSpec member, NodeId? lost)
+    {
+        var suitable =
+            from node in state.Nodes.Active
+            where node is { State: NodeState.Ready, Cordoned: false, Role: not NodeRole.Witness } && node.Has(Duty.Worker)
+            let slot = new NodeSlot(node, view: null, node.EffectiveTags, ineligibility: null)
+            where member.Constraints.All(constraint => Tags.Meets(slot, constraint))
+            select node.Id;
+        return CountWithout([.. suitable], lost) > 0;
+    }
+
+    private static int CountWithout(List<NodeId> nodes, NodeId? lost) =>
+        lost is null ? nodes.Count - 1 : nodes.Count(node => node != lost);
+
+    private bool IsResponsive(NodeId node) => state.Nodes.Find(node) is { IsUnresponsive: false, IsRemoved: false };
+
+    private Assignment? Find(string component) => state.Running.Assignments.ServingOf(new InstanceId(component, 0));
+}
