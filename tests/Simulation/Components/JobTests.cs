@@ -180,6 +180,31 @@ public sealed class JobTests
         Assert.Equal(JobState.Done, Newest(run).State);
     }
 
+    [Fact]
+    public void A_roll_moves_each_instance_once()
+    {
+        for (var seed = 1UL; seed <= 4; seed++)
+        {
+            var run = new ComponentRun(seed, 3, drift: 0.02, isCalm: true) { StepMs = 10 };
+            run.RaiseVersion();
+            run.Put(
+                new ComponentSpec
+                {
+                    Name = "core",
+                    Count = 1,
+                    Command = ["run"],
+                    Home = HomePolicy.Anywhere,
+                }
+            );
+            run.Advance(10_000);
+
+            Start(run, RollJob.Create(["n1", "n2", "n3"], "", reboot: true, needsApproval: false, []));
+            Until(run, job => !job.IsOpen);
+
+            Assert.Equal((JobState.Done, 2), (Newest(run).State, run.Starts));
+        }
+    }
+
     private static Job Roll(params string[] ignored) =>
         RollJob.Create(["n1", "n2", "n3", "n4", "n5"], "upgrade", reboot: true, needsApproval: false, ignored);
 

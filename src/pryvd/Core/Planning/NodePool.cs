@@ -1,6 +1,7 @@
 using System.Text;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Operations;
 
 namespace Pryvd.Planning;
 
@@ -19,6 +20,7 @@ internal sealed class NodePool
     public NodePool(PlanInput input, IReadOnlyList<ClassifiedInstance> sorted)
     {
         _keys = [.. KeysOf(input.Running.Components.Values)];
+        var toReboot = RollJob.FindNodesToReboot(input.State);
         foreach (var node in input.State.Nodes.Active)
         {
             var view = input.View.Find(node.Id);
@@ -27,7 +29,10 @@ internal sealed class NodePool
                 view,
                 Tags.Merge(node, view?.Tags ?? TagSet.Empty),
                 NodeEligibility.FindObstacle(node, input)
-            );
+            )
+            {
+                AwaitsReboot = toReboot.Contains(node.Name),
+            };
         }
 
         GroupLocalNodes();

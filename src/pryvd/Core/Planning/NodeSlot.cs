@@ -42,6 +42,9 @@ internal sealed class NodeSlot(Node node, NodeView? view, TagSet tags, string? i
     /// </summary>
     public NodeClass? Class { get; set; }
 
+    /// <summary>Whether a running roll will still reboot the node.</summary>
+    public bool AwaitsReboot { get; init; }
+
     public int Instances { get; private set; }
 
     /// <summary>Number of the node's instances that should run but have not become healthy yet.</summary>

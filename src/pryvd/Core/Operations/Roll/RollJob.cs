@@ -1,11 +1,13 @@
 using System.Collections.Immutable;
+using Pryvd.Health;
 using Pryvd.Model;
+using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
 
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Updates the machines one at a time, the leader's last. A node that will be rebooted is drained first. It stays in maintenance
+/// Updates the machines one at a time, normally the leader's last. A node that will be rebooted is drained first. It stays in maintenance
 /// during the update command and the reboot, and returns to service when everything on it is healthy. The next node follows once
 /// the whole cluster is healthy.
 /// </summary>
@@ -67,15 +69,41 @@ public static class RollJob
             .With(NeedsApproval, needsApproval)
             .With(Ignored, [.. ignored]);
 
+    /// <summary>
+    /// Returns the names of the nodes that a running roll will still reboot. An instance or a primary that moves to one of them
+    /// would have to move again.
+    /// </summary>
+    internal static HashSet<string> FindNodesToReboot(ClusterState state) =>
+        [
+            .. state
+                .Jobs.Values.Where(job => job is { IsOpen: true, Kind: Name } && job.Get(Reboot))
+                .SelectMany(job => job.Get(Remaining)),
+        ];
+
+    /// <summary>Counts the instances whose clients must wait while the node is drained.</summary>
+    private static int CountInterruptions(ClusterState state, Node node) =>
+        state
+            .Running.Assignments.On(node.Id)
+            .Count(assignment =>
+                assignment.Wanted
+                && (
+                    assignment.Role == InstanceRole.Primary
+                    || assignment.Spec is { Exclusive: true, MayRunElsewhere: true }
+                    || DrainMoves.MovesWithData(assignment)
+                )
+            );
+
     private static StepInput WithIgnored(Job job, StepInput input) => input with { Ignored = job.Get(Ignored) };
 
     private static StepResult Next(Job job, StepInput input)
     {
-        // Nodes that have left the cluster in the meantime are skipped.
+        // Nodes that have left the cluster in the meantime are skipped. A node whose drain interrupts nothing goes first, so
+        // that the other nodes can move their instances to a node that is done.
         var remaining = job.Get(Remaining)
             .Select(input.State.Nodes.FindActive)
             .OfType<Node>()
-            .OrderBy(node => node.Id == input.Leader)
+            .OrderBy(node => job.Get(Reboot) ? CountInterruptions(input.State, node) : 0)
+            .ThenBy(node => node.Id == input.Leader)
             .ToList();
         if (remaining.Count == 0)
         {
@@ -101,7 +129,17 @@ public static class RollJob
             );
         }
 
+        // A stopped instance could not start elsewhere while a new leader waits for the leases of the previous one.
         var reboots = job.Get(Reboot);
+        if (
+            reboots
+            && CountInterruptions(input.State, node) > 0
+            && input.Waited < HealthTiming.WaitFor(HealthTiming.From(input.State).MaxLease)
+        )
+        {
+            return StepResult.Wait($"{node.Name} is next");
+        }
+
         return StepResult.Done() with
         {
             Job = job.With(Node, node.Name).With(Before, PreviousNodeState.Capture(node)).With(JobRules.Approved, false),

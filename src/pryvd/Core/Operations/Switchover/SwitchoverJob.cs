@@ -109,6 +109,7 @@ public static class SwitchoverJob
                 : Fail($"{primary.Instance} stays the primary: no follower is known to have all of its commits");
         }
 
+        var toReboot = RollJob.FindNodesToReboot(input.State);
         var successor = input
             .State.Running.Assignments.CopiesOf(primary.Instance)
             .Where(copy =>
@@ -119,7 +120,10 @@ public static class SwitchoverJob
                         : input.State.Nodes.Find(copy.Node)?.Name == job.Get(SuccessorNode)
                 )
             )
-            .OrderByDescending(copy => input.PositionOf(copy)?.Value ?? 0)
+            .OrderBy(copy =>
+                toReboot.Count > 0 && (!copy.InSync || toReboot.Contains(input.State.Nodes.Find(copy.Node)?.Name ?? ""))
+            )
+            .ThenByDescending(copy => input.PositionOf(copy)?.Value ?? 0)
             .FirstOrDefault();
         return successor is not null
             ? StepResult.Done() with
