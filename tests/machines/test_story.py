@@ -2,7 +2,8 @@
 
 The operator types the commands of the tutorial and the guides on a laptop (story/manual.py).
 story/exceptions.py lists what differs from a real installation.
-STEPS="deploy reboots" runs only these steps after the first day, and TRANSCRIPT=1 prints each command with its output.
+STEPS="deploy reboots" runs only these steps after the first day, and TRANSCRIPT=1 prints each command with its output
+and saves the logs.
 With "upgrade", the shop starts on the previous release with a standby, and the steps from "reboots" on need "replicas" first.
 """
 
@@ -15,6 +16,7 @@ import re
 import time
 from collections.abc import Callable
 
+import lab
 from on_machines import OnMachines, seconds_since
 from story import manual
 from story.customer import INTERVAL, longest_outage
@@ -23,13 +25,14 @@ from story.stage import REPOSITORY, Outcome, Stage, timestamp, until
 from story.team import Team
 
 STEPS = ["upgrade", "network_outage", "replicas", "failing_orders", "rehearsal", "network_outage", "reboots", "staging", "key_rotation",
-         "dropped_table", "deploy_with_previews", "pulled_plug", "pulled_plug", "pulled_plug", "replacement", "loss_of_all_machines"]
-# CI has time for neither the previews nor every machine's plug.
+         "dropped_table", "failing_daemons", "deploy_with_previews", "pulled_plug", "pulled_plug", "pulled_plug", "replacement", "loss_of_all_machines"]
+# CI has no time for the failing daemons, the previews and every machine's plug.
 SHORT_STEPS = ["upgrade", "network_outage", "replicas", "deploy", "failing_orders", "rehearsal", "network_outage", "reboots", "staging",
                "key_rotation", "dropped_table", "pulled_plug", "replacement", "loss_of_all_machines"]
 
 # All times are in seconds.
 NETWORK_OUTAGE = 12
+DAEMON_OUTAGE = int(os.environ.get("DAEMON_OUTAGE", "600"))
 # The longest time until a commit is in the backup repository.
 ARCHIVE_DELAY = 60
 # The time from the first order that a bad version fails until its rollback starts.
@@ -66,6 +69,8 @@ class Story(OnMachines):
             except Exception:
                 self.stage.save_evidence()
                 raise
+            if os.environ.get("TRANSCRIPT"):
+                self.stage.save_evidence()
 
     def play(self, step: Callable[[], Allowed]) -> list[str]:
         """Runs a step and returns the harm that was not allowed. Such harm does not keep later steps from running."""
@@ -183,6 +188,29 @@ class Story(OnMachines):
             roll.result()
         self.assertCountEqual([machine.name for machine in self.stage.machines], rebooted)
         return Allowed(failures_for=3 * RESTART)
+
+    def failing_daemons(self) -> Allowed:
+        """Two daemons hang, then all crash, and then all stay stopped. The machines and their network are fine."""
+        def systemctl(machines: list[lab.Machine], *words: str) -> None:
+            for process in [machine.start("systemctl", *words, "pryvd") for machine in machines]:
+                process.communicate(timeout=120)
+
+        machines = self.stage.machines
+        self.stage.wait_for_followers()
+        started = self.database_start()
+        others = [machine for machine in machines if machine.name != self.stage.replicas("primary")[0]["node"]]
+        systemctl(others, "kill", "--kill-whom=main", "--signal=STOP")
+        time.sleep(8)  # These are the durations of the faults, not waits for a condition.
+        systemctl(others, "kill", "--kill-whom=main", "--signal=CONT")
+        self.stage.wait_until_healthy()
+        systemctl(machines, "kill", "--kill-whom=main", "--signal=KILL")
+        self.stage.wait_until_healthy()
+        systemctl(machines, "stop")
+        time.sleep(DAEMON_OUTAGE)
+        systemctl(machines, "start")
+        self.stage.wait_until_healthy()
+        self.assertEqual(started, self.database_start(), "the database restarted")
+        return Allowed()
 
     def staging(self) -> Allowed:
         self.team.use_staging()

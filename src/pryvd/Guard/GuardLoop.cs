@@ -13,6 +13,7 @@ internal sealed class GuardLoop(
     GuardCallers callers,
     Runs runs,
     CommandRuns commands,
+    PromiseExchange promises,
     DeathWatch deathWatch,
     WakeUp stop,
     GuardLog log
@@ -89,8 +90,9 @@ internal sealed class GuardLoop(
         return [.. runs.Alive.Where(run => run.Process is not null && (run.IsLeased || isShuttingDown))];
     }
 
-    // The shorter of the two timeouts. They are compared as unsigned values, so that -1 (no timeout) counts as the longest.
-    private int PollTimeoutMs => (int)Math.Min((uint)runs.NextTimeoutMs, (uint)commands.NextTimeoutMs);
+    // The shortest of the timeouts. They are compared as unsigned values, so that -1 (no timeout) counts as the longest.
+    private int PollTimeoutMs =>
+        (int)Math.Min(Math.Min((uint)runs.NextTimeoutMs, (uint)commands.NextTimeoutMs), (uint)promises.NextTimeoutMs);
 
     private void PollOnce()
     {
@@ -110,6 +112,7 @@ internal sealed class GuardLoop(
             }
         }
 
+        log.RunGuarded("requesting promises", promises.RequestIfDue);
         log.RunGuarded("killing timed-out commands", commands.KillTimedOut);
         log.RunGuarded("stopping instances before their leases expire", runs.StopExpiring);
         log.RunGuarded("cleaning up leftover processes of instances", runs.ProcessStops);
@@ -124,6 +127,11 @@ internal sealed class GuardLoop(
         On(stop.Descriptor, Sys.Readable, _ => stop.Clear());
         On(runs.Inbox.Descriptor, Sys.Readable, _ => runs.Inbox.Drain());
         On(socket.Descriptor, Sys.Readable, _ => Accept());
+        if (promises.Descriptor is { } datagrams)
+        {
+            On(datagrams, Sys.Readable, _ => promises.Receive());
+        }
+
         foreach (var caller in callers.All)
         {
             On(caller.Descriptor, (short)(Sys.Readable | (caller.HasMore ? Sys.Writable : 0)), events => Serve(caller, events));

@@ -56,19 +56,20 @@ public static class GuardProcess
         commands.KillOrphans();
         var containerCommands = new ContainerCommands(folder.GetOrCreateMarker(), runs.Inbox);
         var holds = new InstanceFreezer(folder, runs, runs.Inbox, log);
+        using var promises = new PromiseExchange(folder, runs, log);
 
         var path = Path.GetFullPath(options.Socket ?? folder.DefaultSocket);
         using var socket = GuardSocket.Listen(path);
         folder.Announce(path, isSupervised: !options.Detach);
         using var callers = new GuardCallers(
-            new GuardCalls(runs, commands, containerCommands, holds, Release, log),
+            new GuardCalls(runs, commands, containerCommands, holds, promises, Release, log),
             disconnected => CancelAll(commands, containerCommands, holds, disconnected),
             log
         );
         (containerCommands.Answer, holds.Answer, runs.Answer) = (callers.Answer, callers.Answer, callers.Answer);
         (runs.Ended, runs.Changed) = (callers.NotifyEnded, callers.NotifyChanged);
         using var stop = new WakeUp();
-        var loop = new GuardLoop(socket, callers, runs, commands, deathWatch, stop, log);
+        var loop = new GuardLoop(socket, callers, runs, commands, promises, deathWatch, stop, log);
         using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, signal => Stop(signal, loop));
         using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, signal => Stop(signal, loop));
         using var hangUp = PosixSignalRegistration.Create(PosixSignal.SIGHUP, signal => signal.Cancel = true);

@@ -109,9 +109,16 @@ internal sealed class Run(RunKey key, GuardRecord record, RunFile file)
 
     /// <summary>When the program gets its stop signal unless its lease is renewed. Null if no such signal is pending.</summary>
     public long? LeaseStopBootMs =>
-        IsLeased && !Record.StopAsked && EndedBootMs == 0
-            ? LeaseStop.SignalAtMs(Record.Run.LeaseEndBootMs, Record.Run.LeaseEndBootMs - LeaseSetBootMs, StopPolicy.GraceMs)
+        IsLeased
+        && !Record.StopAsked
+        && EndedBootMs == 0
+        && LeaseStop.SignalAtMs(Record.Run.LeaseEndBootMs, Record.Run.LeaseEndBootMs - LeaseSetBootMs, StopPolicy.GraceMs)
+            is { } signalAt
+            ? Math.Max(signalAt, PromisedUntilBootMs)
             : null;
+
+    /// <summary>Until this time the other guards have promised that no node takes the instance over.</summary>
+    public long PromisedUntilBootMs { get; set; }
 
     public void Await(IEnumerable<ProcessHandle> remaining)
     {

@@ -126,6 +126,21 @@ internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch d
         }
     }
 
+    /// <summary>When the first program is stopped unless its lease is extended. Null if no program runs under a valid lease.</summary>
+    public long? NextLeaseStopBootMs => Leased.Min(run => (long?)(run.LeaseStopBootMs ?? run.Record.Run.LeaseEndBootMs));
+
+    private IEnumerable<Run> Leased => Alive.Where(run => run is { IsLeased: true, HasLostLease: false });
+
+    /// <summary>Extends all leases that have not expired, because no other node can take over before the given time.</summary>
+    public void ExtendLeases(long promisedUntilBootMs)
+    {
+        foreach (var run in Leased)
+        {
+            run.PromisedUntilBootMs = promisedUntilBootMs;
+            Lease(run.Key, promisedUntilBootMs, shorten: false);
+        }
+    }
+
     /// <summary>Stops the programs whose lease is about to expire, so that they can exit before the fence kills them.</summary>
     public void StopExpiring()
     {

@@ -43,5 +43,40 @@ public sealed class LostQuorumComponentTests(ITestOutputHelper output) : Beating
         await Nodes.SameDigestAsync();
     }
 
+    [LabFact("ip", "nft")]
+    [Trait("requirement", "R8")]
+    public async Task Invariant_19_leased_instances_keep_running_without_daemons_until_their_machine_is_cut_off()
+    {
+        var deadTimeout = TimeSpan.FromSeconds(5);
+        var network = await FormNetworkAsync(3, deadTimeout);
+        var before = Beats.Alive(Leased);
+        async Task RequireRunningAsync(TimeSpan duration)
+        {
+            var since = Beats.Now;
+            await Until.Holds("long enough", () =>
+            {
+                Assert.All(before, life => Assert.True(NodeProcesses.IsAlive(life.Pid), $"{life} was stopped"));
+                return Task.FromResult(Beats.Now - since > duration.TotalNanoseconds);
+            });
+        }
+
+        await RequireRunningAsync(deadTimeout);
+        Nodes.Nodes.ToList().ForEach(node => node.Kill());
+        await RequireRunningAsync(3 * deadTimeout);
+        await Task.WhenAll(Nodes.Nodes.Select(node => node.StartAsync()));
+        await Nodes.VotersAsync(3);
+        await RequireRunningAsync(2 * deadTimeout);
+
+        var isolated = On(Nodes[0], Leased);
+        Nodes.Nodes.ToList().ForEach(node => node.Kill());
+        await RequireRunningAsync(deadTimeout);
+        network.CutBoth(0, 1);
+        network.CutBoth(0, 2);
+        await Task.WhenAll(Nodes.Nodes.Skip(1).Select(node => node.StartAsync()));
+        await WaitUntilElsewhereAsync(isolated.Instance, Nodes[0]);
+        Assert.All(before, life => Assert.Equal(life.Pid != isolated.Pid, NodeProcesses.IsAlive(life.Pid)));
+        Beats.RequireNeverTwo(Leased);
+    }
+
     private static IEnumerable<int> Pids(IEnumerable<Life> lives) => lives.Select(life => life.Pid).Order();
 }

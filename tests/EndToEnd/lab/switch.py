@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
 """A userspace switch between network namespaces that delays frames for each pair of hosts.
 
-switch.py PREFIX N FROM-TO=MILLISECONDS...   hosts PREFIX-1...N at 10.78.0.1...N on tap0; a pair that is named in one
+switch.py PREFIX N [loss=PERCENT] FROM-TO=MILLISECONDS...   hosts PREFIX-1...N at 10.78.0.1...N on tap0; a pair that is named in one
 direction is delayed in both. Creates the namespaces, prints "ready", runs until terminated, and removes them.
 """
-import ctypes, fcntl, heapq, os, select, signal, struct, subprocess, sys, time
+import ctypes, fcntl, heapq, os, random, select, signal, struct, subprocess, sys, time
 
 CLONE_NEWNET, TUNSETIFF, IFF_TAP_NO_PI = 0x40000000, 0x400454CA, 0x1002
 libc = ctypes.CDLL(None, use_errno=True)
@@ -27,8 +27,7 @@ def tap(namespace, address):
 
 def delays_of(arguments):
     delays = {}
-    for argument in arguments:
-        pair, _, milliseconds = argument.partition("=")
+    for pair, milliseconds in arguments.items():
         a, b = (int(host) - 1 for host in pair.split("-"))
         delays[a, b] = delays[b, a] = float(milliseconds) / 1000
     return delays
@@ -49,23 +48,25 @@ def take_frames(number, taps, ports, delays, queue):
         pass
 
 
-def deliver(taps, queue):
+def deliver(taps, queue, loss):
     while queue and queue[0][0] <= time.monotonic():
         _, _, to, frame = heapq.heappop(queue)
+        if random.random() < loss:
+            continue
         try:
             os.write(taps[to], frame)
         except BlockingIOError:
             pass  # A full queue drops frames, as in a real switch.
 
 
-def run(taps, delays):
+def run(taps, delays, loss):
     take_frames.count = 0
     queue, ports = [], {}
     while True:
         wait = max(0, queue[0][0] - time.monotonic()) if queue else 1
         for ready in select.select(taps, [], [], wait)[0]:
             take_frames(taps.index(ready), taps, ports, delays, queue)
-        deliver(taps, queue)
+        deliver(taps, queue, loss)
 
 
 def stop(*_):
@@ -77,7 +78,9 @@ signal.signal(signal.SIGTERM, stop)
 try:
     joined = [tap(name, f"10.78.0.{i}/24") for i, name in enumerate(names, 1)]
     print("ready", flush=True)
-    run(joined, delays_of(sys.argv[3:]))
+    options = dict(argument.split("=") for argument in sys.argv[3:])
+    loss = float(options.pop("loss", 0)) / 100
+    run(joined, delays_of(options), loss)
 finally:
     for name in names:
         subprocess.call(["ip", "netns", "del", name])

@@ -125,8 +125,8 @@ internal sealed class ComponentChecks(ComponentRun run)
     }
 
     /// <summary>
-    /// Invariant 7: the leader never regards a long lease as expired while a process runs under it. This holds whether or not
-    /// anything tries to take the instance over.
+    /// Invariant 7: the leader never regards a lease as expired while a process runs under it, even if promises have extended
+    /// it. This holds whether or not anything tries to take the instance over.
     /// </summary>
     private void RequireLeasesKnown()
     {
@@ -139,14 +139,12 @@ internal sealed class ComponentChecks(ComponentRun run)
             return;
         }
 
-        foreach (
-            var assignment in input.Running.Assignments.All.Where(item =>
-                item is { IsLeased: true, LongLease.ChangedIndex: > 0 } && input.LeaseHasExpired(item)
-            )
-        )
+        foreach (var assignment in input.Running.Assignments.All.Where(item => item.IsLeased && input.LeaseHasExpired(item)))
         {
+            // A follower that is being promoted still has its unlimited lease.
             var holder = run.Nodes.FirstOrDefault(node =>
-                node.Alive.Any(alive => alive.Instance.Parent == assignment.Instance && alive.LeaseEndBootMs > node.BootMs)
+                (assignment.Role == InstanceRole.Alone || node.Primaries.Contains(assignment.Instance))
+                && node.Alive.Any(alive => alive.Instance.Parent == assignment.Instance && alive.LeaseEndBootMs > node.BootMs)
             );
             SimulationException.Require(
                 holder is null,

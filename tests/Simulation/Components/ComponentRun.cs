@@ -50,6 +50,9 @@ internal sealed class ComponentRun
 
     public bool IsCalm { get; set; }
 
+    /// <summary>Off while a planted bug is searched for, because the wait for promises would hide many bugs in other waits.</summary>
+    public bool HasPromises { get; init; } = Environment.GetEnvironmentVariable("SIM_ONE_FAILURE") != "1";
+
     /// <summary>Whether stateful instances write continuously. Each start must then find all earlier writes.</summary>
     public bool Writes { get; init; }
 

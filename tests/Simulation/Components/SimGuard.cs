@@ -15,6 +15,9 @@ internal sealed class SimGuard
     /// <summary>Incremented on each start, and when a run becomes a primary.</summary>
     public int Starts { get; private set; }
 
+    /// <summary>Incremented whenever a lease begins or its end changes.</summary>
+    public int LeaseChanges { get; private set; }
+
     public IReadOnlyList<DriverInstance> All => [.. _runs.Values];
 
     public IEnumerable<DriverInstance> Alive => _runs.Values.Where(run => run.End is null);
@@ -33,6 +36,7 @@ internal sealed class SimGuard
     public DriverInstance Start(StartRequest request, long bootMs)
     {
         Starts++;
+        LeaseChanges++;
         SimulationException.Require(
             Alive.All(other => other.Instance != request.Instance || other.Run == request.Run || IsInOtherSlot(other, request)),
             $"a second run of {request.Instance} is asked for while one lives"
@@ -64,14 +68,19 @@ internal sealed class SimGuard
         if (_runs.TryGetValue((instance, run), out var known) && known.End is null && known.LeaseEndBootMs is { } end)
         {
             _runs[(instance, run)] = known with { LeaseEndBootMs = Math.Max(end, endBootMs) };
+            LeaseChanges++;
         }
     }
+
+    public void ExtendLeases(long bootMs, long endBootMs) =>
+        Alive.Where(run => run.LeaseEndBootMs > bootMs).ToList().ForEach(run => SetLease(run.Instance, run.Run, endBootMs));
 
     public void ShortenLease(InstanceId instance, long run, long endBootMs)
     {
         if (_runs.TryGetValue((instance, run), out var known) && known.End is null)
         {
             _runs[(instance, run)] = known with { LeaseEndBootMs = endBootMs };
+            LeaseChanges++;
         }
     }
 

@@ -100,7 +100,12 @@ internal sealed class SimLeaderLoop(ComponentRun run, SimNode node, Action<int, 
                 node.Apply(index);
             }
 
-            Handle(new LeaderEvent.Confirmed(round, leads && node.Applied >= index, run.State.At(node.Applied), node.Applied));
+            Handle(
+                new LeaderEvent.Confirmed(round, leads && node.Applied >= index, run.State.At(node.Applied), node.Applied)
+                {
+                    Voters = [.. run.State.Newest.Nodes.Active.Select(voter => voter.Member)],
+                }
+            );
         });
     }
 

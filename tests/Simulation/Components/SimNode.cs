@@ -14,6 +14,9 @@ internal sealed class SimNode
 
     private readonly ComponentRun _run;
     private readonly List<SimGuard> _orphans = [];
+
+    /// <summary>The orphaned guards keep requesting promises, as that of a replaced machine would.</summary>
+    private readonly List<SimPromises> _orphanedPromises = [];
     private readonly SimCopies _copies;
     private AgentCore? _agent;
     private int _incarnation;
@@ -40,6 +43,12 @@ internal sealed class SimNode
     public NodeId Id { get; }
 
     public SimGuard Guard { get; private set; } = new();
+
+    /// <summary>Null until the daemon has given the current guard process its settings.</summary>
+    public SimPromises? Promises { get; private set; }
+
+    /// <summary>Whether the guard is of a release without promises. It stays so until the machine loses power.</summary>
+    public bool HasOldGuard { get; set; }
 
     public SimDisks Disk { get; }
 
@@ -167,6 +176,26 @@ internal sealed class SimNode
         KillDaemon();
         Guard.Clear();
         _orphans.ForEach(guard => guard.Clear());
+        _orphanedPromises.Clear();
+        EndGuardProcess();
+    }
+
+    /// <summary>The leased runs die with the guard, and the daemon starts a new one.</summary>
+    public void KillGuard()
+    {
+        foreach (var leased in Guard.Alive.Where(alive => alive.LeaseEndBootMs is not null).ToList())
+        {
+            Guard.End(leased.Instance, leased.Run, RunEndCause.Lost, BootMs);
+        }
+
+        EndGuardProcess();
+        Later(1, () => ToAgent(new AgentEvent.DriverFailed("the guard died")));
+    }
+
+    private void EndGuardProcess()
+    {
+        Promises?.IsDead = true;
+        (Promises, HasOldGuard) = (null, false);
     }
 
     /// <summary>
@@ -176,6 +205,8 @@ internal sealed class SimNode
     {
         KillDaemon();
         _orphans.Add(Guard);
+        _orphanedPromises.AddRange(Promises is { } promises ? [promises] : []);
+        Promises = null;
         Storage.Wipe();
         (Guard, Memory, Applied) = (new SimGuard(), AgentMemory.Empty, LogIndex.Zero);
     }
@@ -213,6 +244,8 @@ internal sealed class SimNode
             ToAgent(new AgentEvent.RunEnded(ended));
         }
 
+        Promises?.Tick();
+        _orphanedPromises.ForEach(promises => promises.Tick());
         if (_agent is { } agent && agent.NextWakeBootMs <= BootMs)
         {
             ToAgent(new AgentEvent.Tick());
@@ -278,6 +311,13 @@ internal sealed class SimNode
                 Later((int)Math.Max(0, _renewedAt - _run.Scheduler.Now) + _run.Delay(5), () =>
                     ToAgent(new AgentEvent.RunsListed(Guard.All))
                 );
+                break;
+            case AgentEffect.SetPromises set:
+                Later(MeasuredMs, () =>
+                {
+                    Promises ??= HasOldGuard || !_run.HasPromises ? null : new SimPromises(_run, this, Guard);
+                    ToAgent(new AgentEvent.PromisesSet(Promises?.Configure(set.Settings)));
+                });
                 break;
             case AgentEffect.InstallVersion make:
                 Later(_run.Delay(20), () => ToAgent(new AgentEvent.VersionInstalled(make.Key)));

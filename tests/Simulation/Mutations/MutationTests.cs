@@ -28,6 +28,7 @@ public sealed partial class MutationTests(ITestOutputHelper output)
                 .. DatabaseMutants.All,
                 .. DataMutants.All,
                 .. KeyMutants.All,
+                .. PromiseMutants.All,
             ],
             mutant => Assert.Equal(1, mutant.Pattern.Count(MutatedCopy.Source(mutant)))
         );

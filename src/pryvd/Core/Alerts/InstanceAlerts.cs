@@ -37,8 +37,8 @@ internal static class InstanceAlerts
     }
 
     /// <summary>
-    /// Reports the instances that need a lease but whose node has lost contact with the quorum. These instances must stop,
-    /// because another node may take them over.
+    /// Reports the instances that need a lease but whose node has lost contact with the quorum. These instances must stop
+    /// unless the guards can rule out that another node takes them over.
     /// </summary>
     public static IEnumerable<Notice> Leased(ClusterState state, NodeId node)
     {
@@ -47,6 +47,9 @@ internal static class InstanceAlerts
                 assignment is { Wanted: true, IsLeased: true } && assignment.Node == node
             )
             .ToList();
+        var condition = state.Running.PromiseGroups.GetValueOrDefault(node) is { IsOpen: true }
+            ? ", unless a majority of the voters' machines is up and reachable"
+            : "";
         return leased.Count == 0
             ? []
             :
@@ -55,7 +58,7 @@ internal static class InstanceAlerts
                     AlertCode.LeasedInstancesStopped,
                     "cluster/leases",
                     $"{ListNames(leased)} {(leased.Count == 1 ? "stops" : "stop")} on this node until there is a quorum "
-                        + "again. The reason is that another node may take over instances with 'home: anywhere', 'home: "
+                        + $"again{condition}. The reason is that another node may take over instances with 'home: anywhere', 'home: "
                         + "standby' or 'replicas'."
                         + (
                             leased.Exists(assignment => assignment.LongLease.TtlMs > 0)

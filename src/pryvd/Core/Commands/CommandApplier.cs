@@ -236,6 +236,7 @@ public sealed class CommandApplier(long replyRetention = Limits.ReplyRetentionEn
             Case.Decide => DecideCommand.Apply(transaction, envelope.Decide),
             Case.RecordStatuses => StatusCommands.Apply(transaction, envelope.RecordStatuses),
             Case.SetGrace => StatusCommands.Apply(transaction, envelope.SetGrace),
+            Case.ChangePromiseGroups => PromiseGroupCommand.Apply(transaction, envelope.ChangePromiseGroups),
             Case.SetLongLeases => LongLeaseCommand.Apply(transaction, envelope.SetLongLeases),
             Case.PutJob => JobCommand.Apply(transaction, records, envelope.PutJob),
             Case.StartJobs => JobCommand.Apply(transaction, records, envelope.StartJobs),

@@ -69,6 +69,7 @@ public static class FeatureVersions
     public const uint FrequentBackups = 7;
     public const uint NamespaceLogins = 7;
     public const uint PostgresWrappers = 7;
+    public const uint Promises = 7;
     public const uint PurgedBackupRecords = 7;
     public const uint PurgedVariableHistory = 7;
     public const uint QuietFrequentRuns = 7;

@@ -56,6 +56,12 @@ public sealed record HealthTiming
     /// <summary>The maximum duration of a short lease, including leases granted by previous leaders.</summary>
     public TimeSpan MaxLease => LeaseShareOf(Dead);
 
+    /// <summary>
+    /// The duration of a guard's promise. It is shorter than a lease, because the failover from a node whose daemon hangs waits
+    /// for it.
+    /// </summary>
+    public TimeSpan PromiseTtl => 0.4 * Configured;
+
     public static HealthTiming From(ClusterState state) =>
         From(
             TimeSpan.FromMilliseconds(state.Settings.DeadTimeoutMs),

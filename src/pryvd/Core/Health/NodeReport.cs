@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Pryv.Internal.V1;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
@@ -62,6 +63,12 @@ public sealed record NodeReport
 
     /// <summary>The machine is shutting down: its instances stop, and this daemon process starts no new ones.</summary>
     public bool MachineEnds { get; init; }
+
+    /// <summary>The state of the node's guard as a promiser, or null if the guard takes no part in promises.</summary>
+    public PromiserReport? Promiser { get; init; }
+
+    /// <summary>The node has lost its data, and a guard from before may still get promises in its name.</summary>
+    public bool EndsPromises { get; init; }
 }
 
 /// <summary>A node's capacity for instances, in thousandths of a processor and mebibytes.</summary>

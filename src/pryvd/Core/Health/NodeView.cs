@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Pryv.Internal.V1;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
@@ -51,6 +52,12 @@ public sealed record NodeView
 
     public required bool MachineEnds { get; init; }
 
+    /// <inheritdoc cref="NodeReport.Promiser"/>
+    public PromiserReport? Promiser { get; init; }
+
+    /// <inheritdoc cref="NodeReport.EndsPromises"/>
+    public bool EndsPromises { get; init; }
+
     public IReadOnlyList<WorkResult> Work { get; init; } = [];
 
     public ImmutableDictionary<InstanceId, ReplicaPosition> Positions { get; init; } =
@@ -100,6 +107,8 @@ public sealed record NodeView
                 RoutingIndex = report.RoutingIndex,
                 Stopping = report.Stopping,
                 MachineEnds = report.MachineEnds,
+                Promiser = report.Promiser,
+                EndsPromises = report.EndsPromises,
                 Work = report.Work,
                 Positions = report.Positions,
                 Restarts = report.Restarts,

@@ -31,7 +31,11 @@ public abstract record LeaderEvent
     /// <summary>Reports whether this node is still the leader, in reply to <see cref="LeaderEffect.Confirm"/>.</summary>
     /// <param name="Leads">True if a quorum confirmed this node's leadership after the check started. The state then includes
     /// everything committed before the check.</param>
-    public sealed record Confirmed(long Round, bool Leads, ClusterState State, LogIndex Applied) : LeaderEvent;
+    public sealed record Confirmed(long Round, bool Leads, ClusterState State, LogIndex Applied) : LeaderEvent
+    {
+        /// <summary>The current voters. Empty while they are being changed.</summary>
+        public IReadOnlyList<MemberId> Voters { get; init; } = [];
+    }
 
     /// <summary>The result of <see cref="LeaderEffect.Propose"/>.</summary>
     /// <param name="Index">Log index at which the command was applied.</param>

@@ -104,9 +104,14 @@ public sealed partial class LeaderLoop
     {
         var node = assignment.Node;
         var sinceExpiry = _view.SilenceOf(node, _now) - HealthTiming.WaitFor(MaxLeaseOf(assignment.Instance));
-        if (sinceExpiry <= TimeSpan.Zero || _graces.ContainsKey(node))
+        if (sinceExpiry <= TimeSpan.Zero || _graces.ContainsKey(node) || _state.Running.PromiseGroups.ContainsKey(node))
         {
             return TimeSpan.Zero;
+        }
+
+        if (_promisesEndedAt.TryGetValue(node, out var promisedUntil) && _now - promisedUntil < sinceExpiry)
+        {
+            sinceExpiry = _now - promisedUntil;
         }
 
         // A planned daemon stop extends the node's leases by a grace period. Count only the time since that period ended.

@@ -75,6 +75,7 @@ public sealed partial class LeaderLoop
             .Release(report, _state.Running.Assignments)
             .Shorten(report, _now)
             .ShortenInherited(report, _state.Running.Assignments, _now);
+        _arePromiseGroupsDue |= _hasEndedPromiseGroup && report.Promiser?.Applied != before?.Promiser?.Applied;
         _isDirty |=
             _waits
             && (before is null || !before.IsEquivalentTo(_view.Find(report.Node)!) || _now - before.ReceivedAt >= Timing.Suspect);
@@ -136,7 +137,7 @@ public sealed partial class LeaderLoop
         }
 
         OnChanged(confirmed.State, confirmed.Applied);
-        _freshAsOf = round.BeganAt;
+        (_freshAsOf, _voters) = (round.BeganAt, confirmed.Voters);
         reports.ForEach(Answer);
         StartRoundForReports();
     }
@@ -153,6 +154,7 @@ public sealed partial class LeaderLoop
 
         var shortTtl = Timing.LeaseTtl + grace;
         var reply = Reply(waiting.Report);
+        reply.Promisers = ListPromisers(waiting.Report.Node);
         foreach (var claim in waiting.Report.Claims.Where(claim => IsValid(claim, waiting.Report.Node)))
         {
             var longTtl = _state.Running.Assignments.Find(claim.Instance)!.LongLease.Ttl;
@@ -193,7 +195,7 @@ public sealed partial class LeaderLoop
         && assignment.Node == node
         && assignment.Generation == claim.Generation
         && !_undecided.Contains(claim.Instance)
-        && (assignment.Wanted || !Input!.LeaseHasExpired(assignment));
+        && (assignment.Wanted || !Input!.HaveGrantsExpired(assignment));
 
     private AgentReportReply Reply(NodeReport report) =>
         new()

@@ -126,6 +126,11 @@ public sealed partial class LeaderLoop(NodeId self)
         _effects.Clear();
         DetectStall(now);
         Dispatch(loopEvent);
+        if (Leads)
+        {
+            MaintainPromiseGroups();
+        }
+
         if (Leads && loopEvent is LeaderEvent.Reported or LeaderEvent.Answered)
         {
             // Advance the jobs immediately. A job may have paused an instance, which stays paused until the job takes its next
@@ -192,6 +197,7 @@ public sealed partial class LeaderLoop(NodeId self)
         (Leads, _state, _applied, _epoch) = (true, led.State, led.Applied, led.Epoch);
         (_view, _leases) = (ClusterView.Create(_now), LeaseTable.Create(_now).Inherit(_state, _applied.Value));
         (_longLeaseProposal, _firstLeaseEnd) = (null, null);
+        ResetPromiseGroups();
         (_freshAsOf, _plannedAt, _prunedAt, _isDirty, _waits, _paused) = (_now, _now, _now, true, true, null);
         (_decidedAt, _isOutcomeUnknown, _mayStillApply, _time) = (null, false, false, (led.TimeMs, _now));
         _deciding.Clear();
@@ -218,6 +224,7 @@ public sealed partial class LeaderLoop(NodeId self)
 
         _isDirty |= AffectsPlan(_state, state);
         var areNodesNew = !ReferenceEquals(_state.Nodes, state.Nodes);
+        _arePromiseGroupsDue |= areNodesNew || !ReferenceEquals(_state.Running.PromiseGroups, state.Running.PromiseGroups);
         (_state, _applied, _time) = (state, applied, state.TimeMs == _state.TimeMs ? _time : (state.TimeMs, _now));
         TrackGraces();
         TrackPreviousDeadTimeout();
@@ -294,12 +301,13 @@ public sealed partial class LeaderLoop(NodeId self)
 
     private void MaintainLeases()
     {
+        _arePromiseGroupsDue |= _hasEndedPromiseGroup;
         if (_now - _prunedAt < PruneInterval)
         {
             return;
         }
 
-        (_leases, _prunedAt) = (_leases.Prune(_freshAsOf), _now);
+        (_leases, _prunedAt, _arePromiseGroupsDue) = (_leases.Prune(_freshAsOf), _now, true);
         _firstLeaseEnd = _leases.FindFirstEnd();
         if (_longLeaseProposal is null && LongLeasePlanner.Plan(Input!) is { } command)
         {
@@ -434,6 +442,7 @@ public sealed partial class LeaderLoop(NodeId self)
         _graceProposals.Remove(answered.Proposal);
         _settleProposal = _settleProposal == answered.Proposal ? null : _settleProposal;
         _longLeaseProposal = _longLeaseProposal == answered.Proposal ? null : _longLeaseProposal;
+        _promiseProposal = _promiseProposal == answered.Proposal ? null : _promiseProposal;
         if (answered.Message.Length > 0)
         {
             Log(warning: false, $"a proposal was rejected: {answered.Message}");

@@ -77,6 +77,10 @@ internal static class ReportReader
             AwaitsRouting = report.AwaitsRouting,
             Stopping = report.Stopping,
             MachineEnds = report.MachineEnds,
+            Promiser = report.Promiser is { Secret.Length: <= MaxTextLength, Host.Length: <= MaxTextLength }
+                ? report.Promiser
+                : null,
+            EndsPromises = report.EndsPromises,
             Positions = report
                 .Positions.Take(MaxItems)
                 .DistinctBy(item => (item.Component, item.Ordinal))

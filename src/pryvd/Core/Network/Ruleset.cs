@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Pryvd.Model.Components;
 using Pryvd.Model.Networking;
 
 namespace Pryvd.Network;
@@ -237,6 +238,7 @@ public static class Ruleset
                 ip daddr != {{range}} drop
                 ip daddr {{services}} drop
                 ip daddr {{own}} meta l4proto { tcp, udp } th dport {{ProbePort}} accept
+                ip daddr {{own}} udp dport {{PromiseGroup.Port}} accept
                 ip saddr @{{Restricted}} drop
               }
 

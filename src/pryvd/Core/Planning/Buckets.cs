@@ -477,7 +477,13 @@ internal static class Buckets
                 component,
                 assignment,
                 Bucket.Wait,
-                $"{reason}: waiting until the lease of node {input.NameOf(assignment.Node)} is known to have expired",
+                $"{reason}: waiting until the lease of node {input.NameOf(assignment.Node)} is known to have expired{DescribePromises(input, assignment)}",
                 ByTime: true
             );
+
+    private static string DescribePromises(PlanInput input, Assignment assignment) =>
+        input.HaveGrantsExpired(assignment) && input.Running.PromiseGroups.GetValueOrDefault(assignment.Node) is { } group
+            ? $"; {group.BlockingCount} of the guards on {string.Join(", ", group.Promisers.Select(input.NameOf))} must confirm that they "
+                + "no longer extend it"
+            : "";
 }

@@ -38,13 +38,27 @@ public sealed record PlanInput
     /// Whether the instance's lease on its current node is certain to have expired. Also true if the instance uses no lease.
     /// </summary>
     public bool LeaseHasExpired(Assignment assignment) =>
-        !assignment.IsLeased
-        || Leases.HasExpired(
+        !assignment.IsLeased || (HaveGrantsExpired(assignment) && !MayRunOnPromises(assignment));
+
+    /// <summary>Whether all leases that leaders have granted for the instance have expired, so that no process can start.</summary>
+    public bool HaveGrantsExpired(Assignment assignment) =>
+        Leases.HasExpired(
             assignment.Instance,
             Timing,
             TimeSpan.FromMilliseconds(Running.Graces.GetValueOrDefault(assignment.Node)),
             FreshAsOf
         );
+
+    /// <summary>Promises extend only the leases of running processes, so a node's report that it has none settles the question.</summary>
+    private bool MayRunOnPromises(Assignment assignment)
+    {
+        var hasStopped =
+            !assignment.Wanted
+            && View.Find(assignment.Node) is { } node
+            && node.Applied >= assignment.Changed.Value
+            && !node.Claimed.Contains(assignment.Instance);
+        return Running.PromiseGroups.ContainsKey(assignment.Node) && !hasStopped;
+    }
 
     public bool IsStopped(Assignment assignment) => View.IsStopped(assignment, Running.StatusOf(assignment));
 

@@ -312,20 +312,7 @@ public static class PlanValidator
             return "the instance may still be running on its current node";
         }
 
-        if (
-            assignment.IsLeased
-            && !input.Leases.HasExpired(
-                assignment.Instance,
-                input.Timing,
-                TimeSpan.FromMilliseconds(input.Running.Graces.GetValueOrDefault(assignment.Node)),
-                input.FreshAsOf
-            )
-        )
-        {
-            return "the instance's lease may still be valid";
-        }
-
-        return null;
+        return input.LeaseHasExpired(assignment) ? null : "the instance's lease may still be valid";
     }
 
     private static IEnumerable<string> ValidateNode(PlanInput input, NodeId node, IReadOnlyList<Decision> decisions)

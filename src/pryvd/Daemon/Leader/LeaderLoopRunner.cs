@@ -166,6 +166,7 @@ internal sealed class LeaderLoopRunner(MemberSession session, ILogger logger)
             {
                 State = session.Store.Read().State,
                 Applied = session.Store.Applied,
+                Voters = session.Configuration is { IsJoint: false } current ? [.. current.Voters.Select(voter => voter.Id)] : [],
             }
             : loopEvent;
 

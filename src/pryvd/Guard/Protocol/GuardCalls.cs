@@ -10,6 +10,7 @@ internal sealed class GuardCalls(
     CommandRuns commands,
     ContainerCommands containerCommands,
     InstanceFreezer freezer,
+    PromiseExchange promises,
     string release,
     GuardLog log
 )
@@ -108,6 +109,8 @@ internal sealed class GuardCalls(
                     request.Lease.Shorten
                 );
                 return Done;
+            case GuardRequest.WhatOneofCase.Promises:
+                return new GuardReply { Promiser = promises.Configure(request.Promises) };
             case GuardRequest.WhatOneofCase.Forget:
                 runs.Forget(
                     new RunKey(request.Forget.Component, request.Forget.Ordinal, request.Forget.Run, request.Forget.Part)

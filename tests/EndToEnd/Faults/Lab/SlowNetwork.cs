@@ -14,7 +14,7 @@ public sealed class SlowNetwork : IDisposable
     private readonly int _hosts;
 
     /// <param name="hosts">The number of hosts.</param>
-    /// <param name="delays">One-way delays in the format of switch.py, FROM-TO=MILLISECONDS, with hosts numbered from 1.</param>
+    /// <param name="delays">One-way delays in the format of switch.py, FROM-TO=MILLISECONDS, with hosts numbered from 1, and loss=PERCENT.</param>
     public SlowNetwork(int hosts, params string[] delays)
     {
         _hosts = hosts;

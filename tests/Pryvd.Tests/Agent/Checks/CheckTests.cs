@@ -357,6 +357,11 @@ public sealed class CheckTests
 
         public int Calls => _calls;
 
+        public Task<Pryv.Internal.V1.PromiserState?> SetPromisesAsync(
+            Pryv.Internal.V1.PromiseSettings settings,
+            CancellationToken ct
+        ) => throw new NotSupportedException();
+
         public Task<CommandExit?> RunAsync(CommandRequest request, CancellationToken ct)
         {
             Interlocked.Increment(ref _calls);

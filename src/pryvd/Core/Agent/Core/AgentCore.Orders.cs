@@ -293,6 +293,7 @@ public sealed partial class AgentCore
         var sentAtMs = _reporting.SentAtMs;
         _reporting = _reporting.Answered(reply.IntervalMs, reply.HomesMark);
         _confirmed = (new Epoch(reply.Epoch), new LogIndex(reply.Applied));
+        _promisers = reply.Promisers ?? _promisers;
         OnRoutingAnswered(reply);
         foreach (var claim in reply.Revoked.Where(_ => reply.Epoch == _assignments.Epoch.Value))
         {

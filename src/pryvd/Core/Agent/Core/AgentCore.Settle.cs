@@ -500,6 +500,7 @@ public sealed partial class AgentCore
                 _isListed,
                 PartAggregator.Aggregate(_instances.Values)
             );
+            AddPromises(report);
             _effects.Add(new AgentEffect.Report(report, _reporting.TimeoutMs));
 
             // The leader releases a lease that the report does not claim, so no process may start under it any more.

@@ -86,6 +86,7 @@ public sealed partial class AgentCore
         if (_isListed)
         {
             AcceptAssignments();
+            SyncPromises();
             Reconcile();
             KeepVersions();
         }
@@ -113,6 +114,9 @@ public sealed partial class AgentCore
                 break;
             case AgentEvent.DriverFailed failed:
                 OnDriverFailed(failed.Reason);
+                break;
+            case AgentEvent.PromisesSet set:
+                OnPromisesSet(set);
                 break;
             case AgentEvent.RunEnded ended:
                 OnEnded(Redact(ended.Run));
@@ -329,7 +333,7 @@ public sealed partial class AgentCore
             Log(true, $"Rescanning the processes of this node's instances: {reason}");
         }
 
-        (_isListed, _isListing, _listAtMs) = (false, false, _nowMs + ListRetryMs);
+        (_isListed, _isListing, _listAtMs, _sentPromiseInputs) = (false, false, _nowMs + ListRetryMs, null);
     }
 
     private void OnEnded(DriverInstance run)

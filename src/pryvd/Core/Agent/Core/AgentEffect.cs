@@ -21,6 +21,9 @@ public abstract record AgentEffect
     /// </summary>
     public sealed record ListRuns : AgentEffect;
 
+    /// <summary>Replaces the guard's settings for promises. The result is <see cref="AgentEvent.PromisesSet"/>.</summary>
+    public sealed record SetPromises(PromiseSettings Settings) : AgentEffect;
+
     /// <summary>
     /// Starts watching the configuration of an assigned instance. An <see cref="AgentEvent.Configured"/> event follows once the
     /// configuration is loaded, and again after each change.

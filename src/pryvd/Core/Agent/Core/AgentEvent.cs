@@ -13,6 +13,9 @@ public abstract record AgentEvent
 {
     private AgentEvent() { }
 
+    /// <param name="State">Null if the call failed, or if the guard is too old to take part in promises.</param>
+    public sealed record PromisesSet(PromiserState? State, string? Error = null) : AgentEvent;
+
     /// <summary>A timer event. It must be delivered no later than <see cref="AgentCore.NextWakeBootMs"/>.</summary>
     public sealed record Tick : AgentEvent;
 

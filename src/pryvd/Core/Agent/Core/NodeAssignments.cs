@@ -57,6 +57,12 @@ public sealed record NodeAssignments(
     /// <summary>The release steps that have already succeeded in their current version.</summary>
     public ImmutableHashSet<InstanceId> SucceededSteps { get; init; } = [];
 
+    /// <summary>For each node, the guards that may extend its leases without a leader.</summary>
+    public ImmutableDictionary<NodeId, PromiseGroup> PromiseGroups { get; init; } = [];
+
+    /// <summary>Whether this node's guard may have to give promises or to request them.</summary>
+    public bool UsesPromises { get; init; }
+
     /// <summary>Returns the maximum time for which an earlier lease of the instance can remain valid.</summary>
     public long MaxLeaseMsOf(Assignment assignment) =>
         Math.Max(MaxLeaseMs, (long)HealthTiming.WaitFor((assignment.Parent ?? assignment).LongLease.MaxTtl).TotalMilliseconds);
@@ -85,6 +91,14 @@ public sealed record NodeAssignments(
         )
         {
             All = state.Running.Assignments,
+            PromiseGroups = state.Running.PromiseGroups,
+            UsesPromises =
+                state.Running.Assignments.On(self).Any(assignment => assignment.Spec.IsLeased)
+                || state.Running.PromiseGroups.Values.Any(group => group.Promisers.Contains(self))
+                || (
+                    state.Nodes.Find(self) is { Member.IsNone: false }
+                    && state.Running.Components.Values.Any(item => item.Spec.IsLeased)
+                ),
             Awaited = mine
                 .Values.Select(program => (program.Instance, Part: SeparateParts.FindAwaited(state, program)))
                 .Where(item => item.Part is not null)
@@ -129,6 +143,7 @@ public sealed record NodeAssignments(
     public bool IsEquivalentTo(NodeAssignments other) =>
         Epoch == other.Epoch
         && IsNodeKnown == other.IsNodeKnown
+        && ReferenceEquals(PromiseGroups, other.PromiseGroups)
         && Unverified.SetEquals(other.Unverified)
         && SucceededSteps.SetEquals(other.SucceededSteps)
         && Awaited.Count == other.Awaited.Count

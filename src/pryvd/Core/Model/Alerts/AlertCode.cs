@@ -39,7 +39,7 @@ public sealed record AlertCode(
         "leased_instances_stopped",
         NoticeKind.Cluster,
         AlertSeverity.Critical,
-        "Instances with automatic failover stop on this node when their leases expire, until the quorum is back.",
+        "Instances with automatic failover stop on this node unless a majority of the voters' machines is reachable.",
         "These instances do not serve on this node.",
         "pryvd raft peers --stale"
     );

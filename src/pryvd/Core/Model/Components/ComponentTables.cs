@@ -38,6 +38,9 @@ public sealed record ComponentTables
     /// </summary>
     public ImmutableDictionary<NodeId, long> Graces { get; init; } = ImmutableDictionary<NodeId, long>.Empty;
 
+    /// <summary>For each node, the guards that may extend its leases without a leader.</summary>
+    public ImmutableDictionary<NodeId, PromiseGroup> PromiseGroups { get; init; } = [];
+
     /// <summary>
     /// Returns true if both have the same components, assignments and failover grace periods. Instance statuses are ignored.
     /// </summary>

@@ -237,6 +237,16 @@ public static class Tables
         (state, grant) => state with { Grants = state.Grants.Remove(grant.Name) }
     );
 
+    internal static readonly Table<PromiseGroup> PromiseGroups = InMemory(
+        "promise_groups",
+        group => group.Holder.Value,
+        PromiseGroupRow.Write,
+        PromiseGroupRow.Read,
+        (state, group) =>
+            state.With(running => running with { PromiseGroups = running.PromiseGroups.SetItem(group.Holder, group) }),
+        (state, group) => state.With(running => running with { PromiseGroups = running.PromiseGroups.Remove(group.Holder) })
+    );
+
     /// <summary>All tables, in the order in which they are written. A new database creates them in the same order.</summary>
     public static IReadOnlyList<Table> All => Registered;
 

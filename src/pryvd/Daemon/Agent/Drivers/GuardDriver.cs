@@ -135,6 +135,11 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
     public Task ShortenLeaseAsync(InstanceId instance, long run, long leaseEndBootMs, CancellationToken ct) =>
         LeaseAsync(instance, run, leaseEndBootMs, shorten: true, ct);
 
+    public async Task<PromiserState?> SetPromisesAsync(PromiseSettings settings, CancellationToken ct) =>
+        (await ConnectionAsync(ct)).Version < GuardFrames.WithPromises
+            ? null
+            : (await CallAsync(() => new GuardRequest { Promises = settings }, ct)).Promiser;
+
     public Task SetStopAsync(InstanceId instance, long run, StopPolicy stop, CancellationToken ct) =>
         CallAsync(
             () =>

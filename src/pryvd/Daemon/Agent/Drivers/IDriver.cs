@@ -1,3 +1,4 @@
+using Pryv.Internal.V1;
 using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Drivers;
@@ -33,6 +34,12 @@ public interface IDriver
     /// Shortens a process's lease. An older guard process may not support this, so check the result with <see cref="ListAsync"/>.
     /// </summary>
     Task ShortenLeaseAsync(InstanceId instance, long run, long leaseEndBootMs, CancellationToken ct);
+
+    /// <summary>
+    /// Sets which nodes get promises from this node, and which nodes are asked to extend its leases. Returns null if the guard
+    /// process is too old for promises.
+    /// </summary>
+    Task<PromiserState?> SetPromisesAsync(PromiseSettings settings, CancellationToken ct);
 
     /// <summary>
     /// Describes another process that was already listening on the instance's TCP port when the instance started, such as "nginx

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Pryv.Internal.V1;
 using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Drivers;
@@ -30,6 +31,12 @@ internal sealed class LazyDriver(IDriver inner, string folder) : IDriver
 
     public Task ShortenLeaseAsync(InstanceId instance, long run, long leaseEndBootMs, CancellationToken ct) =>
         inner.ShortenLeaseAsync(instance, run, leaseEndBootMs, ct);
+
+    public Task<PromiserState?> SetPromisesAsync(PromiseSettings settings, CancellationToken ct)
+    {
+        _needed.TrySetResult();
+        return inner.SetPromisesAsync(settings, ct);
+    }
 
     public Task<string?> FindPortConflictAsync(InstanceId instance, long run, int port, CancellationToken ct) =>
         inner.FindPortConflictAsync(instance, run, port, ct);

@@ -247,6 +247,9 @@ internal sealed class EffectRunner : IAsyncDisposable
             case AgentEffect.ListRuns:
                 RunInBackground(effect, () => DriverAsync(ListAsync));
                 break;
+            case AgentEffect.SetPromises promises:
+                RunInBackground(effect, () => SetPromisesAsync(promises.Settings));
+                break;
             case AgentEffect.Start start:
                 RunInBackground(effect, () => _subvolumes.ExcludeAsync(start.Request.Instance, () => StartAsync(start)));
                 break;
@@ -359,6 +362,7 @@ internal sealed class EffectRunner : IAsyncDisposable
             ),
             AgentEffect.Thaw thaw => new AgentEvent.Thawed(thaw.Run.Instance, thaw.Run.Run, reason),
             AgentEffect.ReadSockets read => ProcessSockets.Unknown(read),
+            AgentEffect.SetPromises => new AgentEvent.PromisesSet(null, reason),
             AgentEffect.Report report => new AgentEvent.ReportFailed(report.Message.Sequence),
             _ => new AgentEvent.DriverFailed(reason),
         };
@@ -702,6 +706,18 @@ internal sealed class EffectRunner : IAsyncDisposable
         catch (DriverException failure)
         {
             await _post(new AgentEvent.DriverFailed(failure.Message));
+        }
+    }
+
+    private async Task SetPromisesAsync(Pryv.Internal.V1.PromiseSettings settings)
+    {
+        try
+        {
+            await _post(new AgentEvent.PromisesSet(await _context.Driver.SetPromisesAsync(settings, _stop)));
+        }
+        catch (DriverException failure)
+        {
+            await _post(new AgentEvent.PromisesSet(null, failure.Message));
         }
     }
 

@@ -1,0 +1,118 @@
+using System.Collections.Immutable;
+using Pryv.Consensus;
+using Pryv.Internal.V1;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+
+namespace Pryvd.Agent.Core;
+
+/// <summary>
+/// Tells the guard whom it may give promises and whom it may ask for them, and reports the guard's confirmation to the leader.
+/// The guard then extends leases without the daemon.
+/// </summary>
+public sealed partial class AgentCore
+{
+    private const int PromiseGroupPollMs = 100;
+
+    private PromiserList? _promisers;
+    private PromiserState? _promiserState;
+
+    /// <summary>What the guard was last told. Null if the guard may have changed since.</summary>
+    private PromiseInputs? _sentPromiseInputs;
+    private bool _isSettingPromises;
+
+    /// <summary>Whether this daemon has seen a state in which its node had no promise group.</summary>
+    private bool _hasSeenNoPromiseGroup;
+
+    /// <summary>After this node has lost its data, its previous guard may keep instances running until their group has ended.</summary>
+    private bool AwaitsEndOfPromises =>
+        !_hasSeenNoPromiseGroup && _instances.Values.Any(runtime => runtime.PreviousLease is not null);
+
+    private string PromiseHost => _self.HasPrivateNetwork ? _self.Address : _self.Bind;
+
+    private void SyncPromises()
+    {
+        if (ReferenceEquals(_assignments, NodeAssignments.None))
+        {
+            return;
+        }
+
+        _hasSeenNoPromiseGroup |= !_assignments.PromiseGroups.ContainsKey(_self.Node);
+        if (AwaitsEndOfPromises)
+        {
+            foreach (
+                var runtime in _instances
+                    .Values.Where(item => item.PreviousLease?.EndBootMs < _nowMs + PromiseGroupPollMs)
+                    .ToList()
+            )
+            {
+                var extended = runtime.PreviousLease! with { EndBootMs = _nowMs + PromiseGroupPollMs };
+                _instances[runtime.Instance] = runtime with { PreviousLease = extended };
+            }
+        }
+
+        var inputs = new PromiseInputs(_assignments.Epoch, _assignments.PromiseGroups, PromiseHost, _promisers);
+        if (_isSettingPromises || inputs == _sentPromiseInputs || !(_assignments.UsesPromises || _promiserState is not null))
+        {
+            return;
+        }
+
+        var settings = new PromiseSettings
+        {
+            Node = _self.Node.Value,
+            Epoch = inputs.Epoch.Value,
+            Applied = _assignments.Applied.Value,
+            Host = inputs.Host,
+            Promisers = inputs.Promisers,
+        };
+        foreach (var group in inputs.Groups.Values.Where(group => group.IsOpen && group.Epoch == inputs.Epoch.Value))
+        {
+            if (group.Promisers.Contains(_self.Node))
+            {
+                settings.Holders[group.Holder.Value] = group.Index;
+            }
+        }
+
+        (_isSettingPromises, _sentPromiseInputs) = (true, inputs);
+        _effects.Add(new AgentEffect.SetPromises(settings));
+    }
+
+    private void OnPromisesSet(AgentEvent.PromisesSet set)
+    {
+        _isSettingPromises = false;
+        if (set.Error is { } error)
+        {
+            OnDriverFailed(error);
+            return;
+        }
+
+        // A failover may be waiting for this confirmation.
+        var isAwaited = _assignments.PromiseGroups.Values.Any(group => !group.IsOpen && group.Promisers.Contains(_self.Node));
+        _reporting = _reporting with { IsUrgent = _reporting.IsUrgent || isAwaited };
+        _promiserState = set.State;
+    }
+
+    private void AddPromises(AgentReport report)
+    {
+        report.EndsPromises = AwaitsEndOfPromises;
+        if (_promiserState is { } state)
+        {
+            report.Promiser = new PromiserReport
+            {
+                Secret = state.Secret,
+                Host = PromiseHost,
+                Port = state.Port,
+                Epoch = state.Epoch,
+                Applied = state.Applied,
+                WithdrawnAgoMs = Math.Max(0, _nowMs - state.WithdrawnBootMs),
+            };
+        }
+    }
+
+    private sealed record PromiseInputs(
+        Epoch Epoch,
+        ImmutableDictionary<NodeId, PromiseGroup> Groups,
+        string Host,
+        PromiserList? Promisers
+    );
+}
