@@ -27,7 +27,7 @@ create_account="do \$\$ begin if to_regrole('$account') is null then create role
     alter role $account superuser login;"
 # The lines that ALTER SYSTEM must not leave behind. A command that really archives is the user's own.
 own_settings='^(primary_conninfo|primary_slot_name|synchronous_standby_names|recovery_target[a-z_]*|promote_trigger_file) '
-own_settings+="|^archive_mode = 'off'|^archive_command = '(/bin/)?(true)?'"
+archive_off="^(archive_mode = 'off'|archive_command = '(/bin/)?(true)?')\$"
 
 log() { echo "pryvd: $*" >&2; }
 fail() { log "$@"; exit 1; }
@@ -164,9 +164,19 @@ reset_own_settings() {
     local file=$PGDATA/postgresql.auto.conf line kept='' has_own=''
     [[ -e $file ]] || return 1
     while IFS= read -r line || [[ -n $line ]]; do
-        if [[ $line =~ $own_settings ]]; then has_own=1; else kept+=$line$'\n'; fi
+        if [[ $line =~ $own_settings ]] || { [[ $line =~ $archive_off ]] && ! has_archive_command; }; then
+            has_own=1
+        else
+            kept+=$line$'\n'
+        fi
     done < "$file"
     [[ -n $has_own ]] && put "$file" "${kept%$'\n'}" && sync "$file"
+}
+
+# The user may have turned off a command of their own that fails, and would keep all WAL if it ran again.
+has_archive_command() {
+    [[ ${options[*]} == *archive_command* ]] ||
+        grep -qsE '^[[:space:]]*archive_command' "$PGDATA/postgresql.conf" "$(setting config_file)"
 }
 
 # A quarter of the space that WAL could use, rounded down to a power of two so that it rarely changes.
@@ -490,10 +500,15 @@ sql_offline() {
     stop_privately
 }
 
+# If the primary is damaged too, this replica may have the only good copy of that page.
+may_replace_damaged() {
+    [[ -e $state/damaged && $(sql_primary "select not pg_is_in_recovery() and pg_stat_file('$state/damaged', true) is null") == t ]]
+}
+
 rewind() {
     local timeline database file has_crashed=''
     timeline=$(await_primary)
-    [[ ! -e $state/damaged ]] || { forget damaged-in-backup && forget damaged && replace 'the replica has a damaged page'; }
+    ! may_replace_damaged || { forget damaged-in-backup && forget damaged && replace 'the replica has a damaged page'; }
     [[ $(sql_primary 'select system_identifier from pg_control_system()') == "$(control 'Database system identifier')" ]] ||
         replace 'the primary has another database'
     [[ ! -e $state/rewound ]] || replace 'the replica does not catch up after a rewind'
@@ -532,7 +547,7 @@ prepare_follower() {
     [[ ! -e $state/rewinding || -e $state/copying ]] || replace 'a rewind was interrupted'
     if [[ ! -s $PGDATA/PG_VERSION || -e $state/copying ]]; then
         copy_primary
-    elif [[ ! -e $PGDATA/standby.signal || -e $state/stalled ]] || { [[ -e $state/damaged ]] && primary_timeline > /dev/null; }; then
+    elif [[ ! -e $PGDATA/standby.signal || -e $state/stalled ]] || may_replace_damaged; then
         rewind
     fi
 }

@@ -38,8 +38,11 @@ internal static partial class DatabasePasswords
             .SelectMany(pair => UsesOf(pair.Second.Spec).Except(UsesOf(pair.First.Spec)))
             .Select(use => use.Place)
             .ToHashSet();
+
+        // A key that is still in use is also the password of another database, which has not changed.
+        var keysInUse = passwords.Select(use => use.Key).ToHashSet();
         var replacements = UsesOf(target.Spec)
-            .Where(use => changed.Contains(use.Place))
+            .Where(use => changed.Contains(use.Place) && !keysInUse.Contains(use.Key))
             .Join(UsesOf(current.Spec), use => use.Place, use => use.Place, (old, now) => (Old: old.Key, Now: now.Key))
             .Where(pair => state.Vars.Find(new VarName(VarScope.ForComponent(current.Name), pair.Now)) is { IsSecret: true })
             .DistinctBy(pair => pair.Old)

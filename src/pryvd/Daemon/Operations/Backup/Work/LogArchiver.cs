@@ -33,7 +33,7 @@ internal sealed class LogArchiver(AgentContext context, BackupProcessRunner back
     /// <summary>Removing expired snapshots reads the records of all databases, so a node does it once for all of them.</summary>
     private static readonly TimeSpan ForgetInterval = TimeSpan.FromHours(1);
 
-    private readonly Dictionary<InstanceId, (ArchivedLog Log, List<string> Files)> _batches = [];
+    private readonly Dictionary<InstanceId, (ArchivedLog Log, List<string> Files, long BackupMs)> _batches = [];
 
     /// <summary>For each primary whose archive has a gap, the cluster time after which it needs a backup.</summary>
     private readonly Dictionary<InstanceId, long> _gaps = [];
@@ -220,14 +220,15 @@ internal sealed class LogArchiver(AgentContext context, BackupProcessRunner back
             await TryForgetAsync(archive, cancel);
         }
 
-        if (error is null && (!continues || _gaps.ContainsKey(primary.Instance)))
+        var backupMs = state.Backups.GetValueOrDefault($"{primary.Instance.First}");
+        if (error is null && (!continues || backupMs != batch.BackupMs || _gaps.ContainsKey(primary.Instance)))
         {
             await CheckContinuityAsync(archive, primary, series, cancel);
         }
 
         if (!endsBatch)
         {
-            _batches[primary.Instance] = (log with { Id = id }, names);
+            _batches[primary.Instance] = (log with { Id = id }, names, backupMs);
         }
 
         return error;
