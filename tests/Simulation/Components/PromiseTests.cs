@@ -111,6 +111,34 @@ public sealed class PromiseTests
     }
 
     [Fact]
+    public void A_new_guard_of_the_holder_gets_a_new_group()
+    {
+        var run = CreateRun(1, nodes: 3);
+        var holder = run.Nodes[0];
+        var before = run.State.Newest.Running.PromiseGroups[holder.Id];
+
+        holder.KillGuard();
+        run.Advance(DeadMs);
+
+        Assert.True(run.State.Newest.Running.PromiseGroups[holder.Id] is { IsOpen: true } after && after.Index > before.Index);
+    }
+
+    [Fact]
+    public void A_broken_guard_of_a_voter_does_not_block_a_later_failover()
+    {
+        var run = CreateRun(1, nodes: 3);
+        var (broken, victim) = (run.Leader!, run.Nodes.First(node => node != run.Leader));
+        broken.KillGuard();
+        broken.FailsToSetPromises = true;
+        run.Advance(DeadMs);
+
+        victim.CutPower();
+        run.Advance(2 * DeadMs);
+
+        Assert.DoesNotContain(run.State.Newest.Running.Assignments.All, assignment => assignment.Node == victim.Id);
+    }
+
+    [Fact]
     public void There_are_no_promises_while_a_node_of_the_previous_release_could_become_the_leader()
     {
         var run = CreateRun(1, nodes: 3, version: FeatureVersions.Promises - 1);

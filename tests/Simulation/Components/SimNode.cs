@@ -50,6 +50,8 @@ internal sealed class SimNode
     /// <summary>Whether the guard is of a release without promises. It stays so until the machine loses power.</summary>
     public bool HasOldGuard { get; set; }
 
+    public bool FailsToSetPromises { get; set; }
+
     public SimDisks Disk { get; }
 
     public SimLeaderLoop LeaderLoop { get; }
@@ -311,6 +313,9 @@ internal sealed class SimNode
                 Later((int)Math.Max(0, _renewedAt - _run.Scheduler.Now) + _run.Delay(5), () =>
                     ToAgent(new AgentEvent.RunsListed(Guard.All))
                 );
+                break;
+            case AgentEffect.SetPromises when FailsToSetPromises:
+                Later(MeasuredMs, () => ToAgent(new AgentEvent.PromisesSet(null, "the guard does not answer")));
                 break;
             case AgentEffect.SetPromises set:
                 Later(MeasuredMs, () =>

@@ -53,7 +53,8 @@ internal static class RaftRecover
     private static string ConfirmationText(RecoverReply reply) =>
         $"{reply.Message} This node has log entries up to {reply.LastIndex} (term {reply.LastTerm}), of which those up "
         + $"to {reply.CommitIndex} are known to be committed. Later entries on other nodes are lost. Members that must "
-        + $"join again: {(reply.LostMembers.Count == 0 ? "none" : string.Join(", ", reply.LostMembers))}.";
+        + $"join again: {(reply.LostMembers.Count == 0 ? "none" : string.Join(", ", reply.LostMembers))}. "
+        + "Switch their machines off first. Their instances may be running even without a daemon, and would then run twice.";
 
     private static JsonObject ToJson(RecoverReply reply) =>
         new()

@@ -40,6 +40,9 @@ internal static class PromiseGroupCommand
                 transaction.Put(
                     Tables.PromiseGroups,
                     new PromiseGroup(holder, transaction.Index.Value, record.Epoch, [.. promisers], record.Needed, record.TtlMs)
+                    {
+                        Guard = record.Guard,
+                    }
                 );
             }
         }

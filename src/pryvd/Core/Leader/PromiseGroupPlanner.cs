@@ -1,4 +1,6 @@
+using System.Buffers.Binary;
 using System.Collections.Immutable;
+using System.Security.Cryptography;
 using Google.Protobuf;
 using Pryv.Consensus;
 using Pryv.Internal.V1;
@@ -95,6 +97,8 @@ internal sealed class PromiseGroupPlanner(PlanInput input, IReadOnlySet<NodeId> 
         return group.IsOpen ? null : expiries.Order().Skip(group.BlockingCount - 1).FirstOrDefault();
     }
 
+    private static long IdOf(PromiserReport guard) => BinaryPrimitives.ReadInt64LittleEndian(SHA256.HashData(guard.Secret.Span));
+
     private TimeSpan? FindExpiry(PromiseGroup group, NodeId promiser)
     {
         if (input.State.Nodes.Find(promiser) is null or { IsRemoved: true })
@@ -121,7 +125,11 @@ internal sealed class PromiseGroupPlanner(PlanInput input, IReadOnlySet<NodeId> 
         var haveVotersChanged =
             voters.Count > 0
             && (group.Needed != _majority || !group.Promisers.All(voters.Contains) || !_promisers.All(group.Promisers.Contains));
+        var hasBrokenPromiser = group.Promisers.Any(promiser => input.View.Find(promiser)?.Promiser is { Port: 0 });
+        var hasOtherGuard = input.View.Find(group.Holder)?.Promiser is { } guard && IdOf(guard) != group.Guard;
         return haveVotersChanged
+            || hasBrokenPromiser
+            || hasOtherGuard
             || group.TtlMs != _ttlMs
             || input.State.Nodes.Find(group.Holder) is not { } node
             || !NeedsGroup(node);
@@ -147,5 +155,6 @@ internal sealed class PromiseGroupPlanner(PlanInput input, IReadOnlySet<NodeId> 
             Promisers = { _promisers.Select(node => node.Value) },
             Needed = _majority,
             TtlMs = _ttlMs,
+            Guard = IdOf(input.View.Find(holder.Id)!.Promiser!),
         };
 }

@@ -20,6 +20,7 @@ public sealed partial class AgentCore
     /// <summary>What the guard was last told. Null if the guard may have changed since.</summary>
     private PromiseInputs? _sentPromiseInputs;
     private bool _isSettingPromises;
+    private long _promiseRetryAtMs;
 
     /// <summary>Whether this daemon has seen a state in which its node had no promise group.</summary>
     private bool _hasSeenNoPromiseGroup;
@@ -30,7 +31,7 @@ public sealed partial class AgentCore
 
     private string PromiseHost => _self.HasPrivateNetwork ? _self.Address : _self.Bind;
 
-    private void SyncPromises()
+    private void AwaitEndOfPromises()
     {
         if (ReferenceEquals(_assignments, NodeAssignments.None))
         {
@@ -50,10 +51,23 @@ public sealed partial class AgentCore
                 _instances[runtime.Instance] = runtime with { PreviousLease = extended };
             }
         }
+    }
 
-        var inputs = new PromiseInputs(_assignments.Epoch, _assignments.PromiseGroups, PromiseHost, _promisers);
-        if (_isSettingPromises || inputs == _sentPromiseInputs || !(_assignments.UsesPromises || _promiserState is not null))
+    /// <summary>
+    /// Uses the latest state even if its assignments are not accepted yet, because a failover may be waiting. The guard itself
+    /// ignores an outdated state.
+    /// </summary>
+    private void SyncPromises()
+    {
+        var inputs = new PromiseInputs(_pending.Epoch, _pending.PromiseGroups, PromiseHost, _promisers);
+        if (_isSettingPromises || inputs == _sentPromiseInputs || !(_pending.UsesPromises || _promiserState is not null))
         {
+            return;
+        }
+
+        if (_nowMs < _promiseRetryAtMs)
+        {
+            Wake(_promiseRetryAtMs);
             return;
         }
 
@@ -61,7 +75,7 @@ public sealed partial class AgentCore
         {
             Node = _self.Node.Value,
             Epoch = inputs.Epoch.Value,
-            Applied = _assignments.Applied.Value,
+            Applied = _pending.Applied.Value,
             Host = inputs.Host,
             Promisers = inputs.Promisers,
         };
@@ -82,12 +96,15 @@ public sealed partial class AgentCore
         _isSettingPromises = false;
         if (set.Error is { } error)
         {
+            // The leader forms new groups without this guard, so that no later failover waits for it.
+            _promiserState = new PromiserState(_promiserState ?? new PromiserState()) { Port = 0 };
+            _promiseRetryAtMs = _nowMs + ListRetryMs;
             OnDriverFailed(error);
             return;
         }
 
         // A failover may be waiting for this confirmation.
-        var isAwaited = _assignments.PromiseGroups.Values.Any(group => !group.IsOpen && group.Promisers.Contains(_self.Node));
+        var isAwaited = _pending.PromiseGroups.Values.Any(group => !group.IsOpen && group.Promisers.Contains(_self.Node));
         _reporting = _reporting with { IsUrgent = _reporting.IsUrgent || isAwaited };
         _promiserState = set.State;
     }

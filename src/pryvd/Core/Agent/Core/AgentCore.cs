@@ -86,7 +86,7 @@ public sealed partial class AgentCore
         if (_isListed)
         {
             AcceptAssignments();
-            SyncPromises();
+            AwaitEndOfPromises();
             Reconcile();
             KeepVersions();
         }
@@ -97,6 +97,7 @@ public sealed partial class AgentCore
             _instances.Values.ToList().ForEach(RenewLease);
         }
 
+        SyncPromises();
         Report();
         UpdateShutdownState();
         return CollectEffects();

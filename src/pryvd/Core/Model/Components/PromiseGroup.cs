@@ -15,6 +15,9 @@ public sealed record PromiseGroup(NodeId Holder, long Index, long Epoch, Immutab
     /// <summary>The UDP port on which guards listen, unless it is in use.</summary>
     public const int Port = 7413;
 
+    /// <summary>Identifies the holder's guard process. Another one may be on a copy of the machine, whose original still runs.</summary>
+    public long Guard { get; init; }
+
     /// <summary>The log index from which the promisers refuse the holder, or 0 while the group is open.</summary>
     public long EndedIndex { get; init; }
 

@@ -13,6 +13,7 @@ internal static class PromiseGroupRow
             .Texts("promisers", group.Promisers.Select(node => node.Value))
             .Number("needed", group.Needed)
             .Number("ttl_ms", group.TtlMs)
+            .Number("guard", group.Guard)
             .OptionalNumber("ended", group.EndedIndex)
             .End();
 
@@ -26,6 +27,7 @@ internal static class PromiseGroupRow
             row.Number("ttl_ms")
         )
         {
+            Guard = row.Number("guard"),
             EndedIndex = row.OptionalNumber("ended"),
         });
 }

@@ -98,11 +98,11 @@ public static class RollJob
     private static StepResult Next(Job job, StepInput input)
     {
         // Nodes that have left the cluster in the meantime are skipped. A node whose drain interrupts nothing goes first, so
-        // that the other nodes can move their instances to a node that is done.
+        // that the other nodes can move their instances to a node that is done. An approval must stay with the node that was named.
         var remaining = job.Get(Remaining)
             .Select(input.State.Nodes.FindActive)
             .OfType<Node>()
-            .OrderBy(node => job.Get(Reboot) ? CountInterruptions(input.State, node) : 0)
+            .OrderBy(node => job.Get(Reboot) && !job.Get(NeedsApproval) ? CountInterruptions(input.State, node) : 0)
             .ThenBy(node => node.Id == input.Leader)
             .ToList();
         if (remaining.Count == 0)
