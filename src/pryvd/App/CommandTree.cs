@@ -50,6 +50,7 @@ internal static class CommandTree
         ("traffic", TrafficVerb.Create),
         ("logs", LogsVerb.Create),
         ("exec", ExecVerb.Create),
+        ("cp", CpVerb.Create),
         ("port-forward", PortForwardVerb.Create),
         ("audit", AuditVerb.Create),
         ("event", Events),
@@ -248,6 +249,7 @@ internal static class CommandTree
             "Copies of instance data: live data, standbys, snapshots and backups",
             DataList.Create(globals),
             DataRestore.Create(globals),
+            DataCopyVerb.Create(globals),
             DataLost.Create(globals),
             DataDelete.Create(globals)
         );

@@ -16,7 +16,7 @@ internal static class ProgramImage
         chmod 755 .
         chmod 1777 tmp
         cp /bin/busybox bin/
-        for name in sh httpd tail cat id sleep env; do ln -s busybox bin/$name; done
+        for name in sh httpd tail cat id sleep env tar; do ln -s busybox bin/$name; done
         printf 'root:x:0:0::/:/bin/sh\ncore:x:1234:1234::/:/bin/sh\n' > etc/passwd
         printf 'root:x:0:\ncore:x:1234:\n' > etc/group
         cp /usr/share/zoneinfo/Etc/UTC usr/share/zoneinfo/Etc/

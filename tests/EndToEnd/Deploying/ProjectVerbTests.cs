@@ -75,6 +75,7 @@ public sealed class ProjectVerbTests(ITestOutputHelper output) : NetworkTest(out
         ("backup restore shop/0 --yes", 0, "done"),
         ("backup restore --lost --yes", 0, "No instance has lost its data"),
         ("data list shop", 0, @"(?<retired>\w+) +shop/0 +retired"),
+        ("data copy shop --to staging --yes", 4, "pryvd up --namespace staging"),
         ("data lost shop", 4, "at a failover"),
         ("data delete {retired} --yes", 0, "Deleted"),
         ("backup forget shop --from {backup} --yes", 0, "1 backup deleted"),

@@ -1,6 +1,7 @@
 using Pryvd.Model.Components;
 using Pryvd.Model.Networking;
 using Pryvd.Network;
+using Pryvd.Specs;
 using Pryvd.Tests.Commands;
 using Pryvd.Tests.Specs;
 
@@ -34,6 +35,34 @@ public sealed class NetworkPlannerTests
         _world.Report("web", 1, "unhealthy");
         Assert.DoesNotContain(before.Services[Http].Active[1], _world.Plan().Services[Http].Active);
         Assert.False(_world.Plan().Revokes(before));
+    }
+
+    [Fact]
+    public void A_port_on_all_nodes_is_forwarded_while_its_instance_serves_elsewhere()
+    {
+        _world.Run("component: git\ncommand: [serve]\nports: { ssh: { node: 2222, public: all_nodes } }", "n2");
+        _world.Run("component: own\ncommand: [serve]\nports: { ssh: { node: 2223, public: all_nodes } }", "n1");
+        Assert.Equal([new TableElement(Ruleset.Forwarded, "2222", $"{_world.AddressOfNode("id2")} . 2222")], Forwarded());
+
+        _world.Report("git", 0, "unhealthy");
+        Assert.Empty(Forwarded());
+
+        _world.Report("git", 0, "healthy");
+        _world.Run("component: other\ncommand: [serve]\nports: { ssh: 2222 }", "n1");
+        Assert.Empty(Forwarded());
+
+        IEnumerable<TableElement> Forwarded() => _world.Plan().Elements.Where(element => element.Set == Ruleset.Forwarded);
+    }
+
+    [Theory]
+    [InlineData("node: auto")]
+    [InlineData("node: 53, protocol: udp")]
+    public void Only_a_fixed_TCP_port_can_be_on_all_nodes(string keys)
+    {
+        var yaml = $"component: git\ncommand: [serve]\nports: {{ ssh: {{ {keys}, public: all_nodes }} }}";
+        var (_, faults) = SpecFiles.Read([new SpecFile("git.yaml", yaml, new Dictionary<string, ArtifactInfo>())]);
+
+        Assert.Contains("needs a TCP port with a fixed number", $"{Assert.Single(faults)}", StringComparison.Ordinal);
     }
 
     [Fact]

@@ -61,16 +61,19 @@ public sealed class RoleTableTests(TenantCluster cluster) : IClassFixture<Tenant
         Components/WatchInstances      | view          | 'component':'$C'
         DataCopies/CreateClone         | deploy        | 'component':'$C','name':'_staging_copy','requestId':'!'
         DataCopies/CreateClone         | deploy        | 'component':'_staging_shop','name':'$C-copy','requestId':'!'
+        DataCopies/CreateNamespaceCopy | cluster admin | 'component':'$C','namespace':'staging','requestId':'!'
         DataCopies/DeleteCopy          | admin         | 'id':'$COPY'
         DataCopies/FindLostFiles       | deploy        | 'instance':'$C/0'
         DataCopies/ListCopies          | view          |
         DataCopies/ListCopies          | view          | 'component':'$C'
         DataCopies/PlanClone           | deploy        | 'component':'_staging_shop','sources':[{'id':'$COPY','nodeId':'x'}]
+        DataCopies/PlanNamespaceCopy   | cluster admin | 'component':'$C','namespace':'staging'
         DataCopies/PlanRestore         | deploy        | 'target':'$C'
         DataCopies/PlanRestore         | cluster admin | 'lost':true
         DataCopies/Restore             | deploy        | 'target':'$C'
         DataCopies/Restore             | deploy        | 'sources':[{'instance':'_staging_shop/0','id':'$COPY','nodeId':'x'}]
         DataCopies/RestoreCopy         | deploy        | 'id':'$COPY'
+        DataCopies/TakeFiles           | deploy        | 'instance':'$C/web','copy':'none','path':'/'
         Events/ListEvents              | view          | 'limit':1000
         Events/ListEvents              | view          | 'since':'1:1:0'
         Events/WatchEvents             | view          | 'since':'1:1:0' | user/_staging_shop

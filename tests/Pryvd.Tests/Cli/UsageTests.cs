@@ -7,10 +7,11 @@ public sealed class UsageTests
 {
     [Theory]
     [InlineData("statu", "Did you mean 'status'?")]
-    [InlineData(
-        "cp core/0:/x .",
-        "'pryvd' has no command 'cp'.\nhint: 'pryvd exec core/0 cat FILE > FILE' copies a file out of an instance"
-    )]
+    [InlineData("copy core/0:/x .", "'pryvd' has no command 'copy'.\nhint: 'pryvd cp' copies files")]
+    [InlineData("cp a ./b:c", "Exactly one of the two paths must be in a service.")]
+    [InlineData("cp shop/web:/a shop/db:/b", "Exactly one of the two paths must be in a service.")]
+    [InlineData("cp a shop/web:/b --from 3f9c02ab", "Copies and backups cannot be changed.")]
+    [InlineData("cp shop/web:/a -", "The destination must be a file or a folder.")]
     [InlineData("exec", "'pryvd exec' needs INSTANCE")]
     [InlineData("help nope", "'pryvd' has no command 'nope'.")]
     [InlineData("component nope --help", "'pryvd component' has no command 'nope'.")]

@@ -10,6 +10,12 @@ internal sealed class ExecClient(Call call) : IDisposable
     private const int ChunkBytes = 64 << 10;
     private readonly SemaphoreSlim _writeLock = new(1);
 
+    /// <summary>Replaces the standard input of this command.</summary>
+    public Stream? Input { get; init; }
+
+    /// <summary>Replaces the standard output of this command.</summary>
+    public Stream? Output { get; init; }
+
     /// <param name="hasTerminal">Whether the process gets a terminal instead of pipes.</param>
     /// <returns>The process's exit code.</returns>
     public async Task<int> RunAsync(ProgramOrder request, bool hasTerminal)
@@ -31,7 +37,7 @@ internal sealed class ExecClient(Call call) : IDisposable
         )
         {
             // Not awaited, because the process may exit while its input is still open.
-            _ = FeedAsync(raw?.Keys ?? JoinedPipe.Input(call.Terminal.In), stream.RequestStream);
+            _ = FeedAsync(raw?.Keys ?? Input ?? JoinedPipe.Input(call.Terminal.In), stream.RequestStream);
             end = await ReceiveAsync(stream.ResponseStream);
         }
 
@@ -74,7 +80,7 @@ internal sealed class ExecClient(Call call) : IDisposable
 
     private async Task<ProgramEnd> ReceiveAsync(IAsyncStreamReader<ProgramOutput> from)
     {
-        var (output, errors) = (JoinedPipe.Output(call.Terminal.OutBytes), call.Terminal.ErrorBytes);
+        var (output, errors) = (Output ?? JoinedPipe.Output(call.Terminal.OutBytes), call.Terminal.ErrorBytes);
         while (await from.MoveNext(call.Stop))
         {
             if (from.Current.End is { } end)

@@ -43,7 +43,13 @@ internal sealed class ProjectReport(Call call, string name, AppliedProject proje
 
     public async Task PrintUrlsAsync(Component component)
     {
-        var urls = ServiceStatus.ListOf(component).SelectMany(service => service.Urls).Distinct().ToList();
+        // A port on all nodes comes first, because scripts read the last line as the address of the site.
+        var urls = ServiceStatus
+            .ListOf(component)
+            .SelectMany(service => service.Urls)
+            .Distinct()
+            .OrderByDescending(url => url.StartsWith('*'))
+            .ToList();
         if (_isNew && ServiceStatus.SitesOf(component).Any() && await IsHttpsOffAsync())
         {
             Report.Note(call.Terminal, "HTTPS is not enabled; 'pryvd https enable EMAIL' serves the routes on every node.");

@@ -9,7 +9,7 @@ namespace Pryvd.Cli.Formatting;
 
 /// <summary>One service of a project, over all its containers. A component without parts is a single service.</summary>
 /// <param name="Name">Such as <c>shop/web</c>.</param>
-/// <param name="Urls">Its routes, or else its public ports.</param>
+/// <param name="Urls">Its routes or else its public ports, and the ports that all nodes forward.</param>
 internal sealed record ServiceStatus(string Name, IReadOnlyList<ServiceStatus.Copy> Copies, IReadOnlyList<string> Urls)
 {
     /// <summary>The state that all copies have, or "degraded" if only some are healthy.</summary>
@@ -117,14 +117,15 @@ internal sealed record ServiceStatus(string Name, IReadOnlyList<ServiceStatus.Co
         var sites = SitesOf(component).Where(route => ports.Exists(port => port.Name == route.Port)).Select(UrlOf).ToList();
         var published =
             from port in ports
-            where port.IsPublic
+            where port is { IsPublic: true, Exposure: not PortExposure.AllNodes }
             from instance in component.Instances
             where
                 instance.Role != "follower"
                 && instance.Ports.TryGetValue(port.Name, out var number)
                 && number == (port.Fixed ?? number)
             select $"{instance.Node}:{instance.Ports[port.Name]}";
-        return sites.Count > 0 ? sites : [.. published.Distinct()];
+        var everywhere = ports.Where(port => port.Exposure == PortExposure.AllNodes).Select(port => $"*:{port.Fixed}");
+        return [.. sites.Count > 0 ? sites : published.Distinct(), .. everywhere];
     }
 
     private static Copy CopyOf(Instance instance, string? part)

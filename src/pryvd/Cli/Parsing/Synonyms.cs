@@ -126,11 +126,7 @@ internal static class Synonyms
             "top|stats",
             "'pryvd top' shows the whole cluster. 'systemd-cgtop' and 'top' on a node show the resource use of its instances"
         ),
-        (
-            "cp|copy",
-            "'pryvd exec core/0 cat FILE > FILE' copies a file out of an instance, and "
-                + "'pryvd exec core/0 tar -c FOLDER > FILE' copies a folder"
-        ),
+        ("copy", "'pryvd cp' copies files to and from a service, and 'pryvd data copy' copies all data into a namespace"),
         (
             "volume|volumes",
             "an instance keeps its data on its node. 'pryvd component show COMPONENT' shows the node, and 'pryvd "

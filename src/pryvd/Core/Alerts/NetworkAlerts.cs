@@ -43,6 +43,12 @@ internal static class NetworkAlerts
     public static string? NoteFor(ClusterState state, ComponentSpec spec)
     {
         var isOn = state.Cluster?.Network is not null;
+        if (!isOn && spec.Ports.FirstOrDefault(port => port.Exposure == PortExposure.AllNodes) is { } everywhere)
+        {
+            return $"Port {everywhere.Fixed} of {spec.Name} answers only on its own node, because 'public: all_nodes' needs the "
+                + "private network. 'pryvd network enable' turns it on.";
+        }
+
         var ports = spec.Ports.Where(port => !port.IsLocal && port.IsPublic == isOn).ToList();
         var list = string.Join(", ", ports.Select(port => port.Fixed is { } number ? $"{port.Name} ({number})" : port.Name));
         if (ports.Count == 0)

@@ -67,6 +67,7 @@ public static class FeatureVersions
     public const uint DatabaseWarnings = 7;
     public const uint ForgottenNodeNames = 7;
     public const uint FrequentBackups = 7;
+    public const uint NamespaceCopies = 7;
     public const uint NamespaceLogins = 7;
     public const uint PostgresWrappers = 7;
     public const uint Promises = 7;

@@ -23,6 +23,9 @@ public sealed record NetworkPlan(
     /// </summary>
     public IEnumerable<string> OwnContainers => AddressesIn(Elements);
 
+    /// <summary>Whether this node passes connections from the outside on to another node.</summary>
+    public bool ForwardsPorts => Elements.Any(element => element.Set == Ruleset.Forwarded);
+
     /// <summary>Returns the private addresses of this node's containers that lead elsewhere than in an earlier plan.</summary>
     public IEnumerable<string> RedirectedSince(NetworkPlan? earlier) =>
         AddressesIn(Elements.Where(element => earlier?.Elements.Contains(element) != true));

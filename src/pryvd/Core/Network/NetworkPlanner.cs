@@ -65,6 +65,7 @@ public sealed class NetworkPlanner
 
         AddOwnPorts();
         AddPublishedPorts();
+        AddForwardedPorts(address);
         _elements.UnionWith(NamespaceIsolation.ElementsOf(_state, _local));
         _elements.UnionWith(_local.Bridges.Select(name => new TableElement(Ruleset.Bridges, $"\"{name}\"")));
         var containers = _local.Containers.Values.Concat(_local.Serving.Values.SelectMany(addresses => addresses));
@@ -284,10 +285,11 @@ public sealed class NetworkPlanner
             return found.Node.IsUnresponsive ? Readiness.Unconfirmed : Readiness.Healthy;
         }
 
-        // A restored database accepts connections before its hook has deleted the erased users.
-        var mayHaveErasedUsers =
-            assignment.Spec.Kind == MemberKind.Database && assignment.Spec.Hooks.ContainsKey(HookNames.Delete);
-        return assignment.Wanted && !mayHaveErasedUsers ? Readiness.Unhealthy : Readiness.Leaving;
+        // A restored database accepts connections before its hook has deleted the erased users, or anonymized the data.
+        var mayHaveUnfitData =
+            (assignment.Spec.Kind == MemberKind.Database && assignment.Spec.Hooks.ContainsKey(HookNames.Delete))
+            || CopiedData.IsAnonymizedBy(assignment.Spec);
+        return assignment.Wanted && !mayHaveUnfitData ? Readiness.Unhealthy : Readiness.Leaving;
     }
 
     /// <summary>
@@ -333,6 +335,44 @@ public sealed class NetworkPlanner
             from key in KeysOf((item.Port, number))
             select new TableElement(Ruleset.Published, key, target);
         _elements.UnionWith(elements.DistinctBy(element => element.Key));
+    }
+
+    /// <summary>
+    /// Forwards each port with <see cref="PortExposure.AllNodes"/> to one serving instance, unless this node has one itself or uses
+    /// the number for another component. Of several components with one number, the oldest gets the connections.
+    /// </summary>
+    private void AddForwardedPorts(Ipv4 own)
+    {
+        var ports =
+            from component in _state.Running.Components.Values
+            from port in component.Spec.Ports
+            where port.Exposure == PortExposure.AllNodes
+            orderby component.Created
+            select (Component: component.Name, port.Name, Number: port.Fixed!.Value);
+        foreach (var (component, name, number) in ports.DistinctBy(port => port.Number))
+        {
+            var candidates = new Candidates(Readiness.Unconfirmed);
+            foreach (var assignment in _state.Running.Assignments.ForComponent(component))
+            {
+                if (assignment.Role != InstanceRole.Follower && ReadinessOf(assignment) is { } readiness)
+                {
+                    Offer([(name, candidates)], assignment, readiness);
+                }
+            }
+
+            var targets = candidates.ToTargets().Active;
+            var isTaken = _state
+                .Running.Assignments.On(_local.Node)
+                .Any(other => other.Instance.Component != component && other.AllPorts.Values.Contains(number));
+            if (targets.Length == 0 || isTaken || Array.Exists(targets, target => target.Address == _network.Mirror))
+            {
+                continue;
+            }
+
+            var chosen = targets[own.Value % targets.Length];
+            var value = string.Create(CultureInfo.InvariantCulture, $"{chosen.Address} . {chosen.Port}");
+            _elements.Add(new TableElement(Ruleset.Forwarded, number.ToString(CultureInfo.InvariantCulture), value));
+        }
     }
 
     private static IEnumerable<string> KeysOf((PortSpec Port, int Number) item) =>

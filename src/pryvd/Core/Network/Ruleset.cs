@@ -42,6 +42,7 @@ public static class Ruleset
     public const string Closed = "closed";
     public const string Containers = "containers";
     public const string Deliveries = "deliveries";
+    public const string Forwarded = "forwarded";
     public const string Listeners = "listeners";
     public const string Published = "published";
     public const string Restricted = "restricted";
@@ -162,6 +163,7 @@ public static class Ruleset
               map {{Deliveries}} { type ipv4_addr : ipv4_addr; }
                 map {{BalancedDeliveries}} { typeof ip daddr . numgen random mod {{Slots}} : ip daddr; }
               map {{Published}} { type inet_proto . inet_service : ipv4_addr . inet_service; }
+              map {{Forwarded}} { type inet_service : ipv4_addr . inet_service; }
               set {{Closed}} { type inet_proto . inet_service; }
               set {{Containers}} { type ipv4_addr; }
               set {{Restricted}} { type ipv4_addr; }
@@ -257,6 +259,12 @@ public static class Ruleset
               chain publish { meta l4proto { tcp, udp } dnat ip to meta l4proto . th dport map @{{Published}}; }
               chain publish_received { type nat hook prerouting priority -90; ip daddr {{own}} jump publish; }
               chain publish_sent { type nat hook output priority -90; ip daddr {{own}} jump publish; }
+              chain forward_port {
+                ip daddr { {{range}}, 127.0.0.0/8 } return
+                meta nfproto ipv4 fib daddr type local dnat ip to tcp dport map @{{Forwarded}}
+              }
+              chain forward_received { type nat hook prerouting priority -108; jump forward_port; }
+              chain forward_sent { type nat hook output priority -108; jump forward_port; }
               chain translate_source {
                 type nat hook postrouting priority 90;
                 ct original ip daddr {{services}} snat ip to {{own}}

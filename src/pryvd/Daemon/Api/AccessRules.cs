@@ -124,6 +124,9 @@ internal static class AccessRules
             ["DataCopies/RestoreCopy"] = Deploy.On<RestoreCopyRequest>((may, r) => may.Copy(r.Id)),
             ["DataCopies/DeleteCopy"] = Admin.On<DeleteCopyRequest>((may, r) => may.Copy(r.Id)),
             ["DataCopies/FindLostFiles"] = Deploy.On<LostFilesRequest>((may, r) => may.Operate(r.Instance)),
+            ["DataCopies/TakeFiles"] = Deploy.On<TakeFilesRequest>((may, r) => may.Operate(r.Instance)),
+            ["DataCopies/PlanNamespaceCopy"] = ClusterAdmin,
+            ["DataCopies/CreateNamespaceCopy"] = ClusterAdmin,
             ["Backups/ListBackups"] = View.Trim<ListBackupsReply>(
                 (sees, r) => r.Backups.Keep(backup => sees.Backup(backup.Subject, backup.Cluster))
             ),

@@ -71,7 +71,7 @@ internal sealed class ClusterBackups(NodeHost host, LeaderCalls leader)
         }
     }
 
-    private async Task<BackupCatalog> OpenAsync(ServerCallContext context)
+    public async Task<BackupCatalog> OpenAsync(ServerCallContext context)
     {
         var session = host.RequireSession();
         InstanceNode.RequireOperator(session);

@@ -31,9 +31,12 @@ internal sealed class DataCopyService(
 
     private readonly Restores _restores = new(host, leader, writes, backups);
 
+    private NamespaceCopies NamespaceCopies => new(host, writes, _restores);
+
     public void Register()
     {
         _restores.Register();
+        NamespaceCopies.Register();
         writes.Register<RestoreCopyRequest>(
             RestoreMethod,
             RestoreCause,
@@ -88,6 +91,18 @@ internal sealed class DataCopyService(
 
     public override Task<RestoreDataReply> Restore(RestoreDataRequest request, ServerCallContext context) =>
         _restores.StartAsync(request, context);
+
+    public override Task<RestorePlan> PlanNamespaceCopy(NamespaceCopyRequest request, ServerCallContext context) =>
+        NamespaceCopies.PlanAsync(request, context);
+
+    public override Task<RestoreDataReply> CreateNamespaceCopy(NamespaceCopyRequest request, ServerCallContext context) =>
+        NamespaceCopies.StartAsync(request, context);
+
+    public override Task TakeFiles(
+        TakeFilesRequest request,
+        IServerStreamWriter<FilesChunk> responseStream,
+        ServerCallContext context
+    ) => new FileDownload(host.RequireSession(), backups, responseStream, context).RunAsync(request);
 
     public static async Task<ListCopiesReply> ListOnNodesAsync(
         ClusterSession session,

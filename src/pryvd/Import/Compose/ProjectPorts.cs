@@ -238,11 +238,16 @@ internal sealed class ProjectPorts
             {
                 yield return ("address", Address);
             }
-            else if (Port.IsEphemeral && opensFreePorts)
+            else if (Port is { IsEphemeral: true, Public: null } && opensFreePorts)
             {
                 // Compose publishes this port on a random free host port, so the port has no fixed number on the node. Mark it as
                 // public, because pryvd's private network would otherwise block such a port.
                 yield return ("public", "true");
+            }
+
+            if (Port.Public is { } exposure)
+            {
+                yield return ("public", exposure);
             }
         }
     }

@@ -25,6 +25,9 @@ internal sealed record ServicePort(string Name, int Number, int? Published, stri
     /// <summary>Whether compose publishes the port on any free host port.</summary>
     public bool IsEphemeral { get; private init; }
 
+    /// <summary>The value of 'public' in the port's own x-pryvd, or null.</summary>
+    public string? Public { get; private init; }
+
     /// <summary>Whether the port is published only on the loopback interface.</summary>
     public bool IsLocal => Address is "localhost" or "::1" || Address.StartsWith("127.", StringComparison.Ordinal);
 
@@ -63,6 +66,10 @@ internal sealed record ServicePort(string Name, int Number, int? Published, stri
             map.At,
             isPublished: true
         );
+        var extension = port.Child("x-pryvd");
+        var exposure = extension.Text("public");
+        extension.NoteUnusedKeys("ports.x-pryvd.");
+        ports = ports.Select(known => known with { Public = exposure });
         var name = port.Text("name");
         return name is { Length: <= 32 } && char.IsAsciiLetter(name[0]) && name.All(c => char.IsAsciiLetterOrDigit(c) || c == '-')
             ? ports.Select(known => known with { Name = name, IsNamed = true })

@@ -1,4 +1,5 @@
 using System.Runtime.Versioning;
+using System.Text.Json;
 
 namespace Pryvd.Backup;
 
@@ -31,6 +32,41 @@ public sealed class BackupCatalog(Repository repository) : IBackupCatalog
     [SupportedOSPlatform("linux")]
     public Task<string> FetchAsync(string id, string folder, Action<string> report, CancellationToken cancel) =>
         new BackupRestorer(repository, report).RunAsync(id, folder, cancel);
+
+    /// <summary>Returns what a backup has at a path, or null.</summary>
+    /// <param name="path">Begins with a slash, and does not end with one.</param>
+    /// <exception cref="ResticException">The repository cannot be read.</exception>
+    public async Task<BackupEntry?> FindEntryAsync(string id, string path, CancellationToken cancel)
+    {
+        BackupEntry? found = null;
+        await new Restic(repository).RunAsync(["ls", "--json", "--no-lock", id, path], "/", Read, cancel);
+        return found;
+
+        void Read(string line)
+        {
+            if (found is not null)
+            {
+                return;
+            }
+
+            using var document = JsonDocument.Parse(line);
+            var node = document.RootElement;
+            if (node.TryGetProperty("path", out var own) && own.GetString() == path)
+            {
+                var mode = (int)(node.Number("mode") % BackupEntry.PermissionsLimit);
+                found = new BackupEntry(
+                    node.GetProperty("type").GetString()!,
+                    mode,
+                    node.GetProperty("mtime").GetDateTimeOffset()
+                );
+            }
+        }
+    }
+
+    /// <summary>Writes the content of a file in a backup, or a tar archive of a folder.</summary>
+    /// <exception cref="ResticException">The output is incomplete.</exception>
+    public Task DumpAsync(string id, string path, Stream output, CancellationToken cancel) =>
+        new Restic(repository) { Output = output }.RunAsync(["dump", "--no-lock", id, path], "/", _ => { }, cancel);
 
     /// <summary>Returns whether the repository has been initialized.</summary>
     /// <exception cref="ResticException">The repository cannot be opened.</exception>

@@ -48,6 +48,9 @@ internal sealed class Restic(Repository repository)
     /// <summary>Text for restic's standard input. Unlike arguments, it is not visible to other local users.</summary>
     public string Input { get; init; } = "";
 
+    /// <summary>If set, receives the standard output as bytes instead of lines.</summary>
+    public Stream? Output { get; init; }
+
     /// <summary>Whether to abort a backup at the first unreadable file, before restic stores it without that file.</summary>
     public bool AbortsOnUnreadable { get; init; }
 
@@ -106,7 +109,10 @@ internal sealed class Restic(Repository repository)
         using var process = Start([.. repository.Options, .. arguments], folder);
         var (errors, isReadOnly, isUnreadable, timeout) = (new StringBuilder(), false, false, RunTimeout);
         var isDeletionRefused = false;
-        var listening = Task.WhenAll(ReadAsync(process.StandardOutput, onOutput), ReadAsync(process.StandardError, line =>
+        var reading = Output is null
+            ? ReadAsync(process.StandardOutput, onOutput)
+            : process.StandardOutput.BaseStream.CopyToAsync(Output, callerToken);
+        var listening = Task.WhenAll(reading, ReadAsync(process.StandardError, line =>
             {
                 AppendError(errors, line);
                 isDeletionRefused |= arguments[0] is "forget" or "prune" && ResticOutput.IsDeletionRefused(line);

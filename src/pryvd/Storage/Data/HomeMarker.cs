@@ -100,6 +100,14 @@ internal sealed partial record HomeMarker(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public DateTimeOffset? ReplayedUntil { get; init; }
 
+    /// <summary>The instance in another namespace from which this data was copied, or null.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? CopiedFrom { get; init; }
+
+    /// <summary>Whether the 'anonymize' hook must still run on this data.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool AwaitsAnonymizing { get; init; }
+
     /// <summary>When an operator replaced the instance's data with this data. Null if the data was never replaced.</summary>
     public DateTimeOffset? ReplacedAt { get; init; }
 
@@ -180,6 +188,8 @@ internal sealed partial record HomeMarker(
             Given = copied?.Given ?? "",
             ReplayedUntil = copied?.ReplayedUntil,
             Released = copied?.Released,
+            CopiedFrom = copied?.CopiedFrom,
+            AwaitsAnonymizing = copied?.AwaitsAnonymizing ?? false,
             IsReturned = true,
             ReplacedAt = now,
         };

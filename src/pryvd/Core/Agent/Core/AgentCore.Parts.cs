@@ -130,6 +130,14 @@ public sealed partial class AgentCore
             return LocalStep.Status(InstanceState.Starting, $"waits for the previous run to exit ({outdated.Instance})");
         }
 
+        if (FindAnonymizer(runtime) is { } anonymizer)
+        {
+            return LocalStep.Status(
+                InstanceState.Starting,
+                $"waits for {anonymizer.Instance.Part}, which has the 'anonymize' hook"
+            );
+        }
+
         var spec = runtime.Assignment!.Spec;
         var awaited = spec
             .After.Select(item => (Name: item.Key, Stage: item.Value))
@@ -146,6 +154,33 @@ public sealed partial class AgentCore
                 InstanceState.Starting,
                 $"waits until {string.Join(" and ", awaited.Select(item => $"{item.Name} is {item.Stage.Word()}"))}"
             );
+    }
+
+    /// <summary>
+    /// Returns the other program that may still have to anonymize the data, or null. That is known only once it has started. The
+    /// programs on which it depends do not wait.
+    /// </summary>
+    private InstanceRuntime? FindAnonymizer(InstanceRuntime runtime)
+    {
+        if (runtime.Assignment?.Parent?.Spec is not { } spec || !CopiedData.IsAnonymizedBy(spec))
+        {
+            return null;
+        }
+
+        var name = spec.Hooks[HookNames.Anonymize].Part;
+        var needed = new List<string> { name };
+        for (var i = 0; i < needed.Count; i++)
+        {
+            var part = spec.Parts.FirstOrDefault(item => item.Name == needed[i]);
+            needed.AddRange([.. (part?.After.Keys.Append(part.Network) ?? []).Except(needed)]);
+        }
+
+        return needed.Contains(runtime.Assignment.Service)
+            ? null
+            : Parts(runtime)
+                .FirstOrDefault(other =>
+                    other.Instance.Part == name && (other.Current is null || other.HasRemovedUsers) && !LocalDiff.IsDone(other)
+                );
     }
 
     private static bool IsOutdated(InstanceRuntime runtime) => runtime.Current is { } run && !runtime.IsUpToDate(run);

@@ -252,7 +252,7 @@ public static class LocalDiff
 
     /// <summary>
     /// Returns the next action and status for a running process. A healthy process serves no requests until the data of removed
-    /// users is deleted.
+    /// users is deleted, and copied data is anonymized.
     /// </summary>
     public static LocalStep Running(InstanceRuntime runtime, DriverInstance run, long nowMs)
     {
@@ -262,11 +262,12 @@ public static class LocalDiff
             return AfterThaw(runtime, run, step, nowMs);
         }
 
+        var anonymizes = CopiedData.IsAnonymizedBy(runtime.Assignment!.Spec);
         if (runtime.DeleteFailure is { } failure && nowMs < failure.RetryAtMs)
         {
             return LocalStep.Status(
                 InstanceState.Unhealthy,
-                $"{StatusReasons.HasRemovedUsers}{failure.Reason}",
+                $"{(anonymizes ? "the data is not ready for use: " : StatusReasons.HasRemovedUsers)}{failure.Reason}",
                 failure.RetryAtMs
             ) with
             {
@@ -274,9 +275,10 @@ public static class LocalDiff
             };
         }
 
-        return LocalStep
+        var cleaning = LocalStep
             .Status(InstanceState.Starting, StatusReason.DeletingRemovedUsers)
             .With(runtime.Deleting == run.Run ? LocalAction.None : LocalAction.DeleteRemovedUsers);
+        return anonymizes ? cleaning with { Detail = "removing personal data" } : cleaning;
     }
 
     /// <summary>

@@ -211,8 +211,8 @@ internal static class PartAggregator
     /// unchecked.
     /// </summary>
     private static bool MayHaveUnfitData(InstanceRuntime part) =>
-        part.Assignment is { IsAuxiliary: false, Spec.Hooks: var hooks }
-        && (hooks.ContainsKey(HookNames.Thaw) || hooks.ContainsKey(HookNames.Delete))
+        part.Assignment is { IsAuxiliary: false, Spec: var spec }
+        && (spec.Hooks.ContainsKey(HookNames.Thaw) || spec.Hooks.ContainsKey(HookNames.Delete) || CopiedData.IsAnonymizedBy(spec))
         && (part.NeedsThaw || part.HasRemovedUsers || part is { Current: null, LastEnd: null });
 
     /// <summary>Whether a program is still healthy on the previous version while the new version is being prepared.</summary>

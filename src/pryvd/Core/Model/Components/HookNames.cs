@@ -19,6 +19,7 @@ public static class HookNames
     public const string Backup = "backup";
     public const string CheckRestore = "check_restore";
     public const string Release = "release";
+    public const string Anonymize = "anonymize";
 
     /// <summary>
     /// Flushes a database's log into <see cref="ReplicaFolders.Archive"/>. Only generated components have this hook.
@@ -60,5 +61,6 @@ public static class HookNames
             "Runs once with each new version, before that version replaces the previous one. If the hook fails, the "
                 + "previous version keeps running."
         ),
+        (Anonymize, "Removes personal data after 'pryvd data copy' has brought it into a namespace, before anything serves it."),
     ];
 }

@@ -112,7 +112,7 @@ public sealed record PortSpec(string Name, int? Fixed)
     public bool IsPublic =>
         Exposure == PortExposure.Default
             ? Inside is not null && !IsLocal && (Fixed is not null || Address.Length > 0)
-            : Exposure == PortExposure.Public;
+            : Exposure is PortExposure.Public or PortExposure.AllNodes;
 }
 
 /// <summary>The value of a port's <c>public</c> setting in the component file.</summary>
@@ -121,6 +121,9 @@ public enum PortExposure
     Default,
     Public,
     Private,
+
+    /// <summary>Public, and forwarded to the instance by every other node.</summary>
+    AllNodes,
 }
 
 public enum PortProtocol

@@ -62,9 +62,14 @@ public static partial class SpecRules
                 + "node, and 'internal' for the port number in the private network";
         }
 
-        if (port is { IsLocal: true, Exposure: PortExposure.Public })
+        if (port is { IsLocal: true, Exposure: PortExposure.Public or PortExposure.AllNodes })
         {
             return "a local port cannot be public; remove either 'local' or 'public'";
+        }
+
+        if (port is { Exposure: PortExposure.AllNodes } and not { Fixed: not null, Protocol: PortProtocol.Tcp, Address: "" })
+        {
+            return "'public: all_nodes' needs a TCP port with a fixed number on the node, and without an address";
         }
 
         if (port.Internal is not { } number)

@@ -66,9 +66,10 @@ public static partial class SpecRules
 
     private static string? FindUnsupportedHook(ComponentSpec spec, PartSpec part)
     {
-        if (spec.Hooks.FirstOrDefault(hook => hook.Value.Part == part.Name && hook.Key != HookNames.Delete).Key is { } name)
+        var own = spec.Hooks.Where(hook => hook.Value.Part == part.Name).Select(hook => hook.Key);
+        if (own.FirstOrDefault(hook => hook is not (HookNames.Delete or HookNames.Anonymize)) is { } name)
         {
-            return $"its only own hook may be '{HookNames.Delete}'; move '{name}' to another service";
+            return $"its only own hooks may be '{HookNames.Delete}' and '{HookNames.Anonymize}'; move '{name}' to another service";
         }
 
         if (spec.Hooks.GetValueOrDefault(HookNames.Delete) is not { } delete)

@@ -146,6 +146,9 @@ public enum CopyReason
     /// <summary>The folder is the data folder of a clone, which started with a copy of another instance's data.</summary>
     Cloned,
 
+    /// <summary>The folder is the data folder of an instance in a namespace, which has received another instance's data.</summary>
+    Copied,
+
     NoMarker,
 
     Unreadable,

@@ -17,7 +17,7 @@ public sealed record Job
     /// </summary>
     public static readonly JobField<long?> Keep = JobField.OptionalInteger("keep_ms");
 
-    /// <summary>For a job that creates a clone: the name of the original component.</summary>
+    /// <summary>For a job that copies the data of another component, as for a clone: the name of that component.</summary>
     public static readonly JobField<string> CloneOf = JobField.Text("clone_of");
 
     /// <summary>The job number, or 0 until the job has been started.</summary>

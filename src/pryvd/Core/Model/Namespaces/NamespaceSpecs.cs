@@ -51,9 +51,17 @@ internal static class NamespaceSpecs
         return spec with
         {
             Routes = [.. spec.Routes.Select(route => route with { Host = Move(route.Host), Redirect = Move(route.Redirect) })],
-            Ports = [.. spec.Ports.Select(port => port.Inside is null ? port : port with { Fixed = null, Address = "" })],
+            Ports = [.. spec.Ports.Select(port => port.Inside is null ? port : WithFreeNumber(port))],
         };
     }
+
+    private static PortSpec WithFreeNumber(PortSpec port) =>
+        port with
+        {
+            Fixed = null,
+            Address = "",
+            Exposure = port.Exposure == PortExposure.AllNodes ? PortExposure.Default : port.Exposure,
+        };
 
     private static T AdaptProcess<T>(NamespaceSetting space, T process)
         where T : ProcessSpec

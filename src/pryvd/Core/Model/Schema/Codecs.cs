@@ -197,7 +197,8 @@ internal static class Codecs
         string third = "",
         string fourth = "",
         string fifth = "",
-        string sixth = ""
+        string sixth = "",
+        string seventh = ""
     )
         where T : struct, Enum =>
         new ScalarCodec<T>(
@@ -208,7 +209,7 @@ internal static class Codecs
             (row, name, value) => row.Text(name, ComponentEnumNames.WordOf(value))
         )
         {
-            Known = new ValuesByRelease(first, second, third, fourth, fifth, sixth),
+            Known = new ValuesByRelease(first, second, third, fourth, fifth, sixth, seventh),
         };
 
     private static ScalarCodec<int> Amount(ValueSchema schema, Func<string, int> read, Func<int, string> write) =>

@@ -79,7 +79,8 @@ internal sealed class ValuesByRelease(
     string third = "",
     string fourth = "",
     string fifth = "",
-    string sixth = ""
+    string sixth = "",
+    string seventh = ""
 )
 {
     private readonly string[][] _releases =
@@ -90,6 +91,7 @@ internal sealed class ValuesByRelease(
         fourth.Split(' '),
         fifth.Split(' '),
         sixth.Split(' '),
+        seventh.Split(' '),
     ];
 
     public uint RequiredVersion(string value, uint newest) =>

@@ -5,6 +5,8 @@ namespace Pryvd.Model.Schema;
 /// <summary>The file and storage format of placement constraints, ports and routes.</summary>
 internal static class PlacementCodecs
 {
+    private const string AllNodes = "all_nodes";
+
     private static readonly ValueSchema PortName = new StringSchema("the name of a port");
 
     private static readonly ValueSchema NodePort = new EitherSchema(
@@ -40,9 +42,10 @@ internal static class PlacementCodecs
             ),
             new SchemaKey(
                 "public",
-                new BooleanSchema(),
+                new EitherSchema(new BooleanSchema(), new KeywordSchema([AllNodes])),
                 "Whether the port is reachable from outside the cluster while the private network is on. The default "
-                    + "is true only for a container port with a fixed number or address on the node."
+                    + "is true only for a container port with a fixed number or address on the node. With all_nodes, every node "
+                    + "forwards the port to the instance."
             )
         )
     );
@@ -138,7 +141,7 @@ internal static class PlacementCodecs
             )
             .AddStored(
                 "exposure",
-                Codecs.Choice<PortExposure>(fifth: "default public private"),
+                Codecs.Choice<PortExposure>(fifth: "default public private", seventh: AllNodes),
                 p => p.Exposure,
                 (p, value) => p with { Exposure = value },
                 since: 5
@@ -207,6 +210,7 @@ internal static class PlacementCodecs
                 {
                     true => PortExposure.Public,
                     false => PortExposure.Private,
+                    null when map.Text("public") == AllNodes => PortExposure.AllNodes,
                     null => PortExposure.Default,
                 },
             };
@@ -224,9 +228,17 @@ internal static class PlacementCodecs
                 ("local", port.IsLocal ? YamlNodes.From(true) : null),
                 ("address", WriteAddress(port.Address)),
                 ("internal", port.Internal is { } internalNumber ? YamlNodes.From(internalNumber) : null),
-                ("public", port.Exposure == PortExposure.Default ? null : YamlNodes.From(port.Exposure == PortExposure.Public))
+                ("public", WriteExposure(port.Exposure))
             );
     }
+
+    private static YamlText? WriteExposure(PortExposure exposure) =>
+        exposure switch
+        {
+            PortExposure.Default => null,
+            PortExposure.AllNodes => YamlNodes.From(AllNodes),
+            _ => YamlNodes.From(exposure == PortExposure.Public),
+        };
 
     private static YamlNode? WriteAddress(string address)
     {

@@ -470,7 +470,8 @@ internal static class SpecFields
                         "",
                         "freeze thaw export import verify delete follow promote demote position backup check_restore",
                         "users",
-                        "release"
+                        "release",
+                        seventh: "anonymize"
                     ),
                 },
                 s => s.Hooks,

@@ -78,8 +78,8 @@ public static class CloneJob
     }
 
     /// <summary>
-    /// Returns the instance whose data the job must fetch. For a clone job, this is the matching instance of the original
-    /// component. For any other job, it is the given instance.
+    /// Returns the instance whose data the job must fetch. For a clone or a <see cref="NamespaceCopy"/>, this is the matching
+    /// instance of the original component. For any other job, it is the given instance.
     /// </summary>
     public static InstanceId OriginOf(Job job, InstanceId instance)
     {
@@ -205,6 +205,17 @@ public static class CloneJob
         }
 
         var origin = OriginOf(job, new InstanceId(job.Get(CloneName), index));
+        return TakeSnapshot(job, input, origin, (next, source) =>
+            StepResult.Done() with
+            {
+                Job = next.With(Source, $"{source}"),
+            }
+        );
+    }
+
+    /// <summary>Has the node of an instance take a snapshot of its current data, which lasts as long as the job.</summary>
+    internal static StepResult TakeSnapshot(Job job, StepInput input, InstanceId origin, Func<Job, CopySource, StepResult> onDone)
+    {
         if (BackupJob.SourceAssignment(input.State, origin) is not { } original)
         {
             return StepResult.RollBack($"{origin} no longer exists");
@@ -217,10 +228,7 @@ public static class CloneJob
             Command = $"{original.Instance}",
         };
         return Await(job, input, work, $"taking a snapshot of {origin}", (next, id) =>
-            StepResult.Done() with
-            {
-                Job = next.With(Source, $"{new CopySource(job.Work!.Node, id)}"),
-            }
+            onDone(next, new CopySource(job.Work!.Node, id))
         );
     }
 

@@ -131,9 +131,23 @@ public static class RestoreJob
     /// </summary>
     public static CopySource? SourceOf(Job job) => job.Kind == Name ? CopySource.Parse(job.Get(Copy)) : null;
 
+    /// <summary>Whether the job was created by <see cref="NamespaceCopy"/>.</summary>
+    public static bool IsNamespaceCopy(Job job) => job.Kind == Name && job.Get(Job.CloneOf).Length > 0;
+
     private static StepResult Fetch(Job job, StepInput input) => WithAssignment(job, input, assignment =>
         {
+            if (job.Get(Copy) == CloneJob.Live)
+            {
+                return CloneJob.TakeSnapshot(job, input, CloneJob.OriginOf(job, assignment.Instance), (next, source) =>
+                    StepResult.Wait(job.Message) with
+                    {
+                        Job = next.With(Copy, $"{source}"),
+                    }
+                );
+            }
+
             var name = NodeOf(input, assignment);
+            var what = IsNamespaceCopy(job) ? NameOf(job) : $"{NameOf(job)} of {assignment.Instance}";
             if (job.Work is not { } work)
             {
                 var preUpdate = DataRollbackScheduler.CopyOf(input.State, assignment, input.StandbyOf(assignment));
@@ -152,7 +166,7 @@ public static class RestoreJob
                 }
 
                 var copy = job.Get(Copy) == PreUpdate ? $"{preUpdate?.MomentMs ?? 0} {PreUpdate}" : job.Get(Copy);
-                return StepResult.Wait($"fetching {NameOf(job)} of {assignment.Instance} to {name}") with
+                return StepResult.Wait($"fetching {what} to {name}") with
                 {
                     Job = job with
                     {
@@ -169,19 +183,30 @@ public static class RestoreJob
             return input.ResultOf(work) switch
             {
                 { State: WorkState.Done } when RestoreSiblings.AwaitDownloads(job, input) is { } wait => wait,
-                { State: WorkState.Done } result => StepResult.Done(
-                    $"{NameOf(job)} of {assignment.Instance} is complete: {result.Detail}"
-                ) with
+                { State: WorkState.Done } result => StepResult.Done($"{what} is complete: {result.Detail}") with
                 {
                     Job = job.With(CopyMs, job.Get(Copy) == PreUpdate ? SnapshotTimeOf(job) : null) with { Work = null },
-                    Saved = IsBackupId(job.Get(Copy)) ? [TestedRestores.KeyOf(assignment.Instance)] : [],
+                    Saved = [.. RecordsOf(job, assignment.Instance)],
                 },
                 { State: WorkState.Failed or WorkState.Lost } failed => StepResult.RollBack(
-                    $"{NameOf(job)} of {assignment.Instance} cannot be used, and nothing was changed: {failed.Detail}"
+                    $"{what} cannot be used, and nothing was changed: {failed.Detail}"
                 ),
                 _ => StepResult.Wait(job.Message),
             };
         });
+
+    /// <summary>Returns what the cluster remembers of a complete download, as keys of <see cref="ClusterState.Backups"/>.</summary>
+    private static IEnumerable<string> RecordsOf(Job job, InstanceId instance)
+    {
+        if (IsNamespaceCopy(job))
+        {
+            yield return CopiedData.KeyOf(job.Get(Job.CloneOf), instance.Component);
+        }
+        else if (IsBackupId(job.Get(Copy)))
+        {
+            yield return TestedRestores.KeyOf(instance);
+        }
+    }
 
     /// <summary>
     /// Whether the text is a backup id. Backup ids are hexadecimal, unlike the ids of other data that can be restored.
@@ -373,7 +398,10 @@ public static class RestoreJob
                 databases.Count == 0
                 && assignment.Wanted
                 && input.HasReported(assignment)
-                && status?.State is InstanceState.CrashLoop or InstanceState.DataLost;
+                && (
+                    status?.State is InstanceState.CrashLoop or InstanceState.DataLost
+                    || (IsNamespaceCopy(job) && status?.Reason == StatusReason.RemovedUsersRemain)
+                );
             if (
                 input.HasReported(assignment) && (input.State.Running.IsServing(assignment) || RunOnce.IsDone(assignment, status))
             )
@@ -382,6 +410,11 @@ public static class RestoreJob
             }
 
             var timeout = assignment.Spec.Kind == MemberKind.Database ? ReplayTimeout : StartTimeout;
+            if (IsNamespaceCopy(job) && assignment.Spec.Hooks.TryGetValue(HookNames.Anonymize, out var hook))
+            {
+                timeout += TimeSpan.FromMilliseconds(hook.TimeoutMs);
+            }
+
             if (hasFailed || (input.Waited > timeout && status?.Reason != StatusReason.DeletingRemovedUsers))
             {
                 return StartRollback(
@@ -488,6 +521,7 @@ public static class RestoreJob
     private static string NameOf(Job job) =>
         job.Get(Copy) switch
         {
+            _ when IsNamespaceCopy(job) => $"a copy of {job.Get(Job.CloneOf)}",
             PreUpdate => "the copy from before the update",
             _ when SourceOf(job) is { } source => $"copy {source.Id}",
             var backup => $"backup {backup[..8]}",

@@ -20,23 +20,34 @@ public static class RemainingCopies
         long nowMs
     )
     {
-        var clones = instances.SelectMany(instance => Clones.InstancesFrom(state, instance)).ToList();
-        var candidates = WithoutEarlierHistory([.. copies.Where(copy => MayHaveUser(copy, instances.Concat(clones)))], state);
+        var copied = instances.SelectMany(instance => CopiedData.InstancesFrom(state, instance)).ToList();
+        var clones = instances.Concat(copied).SelectMany(instance => Clones.InstancesFrom(state, instance)).ToList();
+        List<InstanceId> all = [.. instances, .. copied, .. clones];
+        var candidates = WithoutEarlierHistory([.. copies.Where(copy => MayHaveUser(copy, all))], state);
         foreach (var copy in candidates.Select(copy => CopyPolicy.Describe(copy, state, nowMs)))
         {
+            var isCopied = copy.Instance is { } owner && copied.Contains(owner.First);
             var isClean = copy.Role switch
             {
-                CopyRole.Home when clones.Contains(copy.Instance!.Value) => false,
+                CopyRole.Home when isCopied || clones.Contains(copy.Instance!.Value) => false,
                 CopyRole.Home => CopyPolicy.IsLive(state, copy) && IsHandledByHook(state, copy.Instance!.Value),
                 CopyRole.Standby => renewed.Contains(copy.Instance!.Value),
                 _ => false,
             };
-            if (!isClean)
+            if (isClean)
             {
-                var isLiveClone =
-                    copy is { Role: CopyRole.Home, Reason: CopyReason.None } && clones.Contains(copy.Instance!.Value);
-                yield return isLiveClone ? copy with { Reason = CopyReason.Cloned } : copy;
+                continue;
             }
+
+            yield return copy switch
+            {
+                { Role: CopyRole.Home, Reason: CopyReason.None } when isCopied => copy with { Reason = CopyReason.Copied },
+                { Role: CopyRole.Home, Reason: CopyReason.None } when clones.Contains(copy.Instance!.Value) => copy with
+                {
+                    Reason = CopyReason.Cloned,
+                },
+                _ => copy,
+            };
         }
     }
 
@@ -57,6 +68,10 @@ public static class RemainingCopies
             ),
             { Reason: CopyReason.Cloned } => (
                 $"the data of the clone {copy.Instance}, until it has run the 'delete' hook or is purged,",
+                false
+            ),
+            { Reason: CopyReason.Copied } => (
+                $"the data that was copied to {copy.Instance}, unless it was anonymized, until it is replaced or purged,",
                 false
             ),
             { Role: CopyRole.History } => ($"the history of {copy.Instance}, whose last snapshot to expire is", true),

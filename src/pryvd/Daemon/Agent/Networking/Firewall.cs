@@ -11,6 +11,11 @@ internal sealed class Firewall(NetworkTools tools)
 {
     private const string DockerChain = "DOCKER-USER";
     private const int SocketsPerCommand = 100;
+    private const string ForwardingSetting = "/proc/sys/net/ipv4/ip_forward";
+
+    /// <summary>The matches of iptables for connections to the private network, and for those that were translated into it.</summary>
+    private const string ByDestination = "--ctorigdst";
+    private const string ByTarget = "--ctreplsrc";
 
     /// <summary>
     /// After listing the nftables rules, wait this many times as long as the listing took before listing them again.
@@ -87,7 +92,8 @@ internal sealed class Firewall(NetworkTools tools)
         if (range.Length > 0 && NetworkTools.Find("iptables") is not null)
         {
             // A failure is ignored. The command fails if Docker is not installed, and then there is no rule to remove.
-            _ = await tools.TryAsync(DockerRule("-D", range), cancel);
+            _ = await tools.TryAsync(DockerRule("-D", ByDestination, range), cancel);
+            _ = await tools.TryAsync(DockerRule("-D", ByTarget, range), cancel);
         }
     }
 
@@ -96,15 +102,31 @@ internal sealed class Firewall(NetworkTools tools)
     /// drop this traffic even though pryvd's own rules accept it. This method therefore adds one rule to the chain that Docker
     /// provides for other programs.
     /// </summary>
-    public async Task PassDockerAsync(string range, CancellationToken cancel)
+    public Task PassDockerAsync(string range, CancellationToken cancel) => AddDockerRuleAsync(ByDestination, range, cancel);
+
+    /// <summary>
+    /// Lets the node route connections from the outside into the tunnel. A node without containers has routing turned off, and
+    /// Docker drops all routed packets that are not its own.
+    /// </summary>
+    public async Task AllowForwardingAsync(string range, CancellationToken cancel)
+    {
+        if ((await File.ReadAllTextAsync(ForwardingSetting, cancel)).Trim() == "0")
+        {
+            await tools.RunAsync(["tee", ForwardingSetting], cancel, "1");
+        }
+
+        await AddDockerRuleAsync(ByTarget, range, cancel);
+    }
+
+    private async Task AddDockerRuleAsync(string match, string range, CancellationToken cancel)
     {
         if (
             NetworkTools.Find("iptables") is not null
-            && (await tools.TryAsync(DockerRule("-C", range), cancel)).Error is not null
+            && (await tools.TryAsync(DockerRule("-C", match, range), cancel)).Error is not null
             && (await tools.TryAsync(["iptables", "-w", "-S", DockerChain], cancel)).Error is null
         )
         {
-            await tools.RunAsync(DockerRule("-I", range), cancel);
+            await tools.RunAsync(DockerRule("-I", match, range), cancel);
         }
     }
 
@@ -196,8 +218,8 @@ internal sealed class Firewall(NetworkTools tools)
     private static string SocketFilter(Flow flow) =>
         $"( src {flow.Client.Address}:{Text(flow.Client.Port)} and dst {flow.Service.Address}:{Text(flow.Service.Port)} )";
 
-    private static string[] DockerRule(string action, string range) =>
-        ["iptables", "-w", action, DockerChain, .. $"-m conntrack --ctstate DNAT --ctorigdst {range} -j ACCEPT".Split(' ')];
+    private static string[] DockerRule(string action, string match, string range) =>
+        ["iptables", "-w", action, DockerChain, .. $"-m conntrack --ctstate DNAT {match} {range} -j ACCEPT".Split(' ')];
 
     private static string Text(int number) => number.ToString(CultureInfo.InvariantCulture);
 }

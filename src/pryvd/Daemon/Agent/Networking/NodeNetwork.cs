@@ -567,6 +567,11 @@ internal sealed partial class NodeNetwork : IDisposable
             await _firewall.PassDockerAsync(plan.Network.Range, cancel);
         }
 
+        if (plan.ForwardsPorts && (isLookupDue || current?.ForwardsPorts != true))
+        {
+            await _firewall.AllowForwardingAsync(plan.Network.Range, cancel);
+        }
+
         await _firewall.RedirectDatagramsAsync(current, plan, cancel);
         if (isLookupDue)
         {

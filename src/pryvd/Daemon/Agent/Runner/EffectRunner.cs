@@ -188,7 +188,7 @@ internal sealed class EffectRunner : IAsyncDisposable
                         new AgentEvent.RemovedUsersDeleted(
                             deletion.Run.Instance,
                             deletion.Run.Run,
-                            await _removedUsers.DeleteAsync(deletion.Assignment, _stop)
+                            await CleanDataAsync(deletion.Assignment)
                         )
                     )
                 );
@@ -398,7 +398,7 @@ internal sealed class EffectRunner : IAsyncDisposable
             try
             {
                 await new ReplicaHomes(_context).PrepareAsync(replica, _stop);
-                result = created with { HasRemovedUsers = _removedUsers.MustDeleteBeforeServing(assignment) };
+                result = created with { HasRemovedUsers = MustCleanData(assignment) };
             }
             catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or DriverException)
             {
@@ -448,11 +448,7 @@ internal sealed class EffectRunner : IAsyncDisposable
                 _context.Session.Context.Logger.LogWarning("{Message}", warning);
             }
 
-            return new AgentEvent.FolderCreated(
-                assignment.Instance,
-                assignment.Generation,
-                _removedUsers.MustDeleteBeforeServing(assignment)
-            )
+            return new AgentEvent.FolderCreated(assignment.Instance, assignment.Generation, MustCleanData(assignment))
             {
                 NeedsThaw = NeedsThaw(assignment),
             };
@@ -468,6 +464,20 @@ internal sealed class EffectRunner : IAsyncDisposable
                 ReasonCode = failure is AwaitingTakeOverException ? StatusReason.AwaitingTakeOver : StatusReason.None,
             };
         }
+    }
+
+    private DataAnonymizer Anonymizer => new(_context.Self.Paths, _context.Hooks);
+
+    private bool MustCleanData(Assignment assignment) =>
+        _removedUsers.MustDeleteBeforeServing(assignment) || Anonymizer.IsDue(assignment);
+
+    /// <summary>The 'delete' hook comes first, because it finds users by their real names.</summary>
+    private async Task<string?> CleanDataAsync(Assignment assignment)
+    {
+        var error = assignment.Spec.Hooks.ContainsKey(HookNames.Delete)
+            ? await _removedUsers.DeleteAsync(assignment, _stop)
+            : null;
+        return error ?? await Anonymizer.RunAsync(assignment, _stop);
     }
 
     /// <summary>

@@ -394,14 +394,19 @@ internal sealed class RemovedUserCleaner(
     private HomeUsers UsersOf(InstanceId instance, HomeMarker marker)
     {
         // A clone starts with a copy of another instance's data, and no job deletes removed users from it. So treat it like
-        // restored data, and check it against the users of the original instance.
-        var (users, first) = (store.Users, UserStorage.HomeOf(State, instance));
+        // restored data, and check it against the users of the original instance. The same holds for a copy in a namespace.
+        var origin = InstanceId.TryParse(marker.CopiedFrom ?? "", out var copied) && IsCopyOf(copied) ? copied : instance;
+        var (users, first) = (store.Users, UserStorage.HomeOf(State, origin));
         return new HomeUsers(
-            Clones.OriginOf(State, instance) == instance ? marker : marker with { IsReturned = true },
+            Clones.OriginOf(State, origin) == instance ? marker : marker with { IsReturned = true },
             UserStorage.IsElsewhere(State, instance) ? [] : users.Removed(first, marker.Left),
             key => users.Get(first.Component, key),
             key => State.UserReplicas.Find(first.Component, key, first.Ordinal) is not null
         );
+
+        // An instance can write its own marker, and must not learn the users of any other component that way.
+        bool IsCopyOf(InstanceId other) =>
+            State.Backups.ContainsKey(CopiedData.KeyOf(other.Component, Clones.OriginalOf(State, instance.Component)));
     }
 
     /// <summary>

@@ -32,6 +32,7 @@ internal sealed record StreamKind(string Name, Func<StreamRequest, CancellationT
         UserStreams.OperatorExport,
         StoreStream.Kind,
         .. StandbyStream.All,
+        CopyFilesStream.Kind,
         .. CopyFetch.Streams,
         .. LostFileStreams.All,
     ];

@@ -71,10 +71,17 @@ internal sealed class RestoreWork(AgentContext context, BackupProcessRunner back
                 ReplicaHomes.RenameForClone(folder, database);
             }
 
-            if (assignment.Spec.Cloned is { IsIsolated: false } clone)
+            if (assignment.Spec.Cloned is not { IsIsolated: true })
             {
-                await new CloneWork(context).RedirectLinksAsync(folder, clone.Of, assignment.Instance.Component, cancel);
+                var original = assignment.Spec.Cloned?.Of ?? origin.Component;
+                await new CloneWork(context).RedirectLinksAsync(folder, original, assignment.Instance.Component, cancel);
             }
+        }
+
+        if (RestoreJob.IsNamespaceCopy(request.Job) && HomeMarker.Read(folder) is { } marker)
+        {
+            var copied = marker with { CopiedFrom = $"{origin}", AwaitsAnonymizing = CopiedData.IsAnonymizedBy(assignment.Spec) };
+            copied.Write(folder);
         }
 
         var error = await CheckAsync(assignment, origin, folder, cancel)

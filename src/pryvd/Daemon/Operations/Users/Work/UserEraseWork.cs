@@ -44,16 +44,24 @@ internal sealed class UserEraseWork(AgentContext context, BackupProcessRunner ba
         var settings = BackupSettings.From(state.Vars);
 
         // An instance that is not serving has not deleted the user's data yet, so its future backups will contain that data too.
-        // It is therefore unknown when the last such backup will expire.
+        // It is therefore unknown when the last such backup will expire. The same holds for a copy in another namespace.
+        var copied = InstancesOf(request).SelectMany(instance => CopiedData.InstancesFrom(state, instance)).ToList();
         var pending = InstancesOf(request)
-            .Where(instance => state.Running.Assignments.Find(instance) is not null && !IsServing(instance))
+            .Where(instance => !IsServing(instance))
+            .Concat(copied)
+            .Where(instance => state.Running.Assignments.Find(instance) is not null)
             .ToList();
         var backupRequest = new BackupTaskSpec
         {
             Action = BackupTaskSpec.Forget,
             Subject = UserEraseJob.SubjectOf(request.Job),
             Tags = StoredBackup.TagsOf(BackupLocations.NameOf(state.Cluster!), "", 0),
-            Paths = [.. request.Work.Command.Split(' '), StoredBackup.ClusterSubject],
+            Paths =
+            [
+                .. request.Work.Command.Split(' '),
+                .. copied.Select(instance => $"{instance}"),
+                StoredBackup.ClusterSubject,
+            ],
             Keep = settings.Keep,
             Schedule = settings.Schedule,
             Subjects = BackupSubjects.Create(

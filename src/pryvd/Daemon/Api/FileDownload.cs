@@ -1,0 +1,159 @@
+using System.IO.Pipelines;
+using System.Security.Cryptography;
+using Grpc.Core;
+using Pryv.Internal.V1;
+using Pryv.V1;
+using Pryvd.Agent.Core;
+using Pryvd.Backup;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+using Pryvd.Model.Copies;
+using Pryvd.Model.Projects;
+using Pryvd.Operations.Work;
+using Pryvd.Rpc;
+using Pryvd.Sessions;
+
+namespace Pryvd.Api;
+
+/// <summary>Sends a file or a folder of a service from one of its older copies or backups.</summary>
+internal sealed class FileDownload(
+    ClusterSession session,
+    ClusterBackups backups,
+    IServerStreamWriter<FilesChunk> client,
+    ServerCallContext context
+)
+{
+    private const int MaxPathLength = 4_096;
+
+    private ClusterState State => session.Store.Read().State;
+
+    /// <exception cref="RpcException">There is no such service, copy or path, or the transfer has failed.</exception>
+    public async Task RunAsync(TakeFilesRequest request)
+    {
+        InstanceNode.RequireOperator(session);
+        var selection = ProcessSelection.Resolve(State.Running, request.Instance);
+        var id = selection.Found
+            ?? throw (selection.IsUnknown ? Errors.NotFound(selection.Error) : Errors.Invalid(selection.Error));
+        var program = PartAssignments.For(State.Running.Assignments.Find(id.Parent)!).First(item => item.Instance == id);
+        var (path, owner, copyId) = (PathOf(program, request.Path), id.Parent.First, Clip.To(request.Copy, Names.MaxName));
+        AuditLog.SetSubject(context, $"instance/{id}: {request.Path} from {copyId}");
+
+        var onNodes = await ClusterCopies.ListAsync(session, owner.Component, measure: false, context.CancellationToken);
+        if (onNodes.Copies.FirstOrDefault(item => item.Id == copyId && item.Instance?.First == owner) is { } copy)
+        {
+            await SendCopyAsync(copy, path);
+            return;
+        }
+
+        var stored = BackupSettings.From(State.Vars).To.Length > 0 ? await backups.ListAsync(context) : [];
+        var cluster = BackupLocations.NameOf(State.Cluster!);
+        var backup = stored.FirstOrDefault(item =>
+            (item.ShortId == copyId || item.Id == copyId) && item.Subject == $"{owner}" && item.Cluster == cluster
+        ) ?? throw Errors.NotFound($"{owner} has no copy '{copyId}'; 'pryvd data list {owner}' shows its copies and backups.");
+        try
+        {
+            await SendBackupAsync(backup, path);
+        }
+        catch (ResticException failure)
+        {
+            throw RepositoryError.From(failure);
+        }
+    }
+
+    private static string PathOf(Assignment program, string path)
+    {
+        var isContainer = program.Spec.Image is not null;
+        if (path.Length > MaxPathLength || !HomePath.IsValid(path) || path.StartsWith('/') != isContainer)
+        {
+            var form = isContainer ? "absolute" : "relative to the data folder";
+            throw Errors.Invalid($"A path in a copy of {program.Instance} must be {form}, and must not contain '..'.");
+        }
+
+        return isContainer
+            ? HomePath.ForContainer(program, path)
+            : string.Join('/', HomePath.Split($"{AgentPaths.SubfolderOf(program)}/{path}"));
+    }
+
+    private async Task SendCopyAsync(DataCopy copy, string path)
+    {
+        if (!CopyFilesStream.CanRead(copy))
+        {
+            throw Errors.Conflict(
+                $"Copy {copy.Id} is in use and may change. Choose a retired, history or pre-update copy, or omit --from for the current data."
+            );
+        }
+
+        // The number only tells concurrent downloads apart.
+        var opening = new StreamOpening
+        {
+            Since = copy.Id,
+            Path = path,
+            Job = RandomNumberGenerator.GetInt32(int.MaxValue),
+        };
+        var node = new HomeSource(session, State.Nodes.Find(copy.Node)!, what => new StreamOpening(opening) { What = what });
+        await SendAsync(new FilesHeader { Root = path }, async (output, cancel) =>
+        {
+            var result = await node.ConnectAsync(CopyFilesStream.Kind.Name, Stream.Null, output, cancel);
+            if (result is { IsRefused: true, Failure: { } refusal })
+            {
+                throw new RpcException(refusal.Status);
+            }
+
+            if (result.Exit is not { ExitCode: 0 })
+            {
+                var reason = result.Failure is { } failure ? ConnectionFailure.Reason(failure) : result.Exit?.LastWords;
+                throw Errors.Conflict($"Copy {copy.Id} could not be read on node {node.Name}: {reason ?? "it was interrupted"}");
+            }
+        });
+    }
+
+    private async Task SendBackupAsync(StoredBackup backup, string path)
+    {
+        var catalog = await backups.OpenAsync(context);
+        var entry =
+            path.Length == 0
+                ? new BackupEntry("dir", 0, backup.Time)
+                : await catalog.FindEntryAsync(backup.Id, $"/{path}", context.CancellationToken);
+        if (entry is not ({ IsFile: true } or { IsFolder: true }))
+        {
+            throw Errors.NotFound($"Backup {backup.ShortId} has no file or folder at that path. It has only the volumes.");
+        }
+
+        var header = new FilesHeader
+        {
+            Root = path,
+            PlainFile = entry.IsFile,
+            Mode = entry.Mode,
+            WrittenMs = entry.Written.ToUnixTimeMilliseconds(),
+        };
+        await SendAsync(header, (output, cancel) => catalog.DumpAsync(backup.Id, $"/{path}", output, cancel));
+    }
+
+    private async Task SendAsync(FilesHeader header, Func<Stream, CancellationToken, Task> produce)
+    {
+        await client.WriteAsync(new FilesChunk { Header = header }, context.CancellationToken);
+        var pipe = new Pipe();
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
+        var producing = ProduceAsync();
+        try
+        {
+            await StreamCopy.SendAsync(
+                pipe.Reader.AsStream(),
+                piece => client.WriteAsync(new FilesChunk { Data = piece.Data }, stop.Token),
+                stop.Token
+            );
+            await producing;
+        }
+        finally
+        {
+            await stop.CancelAsync();
+            await producing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        async Task ProduceAsync()
+        {
+            await using var output = pipe.Writer.AsStream();
+            await produce(output, stop.Token);
+        }
+    }
+}

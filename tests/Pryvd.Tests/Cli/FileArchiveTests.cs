@@ -1,0 +1,77 @@
+using System.Formats.Tar;
+using Pryvd.Cli.Client;
+
+namespace Pryvd.Tests.Cli;
+
+/// <summary>The local half of <c>pryvd cp</c>.</summary>
+public sealed class FileArchiveTests : IDisposable
+{
+    private readonly string _folder = Directory.CreateTempSubdirectory("pryvd-cp-").FullName;
+    private readonly List<string> _skipped = [];
+
+    private FileArchive Archive => field ??= new FileArchive(_skipped.Add, CancellationToken.None);
+
+    public void Dispose() => Directory.Delete(_folder, recursive: true);
+
+    [Fact]
+    public async Task A_folder_keeps_its_hidden_files_links_and_permissions()
+    {
+        Directory.CreateDirectory($"{_folder}/from/empty");
+        await File.WriteAllTextAsync($"{_folder}/from/.run", "text");
+        File.SetUnixFileMode($"{_folder}/from/.run", UnixFileMode.UserRead | UnixFileMode.UserExecute | UnixFileMode.SetUser);
+        File.CreateSymbolicLink($"{_folder}/from/up", "..");
+        using var tar = new MemoryStream();
+
+        await Archive.PackAsync($"{_folder}/from", "name", tar);
+        await Archive.UnpackAsync(new MemoryStream(tar.ToArray()), "name", $"{_folder}/to");
+
+        Assert.Equal("text", await File.ReadAllTextAsync($"{_folder}/to/.run"));
+        Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserExecute, File.GetUnixFileMode($"{_folder}/to/.run"));
+        Assert.Equal("..", new FileInfo($"{_folder}/to/up").LinkTarget);
+        Assert.True(Directory.Exists($"{_folder}/to/empty"));
+    }
+
+    [Theory]
+    [InlineData("name/../beside")]
+    [InlineData("beside")]
+    [InlineData("name/up/beside")]
+    public async Task Nothing_is_written_outside_the_target(string path)
+    {
+        var link = new GnuTarEntry(TarEntryType.SymbolicLink, "name/up") { LinkName = ".." };
+
+        await Assert.ThrowsAsync<InvalidDataException>(() => UnpackAsync(link, new GnuTarEntry(TarEntryType.RegularFile, path)));
+
+        Assert.Equal([$"{_folder}/to"], Directory.GetFileSystemEntries(_folder));
+    }
+
+    [Fact]
+    public async Task A_file_replaces_a_link_and_a_pipe_is_skipped()
+    {
+        await File.WriteAllTextAsync($"{_folder}/beside", "kept");
+
+        await UnpackAsync(
+            new GnuTarEntry(TarEntryType.SymbolicLink, "name/a") { LinkName = "../beside" },
+            new GnuTarEntry(TarEntryType.RegularFile, "name/a") { DataStream = new MemoryStream("new"u8.ToArray()) },
+            new GnuTarEntry(TarEntryType.HardLink, "name/b") { LinkName = "name/a" },
+            new GnuTarEntry(TarEntryType.Fifo, "name/pipe")
+        );
+
+        Assert.Equal("kept", await File.ReadAllTextAsync($"{_folder}/beside"));
+        Assert.Equal("new", await File.ReadAllTextAsync($"{_folder}/to/b"));
+        Assert.Equal(["name/pipe"], _skipped);
+    }
+
+    private async Task UnpackAsync(params TarEntry[] entries)
+    {
+        using var tar = new MemoryStream();
+        await using (var writer = new TarWriter(tar, leaveOpen: true))
+        {
+            foreach (var entry in entries)
+            {
+                await writer.WriteEntryAsync(entry);
+            }
+        }
+
+        await Archive.UnpackAsync(new MemoryStream(tar.ToArray()), "name", $"{_folder}/to");
+    }
+}
