@@ -63,7 +63,7 @@ internal sealed class PageBench(NodeProcess leader, TextWriter output)
     private async Task<IPage> OpenAsync(IBrowser browser)
     {
         var page = await browser.NewPageAsync();
-        await page.GoToAsync($"http://{leader.Http}/");
+        await page.GoToAsync($"http://{leader.Http}/#nodes");
         await page.WaitForFunctionAsync(
             "() => document.querySelectorAll('.row').length > 5",
             new WaitForFunctionOptions { Timeout = (int)WaitTimeout.TotalMilliseconds }

@@ -29,13 +29,26 @@ public sealed class DashboardPageTests(DashboardSite site) : IClassFixture<Dashb
     private readonly List<string> _errors = [];
 
     [BrowserFact]
-    public Task V1_the_start_page_shows_the_nodes_their_instances_and_the_leader() =>
+    public Task V1_the_page_of_nodes_shows_their_instances_and_the_leader() =>
         WithPageAsync(async page =>
         {
             await ShowsAsync(page, "live, n1 leads");
             await ShowsAsync(page, "2 nodes");
             await ShowsAsync(page, "talker/0");
             await HoldsAsync(page, "document.title === 'test · pryvd' && document.getElementById('banner').hidden");
+        });
+
+    [BrowserFact]
+    public Task V1_the_start_page_lists_the_projects_and_leads_to_their_sites_traffic_and_output() =>
+        WithPageAsync(async page =>
+        {
+            await page.EvaluateExpressionAsync("location.hash = ''");
+            await DashboardSite.ClickAsync(page, "#list [role=option]", "https://talker.example");
+            await HoldsAsync(page, "document.querySelector('#panel a[href^=https]')?.href === 'https://talker.example/'");
+            await HoldsAsync(page, @"/Traffic\s+[1-9]\d* requests? and 0 errors/.test(document.body.innerText)");
+            await DashboardSite.ClickAsync(page, "#panel .log summary");
+            await ShowsAsync(page, HostileShown);
+            await HasOnlyTextAsync(page);
         });
 
     [BrowserFact]
@@ -85,7 +98,6 @@ public sealed class DashboardPageTests(DashboardSite site) : IClassFixture<Dashb
             await HoldsAsync(page, "document.getElementById('panel').hidden");
 
             await page.FocusAsync("nav a");
-            await page.Keyboard.PressAsync("Tab");
             await page.Keyboard.PressAsync("Enter");
             await HoldsAsync(page, "location.hash === '#components'");
             await ShowsAsync(page, "talker");
@@ -446,7 +458,7 @@ public sealed class DashboardPageTests(DashboardSite site) : IClassFixture<Dashb
                     && !sent.Request.Url.StartsWith("data:", StringComparison.Ordinal),
                 $"asked for {sent.Request.Url}"
             );
-        await page.GoToAsync(address);
+        await page.GoToAsync($"{address}#nodes");
         await test(page);
         lock (_errors)
         {

@@ -43,6 +43,10 @@ public sealed class DeadNodePageTests(ITestOutputHelper output) : AlertClusterTe
         await StartComponentsAsync(AlertTests.Database);
         var home = await AlertTests.HomeWithStandbyAsync(Nodes);
         await RunAsync("node", "restore", "n1");
+        await StartComponentsAsync(
+            "component: wiki\nhome: anywhere\nbackup: false\nupdate: { healthy_for: 1s }\nconstraints: [{ tag: node, is: n1 }]\n"
+                + "parts: { web: { command: [sleep, infinity] }, cron: { command: ['true'], schedule: '@yearly' } }"
+        );
         await WaitAsync("the list of components shows the history", async () =>
             (await first.Cli("component", "list")).Out.Contains(", history ", StringComparison.Ordinal)
         );
@@ -52,6 +56,8 @@ public sealed class DeadNodePageTests(ITestOutputHelper output) : AlertClusterTe
         var errors = new ConcurrentQueue<string>();
         page.PageError += (_, failure) => errors.Enqueue(failure.Message);
         await page.GoToAsync($"https://{address}/");
+        await LookAsync(page, "start", "", @"Projects[\s\S]*db\s+healthy[\s\S]*wiki\s+healthy");
+        await LookAsync(page, "services", "components/wiki", @"2 services\s+web\s+healthy\s+n1\s+cron\s+scheduled");
         await LookAsync(page, "healthy", "nodes", "api/5");
         await LookAsync(
             page,
@@ -61,11 +67,25 @@ public sealed class DeadNodePageTests(ITestOutputHelper output) : AlertClusterTe
         );
 
         NodeProcesses.KillAll(home);
-        await LookAsync(page, "dead", "nodes", @"Alerts\s+db/0\s+down\s[\s\S]*down since [^,]+, fails over in \d+ min");
+        await LookAsync(
+            page,
+            "alert",
+            "",
+            $@"Alerts\s+{home.Name}\s+dead\s[\s\S]*db is down since [^,]+, fails over in \d+ min\.\s+The cluster has no voter to spare"
+        );
+        Assert.Equal(
+            "1",
+            await ReadAsync(page, "document.querySelectorAll('#list .bad[role=option]:not([id^=row-component])').length")
+        );
         Assert.Equal("row bad", await ReadAsync(page, "document.querySelector('#list [role=option]').className"));
         await LookAsync(page, "dead", "components/db", "Next: pryvd component explain db/0");
 
-        await RunAsync("component", "failover", "db/0", "--machine-off", "--yes");
+        await page.EvaluateExpressionAsync("location.hash = ''");
+        await DashboardSite.ClickAsync(page, "#list button", "Fail over db now");
+        await page.WaitForSelectorAsync("dialog select");
+        await page.SelectAsync("dialog select", "off");
+        await DashboardSite.ClickAsync(page, "dialog .go");
+        await ShowsAsync(page, "the job of the failover opens", "location.hash.startsWith('#jobs/')");
         await LookAsync(page, "loss", "nodes", "db/0 failed over to");
         await DashboardSite.ClickAsync(page, "#list [role=option]", "db/0 failed over to");
         await DashboardSite.ClickAsync(page, "#panel .actions button", "Acknowledge");

@@ -1,8 +1,8 @@
-// The actions that a user with an operate token can run. Each asks for confirmation and shows the equivalent command. None destroys data.
+// The actions that a user with an operate token can run. Each asks for confirmation and shows the equivalent command. None deletes data.
 
 import { get, post } from './api.js';
-import { componentOf } from './cluster.js';
 import { clock, count, h, visible } from './dom.js';
+import { labelOf, projectOf } from './projects.js';
 import { readable, updateOf } from './states.js';
 
 const STALE = { 'mode.stale': true };
@@ -32,7 +32,7 @@ async function choose(action, button) {
 const change = (target, what) => () => post('Components/ChangeComponent', { target, change: what });
 
 const OF = {
-  component(component) {
+  component(component, cluster) {
     const { name, stopped, deleting, instances } = component;
     if (deleting) {
       return [];
@@ -40,7 +40,9 @@ const OF = {
 
     const isScheduled = instances.some(instance => instance.state === 'scheduled');
     const running = instances.filter(instance => instance.wanted).length;
+    const down = instances.find(canFailOver);
     return [
+      down && { label: `Fail over ${labelOf(cluster, down)} now`, open: () => failOver(down.id) },
       stopped && { label: 'Start', text: `${name} starts with its existing data.`, command: `pryvd component start ${name}`, does: change(name, 'start') },
       !stopped && isScheduled && { label: 'Run now', text: `${name} runs now, in addition to its schedule.`, command: `pryvd component trigger ${name}`, does: change(name, 'restart') },
       !stopped && !isScheduled && running > 0 && {
@@ -61,13 +63,14 @@ const OF = {
   },
   instance(instance, cluster) {
     const { id, node, wanted, state } = instance;
-    const component = cluster.components.get(componentOf(instance));
+    const component = projectOf(cluster, instance);
     if (!node || !component || component.stopped || component.deleting) {
       return [];
     }
 
     const others = [...cluster.nodes.values()].filter(other => other.state === 'ready' && !other.cordoned && other.name !== node).map(other => other.name).sort();
     return [
+      canFailOver(instance) && { label: 'Fail over now', open: () => failOver(id) },
       state === 'scheduled' ? { label: 'Run now', text: `${id} runs now, in addition to its schedule.`, command: `pryvd component trigger ${id}`, does: change(id, 'restart') }
         : wanted && { label: 'Restart', text: `${id} restarts and is unavailable meanwhile.`, command: `pryvd component restart ${id}`, does: change(id, 'restart') },
       others.length > 0 && {
@@ -102,6 +105,32 @@ const OF = {
     ];
   },
 };
+
+export const canFailOver = instance => Boolean(instance.isDown && instance.standby);
+
+// The button stands in a row of the list, which a click must not open.
+export const failOverButton = ({ id, name }) => h('button', {
+  type: 'button',
+  onclick: event => {
+    event.stopPropagation();
+    choose({ open: () => failOver(id) }, event.target);
+  },
+}, `Fail over ${name} now`);
+
+// Only the leader knows the age of the standby.
+async function failOver(id) {
+  const { node, standby, leased } = (await get('Components/ExplainInstance', { instance: id })).instance;
+  const age = Number(standby?.momentMs) ? `with the data of ${clock(standby.momentMs)}` : 'with data of unknown age';
+  const replaced = standby?.replaced ? ' That data is from before the last restore or rollback.' : '';
+  ask({
+    label: 'Fail over',
+    fields: [{ name: 'off', label: `The machine of ${node}`, options: [...(leased ? [['', 'may still run: wait until its lease ends']] : []), ['off', 'is switched off']] }],
+    text: ({ off }) => `${id} starts on ${standby?.node ?? 'its standby'} ${age}. Later writes are lost.${replaced}${off ? ` If ${node} still runs, both machines accept writes.` : ''}`,
+    command: ({ off }) => `pryvd component failover ${id}${off ? ' --machine-off' : ''}`,
+    does: ({ off }) => post('Jobs/MoveInstance', { instance: id, fromStandby: true, machineOff: true, ignoreLease: Boolean(off) }),
+    isJob: true,
+  });
+}
 
 const backup = what => ({ label: 'Back up', text: `A backup of ${what} is made now, while it keeps running.`, command: `pryvd backup create ${what}`, does: () => post('Backups/CreateBackup', { subjects: [what] }), isJob: true });
 

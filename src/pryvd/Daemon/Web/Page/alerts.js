@@ -14,7 +14,7 @@ export const hasEnded = (cluster, alert) => cluster.status.ended.includes(alert)
 
 // Returns the active alerts about an object. Those of a component include those of its instances.
 export function alertsOn(cluster, kind, name) {
-  const isOwn = id => id === name || (kind === 'component' && id.startsWith(`${name}/`));
+  const isOwn = id => id === name || (kind === 'component' && (id.startsWith(`${name}/`) || cluster.components.get(name)?.instances.some(instance => instance.id === id)));
   const isOfInstance = alert => alert.instances.some(isOwn) || (alert.subject.startsWith('instance/') && isOwn(nameOf(alert)));
   return (cluster.status?.needs ?? []).filter(alert => alert.subject === `${kind}/${name}` || (['component', 'instance'].includes(kind) && isOfInstance(alert)));
 }

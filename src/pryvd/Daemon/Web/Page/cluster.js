@@ -41,7 +41,7 @@ export class Cluster {
   reasons;
   // The current resource usage of nodes and instances, by subject.
   present;
-  // How well the data of the open component is protected.
+  // The open component with the states of its services, and how well its data is protected.
   safety;
   // The times of the open component's snapshots that can be restored.
   history;
@@ -217,13 +217,18 @@ export class Cluster {
 
   async #loadComponent(name) {
     try {
-      this.components.set(name, (await get('Components/GetComponent', { name, ...STALE })).component);
+      const { component } = await get('Components/GetComponent', { name, ...STALE });
+      const { owner } = JSON.parse(component.specJson);
+      // A generated member, such as shop.db, is shown within its project.
+      owner ? await this.#loadComponent(owner) : this.components.set(name, component);
     } catch (failure) {
       if (failure.code !== 'NOT_FOUND') {
         throw failure;
       }
 
       this.components.delete(name);
+      const project = [...this.components.values()].find(component => component.instances.some(instance => componentOf(instance) === name));
+      project && await this.#loadComponent(project.name);
     }
   }
 
@@ -260,7 +265,7 @@ async function explain(ids, signal) {
 
 // Only the leader knows the age of a standby, so the read is stale only if there is no leader.
 async function readSafety({ name, isStale }, signal) {
-  return (await get('Components/GetComponent', { name, 'mode.stale': isStale }, signal)).component;
+  return (await get('Components/GetComponent', { name, parts: true, 'mode.stale': isStale }, signal)).component;
 }
 
 async function readHistory(name, signal) {

@@ -13,7 +13,8 @@ const cluster = new Cluster(renderSoon);
 const list = new List($('list'), draw, (row, part) => go(part ?? row.open ?? row.key));
 const panel = new Panel($('panel'), cluster, key => addressOf(view, key));
 const tabs = Object.entries(VIEWS).map(([name, { name: label }]) => [name, h('a', { href: `#${name}` }, label)]);
-let view = 'nodes';
+const START_VIEW = 'components';
+let view = START_VIEW;
 let isWaiting = false;
 
 function go(key) {
@@ -22,7 +23,7 @@ function go(key) {
 
 function follow() {
   const [name, open] = parseAddress(location.hash);
-  const next = VIEWS[name] ? name : 'nodes';
+  const next = VIEWS[name] ? name : START_VIEW;
   if (next !== view) {
     search.value = '';
     view = next;

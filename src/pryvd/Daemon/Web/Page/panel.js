@@ -3,13 +3,13 @@
 import { actions } from './actions.js';
 import { alertsOn, drawAlert, hasEnded, idOf, nameOf, periodOf, safetyOf } from './alerts.js';
 import { ApiError, get, stream } from './api.js';
-import { componentOf } from './cluster.js';
 import { copyList } from './copies.js';
 import { clock, count, duration, h, mark, since, visible } from './dom.js';
 import { showCharts, usageOfInstances } from './figures.js';
 import { lineOf, logForm, showLine } from './logs.js';
 import { followOutput, showLines } from './output.js';
-import { changeOf, componentKind, componentWord, healthOf, instanceKind, instanceWord, isOver, hasProblem, jobKind, jobName, nodeKind, nodeWord, person, readable, updateOf, whyOf, word, worstFirst } from './states.js';
+import { projectOf, servicesOf, sitesOf, standingOf } from './projects.js';
+import { changeOf, healthOf, instanceKind, instanceWord, isOver, hasProblem, jobKind, jobName, nodeKind, nodeWord, person, readable, updateOf, whyOf, word, worstFirst } from './states.js';
 
 const MAX_INSTANCES = 200;
 const FIRST_LINES = 200;
@@ -129,7 +129,8 @@ const FIND = {
 
 // Maps the output of a part to its instance: wiki/0/db to wiki/0.
 function findInstance(cluster, id) {
-  return cluster.components.get(componentOf({ id }))?.instances.find(instance => id === instance.id || id.startsWith(`${instance.id}/`));
+  const whole = id.split('/').slice(0, 2).join('/');
+  return projectOf(cluster, { id: whole })?.instances.find(instance => instance.id === whole);
 }
 
 // Titles for objects whose id is not readable.
@@ -138,6 +139,23 @@ const TITLE = { event: event => event.subject, var: item => item.key, job: jobNa
 // Parts of a panel whose text changes with time. They are redrawn on their own, so that buttons keep the focus.
 const LIVE = {
   alerts: (cluster, kind, id) => alertsOn(cluster, kind, id).map(drawAlert),
+  standing(cluster, _, name) {
+    cluster.traffic.seek('');
+    const component = cluster.components.get(name);
+    const [{ kind, state }, sites] = [standingOf(cluster, component), sitesOf(cluster, component)];
+    return [facts({
+      State: stated(kind, kind === 'busy' ? healthOf(component) : state),
+      URL: sites.length > 0 && h('span', {}, sites.map(site => h('div', {}, site.isLink ? h('a', { href: site.url, target: '_blank', rel: 'noreferrer' }, site.url) : site.url, site.isServed === false ? ' is down' : ''))),
+      Traffic: sites.length > 0 && trafficOf(cluster, sites),
+      Version: `v${component.version}`,
+      Update: updateOf(component).text,
+    })];
+  },
+  services(cluster, _, name) {
+    const component = cluster.safety.answer?.name === name ? cluster.safety.answer : cluster.components.get(name);
+    const rows = servicesOf(cluster, component).map(service => h('li', { class: 'service' }, mark(service.kind), h('b', {}, service.name), h('span', {}, service.state), h('span', {}, service.why), h('span', {}, service.nodes)));
+    return rows.length === 0 ? [] : [h('h3', {}, count(rows.length, 'service')), h('ul', {}, rows)];
+  },
   safety(cluster, _, name) {
     cluster.safety.seek({ name, isStale: !cluster.status?.quorum });
     const { answer } = cluster.safety;
@@ -151,6 +169,12 @@ const LIVE = {
     return [h('h3', {}, 'Data'), facts(safetyOf(answer.safety, snapshots, isDown))];
   },
 };
+
+function trafficOf(cluster, sites) {
+  const series = (cluster.traffic.answer?.traffic ?? []).filter(one => sites.some(site => site.host === one.host));
+  const perMinute = field => Math.round(60 * series.reduce((sum, one) => sum + one[field], 0));
+  return `${count(perMinute('requestRate'), 'request')} and ${count(perMinute('errorRate'), 'error')} in the last minute`;
+}
 
 const live = part => h('div', { 'data-live': part });
 
@@ -171,8 +195,9 @@ const FACTS = {
   })],
   component: (component, cluster, linkTo) => [
     live('alerts'),
-    facts({ State: stated(componentKind(component), componentWord(component) || healthOf(component)), Version: `v${component.version}`, Update: updateOf(component).text }),
+    live('standing'),
     ...actions('component', component, cluster),
+    live('services'),
     live('safety'),
     ...instances(component.instances, cluster, linkTo, instance => instance.node || 'no node'),
     h('details', {}, h('summary', {}, 'Specification'), h('pre', {}, ...linesOf(component.specJson))),
@@ -185,7 +210,7 @@ const FACTS = {
       Detail: instance.detail,
       Node: instance.node ? h('a', { href: linkTo(`node:${instance.node}`) }, instance.node) : 'none yet',
       Why: instance.reason,
-      Component: h('a', { href: linkTo(`component:${componentOf(instance)}`) }, componentOf(instance)),
+      Project: h('a', { href: linkTo(`component:${projectOf(cluster, instance).name}`) }, projectOf(cluster, instance).name),
       Version: Number(instance.specVersion) ? `v${instance.specVersion}` : '',
       Parts: (instance.parts ?? []).join(', '),
       'Next run': Number(instance.nextRunMs) ? clock(instance.nextRunMs) : '',
@@ -245,7 +270,7 @@ const PAST = {
 
 // Fetched once.
 const MORE = {
-  component: async (name, host, signal, cluster) => host.append(copyList(name, signal, cluster)),
+  component: async (name, host, signal, cluster) => host.append(outputOf(name, signal, cluster), copyList(name, signal, cluster)),
   host: (name, host, signal) => showCharts(`host/${name}`, host, signal),
   node: (name, host, signal) => showCharts(`node/${name}`, host, signal),
   async instance(id, host, signal, cluster) {
@@ -271,22 +296,37 @@ const MORE = {
 const followInstance = (source, host, signal) =>
   followOutput(stream('Logs/ReadLogs', { instance: source, tail: FIRST_LINES, follow: true }, signal), message => message.lines, host, signal);
 
-// Follows one part at a time, because a browser allows only a few connections to one host.
-function followParts(parts, id, host, signal) {
-  if (parts.length === 0) {
-    return followInstance(id, host, signal);
-  }
+const followParts = (parts, id, host, signal) => (parts.length === 0 ? followInstance(id, host, signal) : followOneOf('Part', parts, part => `${id}/${part}`, host, signal));
 
+// Follows one choice at a time, because a browser allows only a few connections to one host.
+function followOneOf(label, choices, sourceOf, host, signal) {
   const box = h('section', {});
   let end;
-  const show = part => {
+  const show = choice => {
     end?.abort();
     end = new AbortController();
     box.replaceChildren();
-    return followInstance(`${id}/${part}`, box, AbortSignal.any([signal, end.signal]));
+    return followInstance(sourceOf(choice), box, AbortSignal.any([signal, end.signal]));
   };
-  host.append(h('label', {}, 'Part ', h('select', { onchange: event => show(event.target.value) }, parts.map(part => h('option', {}, part)))), box);
-  return show(parts[0]);
+  host.append(h('label', {}, `${label} `, h('select', { onchange: event => show(event.target.value) }, choices.map(choice => h('option', {}, choice)))), box);
+  return show(choices[0]);
+}
+
+// The output of a project is read only while its section is open.
+function outputOf(name, signal, cluster) {
+  const box = h('section', {});
+  let end;
+  const toggle = ({ target }) => {
+    end?.abort();
+    end = new AbortController();
+    box.replaceChildren();
+    const sources = (cluster.components.get(name)?.instances ?? []).filter(instance => instance.node).slice(0, MAX_INSTANCES)
+      .flatMap(({ id, parts }) => (parts.length > 0 ? parts.map(part => `${id}/${part}`) : [id]));
+    if (target.open && sources.length > 0) {
+      followOneOf('Service', sources, source => source, box, AbortSignal.any([signal, end.signal]));
+    }
+  };
+  return h('details', { class: 'log', ontoggle: toggle }, h('summary', {}, 'Output'), box);
 }
 
 const commandsOf = ({ id, state }) => h('p', { class: 'note' }, `${['waiting', 'halted'].includes(state) ? `'pryvd job approve ${id}' continues it, ` : ''}'pryvd job cancel ${id}' cancels it.`);

@@ -1,17 +1,20 @@
 // The list views and their rows. Every row has five cells: icon or time, name, state, text, and a last column. Some also show resource usage.
 
-import { newComponent } from './actions.js';
+import { canFailOver, failOverButton, newComponent } from './actions.js';
 import { alertKind, detailsOf, idOf, nameOf, periodOf } from './alerts.js';
+import { componentOf } from './cluster.js';
 import { clock, count, h, line, mark, since } from './dom.js';
 import { usageOfInstances, usageOfNode, within } from './figures.js';
 import { logForm, logRows } from './logs.js';
+import { labelOf, projectOf, sitesOf, standingOf } from './projects.js';
 import {
-  changeOf, componentKind, componentWord, instanceKind, instanceWord, isOver, hasProblem, isHealthy, jobKind, jobName, nodeKind, nodeWord, obstacleOf, person, RANK, readable, roleOf, updateOf, whyOf, word, worstFirst,
+  changeOf, instanceKind, instanceWord, isOver, hasProblem, isHealthy, jobKind, jobName, nodeKind, nodeWord, obstacleOf, person, RANK, readable, roleOf, updateOf, whyOf, word, worstFirst,
 } from './states.js';
 
 const MAX_NAMED = 16;
 const MAX_LISTED_NODES = 5;
 const MAX_MARKS = 30;
+const MAX_SITES = 3;
 const MAX_PROBLEMS = 12;
 
 // A dead node may have many instances, which must not hide the alerts.
@@ -19,13 +22,13 @@ const MAX_DOWN = 5;
 
 const OF_NODE = ['CPU', 'Memory', 'Disk', 'Network'];
 
-// seek fetches a view's own data while the view is open. The rows of nodes have their own headings.
+// seek fetches a view's own data while the view is open. The rows of projects and nodes have their own headings.
 export const VIEWS = {
-  nodes: { name: 'Nodes', columns: [], rows: nodeRows, summary: nodeSummary, seek: pollCurrent, empty: 'No nodes' },
   components: {
-    name: 'Components', columns: ['', 'Component', 'Healthy', 'Remarks', 'Version'], usage: ['Cores', 'Memory'], rows: componentRows, summary: cluster => [h('b', {}, count(cluster.components.size, 'component')), ...newComponent(cluster)], seek: pollCurrent,
-    empty: "No components yet: 'pryvd component apply FILE' runs one, 'pryvd component import compose.yaml' converts a compose project",
+    name: 'Projects', columns: [], rows: projectRows, summary: cluster => [h('b', {}, count(cluster.components.size, 'project')), ...newComponent(cluster)], seek: pollProjects,
+    empty: 'No projects',
   },
+  nodes: { name: 'Nodes', columns: [], rows: nodeRows, summary: nodeSummary, seek: pollProjects, empty: 'No nodes' },
   users: { name: 'Users', columns: ['', 'Name', 'Instance', 'Node', ''], rows: userRows, summary: userSummary, seek: (cluster, text) => cluster.users.seek(text), empty: "No users: 'pryvd user add NAME' assigns one to an instance" },
   traffic: {
     name: 'Traffic', columns: ['', 'Instance', 'Requests', 'Last minute', 'Proxy'], rows: trafficRows, summary: trafficSummary, seek: cluster => cluster.traffic.seek(''),
@@ -44,7 +47,7 @@ const cell = (name, ...content) => h('span', { class: name }, ...content);
 
 const usageCell = usage => (usage ? [cell('u', usage.map(one => (one.level ? h('span', { class: one.level, title: one.title }, one.text) : h('span', {}, one.text ?? one))))] : []);
 
-export const drawHead = ({ columns, usage }) => columns.flatMap((column, index) => [...(index === 3 ? usageCell(usage) : []), cell('abcde'[index], column)]);
+export const drawHead = ({ columns }) => columns.map((column, index) => cell('abcde'[index], column));
 
 export function draw(row) {
   return row.title ? [cell('b', row.title), ...usageCell(row.usage), cell('d', row.text)] : [
@@ -52,7 +55,7 @@ export function draw(row) {
     cell('b', row.name),
     cell('c', row.state),
     ...usageCell(row.usage),
-    cell('d', ...(row.instances ? drawInstances(row.instances) : [row.line === undefined ? row.text : document.createTextNode(line(row.line))]), ...(row.details ?? []).map(text => h('small', {}, text))),
+    cell('d', ...(row.instances ? drawInstances(row.instances) : [row.line === undefined ? row.text : document.createTextNode(line(row.line))]), ...(row.details ?? []).map(text => h('small', {}, text)), ...(row.remedies ?? []).map(failOverButton)),
     cell('e', row.end),
   ];
 }
@@ -102,33 +105,72 @@ function nodeRow(cluster, node, role, search) {
     : undefined;
 }
 
-// Instances that are down come first. The alerts follow, the worst first, with the problems that are too new to have an alert.
+// The alerts, the worst first, with the problems that are too new to have an alert. A lost node is one entry for all that follows from it.
 function problems(cluster, search, isSearch) {
   const alerts = (cluster.status?.quorum ? cluster.status.needs : []).filter(alert => alert.code !== 'job_running');
-  const subjects = new Set(alerts.filter(alert => ['node', 'instance', 'run'].includes(alert.kind)).map(alert => alert.subject));
-  const instances = [...cluster.components.values()].flatMap(component => component.instances).filter(hasProblem).sort(worstFirst);
-  const instanceRow = instance => ({ key: `!instance:${instance.id}`, open: `instance:${instance.id}`, kind: instanceKind(instance), name: instance.id, state: instanceWord(instance), text: whyOf(cluster, instance), end: instance.node || 'no node' });
-  const fits = row => search(`${row.name} ${row.state} ${row.text} ${row.end}`);
-  const down = instances.filter(instance => instance.isDown).sort((one, other) => (one.home === 'anywhere') - (other.home === 'anywhere')).map(instanceRow).filter(fits);
-  const others = [
-    ...alerts.map(alertRow),
-    ...[...cluster.nodes.values()].filter(node => ['bad', 'unknown'].includes(nodeKind(node)) && !subjects.has(`node/${node.name}`))
-      .map(node => ({ key: `!node:${node.name}`, open: `node:${node.name}`, kind: nodeKind(node), name: node.name, state: nodeWord(node), text: count(cluster.instancesOf.get(node.name)?.length ?? 0, 'instance'), end: node.datacenter })),
-    ...instances.filter(instance => !instance.isDown && !subjects.has(`instance/${instance.id}`)).map(instanceRow),
-  ].filter(fits).sort((one, other) => RANK[one.kind] - RANK[other.kind]);
-  const rows = isSearch ? [...down, ...others] : [...down.slice(0, MAX_DOWN), ...others].slice(0, MAX_PROBLEMS);
-  const total = down.length + others.length;
-  return total === 0 ? [] : [
-    { key: 'trouble', title: 'Alerts', text: total > rows.length ? `${rows.length} of ${total}; choose a state above or search to see the others` : '' },
+  const lost = [...cluster.nodes.values()].filter(node => ['dead', 'unreachable'].includes(node.state));
+  const causes = Map.groupBy(alerts, alert => lost.find(node => followsFrom(cluster, alert, node)));
+  const subjects = new Set(alerts.filter(alert => ['instance', 'run'].includes(alert.kind)).map(alert => alert.subject));
+  const instances = [...cluster.components.values()].flatMap(component => component.instances)
+    .filter(instance => hasProblem(instance) && !subjects.has(`instance/${instance.id}`) && !lost.some(node => node.name === instance.node));
+  const all = [
+    ...lost.map(node => lostNodeRow(cluster, node, causes.get(node) ?? [])),
+    ...(causes.get(undefined) ?? []).map((alert, index) => alertRow(cluster, alert, index)),
+    ...instances.sort(worstFirst).map(instance => ({ key: `!instance:${instance.id}`, open: `instance:${instance.id}`, kind: instanceKind(instance), name: instance.id, state: instanceWord(instance), text: whyOf(cluster, instance), end: instance.node || 'no node' })),
+  ].filter(row => search(`${row.name} ${row.state} ${row.text} ${row.details?.join(' ')} ${row.end}`)).sort((one, other) => RANK[one.kind] - RANK[other.kind]);
+  const rows = isSearch ? all : all.slice(0, MAX_PROBLEMS);
+  return all.length === 0 ? [] : [
+    { key: 'trouble', title: 'Alerts', text: all.length > rows.length ? `${rows.length} of ${all.length}; search to see the others` : '' },
     ...rows,
   ];
 }
 
-// A click opens the affected object if it has a panel. A loss opens its own panel, where it can be acknowledged.
-function alertRow(alert, index) {
-  const [type] = alert.subject.split('/');
+// A loss stays an entry of its own, because it must be acknowledged.
+function followsFrom(cluster, alert, node) {
+  if (alert.code === 'no_spare_voter') {
+    return cluster.status.members.some(member => member.name === node.name);
+  }
+
+  const isAffected = instance => (alert.subject === `instance/${instance.id}` && (instance.node === node.name || (alert.kind === 'standby' && instance.standby?.node === node.name)))
+    || (alert.code === 'replica_missing' && instance.node === node.name && componentOf(instance) === componentOf({ id: nameOf(alert) }));
+  return !alert.loss && (alert.subject === `node/${node.name}` || [...cluster.components.values()].some(component => component.instances.some(isAffected)));
+}
+
+function lostNodeRow(cluster, node, alerts) {
+  const stranded = (cluster.instancesOf.get(node.name) ?? []).filter(instance => instance.wanted && instance.state === 'unknown');
+  const effects = stranded.map(instance => ({ instance, ...standingOf(cluster, projectOf(cluster, instance)) })).sort((one, other) => RANK[one.kind] - RANK[other.kind]);
+  const describe = ({ instance, kind }) => (kind === 'bad'
+    ? `${labelOf(cluster, instance)} is ${instance.isDown ? whyOf(cluster, instance) : 'not reachable'}.`
+    : `${labelOf(cluster, instance)} keeps running on other nodes.`);
+  const lines = [...new Set(effects.map(describe))];
+  const own = alerts.find(alert => alert.subject === `node/${node.name}`);
+  const others = alerts.filter(alert => alert.subject !== `node/${node.name}`).map(alert => alert.text);
+  const remedies = cluster.mayChange ? stranded.filter(canFailOver).slice(0, MAX_DOWN).map(({ id }) => ({ id, name: labelOf(cluster, { id }) })) : [];
+  const start = Number(own?.sinceMs) ? ` since ${clock(own.sinceMs)}` : '';
   return {
-    key: `alert:${index}`, open: !alert.loss && ['node', 'component', 'instance', 'job'].includes(type) ? `${type}:${nameOf(alert)}` : `notice:${idOf(alert)}`,
+    key: `!node:${node.name}`,
+    open: `node:${node.name}`,
+    kind: effects.some(effect => effect.kind === 'bad') ? 'bad' : 'unknown',
+    name: node.name,
+    state: nodeWord(node),
+    text: `${node.name} has not answered${start}.${stranded.length === 0 ? ' No project depends on it.' : ''}`,
+    details: [
+      ...lines.slice(0, MAX_DOWN),
+      ...(lines.length > MAX_DOWN ? [`${lines.length - MAX_DOWN} more are affected.`] : []),
+      ...others.slice(0, MAX_DOWN),
+      ...(own?.command && remedies.length === 0 ? [`Next: ${own.command}`] : []),
+    ],
+    remedies,
+    end: '',
+  };
+}
+
+// A click opens the affected object if it has a panel. A loss opens its own panel, where it can be acknowledged.
+function alertRow(cluster, alert, index) {
+  const [type] = alert.subject.split('/');
+  const name = type === 'component' ? projectOf(cluster, { id: `${nameOf(alert)}/0` })?.name ?? nameOf(alert) : nameOf(alert);
+  return {
+    key: `alert:${index}`, open: !alert.loss && ['node', 'component', 'instance', 'job'].includes(type) ? `${type}:${name}` : `notice:${idOf(alert)}`,
     kind: alertKind(alert), name: nameOf(alert) || 'more', state: word(alert.code), text: alert.text, details: detailsOf(alert), end: '',
   };
 }
@@ -152,8 +194,8 @@ function pollCurrent(cluster) {
 // The first steps for a new cluster, with their commands.
 function firstSteps(cluster, isSearch) {
   const steps = [
-    ['Run a service', 'pryvd component apply FILE'],
-    ['Import a compose project', 'pryvd component import compose.yaml > FILE'],
+    ['Deploy a compose project', 'pryvd up'],
+    ['Run another service', 'pryvd component apply FILE'],
     ...(cluster.nodes.size === 1 ? [['Add a node', 'pryvd token create']] : []),
   ];
   return cluster.components.size > 0 || isSearch ? [] : [{ key: 'steps', title: 'Next steps', text: '' }, ...steps.map(([name, text]) => ({ key: `step:${name}`, open: '', kind: 'idle', name, state: '', text, end: '' }))];
@@ -179,23 +221,34 @@ function nodeSummary(cluster) {
 const tally = (items, kindOf, wordOf) => [...Map.groupBy(items, wordOf)].sort(([, one], [, other]) => other.length - one.length)
   .map(([state, those]) => h('button', { 'data-search': state, title: `Show what is ${state}` }, mark(kindOf(those[0])), `${those.length.toLocaleString('en')} ${state}`));
 
-function componentRows(cluster, search) {
-  const isBad = component => componentKind(component) === 'bad';
-  return [...cluster.components.values()].sort((one, other) => isBad(other) - isBad(one) || byName(one, other)).map(component => ({
+function projectRows(cluster, search, isSearch) {
+  const projects = [...cluster.components.values()].map(component => ({
     key: `component:${component.name}`,
-    kind: componentKind(component),
+    ...standingOf(cluster, component),
     name: component.name,
-    state: componentWord(component) || `${component.instances.filter(isHealthy).length} of ${component.instances.length}`,
     usage: usageOfInstances(cluster.present.answer, component.instances),
     text: remarkOf(cluster, component),
+    details: sitesOf(cluster, component).slice(0, MAX_SITES).map(site => site.url),
     end: `v${component.version}`,
-  })).filter(row => search(`${row.name} ${row.state} ${row.text}`));
+  })).filter(row => search(`${row.name} ${row.state} ${row.text} ${row.details.join(' ')}`)).sort((one, other) => (other.kind === 'bad') - (one.kind === 'bad') || byName(one, other));
+  return [
+    ...problems(cluster, search, isSearch),
+    ...underWay(cluster, search),
+    ...(projects.length > 0 ? [{ key: 'projects', title: 'Projects', usage: ['Cores', 'Memory'], text: '' }, ...projects] : []),
+    ...ended(cluster, search),
+    ...firstSteps(cluster, isSearch),
+  ];
+}
+
+function pollProjects(cluster) {
+  pollCurrent(cluster);
+  cluster.traffic.seek('');
 }
 
 function remarkOf(cluster, component) {
   const update = updateOf(component).text;
-  const remarks = component.instances.filter(instance => hasProblem(instance) || roleOf(instance)).sort(worstFirst).slice(0, 3).map(instance => remarkOn(instance, whyOf(cluster, instance)));
-  return (update && !component.instances.some(instance => instance.isDown) ? [update, obstacleOf(component)].filter(Boolean) : remarks).join(', ') || nodesOf(component);
+  const remarks = component.instances.filter(instance => hasProblem(instance) || roleOf(instance)).sort(worstFirst).slice(0, 3).map(instance => remarkOn(cluster, instance));
+  return (update && !component.instances.some(instance => instance.isDown) ? [update, obstacleOf(component)].filter(Boolean) : [...new Set(remarks)]).join(', ') || nodesOf(component);
 }
 
 function nodesOf(component) {
@@ -203,7 +256,18 @@ function nodesOf(component) {
   return nodes.length === 0 ? '' : `on ${nodes.length > MAX_LISTED_NODES ? count(nodes.length, 'node') : nodes.join(', ')}`;
 }
 
-const remarkOn = (instance, why) => (instance.isDown ? `${instance.id} is ${why}` : `${instance.id}${isHealthy(instance) ? ' is' : ` ${instanceWord(instance)}`}${roleOf(instance)}${hasProblem(instance) && why ? `: ${why}` : ''}`);
+function remarkOn(cluster, instance) {
+  const [label, why] = [labelOf(cluster, instance), whyOf(cluster, instance)];
+  if (isHealthy(instance)) {
+    return `the primary of ${label} is on ${instance.node}`;
+  }
+
+  if (instance.isDown) {
+    return `${label} is ${why}`;
+  }
+
+  return instance.state === 'unknown' ? `${label} on ${instance.node} does not answer` : `${label} ${instanceWord(instance)}${roleOf(instance)}${hasProblem(instance) && why ? `: ${why}` : ''}`;
+}
 
 // Lists all instances that have users; with a search, the users whose name starts with the text.
 function userRows(cluster, search, isSearch) {
