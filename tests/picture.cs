@@ -9,7 +9,7 @@ using PuppeteerSharp;
 // make picture: takes a browser screenshot of a 'pryvd dev' cluster that runs the application in picture.yaml.
 // dotnet run tests/picture.cs -- PROGRAM FILE
 const string browserPath = "/usr/bin/chromium";
-const string view = "components/db";
+const string view = "components/shop";
 const int patience = 120_000;
 var (program, file) = (Path.GetFullPath(args[0]), Path.GetFullPath(args[1]));
 var data = Directory.CreateTempSubdirectory("pryvd-picture-").FullName;
@@ -33,7 +33,7 @@ try
     await CommandAsync(["component", "apply", .. files, "--yes", "--socket", socket]);
     await CommandAsync("backup", "setup", $"{data}/backups", "--socket", socket);
     await CommandAsync("backup", "create", "--socket", socket);
-    await CommandAsync("backup", "verify", "db/0", "--socket", socket);
+    await CommandAsync("backup", "verify", "shop", "--socket", socket);
 
     await using var browser = await Puppeteer.LaunchAsync(
         new LaunchOptions
@@ -42,7 +42,7 @@ try
             DefaultViewport = new ViewPortOptions
             {
                 Width = 1240,
-                Height = 440,
+                Height = 520,
                 DeviceScaleFactor = 1.5,
             },
             Args =
