@@ -65,6 +65,15 @@ public sealed class LocalImageTests(ITestOutputHelper output) : ClusterTest(outp
             TimeSpan.FromMinutes(1),
             TimeSpan.FromSeconds(1)
         );
+
+        // Debian's podman prunes the images without a name at each boot.
+        await Until.Holds("no node would lose the image", () =>
+            Task.FromResult(
+                engines.TrueForAll(engine =>
+                    engine.Run("images", "-q", "-f", "label=app=shop", "-f", "dangling=true").Trim() == ""
+                )
+            )
+        );
     }
 
     private async Task<List<ContainerEngine>> StartAsync(int nodes = 1)

@@ -18,6 +18,8 @@ internal sealed class NodeImages(string? enginePath)
 
     private const int MaxErrorLength = 300;
 
+    private const int TagDigits = 12;
+
     internal const UnixFileMode FolderMode = (UnixFileMode)0b111_101_101;
 
     private const string NoSpace = "no space left on device";
@@ -65,6 +67,11 @@ internal sealed class NodeImages(string? enginePath)
             var existing = engine.Find($"/images/{spec.Image!.Id}/json");
             var image = existing ?? LoadArchive(engine, archive, spec.Image);
             RequireArchitecture(image, spec.Image);
+            if (existing is null && !OwnedImages.TagsOf(image).Any())
+            {
+                Tag(engine, image.GetProperty("Id").GetString()!);
+            }
+
             var (id, config) = (image.GetProperty("Id").GetString()!, image.GetProperty("Config"));
             var (user, group) = ImageUser.Find(engine, id, spec.UserAndGroup ?? Text(config, "User"));
             return new ImageInfo(id, user, group, Names(config, "Volumes"), Strings(config, "Env"), existing is null);
@@ -282,6 +289,16 @@ internal sealed class NodeImages(string? enginePath)
                 );
             }
         }
+    }
+
+    /// <summary>
+    /// An unused image without a name would be pruned. Debian's podman does that at each boot, and the instances would then wait
+    /// for their images to be loaded again.
+    /// </summary>
+    private static void Tag(Engine engine, string id)
+    {
+        using var answer = engine.Send("POST", $"/images/{id}/tag?repo=localhost/pryvd&tag={id[^TagDigits..]}");
+        answer.EnsureSuccess();
     }
 
     private static JsonElement LoadArchive(Engine engine, string archive, ImageSpec image)

@@ -159,7 +159,7 @@ internal sealed class OwnedImages(AgentPaths paths)
 
     private static string Digits(string id) => id[(id.IndexOf(':', StringComparison.Ordinal) + 1)..];
 
-    private static IEnumerable<string> TagsOf(JsonElement image) =>
+    public static IEnumerable<string> TagsOf(JsonElement image) =>
         image.TryGetProperty("RepoTags", out var tags) && tags.ValueKind == JsonValueKind.Array
             ? tags.EnumerateArray().Select(tag => tag.GetString()!).Where(tag => tag != "<none>:<none>")
             : [];

@@ -7,13 +7,14 @@ using Pryvd.Guard.Native;
 using Pryvd.Hosting;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Projects;
 using Pryvd.Planning;
 
 namespace Pryvd.Agent.Runner;
 
 /// <summary>
-/// Keeps this node ready to run the instances whose standbys it stores. It loads their images in advance, and reports a warning
-/// if something would block an automatic failover.
+/// Keeps this node ready to run the instances that are likely to move to it. It loads their images in advance, and reports a
+/// warning if something would block the failover to a standby.
 /// </summary>
 internal sealed class FailoverPreparer(AgentContext context)
 {
@@ -40,6 +41,7 @@ internal sealed class FailoverPreparer(AgentContext context)
         // Installing a version again would replace files that a local instance uses, so those versions are left to the agent.
         var inUse = state.Running.Assignments.On(context.Self.Node).SelectMany(ContainersOf).Select(VersionKey.For);
         var wanted = standbys
+            .Concat(FindMovableOwners(state.Running))
             .SelectMany(ContainersOf)
             .ExceptBy(inUse, VersionKey.For)
             .ToDictionary(VersionKey.For, part => part.Spec);
@@ -54,6 +56,21 @@ internal sealed class FailoverPreparer(AgentContext context)
             }
         }
     }
+
+    /// <summary>
+    /// Returns the main instances of the projects whose databases or web servers run here, if they can move without a standby.
+    /// Such an instance is down until its new node has the images.
+    /// </summary>
+    private IEnumerable<Assignment> FindMovableOwners(ComponentTables running) =>
+        running
+            .Assignments.On(context.Self.Node)
+            .Select(member => Project.NameOf(running, member.Instance.Component))
+            .Distinct()
+            .SelectMany(running.Assignments.ForComponent)
+            .Where(main =>
+                main.Spec is { Exclusive: true, MayRunElsewhere: true }
+                && running.Components.GetValueOrDefault(main.Instance.Component) is { Update.IsTrial: false }
+            );
 
     /// <summary>Returns an error message, or null if the image is loaded.</summary>
     private async Task<string?> LoadAsync(VersionKey key, ComponentSpec spec, CancellationToken cancel)
