@@ -82,6 +82,8 @@ namespace Pryv.V1
 
     public sealed partial class CreateCloneRequest : IIdentifiedRequest;
 
+    public sealed partial class NamespaceCopyRequest : IIdentifiedRequest;
+
     public sealed partial class PutNamespaceRequest : IIdentifiedRequest;
 
     public sealed partial class DeleteNamespaceRequest : IIdentifiedRequest;

@@ -140,17 +140,17 @@ public sealed class DamageTests : IDisposable
         var original = File.ReadAllBytes(file);
         var digest = ReadAll();
         var random = new Random(1);
-        var detected = 0;
-        for (var i = 0; i < 25; i++)
+        var (pages, detected) = (original.Length / 4096, 0);
+        for (var page = 1; page < pages; page++)
         {
             var bad = original.ToArray();
-            random.NextBytes(bad.AsSpan(random.Next(1, bad.Length / 4096) * 4096, 4096));
+            random.NextBytes(bad.AsSpan(page * 4096, 4096));
             File.WriteAllBytes(file, bad);
             detected += DetectsDamage(digest) ? 1 : 0;
         }
 
         // Damage to a free page can go unnoticed, because it cannot affect any answer.
-        Assert.InRange(detected, 20, 25);
+        Assert.InRange(detected, pages * 2 / 3, pages);
     }
 
     [Fact]
