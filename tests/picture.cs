@@ -34,6 +34,7 @@ try
     await CommandAsync("backup", "setup", $"{data}/backups", "--socket", socket);
     await CommandAsync("backup", "create", "--socket", socket);
     await CommandAsync("backup", "verify", "shop", "--socket", socket);
+    await CommandAsync("backup", "verify", "blog", "--socket", socket);
 
     await using var browser = await Puppeteer.LaunchAsync(
         new LaunchOptions
@@ -42,7 +43,7 @@ try
             DefaultViewport = new ViewPortOptions
             {
                 Width = 1240,
-                Height = 520,
+                Height = 560,
                 DeviceScaleFactor = 1.5,
             },
             Args =
