@@ -88,7 +88,10 @@ public sealed class BtrfsChangeTests
             var started = Stopwatch.GetTimestamp();
             do
             {
-                Assert.True(Stopwatch.GetElapsedTime(started) < TimeSpan.FromMinutes(2), "the syncs never recorded all change times");
+                Assert.True(
+                    Stopwatch.GetElapsedTime(started) < TimeSpan.FromMinutes(2),
+                    "the syncs never recorded all change times"
+                );
                 await lab.RoundAsync();
             } while (!Pryvd.Snapshots.ManifestFile.Load(lab.State.ManifestFile, "boot")!.Root.HasAllChangeTimes());
             await lab.RoundAsync();
