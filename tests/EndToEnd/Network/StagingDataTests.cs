@@ -84,6 +84,7 @@ public sealed class StagingDataTests(ITestOutputHelper output) : NetworkTest(out
             StringComparison.Ordinal
         );
         (await Nodes[0].Cli("cp", $"{Local}/up", "shop/db:/none/below")).Refused(4, "has no folder /none/");
+        (await Nodes[0].Cli("cp", $"{Local}/up", "shop/db:/srv/data/customers")).Refused(1, "is a file");
     }
 
     /// <returns>The node that the project has left.</returns>

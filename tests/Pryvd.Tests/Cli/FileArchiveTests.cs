@@ -61,6 +61,30 @@ public sealed class FileArchiveTests : IDisposable
         Assert.Equal(["name/pipe"], _skipped);
     }
 
+    [Fact]
+    public async Task The_destination_never_becomes_a_link()
+    {
+        await Assert.ThrowsAsync<InvalidDataException>(() =>
+            UnpackAsync(new GnuTarEntry(TarEntryType.SymbolicLink, "name") { LinkName = "/" })
+        );
+
+        Assert.Empty(Directory.GetFileSystemEntries(_folder));
+    }
+
+    [Fact]
+    public async Task A_failed_download_keeps_the_existing_file()
+    {
+        await File.WriteAllTextAsync($"{_folder}/file", "kept");
+        var pipe = new System.IO.Pipelines.Pipe();
+        await pipe.Writer.CompleteAsync(new IOException("cut off"));
+
+        await Assert.ThrowsAsync<IOException>(() =>
+            Archive.WriteAsync(pipe.Reader.AsStream(), $"{_folder}/file", UnixFileMode.UserRead, default)
+        );
+
+        Assert.Equal("kept", await File.ReadAllTextAsync(Assert.Single(Directory.GetFileSystemEntries(_folder))));
+    }
+
     private async Task UnpackAsync(params TarEntry[] entries)
     {
         using var tar = new MemoryStream();

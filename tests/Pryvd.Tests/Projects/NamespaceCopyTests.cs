@@ -49,6 +49,11 @@ public sealed class NamespaceCopyTests
     [InlineData(ProjectShape.Replicated, ProjectShape.Database, "another layout")]
     [InlineData(Hooked, ProjectShape.Uploads, "lacks the 'anonymize' hook")]
     [InlineData($"{ProjectShape.Replicated}, {Hooked}", $"{ProjectShape.Replicated}, {Hooked}", "Move the hook")]
+    [InlineData(
+        ProjectShape.Uploads,
+        $"{ProjectShape.Uploads}, job: {{ image: web, run: once, hooks: {{ anonymize: [scrub] }} }}",
+        "keeps running"
+    )]
     [InlineData(ProjectShape.Stateless, ProjectShape.Stateless, "has no data")]
     public void A_copy_that_would_not_work_is_refused(string production, string staging, string reason) =>
         AssertRefused(reason, () => Parse(ProjectShape.FileOf(production), ProjectShape.FileOf(staging)));

@@ -62,6 +62,9 @@ internal sealed class FileArchive(Action<string> reportSkipped, CancellationToke
                 case TarEntryType.RegularFile or TarEntryType.V7RegularFile:
                     await WriteAsync(entry.DataStream ?? Stream.Null, path, entry.Mode, entry.ModificationTime);
                     break;
+                case TarEntryType.SymbolicLink when path == target:
+                    // The next copy to this destination would follow the link.
+                    throw new InvalidDataException($"'{entry.Name}' is a link; copy its target {entry.LinkName} instead");
                 case TarEntryType.SymbolicLink:
                     File.Delete(path);
                     File.CreateSymbolicLink(path, entry.LinkName);
@@ -82,7 +85,7 @@ internal sealed class FileArchive(Action<string> reportSkipped, CancellationToke
         await input.CopyToAsync(Stream.Null, cancel);
     }
 
-    /// <summary>Replaces a file, or the link in its place.</summary>
+    /// <summary>Replaces a file, or the link in its place, once all content has arrived.</summary>
     public async Task WriteAsync(Stream content, string path, UnixFileMode mode, DateTimeOffset written)
     {
         var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
@@ -91,14 +94,27 @@ internal sealed class FileArchive(Action<string> reportSkipped, CancellationToke
             options.UnixCreateMode = mode & Permissions;
         }
 
-        File.Delete(path);
-        await using (var file = new FileStream(path, options))
+        var partial = Path.Combine(Path.GetDirectoryName(path)!, $".pryvd-{Path.GetRandomFileName()}");
+        try
         {
-            await content.CopyToAsync(file, cancel);
-            Count(file.Position);
-        }
+            await using (var file = new FileStream(partial, options))
+            {
+                await content.CopyToAsync(file, cancel);
+                Count(file.Position);
+            }
 
-        File.SetLastWriteTimeUtc(path, written.UtcDateTime);
+            File.SetLastWriteTimeUtc(partial, written.UtcDateTime);
+            if (IsLink(path))
+            {
+                File.Delete(path);
+            }
+
+            File.Move(partial, path, overwrite: true);
+        }
+        finally
+        {
+            File.Delete(partial);
+        }
     }
 
     private static bool IsLink(string path) => new FileInfo(path).LinkTarget is not null;

@@ -12,8 +12,8 @@ namespace Pryvd.Cli.Client;
 /// <param name="user">The user in the service, or empty for its own.</param>
 internal sealed class FileTransfer(Call call, string service, string user)
 {
-    /// <summary>Exits with 0 if the destination is a folder, and with 1 if only its parent is.</summary>
-    private const string FindFolder = "test -d \"$0\" && exit 0; test -d \"$1\" && exit 1; exit 2";
+    /// <summary>Exits with 0 if the destination is a folder, with 3 if it is something else, and with 1 if only its parent exists.</summary>
+    private const string FindFolder = "test -d \"$0\" && exit 0; test -e \"$0\" && exit 3; test -d \"$1\" && exit 1; exit 2";
 
     private static readonly int[] NotFoundExitCodes = [126, 127];
 
@@ -36,7 +36,11 @@ internal sealed class FileTransfer(Call call, string service, string user)
         {
             (folder, name) = (destination, Path.GetFileName(source) == "." ? "" : Path.GetFileName(full));
         }
-        else if (found != 1 || destination.EndsWith('/'))
+        else if (found == 3 && Directory.Exists(full))
+        {
+            throw CliException.Failed($"{Visible.Sanitize(destination)} is a file, and a folder cannot replace it.");
+        }
+        else if (found is not (1 or 3) || destination.EndsWith('/'))
         {
             var missing = $"{service} has no folder {(found == 1 ? destination : folder)}";
             throw new CliException(ExitCode.NotFound, $"{Visible.Sanitize(missing)}.", "create it first with 'pryvd exec'");
@@ -89,7 +93,8 @@ internal sealed class FileTransfer(Call call, string service, string user)
                         (UnixFileMode)header.Mode,
                         DateTimeOffset.FromUnixTimeMilliseconds(header.WrittenMs)
                     )
-                    : Archive.UnpackAsync(input, header.Root, target)
+                    : Archive.UnpackAsync(input, header.Root, target),
+            forwardsFailure: true
         );
         return target;
     }
@@ -133,13 +138,19 @@ internal sealed class FileTransfer(Call call, string service, string user)
     }
 
     /// <summary>Streams the output of one function into another. If both fail, the cause is thrown instead of its effect.</summary>
-    private static async Task ConnectAsync(Func<Stream, Task> produce, Func<Stream, Task> consume)
+    /// <param name="forwardsFailure">Whether the consumer needs to learn of a failure, because its input may end anywhere.</param>
+    private static async Task ConnectAsync(Func<Stream, Task> produce, Func<Stream, Task> consume, bool forwardsFailure = false)
     {
         var pipe = new Pipe();
         var consuming = ConsumeAsync();
         try
         {
             await produce(pipe.Writer.AsStream(leaveOpen: true));
+        }
+        catch (Exception failure) when (forwardsFailure)
+        {
+            await pipe.Writer.CompleteAsync(failure);
+            throw;
         }
         finally
         {

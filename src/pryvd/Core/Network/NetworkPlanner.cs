@@ -1,6 +1,7 @@
 using System.Globalization;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Namespaces;
 using Pryvd.Model.Networking;
 using Pryvd.Model.Projects;
 
@@ -339,14 +340,16 @@ public sealed class NetworkPlanner
 
     /// <summary>
     /// Forwards each port with <see cref="PortExposure.AllNodes"/> to one serving instance, unless this node has one itself or uses
-    /// the number for another component. Of several components with one number, the oldest gets the connections.
+    /// the number for another component. Of several components with one number, the oldest gets the connections. A namespace
+    /// must not take a port on production's nodes, and nothing may take the peer port.
     /// </summary>
     private void AddForwardedPorts(Ipv4 own)
     {
         var ports =
             from component in _state.Running.Components.Values
             from port in component.Spec.Ports
-            where port.Exposure == PortExposure.AllNodes
+            where port.Exposure == PortExposure.AllNodes && !NamespaceName.IsQualified(component.Name)
+            where _state.Nodes.Find(_local.Node)?.Address.EndsWith($":{port.Fixed}", StringComparison.Ordinal) != true
             orderby component.Created
             select (Component: component.Name, port.Name, Number: port.Fixed!.Value);
         foreach (var (component, name, number) in ports.DistinctBy(port => port.Number))

@@ -8,13 +8,18 @@ public static class CopiedData
     /// <summary>The key in <see cref="ClusterState.Backups"/> that records a copy. A purge of either component removes it.</summary>
     public static string KeyOf(string origin, string target) => $"copied/{origin}/{target}";
 
-    /// <summary>Returns the instances that once got the data of an instance. Their older copies may still have that data.</summary>
+    /// <summary>Returns the instances that once got the data of an instance, also through another copy. Their older copies may still have that data.</summary>
     public static IEnumerable<InstanceId> InstancesFrom(ClusterState state, InstanceId origin)
     {
-        var prefix = KeyOf(origin.Component, "");
-        return state
-            .Backups.Keys.Where(key => key.StartsWith(prefix, StringComparison.Ordinal))
-            .Select(key => new InstanceId(key[prefix.Length..], origin.Ordinal));
+        List<string> found = [origin.Component];
+        for (var next = 0; next < found.Count; next++)
+        {
+            var prefix = KeyOf(found[next], "");
+            var targets = state.Backups.Keys.Where(key => key.StartsWith(prefix, StringComparison.Ordinal));
+            found.AddRange([.. targets.Select(key => key[prefix.Length..]).Except(found)]);
+        }
+
+        return found.Skip(1).Select(component => new InstanceId(component, origin.Ordinal));
     }
 
     /// <summary>Whether the 'anonymize' hook of a spec can ever run. The default namespace receives no copies.</summary>

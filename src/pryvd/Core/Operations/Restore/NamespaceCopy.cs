@@ -80,6 +80,14 @@ internal sealed class NamespaceCopy
             var message =
                 $"{_to.Name} has no '{HookNames.Anonymize}' hook, so it gets all personal data and passwords unchanged.";
             completed.Warnings.Add(RestorePlanner.Notice(RestoreCodes.NotAnonymized, "", message));
+            return completed;
+        }
+
+        var hooked = Project.MemberSpecsOf(_to).Where(member => member.Hooks.ContainsKey(HookNames.Anonymize)).ToList();
+        foreach (var origin in Origins.Where(origin => hooked.TrueForAll(member => member.Name != TargetOf(origin).Component)))
+        {
+            var message = $"The '{HookNames.Anonymize}' hook does not cover the data of {origin}, which is copied unchanged.";
+            completed.Warnings.Add(RestorePlanner.Notice(RestoreCodes.NotAnonymized, $"{origin}", message));
         }
 
         return completed;
@@ -165,6 +173,24 @@ internal sealed class NamespaceCopy
         if (HasHook(_from) && !HasHook(_to))
         {
             return $"{_to.Name} lacks the '{HookNames.Anonymize}' hook of {_from.Name}. Deploy a version with the hook there first";
+        }
+
+        var whole = _to.WithAllParts();
+        if (whole.Hooks.GetValueOrDefault(HookNames.Anonymize) is not { } hook)
+        {
+            return null;
+        }
+
+        var owner = whole.Parts.FirstOrDefault(part => part.Name == hook.Part);
+        if (RunOnce.AppliesTo(owner ?? (ProcessSpec)whole) || owner?.Schedule is not null)
+        {
+            return $"the '{HookNames.Anonymize}' hook needs a service that keeps running. Move the hook to the database";
+        }
+
+        if (whole.Ports.FirstOrDefault(port => port.IsPublic && port.Part == hook.Part) is { } open)
+        {
+            return $"the port {open.Name} of {_to.Name} would be public before the '{HookNames.Anonymize}' hook has run. Do not publish "
+                + "it there, or give the namespace a domain";
         }
 
         // The other services do not wait for the hook of a service in another data folder, but they cannot reach a database.
