@@ -39,6 +39,8 @@ ARCHIVE_DELAY = 60
 BAD_VERSION = 30
 # The time in which the shop's five containers must stop and start on a busy host.
 RESTART = 45
+# One switchover and one move of the shop, on a busy host.
+ROLL = 60
 
 
 @dataclasses.dataclass(frozen=True)
@@ -187,7 +189,7 @@ class Story(OnMachines):
                 rebooted += self.stage.provider.complete_reboots()
             roll.result()
         self.assertCountEqual([machine.name for machine in self.stage.machines], rebooted)
-        return Allowed(failures_for=3 * RESTART)
+        return Allowed(failures_for=ROLL)
 
     def failing_daemons(self) -> Allowed:
         """Two daemons hang, then all crash, and then all stay stopped. The machines and their network are fine."""
