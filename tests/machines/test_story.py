@@ -26,8 +26,8 @@ from story.team import Team
 
 STEPS = ["upgrade", "network_outage", "replicas", "failing_orders", "rehearsal", "network_outage", "reboots", "staging", "key_rotation",
          "dropped_table", "failing_daemons", "deploy_with_previews", "pulled_plug", "pulled_plug", "pulled_plug", "replacement", "loss_of_all_machines"]
-# CI has no time for the failing daemons, the previews and every machine's plug.
-SHORT_STEPS = ["upgrade", "network_outage", "replicas", "deploy", "failing_orders", "rehearsal", "network_outage", "reboots", "staging",
+# CI has no time for the rehearsal, the failing daemons, the previews and every machine's plug.
+SHORT_STEPS = ["upgrade", "network_outage", "replicas", "deploy", "failing_orders", "network_outage", "reboots", "staging",
                "key_rotation", "dropped_table", "pulled_plug", "replacement", "loss_of_all_machines"]
 
 # All times are in seconds.
