@@ -111,6 +111,7 @@ public sealed class BackupCatalogTests : IDisposable
                     }
                 );
                 Assert.NotNull((await saving.RunAsync(default)).Saved);
+                await AwaitNextSecondAsync();
             }
 
             await FetchAsync((await new BackupCatalog(Open()).ListAsync(default))[0].Id);
@@ -784,6 +785,16 @@ public sealed class BackupCatalogTests : IDisposable
         SaveAsync(subject, before, paths, Cluster);
 
     private async Task<StoredBackup> SaveAsync(string subject, Action before, string[] paths, string cluster)
+    {
+        var saved = await SaveNowAsync(subject, before, paths, cluster);
+        await AwaitNextSecondAsync();
+        return saved;
+    }
+
+    /// <summary>Backups are dated in whole seconds, and with the cheap key of these tests two can fall into one.</summary>
+    private static Task AwaitNextSecondAsync() => Task.Delay(1_020 - DateTime.UtcNow.Millisecond);
+
+    private async Task<StoredBackup> SaveNowAsync(string subject, Action before, string[] paths, string cluster)
     {
         var request = new BackupTaskSpec
         {

@@ -241,6 +241,13 @@ internal sealed class DataChecker(DataRun run)
             return false;
         }
 
+        // A machine that was shut down with newer data than its standby is awaited.
+        var reported = run.Cluster.Leader?.LeaderLoop.Input?.StandbyOf(assignment);
+        if (CleanShutdown.LacksLastWrites(run.State, assignment, reported))
+        {
+            return false;
+        }
+
         // A new leader measures the silence of a node from the start of its own term.
         var standbyNode = run.MachineOf(assignment.Standby.Value);
         return run.IsWanted(assignment.Instance)
