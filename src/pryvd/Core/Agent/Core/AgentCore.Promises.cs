@@ -17,7 +17,7 @@ public sealed partial class AgentCore
     private PromiserList? _promisers;
     private PromiserState? _promiserState;
 
-    /// <summary>What the guard was last told. Null if the guard may have changed since.</summary>
+    /// <summary>The inputs of the settings last sent to the guard. Null if the guard may have restarted.</summary>
     private PromiseInputs? _sentPromiseInputs;
     private bool _isSettingPromises;
     private long _promiseRetryAtMs;

@@ -3,7 +3,7 @@ using Pryvd.Model.Projects;
 
 namespace Pryvd.Model.Postgres;
 
-/// <summary>What a plan says about the PostgreSQL services of a project.</summary>
+/// <summary>Builds the notes on a project's PostgreSQL services that a deploy plan shows.</summary>
 public static class PostgresNotes
 {
     /// <param name="spec">The new spec in its stored form.</param>
