@@ -111,7 +111,6 @@ public sealed class BackupCatalogTests : IDisposable
                     }
                 );
                 Assert.NotNull((await saving.RunAsync(default)).Saved);
-                await AwaitNextSecondAsync();
             }
 
             await FetchAsync((await new BackupCatalog(Open()).ListAsync(default))[0].Id);
@@ -121,6 +120,32 @@ public sealed class BackupCatalogTests : IDisposable
         {
             await RunAsync(_folder.Path, "umount disk");
         }
+    }
+
+    [ResticFact]
+    public async Task Backups_of_one_second_are_listed_newest_first_and_dated_by_that_second()
+    {
+        await PrepareAsync();
+        await ShellAsync("echo one >one");
+        var second = new DateTimeOffset(2026, 1, 2, 3, 4, 5, TimeSpan.Zero);
+        var request = new BackupTaskSpec
+        {
+            Action = BackupTaskSpec.Save,
+            Subject = "core/1",
+            Tags = StoredBackup.TagsOf(Cluster, "n1", 7),
+            Paths = ["."],
+        };
+        List<string> newestFirst = [];
+        foreach (var milliseconds in new[] { 0, 7, 60, 500, 999 })
+        {
+            var writer = new BackupWriter(Open(), _progress.Add) { Now = () => second.AddMilliseconds(milliseconds) };
+            newestFirst.Insert(0, (await writer.RunAsync(request, Home, null, default)).Copy[..8]);
+        }
+
+        var listed = await new BackupCatalog(Open()).ListAsync(default);
+
+        Assert.Equal(newestFirst, listed.Select(backup => backup.ShortId));
+        Assert.All(listed, backup => Assert.Equal(second, backup.Time));
     }
 
     /// <summary>The server deletes nothing and reports success.</summary>
@@ -785,16 +810,6 @@ public sealed class BackupCatalogTests : IDisposable
         SaveAsync(subject, before, paths, Cluster);
 
     private async Task<StoredBackup> SaveAsync(string subject, Action before, string[] paths, string cluster)
-    {
-        var saved = await SaveNowAsync(subject, before, paths, cluster);
-        await AwaitNextSecondAsync();
-        return saved;
-    }
-
-    /// <summary>Backups are dated in whole seconds, and with the cheap key of these tests two can fall into one.</summary>
-    private static Task AwaitNextSecondAsync() => Task.Delay(1_020 - DateTime.UtcNow.Millisecond);
-
-    private async Task<StoredBackup> SaveNowAsync(string subject, Action before, string[] paths, string cluster)
     {
         var request = new BackupTaskSpec
         {

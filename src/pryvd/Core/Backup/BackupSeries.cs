@@ -27,8 +27,8 @@ internal sealed class BackupSeries
     {
         _rules = rules;
 
-        // Sort by id as well, so that the order is deterministic. Backup times have a resolution of one second and can be equal.
-        var ordered = copies.OrderBy(copy => copy.Time).ThenBy(copy => copy.Id, StringComparer.Ordinal);
+        // Sort by id as well, so that the order is deterministic. Backups from before 0.7 are dated in whole seconds.
+        var ordered = copies.OrderBy(copy => (copy.Time, copy.Millisecond)).ThenBy(copy => copy.Id, StringComparer.Ordinal);
         Newest = ordered.Last();
         NewestConsistent = ordered.LastOrDefault(copy => copy.IsPointInTime != false);
         _entries =

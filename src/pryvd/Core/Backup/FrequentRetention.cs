@@ -18,7 +18,9 @@ public static class FrequentRetention
     {
         foreach (var series in copies.GroupBy(copy => copy.Subject))
         {
-            var newest = series.Where(copy => copy is { IsIncomplete: false, IsPointInTime: not false }).MaxBy(copy => copy.Time);
+            var newest = series
+                .Where(copy => copy is { IsIncomplete: false, IsPointInTime: not false })
+                .MaxBy(copy => (copy.Time, copy.Millisecond));
             long? previousHour = null;
             foreach (
                 var copy in series

@@ -39,6 +39,9 @@ public sealed record StoredBackup(
     /// </summary>
     public const string IncompletePrefix = "incomplete:";
 
+    /// <summary>The fraction that <see cref="Time"/> lacks, because users name whole seconds. It orders the backups of one second.</summary>
+    public int Millisecond { get; init; }
+
     /// <summary>
     /// Whether unreadable files are missing from the backup. Such a backup is restored only when requested by id.
     /// </summary>
@@ -177,7 +180,7 @@ public sealed record StoredBackup(
                         LogVersions = ArchivedLog.VersionsAfter(logs, backup),
                     }
                 )
-                .OrderByDescending(copy => copy.Time),
+                .OrderByDescending(copy => (copy.Time, copy.Millisecond)),
         ];
     }
 
@@ -220,6 +223,7 @@ public sealed record StoredBackup(
     private static StoredBackup? Read(JsonElement item)
     {
         var tags = TagsIn(item);
+        var time = item.GetProperty("time").GetDateTimeOffset();
         return Tag(tags, ClusterTag) is not { } cluster
             ? null
             : new StoredBackup(
@@ -228,10 +232,11 @@ public sealed record StoredBackup(
                 cluster,
                 Tag(tags, NodeTag) ?? "",
                 Number(tags, GenerationTag) ?? 0,
-                item.GetProperty("time").GetDateTimeOffset(),
+                time.AddMilliseconds(-time.Millisecond),
                 Number(tags, SizeTag)
             )
             {
+                Millisecond = time.Millisecond,
                 IsAfterDeploy = tags.Contains(AfterDeployTag),
                 IsFrequent = tags.Contains(FrequentTag),
                 Version = DeployedVersion.Parse(Tag(tags, DeployedVersion.TagPrefix))?.Number ?? 0,

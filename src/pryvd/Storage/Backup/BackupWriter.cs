@@ -34,7 +34,7 @@ internal sealed class BackupWriter(Repository repository, Action<string> report)
     /// <exception cref="ResticException">No complete backup was stored.</exception>
     public async Task<SavedResult> RunAsync(BackupTaskSpec task, string folder, string? parentId, CancellationToken cancel)
     {
-        var time = Restic.FormatTime(task.DataTimeMs > 0 ? DateTimeOffset.FromUnixTimeMilliseconds(task.DataTimeMs) : Now());
+        var time = FormatExactTime(task.DataTimeMs > 0 ? DateTimeOffset.FromUnixTimeMilliseconds(task.DataTimeMs) : Now());
         var host = StoredBackup.HostOf(task.Subject, repository.Environment[Repository.KeyVariable]);
         var tags = string.Join(
             ',',
@@ -99,7 +99,7 @@ internal sealed class BackupWriter(Repository repository, Action<string> report)
             .Where(copy =>
                 copy.Subject == task.Subject && task.Tags.Contains(StoredBackup.TagOf(copy.Cluster)) && !copy.IsIncomplete
             )
-            .ToLookup(copy => Restic.FormatTime(copy.Time) == time);
+            .ToLookup(copy => FormatExactTime(copy.Time.AddMilliseconds(copy.Millisecond)) == time);
         foreach (var aborted in copies[true])
         {
             await ForgetAsync(aborted.Id, CancellationToken.None);
@@ -107,6 +107,8 @@ internal sealed class BackupWriter(Repository repository, Action<string> report)
 
         return copies[false].FirstOrDefault();
     }
+
+    private static string FormatExactTime(DateTimeOffset time) => $"{Restic.FormatTime(time)}.{time.Millisecond:D3}";
 
     private SavedResult Result()
     {
