@@ -143,7 +143,7 @@ def close_gap(shop: Shop) -> None:
     until("a new backup", lambda: newest(shop, "backup") > backup)
     until("the end of the alert", lambda: not shop.has_alert("backup_failed"))
     plan = attempt(*shop.any.command("component", "restore", "shop/db", "--at", utc(lost)))
-    assert "has a gap at that time" in plan.stdout + plan.stderr, plan
+    assert "does not cover that time" in plan.stdout + plan.stderr, plan
     shop.query("create table after_gap ()")
     with clone_at(shop, pass_second()) as ask:
         assert ask("select count(*) from after_gap") == ["0"]

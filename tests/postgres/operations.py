@@ -110,7 +110,7 @@ def upgrade(shop: Shop) -> None:
         assert refusal.returncode == 5, refusal
     [name], [copy] = re.findall(r"Add (\w+) with", refusal.stderr), re.findall(r"2\. (pryvd .*)", refusal.stderr)
 
-    application, new = shop.others, {"name": name, "image": image, "volume": volume}
+    application, new = shop.others, {"name": name, "image": image, "volume": volume, "work_mem": "5MB"}
     shop.volumes.append(f"{name}data")
     shop.others = DATABASE.format_map(shop.values | new)
     shop.history.writing.clear()

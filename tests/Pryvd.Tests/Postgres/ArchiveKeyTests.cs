@@ -1,6 +1,7 @@
 using Grpc.Core;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Jobs;
 using Pryvd.Model.Postgres;
 using Pryvd.Model.Projects;
 using Pryvd.Operations;
@@ -26,6 +27,28 @@ public sealed class ArchiveKeyTests
 
         _cluster.Deploy(Plain);
         Assert.False(BackupJob.ArchivesLog(_cluster.State, _cluster.Primary));
+    }
+
+    [Theory]
+    [InlineData(1, 1)]
+    [InlineData(2, 5)]
+    [InlineData(4, 60)]
+    [InlineData(9, 60)]
+    public void A_failed_first_backup_is_retried_soon_and_then_less_often(int failures, int minutes)
+    {
+        SetUpBackups();
+        _cluster.Deploy(Archived);
+        var startedMs = Make.StartMs + 86_400_000;
+        var failed = BackupJob.Create(_cluster.State, ["shop.db/0"]) with { State = JobState.Failed, StartedMs = startedMs };
+        var state = _cluster.State with
+        {
+            Jobs = _cluster.State.Jobs.AddRange(
+                Enumerable.Range(1, failures).Select(id => KeyValuePair.Create((long)id, failed))
+            ),
+        };
+
+        Assert.Empty(BackupJob.AwaitedByLogs(state, startedMs + (minutes * 60_000) - 1));
+        Assert.Contains("shop.db/0", BackupJob.AwaitedByLogs(state, startedMs + (minutes * 60_000)));
     }
 
     [Fact]

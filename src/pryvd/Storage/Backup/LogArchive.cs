@@ -26,13 +26,20 @@ internal sealed class LogArchive(Repository repository)
     [SupportedOSPlatform("linux")]
     public static BackupTaskSpec WithLogStart(BackupTaskSpec task, string copy) =>
         task.Tags.Any(tag => tag.StartsWith(ArchivedLog.SeriesTag, StringComparison.Ordinal))
-        && RegularFile.Read($"{copy}/../{ReplicaFolders.BackupEnd}", MaxTimeBytes) is { } text
-        && long.TryParse(text, CultureInfo.InvariantCulture, out var position)
+        && ReadBackupEnd($"{copy}/..") is { } position
             ? task with
             {
                 Tags = [.. task.Tags, FormattableString.Invariant($"{ArchivedLog.FromTag}{position}")],
             }
             : task;
+
+    /// <summary>Returns the position at which the last backup of a replica ended, or null.</summary>
+    [SupportedOSPlatform("linux")]
+    public static long? ReadBackupEnd(string home) =>
+        RegularFile.Read($"{home}/{ReplicaFolders.BackupEnd}", MaxTimeBytes) is { } text
+        && long.TryParse(text, CultureInfo.InvariantCulture, out var position)
+            ? position
+            : null;
 
     /// <summary>Whether a complete backup can be replayed to the end of the series.</summary>
     public async Task<bool> IsRestorableAsync(string series, CancellationToken cancel) =>
@@ -40,9 +47,14 @@ internal sealed class LogArchive(Repository repository)
             .ReadAll(await ListAsync(cancel))
             .Any(backup => backup.Series == series && backup is { IsIncomplete: false, HasLogGap: false });
 
-    /// <summary>Returns the highest position that the series has, or 0.</summary>
-    public async Task<long> EndOfAsync(string series, CancellationToken cancel) =>
-        StoredBackup.ReadLogs(await ListAsync(cancel)).Where(log => log.Series == series).Max(log => log.Wal?.Position) ?? 0;
+    /// <summary>Returns the highest position that a log or a backup of the series has, or 0.</summary>
+    public async Task<long> EndOfAsync(string series, CancellationToken cancel)
+    {
+        var snapshots = await ListAsync(cancel);
+        var logs = StoredBackup.ReadLogs(snapshots).Where(log => log.Series == series).Select(log => log.Wal?.Position);
+        var backups = StoredBackup.ReadAll(snapshots).Where(backup => backup.Series == series).Select(backup => backup.LogFrom);
+        return logs.Concat(backups).Max() ?? 0;
+    }
 
     /// <exception cref="ResticException">Not all files were stored.</exception>
     /// <param name="log">The snapshot to create, with the id of the previous one of its batch, or an empty id.</param>

@@ -40,7 +40,9 @@ public static class BackupJob
     private const string ReasonNotRecorded =
         "the reason was not recorded, because too many backups had problems; 'pryvd backup create' retries the backup";
     private const int MaxFailuresLength = 2_000;
-    private const long FirstBackupRetryMs = 3_600_000;
+
+    /// <summary>The delays after the first and further failed attempts at the backup that an archived log needs.</summary>
+    private static readonly long[] FirstBackupRetryMs = [60_000, 300_000, 900_000, 3_600_000];
 
     /// <summary>'backup setup' creates the repository only after it has stored the settings.</summary>
     private const long RepositorySetupMs = 30_000;
@@ -163,7 +165,7 @@ public static class BackupJob
 
     /// <summary>
     /// Returns the databases whose archived log is useless until they have a new backup: after a restore, in a new repository and
-    /// after a gap. A failed attempt is repeated hourly.
+    /// after a gap. A failed attempt is repeated after a minute, and later hourly.
     /// </summary>
     public static IReadOnlyList<string> AwaitedByLogs(ClusterState state, long nowMs) =>
         [
@@ -175,15 +177,21 @@ public static class BackupJob
             let sinceMs = Math.Max(LogStartMsOf(state, primary), gapMs <= nowMs ? gapMs : 0)
             where state.Backups.GetValueOrDefault(name) <= sinceMs && JobOn(state, name) is null
             where nowMs - BackupSettings.From(state.Vars).RepositorySetMs > RepositorySetupMs
-            let recentMs = Math.Max(sinceMs, nowMs - FirstBackupRetryMs)
-            where
-                !state.Jobs.Values.Any(job =>
-                    job.Kind == Name && (job.IsOpen || (job.StartedMs >= recentMs && job.Get(SubjectNames).Contains(name)))
-                )
+            where !state.Jobs.Values.Any(job => job.Kind == Name && job.IsOpen) && nowMs >= NextAttemptMs(state, name, sinceMs)
             from subject in UnsavedBeside(state, primary).Prepend(name)
             group subject by subject into same
             select same.Key,
         ];
+
+    private static long NextAttemptMs(ClusterState state, string name, long sinceMs)
+    {
+        var attempts = state
+            .Jobs.Values.Where(job => job.Kind == Name && job.StartedMs >= sinceMs && job.Get(SubjectNames).Contains(name))
+            .ToList();
+        return attempts.Count == 0
+            ? 0
+            : attempts.Max(job => job.StartedMs) + FirstBackupRetryMs[Math.Min(attempts.Count, FirstBackupRetryMs.Length) - 1];
+    }
 
     /// <summary>Without replicas, the other services keep a data folder, and the project cannot be restored without its backup.</summary>
     private static IEnumerable<string> UnsavedBeside(ClusterState state, Assignment database) =>

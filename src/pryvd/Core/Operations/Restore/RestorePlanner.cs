@@ -161,7 +161,7 @@ public sealed class RestorePlanner(
         if (request.Copy.Length == 0 && atMs - fromMs > RestoreMoment.ResolutionMs && IsInArchive(instance, toMs))
         {
             var gap =
-                $"The archive of {instance} has a gap at that time, so the data returns to {ClusterTimeText.Format(fromMs)}.";
+                $"The archive of {instance} does not cover that time, so the data returns to {ClusterTimeText.Format(fromMs)}.";
             plan.Warnings.Add(Notice(RestoreCodes.ArchiveGap, instance, gap));
         }
 

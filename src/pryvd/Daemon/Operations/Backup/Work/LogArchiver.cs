@@ -239,7 +239,8 @@ internal sealed class LogArchiver(AgentContext context, BackupProcessRunner back
     /// WAL under names that the archive already has. Replicas continue on a new timeline instead.
     /// </summary>
     private static async Task<bool> IsBehindArchiveAsync(LogArchive archive, DirectoryInfo folder, CancellationToken cancel) =>
-        await archive.EndOfAsync(SeriesOf(folder.Parent!.FullName), cancel) > (ReadLogEnd(folder, [])?.Wal.Position ?? 0);
+        await archive.EndOfAsync(SeriesOf(folder.Parent!.FullName), cancel)
+        > Math.Max(ReadLogEnd(folder, [])?.Wal.Position ?? 0, LogArchive.ReadBackupEnd(folder.Parent!.FullName) ?? 0);
 
     private async Task CheckContinuityAsync(LogArchive archive, Assignment primary, string series, CancellationToken cancel)
     {
