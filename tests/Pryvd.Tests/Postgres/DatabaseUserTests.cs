@@ -6,6 +6,7 @@ using Pryvd.Model.Projects;
 using Pryvd.Model.Users;
 using Pryvd.Network;
 using Pryvd.Specs;
+using Pryvd.Tests.Commands;
 using Pryvd.Tests.Networking;
 
 namespace Pryvd.Tests.Postgres;
@@ -39,13 +40,21 @@ public sealed class DatabaseUserTests
     }
 
     [Theory]
-    [InlineData("", "starting", true)]
-    [InlineData("delete: [erase]", "starting", false)]
-    [InlineData("delete: [erase]", "healthy", true)]
-    public void The_application_connects_only_after_the_hook_has_run(string hooks, string state, bool connects)
+    [InlineData("", "pending", "db is pending", false)]
+    [InlineData("", "starting", "db: becomes the primary", false)]
+    [InlineData("", "starting", "db: its checks have not passed yet", true)]
+    [InlineData("", "unhealthy", "", true)]
+    [InlineData("delete: [erase]", "starting", "", false)]
+    [InlineData("delete: [erase]", "healthy", "", true)]
+    public void The_application_connects_only_after_the_promotion_and_the_hook(
+        string hooks,
+        string state,
+        string detail,
+        bool connects
+    )
     {
         _cluster.Deploy(WithHooks(hooks, web: ""));
-        _cluster.Report(_cluster.Primary, state);
+        _cluster.Apply(ComponentCommandBuilder.Status(_cluster.Primary.Node.Value, _cluster.Primary, state, detail));
         _cluster.Apply(NetworkWorld.Key(_cluster.Primary.Node.Value, fill: 1));
         var otherNode = _cluster.Replicas.First(replica => replica.Role == InstanceRole.Follower).Node;
 

@@ -290,7 +290,9 @@ public sealed class NetworkPlanner
         var mayHaveUnfitData =
             (assignment.Spec.Kind == MemberKind.Database && assignment.Spec.Hooks.ContainsKey(HookNames.Delete))
             || CopiedData.IsAnonymizedBy(assignment.Spec);
-        return assignment.Wanted && !mayHaveUnfitData ? Readiness.Unhealthy : Readiness.Leaving;
+        return assignment.Wanted && !mayHaveUnfitData && !RoleInfo.AwaitsPromotion(_state.Running, assignment)
+            ? Readiness.Unhealthy
+            : Readiness.Leaving;
     }
 
     /// <summary>

@@ -35,7 +35,7 @@ internal static class RoleDiff
         }
 
         var transition =
-            role.Role == InstanceRole.Primary ? "becomes the primary" : $"now replicates from {role.Primary!.Instance}";
+            role.Role == InstanceRole.Primary ? RoleInfo.PromotionDetail : $"now replicates from {role.Primary!.Instance}";
         if (runtime.PendingRole == role.Fingerprint)
         {
             return LocalStep.Status(InstanceState.Starting, transition);

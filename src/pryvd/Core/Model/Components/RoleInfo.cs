@@ -8,6 +8,9 @@ namespace Pryvd.Model.Components;
 /// <param name="Primary">Null if there is currently no primary.</param>
 public sealed record RoleInfo(InstanceRole Role, PrimaryInfo? Primary)
 {
+    /// <summary>The detail in the status of a replica that is being promoted.</summary>
+    public const string PromotionDetail = "becomes the primary";
+
     /// <summary>
     /// Describes the replica's role and its primary, to detect changes. The running process must be notified when this string
     /// changes. It is empty for a follower without a primary, whose process is left as it is.
@@ -24,6 +27,15 @@ public sealed record RoleInfo(InstanceRole Role, PrimaryInfo? Primary)
             return Primary is null ? "" : $"{Role.Word()} of {Primary.Fingerprint}";
         }
     }
+
+    /// <summary>Whether the process of a primary may still be the follower that it was, and would refuse writes.</summary>
+    public static bool AwaitsPromotion(ComponentTables running, Assignment assignment) =>
+        assignment.Role == InstanceRole.Primary
+        && running.StatusOf(assignment) switch
+        {
+            null or { State: InstanceState.Pending } => true,
+            var status => status.Detail.EndsWith(PromotionDetail, StringComparison.Ordinal),
+        };
 
     /// <summary>Whether the process was last told that it is a follower replica.</summary>
     public static bool IsFollowing(string? fingerprint) =>
