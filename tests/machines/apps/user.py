@@ -29,6 +29,8 @@ FAILURES = (OSError, ValueError, http.client.HTTPException)
 
 # In seconds.
 UPLOAD_INTERVAL, COMMIT_INTERVAL, CONNECT_TIMEOUT, ANSWER_TIMEOUT = 1, 15, 1, 15
+# A request to a machine that dies gets no answer. Like the next visitor, the next write does not wait for its timeout.
+NEXT_VISITOR = 3
 
 working_address = ""
 
@@ -98,7 +100,9 @@ def commit(name: str) -> None:
 def repeat(action: Callable[[str], None], interval: float) -> None:
     while True:
         started = time.monotonic()
-        action(f"f{time.time_ns() // 10**6}.txt")
+        visit = threading.Thread(target=action, args=[f"f{time.time_ns() // 10**6}.txt"])
+        visit.start()
+        visit.join(NEXT_VISITOR)
         time.sleep(max(interval / 4, interval - (time.monotonic() - started)))
 
 
