@@ -35,6 +35,7 @@ put 644 "$common/pryvd.service" /usr/lib/systemd/system/pryvd.service
 put 644 "$common/pryvd-guard.service" /usr/lib/systemd/system/pryvd-guard.service
 put 644 "$common/container-scope.conf" /usr/lib/systemd/system/libpod-.scope.d/pryvd.conf
 put 644 "$common/container-scope.conf" /usr/lib/systemd/system/docker-.scope.d/pryvd.conf
+put 644 "$common/system-slice.conf" /usr/lib/systemd/system/system.slice.d/10-pryvd.conf
 put 644 "$common/needrestart.conf" /etc/needrestart/conf.d/pryvd.conf
 put 644 "$common/pryvd.sysusers" /usr/lib/sysusers.d/pryvd.conf
 put 644 "$common/pryvd.tmpfiles" /usr/lib/tmpfiles.d/pryvd.conf

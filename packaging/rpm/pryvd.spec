@@ -66,6 +66,7 @@ install -D -m 644 %{pryvd_license} %{buildroot}/usr/share/licenses/pryvd/LICENSE
 /usr/lib/systemd/system/libpod-.scope.d
 /usr/lib/systemd/system/pryvd.service
 /usr/lib/systemd/system/pryvd-guard.service
+/usr/lib/systemd/system/system.slice.d
 /usr/lib/systemd/system-preset/80-pryvd.preset
 /usr/lib/sysusers.d/pryvd.conf
 /usr/lib/tmpfiles.d/pryvd.conf

@@ -41,7 +41,7 @@ boot() {
     export SYSTEMD_NSPAWN_API_VFS_WRITABLE=network
     [ "$cgroups" != v2 ] || export SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1
     exec setsid systemd-nspawn -q -D "$root" -M "$ns" --boot --register=no --keep-unit --console=pipe --resolv-conf=off --timezone=off --system-call-filter='@keyring bpf' \
-      --capability=CAP_NET_ADMIN \
+      --capability=CAP_NET_ADMIN,CAP_IPC_LOCK \
       --network-namespace-path="/run/netns/$ns" >"$root.console" 2>&1 </dev/null
   ) >&2 &
   nspawn=$!

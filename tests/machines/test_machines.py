@@ -46,6 +46,8 @@ class Installing(OnMachines):
         kept = dict(line.split("=", 1) for line in machine.run("systemctl", "show", "pryvd").stdout.splitlines() if "=" in line)
         promised = {"Type": "notify", "KillMode": "process", "OOMPolicy": "continue", "Restart": "on-failure", "WatchdogUSec": "30s", "UnitFileState": "enabled"}
         self.assertEqual(promised, {key: kept[key] for key in promised})
+        for unit in ("pryvd", "pryvd-guard"):
+            self.assertRegex(machine.sh(f"cat /proc/$(systemctl show -P MainPID {unit})/status").stdout, r"VmLck:\s+[1-9]\d{3,} kB", unit)
         self.assertRegex(kept["StatusText"], r"^n1 is (leader|voter) of prod, n\d leads in term \d+$")
         self.assertEqual("660 root pryvd", machine.run("stat", "-c", "%a %U %G", "/run/pryvd/pryvd.sock").stdout.strip())
         self.assertEqual("711 root", machine.run("stat", "-c", "%a %U", "/var/lib/pryvd").stdout.strip())

@@ -13,6 +13,7 @@ import dataclasses
 import datetime
 import os
 import re
+import shutil
 import time
 from collections.abc import Callable
 
@@ -25,14 +26,16 @@ from story.stage import REPOSITORY, Outcome, Stage, timestamp, until
 from story.team import Team
 
 STEPS = ["upgrade", "network_outage", "replicas", "failing_orders", "rehearsal", "network_outage", "reboots", "staging", "key_rotation",
-         "dropped_table", "failing_daemons", "deploy_with_previews", "pulled_plug", "pulled_plug", "pulled_plug", "replacement", "loss_of_all_machines"]
-# CI has no time for the rehearsal, the failing daemons, the previews and every machine's plug.
+         "dropped_table", "failing_daemons", "overload", "deploy_with_previews", "pulled_plug", "pulled_plug", "pulled_plug", "replacement",
+         "loss_of_all_machines"]
+# CI has no time for the rehearsal, the failing daemons, the overload, the previews and every machine's plug.
 SHORT_STEPS = ["upgrade", "network_outage", "replicas", "deploy", "failing_orders", "network_outage", "reboots", "staging",
                "key_rotation", "dropped_table", "pulled_plug", "replacement", "loss_of_all_machines"]
 
 # All times are in seconds.
 NETWORK_OUTAGE = 12
 DAEMON_OUTAGE = int(os.environ.get("DAEMON_OUTAGE", "600"))
+OVERLOAD = 90
 # The longest time until a commit is in the backup repository.
 ARCHIVE_DELAY = 60
 # The time from the first order that a bad version fails until its rollback starts.
@@ -213,6 +216,25 @@ class Story(OnMachines):
         self.stage.wait_until_healthy()
         self.assertEqual(started, self.database_start(), "the database restarted")
         return Allowed()
+
+    def overload(self) -> Allowed:
+        """Another project keeps all CPUs of every machine busy, and fills its memory again and again."""
+        def failures() -> list[str]:
+            events = self.laptop.json("event", "list", "--limit", "1000")["events"]
+            return [str(event) for event in events if timestamp(event["time"]) > since and re.search("dead|fenced", str(event))]
+
+        self.stage.wait_for_followers()
+        started, since = self.database_start(), time.time()
+        shutil.copytree(lab.HERE / "story/hog", self.laptop.home / "hog")
+        with self.stage.provider.limited_memory(self.stage.machines) as count_kills:
+            self.laptop.pryvd("component", "apply", str(self.laptop.home / "hog/compose.yaml"), "--yes")
+            time.sleep(OVERLOAD)  # This is the duration of the fault, not a wait for a condition.
+            self.assertNotIn(0, count_kills(), "a machine never ran out of memory")
+        self.laptop.pryvd("component", "delete", "hog", "--purge", "--yes")
+        self.assertEqual([], failures())
+        self.assertEqual(started, self.database_start(), "the database restarted")
+        # The shop's own programs have no reserved memory, so they stall.
+        return Allowed(failures_for=time.time() - since)
 
     def staging(self) -> Allowed:
         self.team.use_staging()

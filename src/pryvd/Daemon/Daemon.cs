@@ -100,6 +100,7 @@ public static class Daemon
         await using var listeners = new DaemonListeners(node, log);
         await listeners.StartAsync(socket, remoteCallers);
         await host.StartAsync();
+        systemd.LockProgram();
         await using var service = ServiceStatus.Start(systemd, reload.Status, host.Clock);
         using var joining = CancellationTokenSource.CreateLinkedTokenSource(stop);
         var join = AutoJoinAsync(host, joining.Token);

@@ -79,6 +79,10 @@ public static class GuardProcess
         {
             Detach();
         }
+        else if (ProgramMemory.Lock() is { } error)
+        {
+            log.Log($"the guard may stall when memory runs out, because its code cannot be locked in memory: {error}");
+        }
 
         try
         {

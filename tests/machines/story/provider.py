@@ -1,7 +1,11 @@
 """The hosting provider: it rents out machines that have only sshd, and controls their power and their network."""
 
+import contextlib
 import os
+import pathlib
+import re
 import subprocess
+from collections.abc import Callable, Iterator
 
 import lab
 from story import exceptions
@@ -63,6 +67,19 @@ class Provider:
     def repair_network(self) -> None:
         for machine in self._site.machines:
             self._network("isolate", machine.number, "off")
+
+    @contextlib.contextmanager
+    def limited_memory(self, machines: list[lab.Machine]) -> Iterator[Callable[[], list[int]]]:
+        """Gives each machine 1 GiB, and yields a function that counts the processes which each has killed for lack of memory."""
+        groups = [pathlib.Path(f"/sys/fs/cgroup/memory/{self._site.prefix}-{machine.number}") for machine in machines]
+        assert groups[0].exists(), "limiting a machine's memory needs a host with control groups of version 1"
+        for group in groups:
+            (group / "memory.limit_in_bytes").write_text("1G")
+        try:
+            yield lambda: [int(re.findall(r"oom_kill (\d+)", (group / "memory.oom_control").read_text())[0]) for group in groups]
+        finally:
+            for group in groups:
+                (group / "memory.limit_in_bytes").write_text("-1")
 
     def power_on(self, machine: lab.Machine) -> None:
         self._network("host", machine.number)

@@ -130,6 +130,9 @@ internal static class Libc
     [DllImport(Library, EntryPoint = "ioctl", SetLastError = true)]
     public static extern int Ioctl(SafeFileHandle file, nuint request, [In, Out] byte[] argument);
 
+    [DllImport(Library, EntryPoint = "mlock2", SetLastError = true)]
+    public static extern int LockMemory(nuint address, nuint length, uint flags);
+
     /// <summary>Returns the error message of the last failed call, for example "Permission denied".</summary>
     public static string LastError() => Marshal.GetPInvokeErrorMessage(Marshal.GetLastPInvokeError());
 }

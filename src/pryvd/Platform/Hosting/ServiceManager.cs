@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Net.Sockets;
+using System.Runtime.Versioning;
 using System.Text;
 using Microsoft.Extensions.Hosting.Systemd;
 using Serilog;
@@ -48,6 +49,19 @@ public sealed class ServiceManager
     }
 
     public void Ready(string status) => Send($"READY=1\nSTATUS={OneLine(status)}");
+
+    /// <summary>Locks the daemon's code in memory if it runs as a service. Call it when the start has loaded all libraries.</summary>
+    [SupportedOSPlatform("linux")]
+    public void LockProgram()
+    {
+        if (IsEnabled && ProgramMemory.Lock() is { } error)
+        {
+            _log.Information(
+                "The daemon may stall when memory runs out, because its code cannot be locked in memory: {Error}",
+                error
+            );
+        }
+    }
 
     public void Status(string status) => Send($"STATUS={OneLine(status)}");
 
