@@ -41,9 +41,9 @@ ARCHIVE_DELAY = 60
 # The time from the first order that a bad version fails until its rollback starts.
 BAD_VERSION = 30
 # The time in which the shop's five containers must stop and start on a busy host.
-RESTART = 45
-# One switchover and one move of the shop, on a busy host.
-ROLL = 60
+RESTART = 30
+# The time from the end of 'cluster restore' until the shop serves again.
+REBUILD = 45
 
 
 @dataclasses.dataclass(frozen=True)
@@ -122,7 +122,7 @@ class Story(OnMachines):
         self.stage.use_replicas()
         self.apply()
         self.stage.wait_for_followers()
-        return Allowed(failures_for=2 * RESTART)
+        return Allowed(failures_for=RESTART)
 
     def deploy_with_previews(self) -> Allowed:
         """Three previews are deployed at the same time as the first version. They run until a machine has been lost."""
@@ -192,7 +192,7 @@ class Story(OnMachines):
                 rebooted += self.stage.provider.complete_reboots()
             roll.result()
         self.assertCountEqual([machine.name for machine in self.stage.machines], rebooted)
-        return Allowed(failures_for=ROLL)
+        return Allowed(failures_for=RESTART)
 
     def failing_daemons(self) -> Allowed:
         """Two daemons hang, then all crash, and then all stay stopped. The machines and their network are fine."""
@@ -256,7 +256,7 @@ class Story(OnMachines):
         self.stage.wait_for_archive(before)
         self.laptop.pryvd(*manual.RESTORE_AT, datetime.datetime.fromtimestamp(before).strftime("%F %T"), "--yes")
         self.stage.wait_for_followers()
-        return Allowed(failures_for=ARCHIVE_DELAY + 2 * RESTART, lost_between=(before, dropped))
+        return Allowed(failures_for=ARCHIVE_DELAY + RESTART, lost_between=(before, dropped))
 
     def pulled_plug(self) -> Allowed:
         """Switches the previous machine on again, and the next one off. That is the primary's, unless it has had its turn."""
@@ -302,7 +302,7 @@ class Story(OnMachines):
         self.wait_for_voters()
         self.stage.wait_for_followers()
         self.back_up()
-        return Allowed(failures_for=restored - lost + RESTART, lost_between=(saved, lost))
+        return Allowed(failures_for=restored - lost + REBUILD, lost_between=(saved, lost))
 
     def apply(self, command: tuple[str, ...] = manual.DEPLOY, code: int = 0) -> str:
         return self.laptop.pryvd(*command, "--yes", code=code)
