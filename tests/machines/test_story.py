@@ -219,22 +219,19 @@ class Story(OnMachines):
 
     def overload(self) -> Allowed:
         """Another project keeps all CPUs of every machine busy, and fills its memory again and again."""
-        def failures() -> list[str]:
-            events = self.laptop.json("event", "list", "--limit", "1000")["events"]
-            return [str(event) for event in events if timestamp(event["time"]) > since and re.search("dead|fenced", str(event))]
-
         self.stage.wait_for_followers()
         started, since = self.database_start(), time.time()
-        shutil.copytree(lab.HERE / "story/hog", self.laptop.home / "hog")
-        with self.stage.provider.limited_memory(self.stage.machines) as count_kills:
-            self.laptop.pryvd("component", "apply", str(self.laptop.home / "hog/compose.yaml"), "--yes")
-            time.sleep(OVERLOAD)  # This is the duration of the fault, not a wait for a condition.
-            self.assertNotIn(0, count_kills(), "a machine never ran out of memory")
+        hog = shutil.copytree(lab.HERE / "story/hog", self.laptop.home / "hog")
+        self.laptop.pryvd("component", "apply", str(hog / "compose.yaml"), "--yes")
+        counters = [self.stage.provider.limit_memory(machine, "/hog.py") for machine in self.stage.machines]
+        time.sleep(OVERLOAD)  # This is the duration of the fault, not a wait for a condition.
+        self.assertNotIn(0, [count_kills() for count_kills in counters], "the service never ran out of memory")
         self.laptop.pryvd("component", "delete", "hog", "--purge", "--yes")
-        self.assertEqual([], failures())
+        events = [event for event in self.laptop.json("event", "list", "--limit", "1000")["events"] if timestamp(event["time"]) > since]
+        self.assertFalse([event for event in events if re.search("'state': '(dead|fenced|failed|backoff)'", str(event))])
         self.assertEqual(started, self.database_start(), "the database restarted")
-        # The shop's own programs have no reserved memory, so they stall.
-        return Allowed(failures_for=time.time() - since)
+        # The shop competes for the CPUs, so some requests time out.
+        return Allowed(failures_for=RESTART)
 
     def staging(self) -> Allowed:
         self.team.use_staging()

@@ -9,7 +9,8 @@ The test has no Internet access:
 The machines are containers that share the host's kernel:
 - A pulled plug kills all processes, but keeps the writes that were not flushed.
 - If the kernel lacks WireGuard, 'cluster create' installs wireguard-go.
-- If the machines have no memory controller, the previews are created without '--memory'.
+- If the machines have no memory controller, the previews are created without '--memory'. The host limits the memory of
+  the service that overloads them.
 - The engines need the settings below.
 """
 

@@ -5,7 +5,7 @@ import os
 import pathlib
 import re
 import subprocess
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 
 import lab
 from story import exceptions
@@ -68,18 +68,18 @@ class Provider:
         for machine in self._site.machines:
             self._network("isolate", machine.number, "off")
 
-    @contextlib.contextmanager
-    def limited_memory(self, machines: list[lab.Machine]) -> Iterator[Callable[[], list[int]]]:
-        """Gives each machine 1 GiB, and yields a function that counts the processes which each has killed for lack of memory."""
-        groups = [pathlib.Path(f"/sys/fs/cgroup/memory/{self._site.prefix}-{machine.number}") for machine in machines]
-        assert groups[0].exists(), "limiting a machine's memory needs a host with control groups of version 1"
-        for group in groups:
-            (group / "memory.limit_in_bytes").write_text("1G")
-        try:
-            yield lambda: [int(re.findall(r"oom_kill (\d+)", (group / "memory.oom_control").read_text())[0]) for group in groups]
-        finally:
-            for group in groups:
-                (group / "memory.limit_in_bytes").write_text("-1")
+    def limit_memory(self, machine: lab.Machine, program: str) -> Callable[[], int]:
+        """Gives a running program 256 MiB. Returns a function that counts its processes that were killed for lack of memory."""
+        own = pathlib.Path(f"/sys/fs/cgroup/memory/{self._site.prefix}-{machine.number}")
+        assert own.exists(), "limiting a program's memory needs a host with control groups of version 1"
+        group = own / "limited"
+        group.mkdir()
+        (group / "memory.limit_in_bytes").write_text("256M")
+        for pid in sorted({int(pid) for file in own.rglob("cgroup.procs") for pid in file.read_text().split()}):
+            with contextlib.suppress(ProcessLookupError, FileNotFoundError):
+                if program in pathlib.Path(f"/proc/{pid}/cmdline").read_text().split("\0"):
+                    (group / "cgroup.procs").write_text(str(pid))
+        return lambda: int(re.findall(r"oom_kill (\d+)", (group / "memory.oom_control").read_text())[0])
 
     def power_on(self, machine: lab.Machine) -> None:
         self._network("host", machine.number)
