@@ -22,6 +22,7 @@ from on_machines import OnMachines, seconds_since
 from story import manual
 from story.customer import INTERVAL, longest_outage
 from story.previews import Previews
+from story.provider import MEMORY_GROUPS
 from story.stage import REPOSITORY, Outcome, Stage, timestamp, until
 from story.team import Team
 
@@ -219,6 +220,9 @@ class Story(OnMachines):
 
     def overload(self) -> Allowed:
         """Another project keeps all CPUs of every machine busy, and fills its memory again and again."""
+        if not MEMORY_GROUPS.exists():
+            print("The overload is skipped, because its memory limit needs a host with control groups of version 1.", flush=True)
+            return Allowed()
         self.stage.wait_for_followers()
         started, since = self.database_start(), time.time()
         hog = shutil.copytree(lab.HERE / "story/hog", self.laptop.home / "hog")

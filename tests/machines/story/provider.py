@@ -14,6 +14,9 @@ HOST_NAME = "shop.example.com"
 STAGING_HOST_NAME = "shop.staging.example.com"
 PREVIEW_HOST_NAMES = {name: f"shop.{name}.example.com" for name in ("pr-17", "pr-18", "pr-19")}
 
+# Only a host with control groups of version 1 has this folder.
+MEMORY_GROUPS = pathlib.Path("/sys/fs/cgroup/memory")
+
 # prepare.sh creates the tree for these two variables.
 ENGINE = os.environ.get("ENGINE") or "podman"
 TREE = "-".join(filter(None, ["bare", os.environ.get("SUITE"), os.environ.get("ENGINE")]))
@@ -70,8 +73,7 @@ class Provider:
 
     def limit_memory(self, machine: lab.Machine, program: str) -> Callable[[], int]:
         """Gives a running program 256 MiB. Returns a function that counts its processes that were killed for lack of memory."""
-        own = pathlib.Path(f"/sys/fs/cgroup/memory/{self._site.prefix}-{machine.number}")
-        assert own.exists(), "limiting a program's memory needs a host with control groups of version 1"
+        own = MEMORY_GROUPS / f"{self._site.prefix}-{machine.number}"
         group = own / "limited"
         group.mkdir()
         (group / "memory.limit_in_bytes").write_text("256M")
