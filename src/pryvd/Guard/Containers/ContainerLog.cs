@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using Pryvd.Guard.Output;
+using Pryvd.Model;
 
 namespace Pryvd.Guard.Containers;
 
@@ -8,14 +9,19 @@ namespace Pryvd.Guard.Containers;
 /// <param name="position">How far the container's output has already been copied.</param>
 /// <param name="output">Writes lines to the instance's log.</param>
 internal sealed class ContainerLog(Container container, LogDestination destination, LogPosition position, OutputPump output)
+    : IDisposable
 {
     private const int TimeoutMs = 20_000;
+    private const int MinPollMs = 30;
+    private const int MaxPollMs = 250;
 
     private readonly LineSplitter _output = new();
     private readonly LineSplitter _error = new();
     private readonly List<OutputLine> _lines = [];
     private readonly AbortableConnection _followed = new();
+    private readonly ManualResetEventSlim _stopped = new(false, spinCount: 0);
     private volatile LogDestination? _overlap;
+    private PodmanLogFile? _file;
 
     /// <summary>Also writes to a second log, in which the output is not mixed with that of the part's previous container.</summary>
     public void BeginOverlap(string folder) => output.BeginRun(_overlap = destination with { Folder = folder });
@@ -26,6 +32,12 @@ internal sealed class ContainerLog(Container container, LogDestination destinati
     /// <exception cref="GuardException">The engine rejected the request or did not answer.</exception>
     public void Follow()
     {
+        if (OpenFile() is { } file)
+        {
+            FollowFile(file);
+            return;
+        }
+
         try
         {
             Copy("&follow=1", Timeout.Infinite, _followed.Attach);
@@ -40,16 +52,65 @@ internal sealed class ContainerLog(Container container, LogDestination destinati
     /// Ends the current and all later calls to <see cref="Follow"/>. Needed because the engine may not close the log stream
     /// promptly when a container exits.
     /// </summary>
-    public void StopFollowing() => _followed.Abort();
+    public void StopFollowing()
+    {
+        _stopped.Set();
+        _followed.Abort();
+    }
 
     /// <summary>Copies the remaining output of an exited container.</summary>
     /// <exception cref="GuardException">The engine rejected the request or did not answer.</exception>
     public void Finish()
     {
-        Copy("", TimeoutMs, null);
+        if (OpenFile() is { } file)
+        {
+            CopyFile(file);
+        }
+        else
+        {
+            Copy("", TimeoutMs, null);
+        }
+
         _output.End(text => _lines.Add(new OutputLine("stdout", text.ToArray())));
         _error.End(text => _lines.Add(new OutputLine("stderr", text.ToArray())));
         Write();
+    }
+
+    public void Dispose() => _file?.Dispose();
+
+    /// <summary>podman's own log stream costs CPU time while the container is silent, and loses lines at each rotation.</summary>
+    private PodmanLogFile? OpenFile()
+    {
+        if (_file is null && (container.LastState ?? container.Read()) is { } state)
+        {
+            _file = PodmanLogFile.Open(state.LogPath, state.HasTerminal);
+            position.BeginRead();
+        }
+
+        return _file;
+    }
+
+    private void FollowFile(PodmanLogFile file)
+    {
+        var delayMs = MinPollMs;
+        do
+        {
+            delayMs = CopyFile(file) ? MinPollMs : Backoff.NextMs(delayMs, MaxPollMs);
+            container.Engine.KeepAlive();
+        } while (!_stopped.Wait(delayMs));
+    }
+
+    /// <returns>Whether there was new output.</returns>
+    private bool CopyFile(PodmanLogFile file)
+    {
+        var hasOutput = false;
+        while (file.Read(Take))
+        {
+            hasOutput = true;
+            Write();
+        }
+
+        return hasOutput;
     }
 
     private void Copy(string extraQuery, int timeoutMs, Action<Socket>? connected)

@@ -21,6 +21,9 @@ internal sealed record ContainerState(string Id, string Status, int Pid, int Exi
     /// <summary>Whether the container has a terminal.</summary>
     public bool HasTerminal { get; private init; }
 
+    /// <summary>The file in which the engine keeps the container's output, or empty.</summary>
+    public string LogPath { get; private init; } = "";
+
     /// <summary>Null unless the container has a network of its own.</summary>
     public NameFiles? NameFiles { get; private init; }
 
@@ -55,6 +58,7 @@ internal sealed record ContainerState(string Id, string Status, int Pid, int Exi
             Instance = LabelOf(labels, ContainerRequests.Instance),
             Volumes = ContainerVolumes.NamesIn(container),
             NameFiles = NameFiles.Parse(container),
+            LogPath = container.TryGetProperty("LogPath", out var logPath) ? logPath.GetString() ?? "" : "",
             HasTerminal =
                 container.GetProperty("Config").TryGetProperty("Tty", out var tty) && tty.ValueKind == JsonValueKind.True,
         };

@@ -159,6 +159,7 @@ internal sealed class ContainerSupervisor(
             backoffMs = Backoff.NextMs(backoffMs, MaxBackoffMs);
         }
 
+        log.Dispose();
         inbox.Invoke(() => runs.ContainerEnded(run, state));
         _ = TryRemove();
     }
@@ -173,7 +174,7 @@ internal sealed class ContainerSupervisor(
         state = null;
         try
         {
-            if (!_hasEnded)
+            if (!_hasEnded && pid > 0)
             {
                 StartResolver(pid);
                 CopyLog(log.Follow);
@@ -214,12 +215,7 @@ internal sealed class ContainerSupervisor(
 
     private void StartResolver(int pid)
     {
-        if (
-            !_hasResolver
-            && pid > 0
-            && (container.LastState ?? container.Read()) is { NameFiles: { } files } state
-            && state.Pid == pid
-        )
+        if (!_hasResolver && (container.LastState ?? container.Read()) is { NameFiles: { } files } state && state.Pid == pid)
         {
             _hasResolver = true;
             ContainerResolver.Start(run.Key, pid, files, guardLog);

@@ -18,11 +18,29 @@ internal sealed class Engine(string path)
     private const int NotFoundStatus = 404;
     private const int MaxAttempts = 20;
     private const int RetryDelayMs = 50;
+    private const int PingIntervalMs = 3_000;
+
+    // A node has one engine, so its containers share the pings.
+    private static long _lastPingMs;
 
     public string Path => path;
 
     /// <exception cref="EngineException">The engine does not answer.</exception>
     public bool IsPodman() => Find("/version")?.ToString().Contains("podman", StringComparison.OrdinalIgnoreCase) == true;
+
+    /// <summary>
+    /// Keeps podman's service running, which exits after five idle seconds. Each start is expensive, and systemd refuses it
+    /// during a shutdown, when the containers must be stopped.
+    /// </summary>
+    /// <exception cref="GuardException">The engine did not answer.</exception>
+    public void KeepAlive()
+    {
+        var (lastMs, nowMs) = (Volatile.Read(ref _lastPingMs), BootClock.NowMs());
+        if (nowMs - lastMs >= PingIntervalMs && Interlocked.CompareExchange(ref _lastPingMs, nowMs, lastMs) == lastMs)
+        {
+            Send("GET", "/_ping", timeoutMs: PingIntervalMs).Dispose();
+        }
+    }
 
     /// <summary>Returns null if the resource does not exist.</summary>
     /// <exception cref="EngineException">The engine rejected the request, or there is no engine.</exception>

@@ -5,8 +5,8 @@ namespace Pryvd.Guard.Containers;
 
 /// <summary>
 /// Records how much of a container's output was copied to the instance's log. The position is the last copied timestamp and the
-/// number of entries copied with that timestamp. (Docker's timestamps have nanoseconds, podman's only seconds.) It is saved in a
-/// file, so that copying can resume after a restart.
+/// number of entries copied with that timestamp. (Timestamps have nanoseconds, except in podman's API.) It is saved in a file,
+/// so that copying can resume after a restart.
 /// </summary>
 internal sealed class LogPosition(string path, TimeProvider clock)
 {
