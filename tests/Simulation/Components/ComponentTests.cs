@@ -19,12 +19,7 @@ public sealed class ComponentTests(ITestOutputHelper output)
     public void Components_are_never_run_twice_and_recover()
     {
         var only = Environment.GetEnvironmentVariable("SIM_COMPONENT_SEED");
-        var seeds = only is not null
-            ? 1
-            : int.Parse(
-                Environment.GetEnvironmentVariable("SIM_COMPONENT_SEEDS") ?? "100",
-                System.Globalization.CultureInfo.InvariantCulture
-            );
+        var seeds = only is not null ? 1 : (int)ComponentSeeds.Count(100);
         var first = only is not null ? ulong.Parse(only, System.Globalization.CultureInfo.InvariantCulture) : 1;
         var isOneEnough = Environment.GetEnvironmentVariable("SIM_ONE_FAILURE") == "1";
         var (starts, failed) = (0, 0);

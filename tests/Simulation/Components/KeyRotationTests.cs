@@ -22,7 +22,7 @@ public sealed class KeyRotationTests
     public void Rotating_keys_never_splits_the_cluster_or_loses_a_secret()
     {
         var only = Setting("SIM_COMPONENT_SEED");
-        for (var seed = only ?? 1; seed <= (only ?? Setting("SIM_COMPONENT_SEEDS") ?? 100); seed++)
+        for (var seed = only ?? 1; seed <= (only ?? ComponentSeeds.Count(100)); seed++)
         {
             var run = new ComponentRun(seed, seed % 2 == 0 ? 3 : 5, drift: 0.005, isCalm: true) { StepMs = 10 };
             try

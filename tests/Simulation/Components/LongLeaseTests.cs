@@ -26,7 +26,7 @@ public sealed class LongLeaseTests
     [Trait("Length", "Slow")]
     public void No_trouble_in_the_control_plane_that_ends_within_a_minute_restarts_the_instance()
     {
-        for (var seed = 1UL; seed <= Seeds; seed++)
+        for (var seed = 1UL; seed <= ComponentSeeds.Count(Seeds); seed++)
         {
             var run = CreateRun(seed);
             for (var i = 0; i < 6; i++)
@@ -54,7 +54,7 @@ public sealed class LongLeaseTests
     [Trait("Length", "Slow")]
     public void No_mix_of_faults_changed_delays_and_early_failovers_runs_the_instance_twice()
     {
-        for (var seed = 1UL; seed <= Seeds * 3; seed++)
+        for (var seed = 1UL; seed <= ComponentSeeds.Count(Seeds * 3); seed++)
         {
             var run = CreateRun(seed);
             run.IsCalm = false;

@@ -24,7 +24,7 @@ public sealed class ProjectDatabaseTests(ITestOutputHelper output)
     public void A_project_keeps_every_acknowledged_commit_through_failovers()
     {
         var only = Number("SIM_COMPONENT_SEED");
-        var (first, seeds) = only is { } seed ? (seed, 1) : (1, Number("SIM_COMPONENT_SEEDS") ?? 12);
+        var (first, seeds) = only is { } seed ? (seed, 1) : (1, (int)ComponentSeeds.Count(12));
         var promotions = Enumerable.Range(first, seeds).Sum(number => Run(number, positionStep: 1));
 
         output.WriteLine($"{seeds} seeds, {promotions} promotions");

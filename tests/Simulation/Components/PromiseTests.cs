@@ -153,7 +153,7 @@ public sealed class PromiseTests
     [Trait("Length", "Slow")]
     public void Promises_never_run_an_instance_twice()
     {
-        var seeds = ulong.TryParse(Environment.GetEnvironmentVariable("SIM_COMPONENT_SEEDS"), out var count) ? count : 30;
+        var seeds = ComponentSeeds.Count(30);
         for (var seed = 1UL; seed <= seeds; seed++)
         {
             var run = CreateRun(seed, nodes: 3 + (int)(seed % 3), drift: 0.09, oldGuards: (int)(seed % 4 / 3));

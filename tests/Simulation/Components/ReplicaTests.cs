@@ -34,12 +34,7 @@ public sealed class ReplicaTests(ITestOutputHelper output)
     public void Copies_never_have_two_primaries_and_have_one_again()
     {
         var only = Environment.GetEnvironmentVariable("SIM_COMPONENT_SEED");
-        var seeds = only is not null
-            ? 1UL
-            : ulong.Parse(
-                Environment.GetEnvironmentVariable("SIM_COMPONENT_SEEDS") ?? "60",
-                System.Globalization.CultureInfo.InvariantCulture
-            );
+        var seeds = only is not null ? 1UL : ComponentSeeds.Count(60);
         var first = only is not null ? ulong.Parse(only, System.Globalization.CultureInfo.InvariantCulture) : 1;
         var changes = 0L;
         for (var seed = first; seed < first + seeds; seed++)

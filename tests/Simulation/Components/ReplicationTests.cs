@@ -22,7 +22,7 @@ public sealed class ReplicationTests(ITestOutputHelper output)
     public void No_acknowledged_write_is_lost_whichever_machines_lose_their_power_and_come_back_first()
     {
         var writes = 0L;
-        for (var seed = 1UL; seed <= Seeds; seed++)
+        for (var seed = 1UL; seed <= ComponentSeeds.Count(Seeds); seed++)
         {
             writes += RunScenario(seed, CommandVersions.Known, CutPowerToSome);
         }

@@ -1,4 +1,3 @@
-using System.Globalization;
 using Pryvd.Commands;
 using Pryvd.Model.Schema;
 
@@ -91,7 +90,7 @@ public sealed class SettlingTests
     [Trait("Length", "Slow")]
     public void The_cluster_settles_after_each_of_a_series_of_random_edits()
     {
-        var seeds = int.Parse(Environment.GetEnvironmentVariable("SIM_COMPONENT_SEEDS") ?? "100", CultureInfo.InvariantCulture);
+        var seeds = (int)ComponentSeeds.Count(100);
 
         // Every other series changes only the keys that decide which instances exist and how they are replaced.
         string[] central = ["count", "home", "replicas", "exclusive", "run", "schedule", "standby", "update", "hooks", "nodes"];

@@ -24,7 +24,7 @@ public sealed class UpgradeTests
     [InlineData(2u)]
     public void No_command_of_the_newer_version_reaches_a_node_that_does_not_know_it(uint from)
     {
-        for (var seed = 1ul; seed <= Seeds; seed++)
+        for (var seed = 1ul; seed <= ComponentSeeds.Count(Seeds); seed++)
         {
             var run = new ComponentRun(seed, 3, drift: 0.005, isCalm: true);
             try

@@ -4,6 +4,7 @@ namespace Simulation.Mutations;
 
 /// <summary>G7: the simulator finds bugs that would split the cluster or lose a secret during a key rotation.</summary>
 [Trait("Category", "Mutation")]
+[Trait("Length", "Long")]
 public sealed class KeyMutationTests(ITestOutputHelper output)
 {
     private const int Seeds = 200;

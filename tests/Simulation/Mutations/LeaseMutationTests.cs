@@ -15,10 +15,12 @@ public sealed class LeaseMutationTests(ITestOutputHelper output)
         MutationTests.Find(output, LeaseMutants.All, "Components_are_never", Seeds);
 
     [MutationFact]
+    [Trait("Length", "Long")]
     public void The_simulator_finds_each_planted_bug_of_promises() =>
         MutationTests.Find(output, PromiseMutants.All, "Promises_never_run", Seeds);
 
     [MutationFact]
+    [Trait("Length", "Long")]
     public void The_simulator_finds_each_planted_bug_that_gives_two_primaries() =>
         MutationTests.Find(output, ReplicaMutants.All, "Copies_never_have_two_primaries", Seeds);
 }
