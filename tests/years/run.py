@@ -101,6 +101,8 @@ def run_year(nodes: list[Node], clock: Clock, year: int, days: int) -> None:
             second.power_on()
             lab.until("the node is back", lambda: second.api("Vars/ListVars").get("vars"))
             replace_third_node(nodes)
+    # Output that still awaits its cleanup would raise the baseline of the next comparison.
+    lab.until("the previews' output is deleted", lambda: "_pr-" not in first.shell(f"ls {first.data}/pryvd/logs"))
 
 
 def find_growth(nodes: list[Node], before: list[dict[str, int]]) -> list[str]:
