@@ -144,7 +144,7 @@ internal sealed class Container(Engine engine, string name, string guard = "", s
         }
     }
 
-    /// <summary>Removes the instance's network if no container uses it any more.</summary>
+    /// <inheritdoc cref="InstanceNetwork.Remove"/>
     public void LeaveNetwork() => new InstanceNetwork(engine, network, guard).Remove();
 
     private int StartCreated()

@@ -25,6 +25,10 @@ internal sealed class ContainerSupervisor(
     private const int MinBackoffMs = 10;
     private const int MaxBackoffMs = 1_000;
 
+    /// <summary>podman fails or times out on some removals while many containers stop at once.</summary>
+    private const int MaxRemoveAttempts = 6;
+    private const int MaxRemoveBackoffMs = 16_000;
+
     /// <summary>How long a shutdown of the machine waits for the engine to report the exit code of a container.</summary>
     private const int ShutdownTimeoutMs = 5_000;
 
@@ -33,6 +37,7 @@ internal sealed class ContainerSupervisor(
     private volatile bool _isResuming;
     private string _lastError = "";
     private bool _hasResolver;
+    private int _failedNetworkRemovals;
 
     public Container Container => container;
 
@@ -161,12 +166,32 @@ internal sealed class ContainerSupervisor(
 
         log.Dispose();
         inbox.Invoke(() => runs.ContainerEnded(run, state));
-        _ = TryRemove();
+        for (var attempt = 1; TryRemove() is not null && attempt < MaxRemoveAttempts; attempt++)
+        {
+            Sleep(MaxBackoffMs);
+        }
     }
 
     /// <summary>Removes the network that this container shared with the other containers of its instance.</summary>
-    public void LeaveNetwork() =>
-        new Thread(container.LeaveNetwork, StackBytes) { Name = container.Name, IsBackground = true }.Start();
+    public void LeaveNetwork() => new Thread(TryLeaveNetwork, StackBytes) { Name = container.Name, IsBackground = true }.Start();
+
+    private void TryLeaveNetwork()
+    {
+        try
+        {
+            container.LeaveNetwork();
+        }
+        catch (GuardException failure)
+        {
+            guardLog.Log($"{run.Key}: the container network was not removed: {failure.Message}");
+            if (++_failedNetworkRemovals < MaxRemoveAttempts)
+            {
+                // The main thread decides on the retry, because the instance may have started again.
+                Sleep((int)Backoff.Delay(_failedNetworkRemovals, MaxBackoffMs, MaxRemoveBackoffMs));
+                inbox.Post(() => runs.ContainerRemoved(run));
+            }
+        }
+    }
 
     /// <summary>Checks whether the container has ended. The state is null if the exit status is unknown.</summary>
     private bool TryReadEnd(int pid, out ContainerState? state)

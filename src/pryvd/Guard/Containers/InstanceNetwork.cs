@@ -118,22 +118,16 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
         }
     }
 
-    /// <summary>Removes the network unless it is in use.</summary>
+    /// <summary>Removes the network unless a container is about to join it.</summary>
+    /// <exception cref="GuardException">The network is in use, or the engine failed.</exception>
     public void Remove()
     {
-        try
+        lock (_gate)
         {
-            lock (_gate)
+            if (!_joining.ContainsKey(name) && Find() is not null)
             {
-                if (!_joining.ContainsKey(name) && Find() is not null)
-                {
-                    engine.Delete($"/networks/{name}");
-                }
+                engine.Delete($"/networks/{name}");
             }
-        }
-        catch (GuardException)
-        {
-            // The network is in use again, or the engine is down. The next start of the instance reuses the network.
         }
     }
 

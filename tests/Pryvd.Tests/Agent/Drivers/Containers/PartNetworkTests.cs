@@ -98,6 +98,30 @@ public sealed class PartNetworkTests(EngineFixture fixture) : IClassFixture<Engi
         await DriverLab.Until("no network is left", () => Networks() == 0);
     }
 
+    [Fact]
+    public async Task The_removal_of_a_network_is_retried_if_the_engine_refuses_it()
+    {
+        var web = await StartAsync("web", Server("web"));
+        Engine.Run(
+            "run",
+            "--detach",
+            "--name=visitor",
+            $"--network={NetworkNames().Single()}",
+            "--entrypoint=sleep",
+            "localhost/tiny:1",
+            "100"
+        );
+
+        await _lab.StopAsync(web, signal: "SIGKILL");
+        await DriverLab.Until("the engine refuses", () =>
+            _lab.GuardLog.Contains("network was not removed", StringComparison.Ordinal)
+        );
+        Engine.Run("kill", "visitor");
+        Engine.Run("rm", "--force", "visitor");
+
+        await DriverLab.Until("no network is left", () => Networks() == 0);
+    }
+
     /// <summary>
     /// A container that joins a foreign network later could reach the instance's databases. Only the network of the compose
     /// project that the component took over may be joined. No engine allows two networks with the same subnet.
@@ -154,11 +178,13 @@ public sealed class PartNetworkTests(EngineFixture fixture) : IClassFixture<Engi
 
     private static string Server(string name) => $"echo {name} > /tmp/name; exec nc -ll -p 80 -e cat /tmp/name";
 
-    private int Networks() =>
+    private int Networks() => NetworkNames().Count();
+
+    private IEnumerable<string> NetworkNames() =>
         Engine
             .Run("network", "ls", "--format", "{{.Name}}")
             .Split('\n')
-            .Count(name => name.StartsWith("pryvd", StringComparison.Ordinal));
+            .Where(name => name.StartsWith("pryvd", StringComparison.Ordinal));
 
     private async Task<StartRequest> StartAsync(
         string part,
