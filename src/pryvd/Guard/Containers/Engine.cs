@@ -15,6 +15,7 @@ namespace Pryvd.Guard.Containers;
 internal sealed class Engine(string path)
 {
     private const int TimeoutMs = 20_000;
+    private const int OkStatus = 200;
     private const int NotFoundStatus = 404;
     private const int MaxAttempts = 20;
     private const int RetryDelayMs = 50;
@@ -26,7 +27,12 @@ internal sealed class Engine(string path)
     public string Path => path;
 
     /// <exception cref="EngineException">The engine does not answer.</exception>
-    public bool IsPodman() => Find("/version")?.ToString().Contains("podman", StringComparison.OrdinalIgnoreCase) == true;
+    public bool IsPodman()
+    {
+        // A request for the version would take half a second, because podman then queries the package manager.
+        using var answer = Send("GET", "/libpod/_ping");
+        return answer.Status == OkStatus;
+    }
 
     /// <summary>
     /// Keeps podman's service running, which exits after five idle seconds. Each start is expensive, and systemd refuses it
