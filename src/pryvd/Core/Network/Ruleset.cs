@@ -289,6 +289,7 @@ public static class Ruleset
                 iifname {{namespaced}} jump between_bridges
                 oifname {{namespaced}} jump between_bridges
                 iifname "{{Tunnel}}" oifname "{{Tunnel}}" drop
+                iifname "{{Tunnel}}" oifname { "{{MirrorA}}", "{{MirrorB}}" } ct state new drop
                 oifname "{{Tunnel}}" tcp flags & (syn | rst) == syn tcp option maxseg size set rt mtu
               }
             }
