@@ -31,6 +31,23 @@ public sealed class DrainingTests
         Assert.NotEqual(run, world.Run(Core0)?.Run);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void An_instance_that_was_assigned_to_another_node_drains_only_if_it_may_run_twice(bool isExclusive)
+    {
+        var world = Make.Running(Routed with { Exclusive = isExclusive });
+        world.RoutingLag = new RoutingLag { Node = "n2", Index = world.Applied };
+
+        world.MoveAway(Core0);
+        world.RunFor(5_000);
+        Assert.Equal(isExclusive, world.Run(Core0) is null);
+
+        world.RoutingLag = null;
+        world.RunFor(1_000);
+        Assert.Null(world.Run(Core0));
+    }
+
     [Fact]
     public void A_node_that_has_seen_the_restart_request_but_not_the_new_status_has_not_confirmed()
     {

@@ -25,6 +25,7 @@ internal sealed partial class World
     private readonly Dictionary<InstanceId, Assignment> _configured = [];
     private AgentMemory _memory = AgentMemory.Empty;
     private AgentCore _core;
+    private AssignmentTable _elsewhere = AssignmentTable.Empty;
 
     public World()
     {
@@ -198,6 +199,20 @@ internal sealed partial class World
         Apply();
     }
 
+    /// <summary>Simulates an applied command that assigns a running instance to another node.</summary>
+    public void MoveAway(InstanceId instance) => Assign(instance, (old, index) =>
+        {
+            _elsewhere = _elsewhere.Put(
+                old! with
+                {
+                    Node = new NodeId("node-2"),
+                    Generation = index,
+                    Changed = new LogIndex(index),
+                }
+            );
+            return null;
+        });
+
     public void Apply() => Deliver(new AgentEvent.AssignmentsChanged(State()));
 
     public NodeAssignments State() =>
@@ -215,6 +230,7 @@ internal sealed partial class World
             MaxLeaseMs
         )
         {
+            All = _elsewhere,
             RecordsNotes = true,
             Unverified = Unverified,
             SucceededSteps = SucceededSteps,

@@ -49,6 +49,15 @@ public sealed partial class AgentCore
             ? new Drain(run.Run, _nowMs) { UnroutedIndex = first.Changed }
             : null;
 
+    /// <summary>Starts the drain of a process whose instance was assigned to another node without being stopped first.</summary>
+    private Drain? DrainOfMovedInstance(InstanceRuntime runtime) =>
+        runtime is { Assignment: { Wanted: true, Spec.Exclusive: false } assignment, Current: { } run }
+        && HasClients(assignment)
+        && _assignments.All.Find(runtime.Instance.Parent) is { Spec.Exclusive: false } moved
+        && moved.Node != _self.Node
+            ? new Drain(run.Run, _nowMs) { UnroutedIndex = moved.Changed }
+            : null;
+
     /// <summary>Whether a process must keep running because clients may still be sent to it.</summary>
     private bool IsDraining(InstanceRuntime runtime, long run)
     {

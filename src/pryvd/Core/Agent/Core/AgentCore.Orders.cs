@@ -59,7 +59,9 @@ public sealed partial class AgentCore
                 Version = null,
                 Recorded = null,
                 Status = null,
-                Draining = runtime.Assignment is null ? runtime.Draining : DrainOfRemovedCopy(runtime),
+                Draining = runtime.Assignment is null
+                    ? runtime.Draining
+                    : DrainOfRemovedCopy(runtime) ?? DrainOfMovedInstance(runtime),
             };
             return;
         }

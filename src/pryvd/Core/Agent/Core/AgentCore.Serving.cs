@@ -229,14 +229,14 @@ public sealed partial class AgentCore
             _instances[runtime.Instance] = runtime with { Draining = new Drain(run, _nowMs), OpenConnections = null };
         }
 
-        if (!HasRoutingSettled(RuntimeOf(runtime.Instance), StandIns.ProxyReloadMs))
+        if (!HasRoutingSettled(RuntimeOf(runtime.Instance), MinFinishMs(runtime)))
         {
             return true;
         }
 
         runtime = RuntimeOf(runtime.Instance);
         var policy = (runtime.Assignment!.Parent ?? runtime.Assignment).Spec.EffectiveUpdatePolicy;
-        var endMs = runtime.Draining!.SettledAtMs(StandIns.ProxyReloadMs)!.Value + policy.DrainMs;
+        var endMs = runtime.Draining!.SettledAtMs(MinFinishMs(runtime))!.Value + policy.DrainMs;
         if (runtime.OpenConnections is { IsEmpty: true } || _nowMs >= endMs)
         {
             return false;
@@ -276,6 +276,10 @@ public sealed partial class AgentCore
 
         return assignment.IsStandIn ? IsProven(runtime) : NeedsStandIn(runtime) && IsReadyToTakeOver(StandInOf(runtime)!);
     }
+
+    /// <summary>The wait is shorter if the clients of a whole instance wait for its start on another node.</summary>
+    private static int MinFinishMs(InstanceRuntime runtime) =>
+        runtime.Assignment is { Wanted: false, IsLeased: true } ? MinDrainMs : StandIns.ProxyReloadMs;
 
     private bool IsHandingOver(InstanceRuntime runtime, LocalStep stop) =>
         stop.State == InstanceState.Starting && (FinishesRequests(runtime, stop.Run) || WaitsForHandover(runtime));
@@ -323,7 +327,7 @@ public sealed partial class AgentCore
 
         var routed = NumbersOf(assignment, ServingPorts(assignment).Where(port => IsRouted(assignment, port))).ToList();
         var listeners = RunListeners.From(read, routed, ListenersOf(runtime), _nowMs);
-        var isFinishing = runtime.Draining?.SettledAtMs(StandIns.ProxyReloadMs) is { } settledAtMs && _nowMs >= settledAtMs;
+        var isFinishing = runtime.Draining?.SettledAtMs(MinFinishMs(runtime)) is { } settledAtMs && _nowMs >= settledAtMs;
         _instances[read.Instance] = runtime with
         {
             Listeners = listeners,
