@@ -1,5 +1,8 @@
 using System.Globalization;
 using Pryv.Internal.V1;
+using Pryvd.Commands;
+using Pryvd.Model.Components;
+using Pryvd.Model.Jobs;
 using Pryvd.Model.Networking;
 using Pryvd.Operations;
 using Pryvd.Planning;
@@ -40,6 +43,32 @@ public sealed class ProjectDatabaseTests(ITestOutputHelper output)
         Assert.Contains("lacks some of the", failure.Message, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(1UL)]
+    [InlineData(2UL)]
+    public void A_roll_switches_the_database_then_moves_the_project_and_reboots_once_both_serve(ulong seed)
+    {
+        var run = new ComponentRun(seed, 3, drift: 0.02, isCalm: true) { StepMs = 10 };
+        run.Database = new SimDatabase(run, "shop.db");
+        Deploy(run, File.Replace("home: move", "home: anywhere", StringComparison.Ordinal));
+        run.Advance(20_000);
+        var roll = RollJob.Create(["n1", "n2", "n3"], "", reboot: true, needsApproval: false, []);
+        run.Commit(
+            new CommandEnvelope { PutJob = JobRecords.ToProto(JobRules.Start(roll, new StepInput { State = run.State.Newest })) }
+        );
+
+        for (var waitedMs = 0; run.State.Newest.Jobs.Values.First() is { IsOpen: true } job; waitedMs += 10)
+        {
+            var running = run.State.Newest.Running;
+            var down = running.Assignments.All.Count(item => item.Role != InstanceRole.Follower && !running.IsServing(item));
+            Assert.True(down <= (job.Step == "empty" ? 1 : 0), string.Join('\n', run.LogLines.TakeLast(30)));
+            Assert.True(waitedMs < 300_000, job.Message);
+            run.Advance(10);
+        }
+
+        Assert.Equal((JobState.Done, 1), (run.State.Newest.Jobs.Values.First().State, run.Database.Promotions));
+    }
+
     private static int? Number(string variable) =>
         Environment.GetEnvironmentVariable(variable) is { } text ? int.Parse(text, CultureInfo.InvariantCulture) : null;
 
@@ -50,7 +79,7 @@ public sealed class ProjectDatabaseTests(ITestOutputHelper output)
         var database = run.Database = new SimDatabase(run, "shop.db") { PositionStep = positionStep };
         try
         {
-            Deploy(run);
+            Deploy(run, File);
             run.Advance(20_000 + run.Next(500));
             var first = run.Nodes.Single(node => node.Primaries.Any());
             first.CutPower();
@@ -80,7 +109,7 @@ public sealed class ProjectDatabaseTests(ITestOutputHelper output)
         }
     }
 
-    private static void Deploy(ComponentRun run)
+    private static void Deploy(ComponentRun run, string yaml)
     {
         run.RaiseVersion();
         var network = new SetNetwork
@@ -94,10 +123,10 @@ public sealed class ProjectDatabaseTests(ITestOutputHelper output)
         var file = new Pryv.V1.ComponentFile
         {
             Name = "shop.yaml",
-            Yaml = File,
+            Yaml = yaml,
             FromCompose = true,
         };
-        foreach (var image in SpecFiles.Contents(File).Select(content => content.Name))
+        foreach (var image in SpecFiles.Contents(yaml).Select(content => content.Name))
         {
             var hash = ReplacedSecrets.HashOf(image);
             file.Artifacts[image] = new Pryv.V1.ArtifactContent

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Pryvd.Agent.Core;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Operations;
 
 namespace Simulation.Components;
 
@@ -26,6 +27,9 @@ internal sealed class SimDatabase(ComponentRun run, string component)
     public int PositionStep { get; init; } = 1;
 
     private InstanceId? Primary { get; set; }
+
+    /// <summary>A primary that is shut down sends all of its log to its followers, so they do not lag then.</summary>
+    private bool IsSwitchingOver => run.State.Newest.Jobs.Values.Any(job => job.IsOpen && job.Kind == SwitchoverJob.Kind.Name);
 
     public void Tick()
     {
@@ -83,7 +87,7 @@ internal sealed class SimDatabase(ComponentRun run, string component)
         Primary = instance;
         (primary.Commits, primary.Term) = (primary.Commits.Add(++_lastCommit), quorum.Term);
         var isAcknowledged = quorum.Awaited == 0;
-        foreach (var (copy, follower) in followers.Where(_ => run.Next(3) > 0))
+        foreach (var (copy, follower) in followers.Where(_ => IsSwitchingOver || run.Next(3) > 0))
         {
             (follower.Commits, follower.Term) = (primary.Commits, quorum.Term);
             isAcknowledged |= CommitQuorum.NumbersIn(quorum.Awaited).Contains(copy);

@@ -1,4 +1,6 @@
 using Pryvd.Model.Components;
+using Pryvd.Model.Projects;
+using Pryvd.Operations;
 
 namespace Pryvd.Planning;
 
@@ -70,11 +72,27 @@ internal static class MovePlanner
                 or InstanceState.Preparing
                 or InstanceState.Starting;
 
+    private static Assignment? FindSwitchingDatabase(PlanInput input, Assignment assignment) =>
+        input
+            .Running.Assignments.On(assignment.Node)
+            .FirstOrDefault(other =>
+                other.Spec.Kind == MemberKind.Database
+                && other.Spec.ProjectName == assignment.Instance.Component
+                && AutomaticSwitchovers.IsImminent(input.State, other, input.TimeMs)
+            );
+
     private static bool StopFirst(PlanBuilder builder, ClassifiedInstance item)
     {
         if (!builder.HasDestination(item))
         {
             builder.Wait(item, $"{item.Reason}, but the instance cannot be moved: {builder.WhyNoDestination(item)}");
+            return false;
+        }
+
+        // The instance could not start without its database, so the two interruptions would add up to one long one.
+        if (FindSwitchingDatabase(builder.Input, item.Assignment!) is { } database)
+        {
+            builder.Wait(item, $"{item.Reason}; the instance moves after the switchover of {database.Instance}");
             return false;
         }
 

@@ -158,6 +158,13 @@ public static class RollJob
                 .State.Running.Assignments.On(node.Id)
                 .Any(assignment => DrainMoves.IsMoving(input.State, assignment));
             var isStuck = !isMoving && input.Waited > StuckTimeout && ClusterHealth.FindBlocker(input) is null;
+
+            // The node's own proxy may still hold requests for an instance that is starting elsewhere.
+            if (leaving.Count == 0 && input.Waited <= StuckTimeout && ClusterHealth.FindBlocker(input) is { } blocker)
+            {
+                return StepResult.Wait(blocker);
+            }
+
             if (leaving.Count == 0 || isStuck || PreviousNodeState.Desired(node) == NodeState.Maintenance)
             {
                 return StepResult.Done() with { Nodes = [new JobNodeAction(node.Name, NodeActions.Maintenance)] };

@@ -33,13 +33,11 @@ public static class AutomaticSwitchovers
     /// Whether a switchover to another replica is due or in progress. The new primary may not have started yet.
     /// </summary>
     public static bool IsPending(ClusterState state, Assignment assignment) =>
-        IsDue(state, assignment)
-        || (
-            assignment.Role != InstanceRole.Alone
-            && state.Jobs.Values.Any(job =>
-                job.IsOpen && job.Kind == SwitchoverJob.Kind.Name && job.Subjects[0] == JobRules.SubjectOf(assignment.Instance)
-            )
-        );
+        IsDue(state, assignment) || IsRunning(state, assignment);
+
+    /// <summary>Whether a switchover is in progress, or due without having to wait for another job or a retry.</summary>
+    internal static bool IsImminent(ClusterState state, Assignment assignment, long timeMs) =>
+        IsRunning(state, assignment) || (IsDue(state, assignment) && !IsBusy(state, assignment, timeMs));
 
     /// <summary>Returns the jobs that may start now, at most one per component.</summary>
     /// <param name="timeMs">The cluster time.</param>
@@ -67,6 +65,12 @@ public static class AutomaticSwitchovers
         && CommitQuorum
             .FollowersOf(state.Running, assignment)
             .Exists(copy => Stays(state, copy) && state.Running.IsServing(copy));
+
+    private static bool IsRunning(ClusterState state, Assignment assignment) =>
+        assignment.Role != InstanceRole.Alone
+        && state.Jobs.Values.Any(job =>
+            job.IsOpen && job.Kind == SwitchoverJob.Kind.Name && job.Subjects[0] == JobRules.SubjectOf(assignment.Instance)
+        );
 
     private static bool IsLastToRestart(ClusterState state, Assignment primary) =>
         PrecedesRestart(state, primary)
