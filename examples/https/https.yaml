@@ -310,6 +310,7 @@ files:
         }
       {%- endif %}
       }
+stop: { signal: SIGQUIT, grace: 2s }   # lets open requests finish; new connections are refused meanwhile
 backup: false          # the data folder holds only the access log
 traffic: access.json   # 'pryvd traffic' reads this access log
 ports: { http: { node: 80, public: true }, https: { node: 443, public: true }, again: auto, again-grpc: auto }
