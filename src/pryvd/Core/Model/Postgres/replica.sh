@@ -316,6 +316,30 @@ if [[ $1 == check || $1 == position ]]; then
     exit
 fi
 
+# Does most of the work of the shutdown while the clients can still commit. A shutdown writes a checkpoint, and with archiving it
+# also pads the current WAL segment and sends it to all followers. Filling the segment in small steps leaves little to pad.
+demote() {
+    sql "set statement_timeout = '8s'; checkpoint" || return 0
+    sql "set statement_timeout = '4s';
+        do \$\$ declare
+            segment_bytes bigint = pg_size_bytes(current_setting('wal_segment_size'));
+            reached pg_lsn = pg_current_wal_insert_lsn();
+            goal pg_lsn = reached - (reached - '0/0') % segment_bytes + segment_bytes - pg_size_bytes('1MB');
+        begin
+            -- A logical client would receive the messages.
+            if current_setting('archive_mode') = 'off' or exists (select from pg_replication_slots where slot_type = 'logical') then
+                return;
+            end if;
+            while reached < goal loop
+                reached = pg_logical_emit_message(true, 'pryvd', repeat(' ', 256 * 1024));
+                commit;
+                while exists (select from pg_stat_replication where sync_priority > 0 and write_lsn < reached) loop
+                    perform pg_sleep(0.002);
+                end loop;
+            end loop;
+        end \$\$" || true
+}
+
 # Writes a copy with the layout of the instance's data folder.
 backup() {
     local folder path errors copy='' longest=''
@@ -694,7 +718,7 @@ prepare() {
     put "$run/postgresql.conf" "wal_keep_size = 256MB
 wal_sender_timeout = 15s
 wal_receiver_timeout = 15s
-wal_retrieve_retry_interval = 500ms
+wal_retrieve_retry_interval = 250ms
 archive_mode = always
 archive_command = 'bash $0 spool %p %f'
 $slot_settings
@@ -912,13 +936,11 @@ options=("$@")
 
 case $action in
 follow) apply_decision ;;
-# A checkpoint now shortens the one during the shutdown, for which clients have to wait.
-demote) sql "set statement_timeout = '8s'; checkpoint" || true ;;
 promote)
     apply_decision
     maintain_slots
     promote
     ;;
-start | prepare | watch | backup | archive | spool | unspool) "$action" "$@" ;;
+start | prepare | watch | demote | backup | archive | spool | unspool) "$action" "$@" ;;
 *) fail "unknown action $action" ;;
 esac
