@@ -47,7 +47,18 @@ internal sealed class NodeImages(string? enginePath)
     {
         try
         {
-            return ImageInfo.Read(version) is { } image && Engine.Find($"/images/{image.Id}/json") is not null;
+            if (ImageInfo.Read(version) is not { } image || Engine.Find($"/images/{image.Id}/json") is not { } found)
+            {
+                return false;
+            }
+
+            // Release 0.6 loaded images without a name.
+            if (image.IsOurs && !OwnedImages.TagsOf(found).Any())
+            {
+                Tag(Engine, image.Id);
+            }
+
+            return true;
         }
         catch (GuardException failure)
         {
