@@ -210,6 +210,8 @@ public sealed record DriverInstance(
     /// <summary>Whether the container's process has exited. The container engine reports the exit status later.</summary>
     public bool HasProcessExited { get; init; }
 
+    public bool IsContainer { get; init; }
+
     public ContainerSlot Slot { get; init; }
 }
 

@@ -155,6 +155,7 @@ internal static class GuardMessages
         {
             Stop = run.StopSignal > 0 ? new StopPolicy(PosixSignals.NameOf(run.StopSignal), run.StopGraceMs) : null,
             IsStarting = run is { Pid: 0, End: null },
+            IsContainer = run.Container.Length > 0,
             Error = run.Trouble,
             HasProcessExited = run.ProgramEnded,
             Slot = (ContainerSlot)run.Slot,

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
 using Pryvd.Agent.Drivers;
 using Pryvd.Guard;
@@ -22,21 +21,15 @@ internal sealed class ContainerNames(ClusterSession session, Func<Engine> engine
 {
     private const string ExtraHosts = "extra_hosts";
 
-    private static readonly TimeSpan ListInterval = TimeSpan.FromSeconds(15);
-
-    /// <summary>How long the engine is polled for a container whose start was requested.</summary>
-    private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(30);
-
-    /// <summary>
-    /// For each container being started: when the start was requested, and the id of the container it replaces.
-    /// </summary>
-    private readonly ConcurrentDictionary<InstanceId, (long At, string? Replaced)> _starting = new();
+    /// <summary>A listing is expensive, and only a safeguard while <see cref="Observe"/> sees no change.</summary>
+    private static readonly TimeSpan ListInterval = TimeSpan.FromMinutes(1);
 
     private readonly Lock _writeLock = new();
     private volatile List<RunningContainer> _running = [];
     private volatile Published _published = new(ClusterState.Empty, []);
     private Published? _written;
     private long _listedAt;
+    private bool _isStale = true;
 
     public IReadOnlyDictionary<InstanceId, Ipv4> Addresses =>
         WithAddress.DistinctBy(item => item.Instance).ToDictionary(item => item.Instance, item => item.Address!.Value);
@@ -65,8 +58,7 @@ internal sealed class ContainerNames(ClusterSession session, Func<Engine> engine
             return request;
         }
 
-        var (instance, replaced) = (request.Instance, _running.Find(item => item.Instance == request.Instance));
-        _starting[instance] = (Clock.GetTimestamp(), replaced?.Id);
+        var instance = request.Instance;
         if (container.Network is { Mode.Length: > 0 })
         {
             return request;
@@ -90,10 +82,20 @@ internal sealed class ContainerNames(ClusterSession session, Func<Engine> engine
         return request with { Container = container with { Settings = settings } };
     }
 
+    /// <summary>Makes the next refresh list the containers if this one has started or ended since the last listing.</summary>
+    public void Observe(DriverInstance run)
+    {
+        var isListed = _running.Exists(container => container.Pid == run.Pid);
+        if (run is { IsContainer: true, Pid: > 0 } && isListed != (run.End is null))
+        {
+            Volatile.Write(ref _isStale, true);
+        }
+    }
+
     public async Task RefreshAsync()
     {
         var before = _running;
-        if (!_starting.IsEmpty || Clock.GetElapsedTime(_listedAt) > ListInterval)
+        if (Interlocked.Exchange(ref _isStale, false) || Clock.GetElapsedTime(_listedAt) > ListInterval)
         {
             await ListAsync();
         }
@@ -158,15 +160,7 @@ internal sealed class ContainerNames(ClusterSession session, Func<Engine> engine
             // The container engine did not answer, so the containers keep their last known addresses. The failure is logged only
             // at debug level, because the agent already reports an unresponsive engine.
             session.Context.Logger.LogDebug("The containers of this node could not be listed: {Reason}", failure.Message);
-        }
-
-        foreach (var start in _starting)
-        {
-            var hasStarted = _running.Exists(item => item.Instance == start.Key && item.Id != start.Value.Replaced);
-            if (hasStarted || Clock.GetElapsedTime(start.Value.At) > StartTimeout)
-            {
-                _starting.TryRemove(start);
-            }
+            Volatile.Write(ref _isStale, true);
         }
     }
 

@@ -236,6 +236,9 @@ internal sealed partial class NodeNetwork : IDisposable
         return _containers.AddNames(request, view.State);
     }
 
+    /// <inheritdoc cref="ContainerNames.Observe"/>
+    public void Observe(DriverInstance run) => _containers.Observe(run);
+
     /// <summary>Measures this node's tunnel connections to the other nodes.</summary>
     public async Task<NetworkNode> MeasureAsync(CancellationToken cancel)
     {

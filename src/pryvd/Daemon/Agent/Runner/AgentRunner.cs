@@ -342,6 +342,7 @@ internal sealed class AgentRunner(
             {
                 await foreach (var ended in context.Driver.WatchAsync(_stop.Token).Where(EffectRunner.IsOfInstance))
                 {
+                    context.Network.Observe(ended);
                     await PostAsync(ended.End is null ? new AgentEvent.RunChanged(ended) : new AgentEvent.RunEnded(ended));
                 }
             }

@@ -672,8 +672,9 @@ internal sealed class EffectRunner : IAsyncDisposable
     {
         // The core relies on the list to reflect every earlier renewal.
         await WhenDoneAsync<AgentEffect.SetLease>();
-        var runs = await _context.Driver.ListAsync(_stop);
-        await _post(new AgentEvent.RunsListed([.. runs.Where(IsOfInstance)]));
+        var runs = (await _context.Driver.ListAsync(_stop)).Where(IsOfInstance).ToList();
+        runs.ForEach(_context.Network.Observe);
+        await _post(new AgentEvent.RunsListed(runs));
     }
 
     private static StartRequest OnMachine(StartRequest request)
