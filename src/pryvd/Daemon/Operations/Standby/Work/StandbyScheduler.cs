@@ -78,7 +78,11 @@ internal sealed class StandbyScheduler(AgentContext context)
                 ended!.StopWatch.Dispose();
             }
 
-            await Task.WhenAny([Task.Delay(PollInterval, context.Session.Clock, cancel), .. pending, .. PendingTasks()]);
+            await Task.WhenAny([
+                AlignedDelay.WaitAsync(PollInterval, context.Session.Clock, cancel),
+                .. pending,
+                .. PendingTasks(),
+            ]);
             cancel.ThrowIfCancellationRequested();
         }
     }
