@@ -31,8 +31,9 @@ internal sealed class BlockedInstances(Call call)
     public string? Why(Instance instance) =>
         _reasons.TryGetValue(KeyOf(instance), out var known) && known.Looks > 1 ? known.Why : null;
 
+    /// <param name="isBrief">Whether to print only the delays that need an operator.</param>
     /// <param name="beforePrint">Called before anything is printed.</param>
-    public async Task Poll(IEnumerable<Component> components, Action beforePrint)
+    public async Task Poll(IEnumerable<Component> components, bool isBrief, Action beforePrint)
     {
         if (!_next.IsExpired)
         {
@@ -51,7 +52,7 @@ internal sealed class BlockedInstances(Call call)
         {
             var (why, needsPerson) = await _explainer.Why(instance.Id);
             _reasons[key] = needsPerson ? (why, _reasons.GetValueOrDefault(key).Looks + 1) : default;
-            if (needsPerson || instance.Node == "")
+            if (needsPerson || (!isBrief && instance.Node == ""))
             {
                 _explainer.Print(instance.Id, $"{instance.Missing}{(why.Length > 0 ? $": {why}" : "")}", beforePrint);
             }

@@ -174,7 +174,7 @@ internal sealed class HealthyWait(Call call)
         }
 
         ExtendDeadline(missing);
-        await (_deadline.IsExpired ? throw TimedOut(components, missing) : _blocked.Poll(components, _lines.Leave));
+        await (_deadline.IsExpired ? throw TimedOut(components, missing) : _blocked.Poll(components, ByService, _lines.Leave));
         ReportConfirming(missing.Count == 0);
         return false;
     }
