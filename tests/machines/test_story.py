@@ -18,7 +18,7 @@ import time
 from collections.abc import Callable
 
 import lab
-from on_machines import OnMachines, seconds_since
+from on_machines import IS_HOST_BUSY, OnMachines, seconds_since
 from story import manual
 from story.customer import INTERVAL, longest_outage
 from story.previews import Previews
@@ -43,6 +43,10 @@ ARCHIVE_DELAY = 60
 BAD_VERSION = 30
 # The time in which the shop's five containers must stop and start on a busy host.
 RESTART = 30
+# The time in which a follower and the project must take over from a lost machine.
+FAILOVER = 15
+# The longest outage during planned work, and the time for which requests may fail in all of it.
+PLANNED_OUTAGE, PLANNED_FAILURES = (10, 5) if IS_HOST_BUSY else (3, 1)
 # The time from the end of 'cluster restore' until the shop serves again.
 REBUILD = 45
 
@@ -53,6 +57,8 @@ class Allowed:
 
     # The number of failed requests, as the time in which the customer sends that many.
     failures_for: float = 0
+    # The longest time without a confirmed order.
+    outage: float = float("inf")
     # Orders that were placed in this interval may be lost.
     lost_between: tuple[float, float] = (0, 0)
 
@@ -123,7 +129,7 @@ class Story(OnMachines):
         self.stage.use_replicas()
         self.apply()
         self.stage.wait_for_followers()
-        return Allowed(failures_for=RESTART)
+        return Allowed(failures_for=RESTART, outage=RESTART)
 
     def deploy_with_previews(self) -> Allowed:
         """Three previews are deployed at the same time as the first version. They run until a machine has been lost."""
@@ -193,7 +199,7 @@ class Story(OnMachines):
                 rebooted += self.stage.provider.complete_reboots()
             roll.result()
         self.assertCountEqual([machine.name for machine in self.stage.machines], rebooted)
-        return Allowed(failures_for=RESTART)
+        return Allowed(failures_for=PLANNED_FAILURES, outage=PLANNED_OUTAGE)
 
     def failing_daemons(self) -> Allowed:
         """Two daemons hang, then all crash, and then all stay stopped. The machines and their network are fine."""
@@ -235,7 +241,7 @@ class Story(OnMachines):
         self.assertFalse([event for event in events if re.search("'state': '(dead|fenced|failed|backoff)'", str(event))])
         self.assertEqual(started, self.database_start(), "the database restarted")
         # The shop competes for the CPUs, so some requests time out.
-        return Allowed(failures_for=RESTART)
+        return Allowed(failures_for=OVERLOAD / 10)
 
     def staging(self) -> Allowed:
         self.team.use_staging()
@@ -277,7 +283,7 @@ class Story(OnMachines):
             self.running_previews.check()
             self.running_previews.delete()
             self.running_previews = None
-        return Allowed(failures_for=RESTART)
+        return Allowed(failures_for=FAILOVER)
 
     def replacement(self) -> Allowed:
         """Follows pulled_plug. The command runs in the project's folder, which has no package."""
@@ -327,6 +333,8 @@ def violations_of(allowed: Allowed, outcome: Outcome) -> list[str]:
     found = []
     if (downtime := len(outcome.failed) * INTERVAL) > allowed.failures_for:
         found.append(f"requests failed for {downtime} s, and {allowed.failures_for:.0f} s are allowed; the first: {outcome.failed[0]}")
+    if (outage := longest_outage(outcome.orders)) > allowed.outage:
+        found.append(f"no order was confirmed for {outage:.1f} s, and {allowed.outage:.0f} s are allowed")
     start, end = allowed.lost_between
     if lost := [order for order in outcome.lost if order.answered < start or order.sent > end]:
         found.append(f"{len(lost)} orders are lost that should be safe; the first: {lost[0]}")
