@@ -15,21 +15,24 @@ from collections.abc import Callable
 
 import lab
 from apps.site import APPS, Outcome, Site
-from on_machines import OnMachines
+from on_machines import IS_HOST_BUSY, OnMachines
 from story import manual
 from story.stage import REPOSITORY, save_journals, timestamp, until
 
-STEPS = ["upgrade", "restart", "pulled_plug", "pulled_plug", "pulled_plug", "reboots", "drain", "broken_update", "deleted_issue", "drill",
+# The reboots complete the upgrade: until then, the guards of the previous release start the containers.
+STEPS = ["upgrade", "reboots", "restart", "pulled_plug", "pulled_plug", "pulled_plug", "drain", "broken_update", "deleted_issue", "drill",
          "loss_of_all_machines"]
+SHORT_STEPS = ["restart", "pulled_plug"]
 
 LINE = "  standby: continuous\n"
 LINES_OF_PREVIOUS_RELEASE = "  home: standby\n  standby: 10s\n"
 
 # All times are in seconds.
-# The targets are 10 s and 1 s. With fewer than two CPUs for each machine, starts and syncs wait for a CPU.
-IS_HOST_BUSY = len(os.sched_getaffinity(0)) < 6
+# The targets are 10 s and 1 s.
 FAILOVER = 15 if IS_HOST_BUSY else 10
 LOST_AT_FAILOVER = 2 if IS_HOST_BUSY else 1
+# After a failover, the third machine loads the images and copies the data. On shared CPUs, that slows the application's own start.
+START_SLOWDOWN = 2 if IS_HOST_BUSY else 1
 LOST_WITH_ALL_MACHINES = 300
 # How much earlier than requested a restore may end without asking.
 RESTORE_TOLERANCE = 60
@@ -50,16 +53,18 @@ class Apps(OnMachines):
     MEASURES = True
 
     def test_real_applications_survive_their_bad_days(self) -> None:
-        self.steps = os.environ.get("STEPS", "").split() or STEPS
+        self.steps = os.environ.get("STEPS", "").split() or (SHORT_STEPS if os.environ.get("CI") else STEPS)
         self.assertLessEqual(set(self.steps), set(STEPS), "STEPS names an unknown step")
         with contextlib.ExitStack() as cleanup:
             self.site = Site(cleanup)
             self.laptop = self.site.laptop
             self.unplugged: list[str] = []
             self.own_start = dict.fromkeys(APPS, 0.0)
+            self.start_delays: list[float] = []
             self.release = "1"
             try:
                 violations = [text for name in ["first_day", *self.steps] for text in self.play(getattr(self, name))]
+                violations += [f"containers started {delay:.1f} s after a pulled plug" for delay in self.start_delays if delay > FAILOVER]
                 self.assertFalse(violations, "\n".join(violations))
             except Exception:
                 self.save_evidence()
@@ -74,7 +79,7 @@ class Apps(OnMachines):
             self.measured(f"{step.__name__}, {app}", f"{time.time() - self.started:.0f} s, longest outage {outcome.outage:.1f} s, "
                           f"{len(outcome.lost)} writes of {lost_for:.1f} s lost, {len(outcome.broken)} rows without their file")
             if step.__name__ == "restart":
-                self.own_start[app] = outcome.outage
+                self.own_start[app] = outcome.outage * START_SLOWDOWN
             found += [f"{app}: {text}" for text in self.violations_of(app, allowed, outcome)]
         return [f"{step.__name__}: {text}" for text in found]
 
@@ -134,6 +139,10 @@ class Apps(OnMachines):
         self.site.provider.pull_the_plug(machine)
         unplugged = time.time()
         self.site.wait_for_uploads(unplugged)
+        for app, home in zip(APPS, homes):
+            if home == machine.name:
+                self.start_delays.append(self.site.containers_started(app) - self.started)
+                self.measured(f"failover, {app}", f"the containers run after {self.start_delays[-1]:.1f} s")
         self.site.provider.power_on(machine)
         if homes[APPS.index("gitea")] == machine.name:
             self.recover_lost_attachments()

@@ -136,6 +136,10 @@ def packaged_jobs() -> list[Job]:
         *(machine_job(name, Mode.ALONE, MACHINES) for name in machines),
         *slow_jobs(SHORT_MUTATIONS, PACKAGES),
     ]
+    if shutil.which("micromamba"):
+        jobs.append(machine_job(APPS, Mode.ALONE, STORY_FILES, APP_IMAGES))
+    else:
+        print("Gitea and WordPress are skipped, because micromamba is missing. It fetches Gitea.")
     if schedule.git("cat-file", "-t", PREVIOUS_RELEASE):
         return jobs
     print(f"The story and the upgrade tests are skipped, because this clone lacks commit {PREVIOUS_RELEASE}.")

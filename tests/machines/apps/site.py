@@ -122,6 +122,13 @@ class Site:
     def instance(self, app: str) -> dict:
         return next(item for item in self.laptop.json("component", "show", app)["component"]["instances"] if item["id"] == f"{app}/0")
 
+    def containers_started(self, app: str) -> float:
+        """Returns when the engine started the last container that uses the application's files."""
+        node = self.instance(app)["node"]
+        machine, = (item for item in self.machines if item.name == node)
+        containers = machine.run("podman", "ps", "-q", "--filter", f"name=pryvd-{app}-0-").stdout.split()
+        return max(map(int, machine.run("podman", "inspect", "--format", "{{.State.StartedAt.UnixMilli}}", *containers).stdout.split())) / 1000
+
     def wait_for_uploads(self, since: float) -> None:
         until("both users upload again", lambda: all(any(write.kind == "file" and write.sent > since and not write.error for write in self.writes(app)) for app in APPS), patience=300)
 
