@@ -25,13 +25,14 @@ public sealed class LocalImageTests(ITestOutputHelper output) : ClusterTest(outp
         var again = (await ApplyAsync()).Ok();
         Assert.Contains("0 changed", again.Out, StringComparison.Ordinal);
         Assert.DoesNotContain("layers", again.Error, StringComparison.Ordinal);
+        Assert.Contains("COPY version", (await ApplyAsync("--verbose")).Ok().Error, StringComparison.Ordinal);
 
         await WriteAsync("app/version", "two\n");
         Assert.Contains("sent 1 of 2 layers", (await ApplyAsync()).Ok().Error, StringComparison.Ordinal);
         await StartedAsync("one", "two");
 
         await WriteAsync("app/Dockerfile", $"FROM {Base}\nCOPY missing /version\n");
-        Assert.Contains("could not build shop-app", (await ApplyAsync()).Exits(1).Error, StringComparison.Ordinal);
+        Assert.Matches("(?s)COPY missing.*could not build shop-app", (await ApplyAsync()).Exits(1).Error);
         Assert.Contains("0 changed", (await ApplyAsync("--no-build")).Ok().Out, StringComparison.Ordinal);
     }
 

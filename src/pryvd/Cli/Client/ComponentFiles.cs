@@ -30,13 +30,15 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
     /// <param name="isPulled">Whether to check the registries for newer images.</param>
     /// <param name="isBuilt">Whether to build the images of the services that have the key 'build'.</param>
     /// <param name="needsYes">Whether any change will be refused, because it cannot be confirmed.</param>
+    /// <param name="isVerbose">Whether to show the output of every build.</param>
     /// <exception cref="CliException">A file cannot be read. Errors in the content are reported by the daemon.</exception>
     public static async Task<ComponentFiles> Read(
         Call call,
         IEnumerable<string> paths,
         bool isPulled,
         bool isBuilt,
-        bool needsYes = false
+        bool needsYes = false,
+        bool isVerbose = true
     )
     {
         var sources = new List<(string Path, string Yaml)>();
@@ -62,6 +64,7 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
             IsPulled = isPulled,
             Builds = isBuilt ? project.Builds : [],
             NeedsYes = needsYes,
+            IsVerbose = isVerbose,
             IsChange = secrets.Values.Count > 0 || secrets.Project is { Existing.Versions: [] },
             BuildFolder = ResolvePath(first.Path, "."),
         };

@@ -29,6 +29,9 @@ internal sealed class ImageResolver(Call call) : IAsyncDisposable
     /// <summary>The folder of the compose file that describes the builds.</summary>
     public string BuildFolder { get; init; } = "";
 
+    /// <summary>Whether to show the output of every build.</summary>
+    public bool IsVerbose { get; init; }
+
     /// <summary>Whether a change cannot be confirmed. The command then fails as soon as a change is certain.</summary>
     public bool NeedsYes { get; init; }
 
@@ -44,7 +47,7 @@ internal sealed class ImageResolver(Call call) : IAsyncDisposable
         if (_built is null && Builds.Count > 0)
         {
             await Question.Confirm(call, yes: !(NeedsYes && IsChange), "The project would be built and deployed.");
-            _built = new LocalBuilds(call, RequireEngine(Builds[0].Image), BuildFolder);
+            _built = new LocalBuilds(call, RequireEngine(Builds[0].Image), BuildFolder, IsVerbose);
             await _built.RunAsync(Builds, await ArchitectureAsync());
         }
 

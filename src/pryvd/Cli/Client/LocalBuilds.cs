@@ -7,7 +7,7 @@ namespace Pryvd.Cli.Client;
 /// The images that one command builds. Other commands may build the same names in the same engine at the same time, as the jobs
 /// of a CI runner do. Each image therefore also gets a private tag, which identifies it and keeps the engine from deleting it.
 /// </summary>
-internal sealed class LocalBuilds(Call call, LocalEngine engine, string folder) : IAsyncDisposable
+internal sealed class LocalBuilds(Call call, LocalEngine engine, string folder, bool isVerbose) : IAsyncDisposable
 {
     private readonly Dictionary<string, LocalImage> _images = new(StringComparer.Ordinal);
     private readonly List<string> _privateTags = [];
@@ -47,7 +47,8 @@ internal sealed class LocalBuilds(Call call, LocalEngine engine, string folder) 
         Report.Note(call.Terminal, $"building {string.Join(", ", names)} for {platform}.");
         var tag = $"localhost/pryvd-build:{RandomNumberGenerator.GetHexString(24, lowercase: true)}";
         _privateTags.Add(tag);
-        var image = await engine.BuildAsync(build, names, tag, platform, folder);
+        await using var log = new BuildOutput(call.Terminal, isVerbose);
+        var image = await engine.BuildAsync(build, names, tag, platform, folder, log);
         await RequireOwnInputsAsync(build);
         if (build.Platform is null)
         {

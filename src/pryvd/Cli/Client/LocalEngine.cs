@@ -3,7 +3,6 @@ using System.Diagnostics;
 using System.Formats.Tar;
 using System.Text.Json;
 using Pryvd.Agent.Images;
-using Pryvd.Cli.Formatting;
 using Pryvd.Specs.Compose;
 
 namespace Pryvd.Cli.Client;
@@ -35,7 +34,7 @@ internal sealed class LocalEngine(Call call, string program)
 
     public LocalEngine For(Call other) => new(other, program);
 
-    /// <summary>Builds an image and shows the engine's output.</summary>
+    /// <summary>Builds an image. If that fails, all of the engine's output is shown.</summary>
     /// <param name="names">The names that the image gets in the engine.</param>
     /// <param name="privateTag">A further name, which no other build uses.</param>
     /// <param name="platform">The target platform, such as linux/amd64. Null for the container engine's own platform.</param>
@@ -46,7 +45,8 @@ internal sealed class LocalEngine(Call call, string program)
         IReadOnlyList<string> names,
         string privateTag,
         string? platform,
-        string folder
+        string folder,
+        BuildOutput log
     )
     {
         List<string> arguments = ["build", .. build.Options, .. names.Append(privateTag).Select(name => $"--tag={name}")];
@@ -71,16 +71,11 @@ internal sealed class LocalEngine(Call call, string program)
         {
             ["BUILDAH_FORMAT"] = call.Terminal.Environment("BUILDAH_FORMAT") ?? "docker",
         };
-        var (code, _, _) = await RunAsync(
-            [.. arguments, "--", build.Context],
-            folder,
-            build.InlineDockerfile,
-            isShown: true,
-            variables
-        );
+        var (code, _, _) = await RunAsync([.. arguments, "--", build.Context], folder, build.InlineDockerfile, log, variables);
         var image = code == 0 ? await InspectAsync(privateTag) : null;
         if (image is null)
         {
+            log.Show();
             throw CliException.Failed(
                 $"{Name} could not build {string.Join(", ", names)} (exit code {code}). Nothing was changed in the cluster.",
                 "see the output above; --no-build uses the existing images"
@@ -193,13 +188,13 @@ internal sealed class LocalEngine(Call call, string program)
         IReadOnlyList<string> arguments,
         string folder = "",
         string? input = null,
-        bool isShown = false,
+        BuildOutput? log = null,
         Dictionary<string, string>? variables = null
     )
     {
         using var process = Start(arguments, folder, variables);
         await using var kill = call.Stop.Register(process.Kill);
-        var (output, error) = (ReadAsync(process.StandardOutput, isShown), ReadAsync(process.StandardError, isShown));
+        var (output, error) = (ReadAsync(process.StandardOutput, log), ReadAsync(process.StandardError, log));
         try
         {
             await process.StandardInput.WriteAsync(input);
@@ -238,19 +233,16 @@ internal sealed class LocalEngine(Call call, string program)
         }
     }
 
-    private async Task<string> ReadAsync(StreamReader stream, bool isShown)
+    private async Task<string> ReadAsync(StreamReader stream, BuildOutput? log)
     {
-        if (!isShown)
+        if (log is null)
         {
             return await stream.ReadToEndAsync(call.Stop);
         }
 
         while (await stream.ReadLineAsync(call.Stop) is { } line)
         {
-            lock (call.Terminal.Error)
-            {
-                call.Terminal.Error.WriteLine(Visible.Sanitize(line));
-            }
+            log.WriteLine(line);
         }
 
         return "";

@@ -55,7 +55,8 @@ internal static class ComponentApply
         var yes = Flags.Yes();
         var verbose = new Option<bool>("--verbose")
         {
-            Description = "Show every setting and decision for a compose project, and the progress of each instance",
+            Description =
+                "Show every setting and decision for a compose project, all build output, and the progress of each instance",
         };
         verb.Add(files);
         Option[] options =
@@ -79,7 +80,14 @@ internal static class ComponentApply
                 ? named
                 : ComposeFolder.FindFiles(Directory.GetCurrentDirectory(), call.Terminal.Environment);
             var needsYes = rehearse is null && !call.Value(yes) && !call.Terminal.CanPrompt;
-            var loaded = await ComponentFiles.Read(call, paths, call.Value(pull), isBuilt: !call.Value(noBuild), needsYes);
+            var loaded = await ComponentFiles.Read(
+                call,
+                paths,
+                call.Value(pull),
+                isBuilt: !call.Value(noBuild),
+                needsYes,
+                call.Value(verbose)
+            );
             if (loaded.Secrets.Project is { } project)
             {
                 await project.ConfirmAsync(call, call.Value(yes), call.Value(withoutData));
