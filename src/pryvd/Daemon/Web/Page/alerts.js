@@ -27,7 +27,7 @@ export const detailsOf = alert => [
 
 export const periodOf = ({ sinceMs, endedMs }) => `${clock(sinceMs)}, ${Number(endedMs) ? `for ${duration(endedMs - sinceMs)}` : 'until a moment ago'}`;
 
-export const drawAlert = alert => h('div', { class: `alert ${alertKind(alert)}` }, h('p', {}, mark(alertKind(alert), alert.severity), alert.text), detailsOf(alert).map(text => h('p', { class: 'note' }, text)));
+export const drawAlert = (alert, kind = alertKind(alert)) => h('div', { class: `alert ${kind}` }, h('p', {}, mark(kind, alert.severity), alert.text), detailsOf(alert).map(text => h('p', { class: 'note' }, text)));
 
 // Describes an instance on a dead node: since when it is down, and what happens next.
 export function downtimeOf(cluster, instance) {
@@ -45,11 +45,11 @@ export function downtimeOf(cluster, instance) {
 }
 
 // Returns the facts that tell whether a component's data is safe, by their labels.
-export function safetyOf({ copy, copyMs, standbyMs, backupMs, testedMs, notBackedUp = [] }, snapshots, isDown) {
+export function safetyOf({ copy, copyMs, standbyMs, backupMs, testedMs, notBackedUp = [] }, snapshots, { isDown, hasFollower }) {
   const ago = (ms, none) => (Number(ms) ? `${since(ms)} ago, at ${clock(ms)}` : none);
   const atRisk = isDown ? `The writes after ${clock(copyMs)} would be lost.` : `The writes of the last ${since(copyMs)} would be lost.`;
   const [kind, loss] = {
-    none: ['bad', 'All its data would be lost: there is no copy.'],
+    none: ['bad', hasFollower ? 'No follower is in sync at the moment, and there is no backup.' : 'All its data would be lost: there is no copy.'],
     unknown: ['unknown', 'Only the leader knows the age of the standby.'],
     replica: ['good', 'A replica takes over, with all writes that have reached it.'],
     standby: [isDown ? 'unknown' : 'good', atRisk],

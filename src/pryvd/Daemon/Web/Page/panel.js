@@ -138,7 +138,12 @@ const TITLE = { event: event => event.subject, var: item => item.key, job: jobNa
 
 // Parts of a panel whose text changes with time. They are redrawn on their own, so that buttons keep the focus.
 const LIVE = {
-  alerts: (cluster, kind, id) => alertsOn(cluster, kind, id).map(drawAlert),
+  // A missing replica is not red while the project serves and another follower has its data.
+  alerts(cluster, kind, id) {
+    const project = kind === 'component' && cluster.components.get(id);
+    const isSafe = project && standingOf(cluster, project).kind !== 'bad' && project.instances.some(({ role, state }) => role === 'follower' && state === 'healthy');
+    return alertsOn(cluster, kind, id).map(alert => (isSafe && alert.code === 'replica_missing' ? drawAlert(alert, 'unknown') : drawAlert(alert)));
+  },
   standing(cluster, _, name) {
     cluster.traffic.seek('');
     const component = cluster.components.get(name);
@@ -165,8 +170,11 @@ const LIVE = {
 
     cluster.history.seek(name);
     const snapshots = cluster.history.answer?.name === name ? cluster.history.answer.times : undefined;
-    const isDown = cluster.components.get(name).instances.some(instance => instance.isDown);
-    return [h('h3', {}, 'Data'), facts(safetyOf(answer.safety, snapshots, isDown))];
+    const { instances } = cluster.components.get(name);
+    const isDown = instances.some(instance => instance.isDown);
+    const isAllReplicated = instances.every(instance => instance.role || instance.home === 'anywhere');
+    const hasFollower = isAllReplicated && instances.some(instance => instance.role === 'follower');
+    return [h('h3', {}, 'Data'), facts(safetyOf(answer.safety, snapshots, { isDown, hasFollower }))];
   },
 };
 

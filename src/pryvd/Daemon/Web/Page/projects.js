@@ -56,7 +56,7 @@ export function servicesOf(cluster, component) {
       kind: isDegraded ? 'unknown' : worst ? instanceKind(worst) : 'idle',
       state: !worst ? 'stopped' : copies.length > 1 ? `${healthy} of ${copies.length} healthy` : instanceWord(worst),
       nodes: [...new Set(copies.filter(copy => copy.node).map(copy => `${copy.node}${copy.role === 'primary' ? ' (primary)' : ''}`))].sort().join(', '),
-      why: worst && hasProblem(worst) ? whyOf(cluster, worst) : '',
+      why: worst && hasProblem(worst) ? `${isDegraded && worst.node ? `on ${worst.node}: ` : ''}${whyOf(cluster, worst)}` : '',
     };
   });
 }

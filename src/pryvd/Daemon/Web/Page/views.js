@@ -141,7 +141,7 @@ function lostNodeRow(cluster, node, alerts) {
   const effects = stranded.map(instance => ({ instance, ...standingOf(cluster, projectOf(cluster, instance)) })).sort((one, other) => RANK[one.kind] - RANK[other.kind]);
   const describe = ({ instance, kind }) => (kind === 'bad'
     ? `${labelOf(cluster, instance)} is ${instance.isDown ? whyOf(cluster, instance) : 'not reachable'}.`
-    : `${labelOf(cluster, instance)} keeps running on other nodes.`);
+    : `${cluster.components.has(componentOf(instance)) ? componentOf(instance) : labelOf(cluster, instance)} keeps running on other nodes.`);
   const lines = [...new Set(effects.map(describe))];
   const own = alerts.find(alert => alert.subject === `node/${node.name}`);
   const others = alerts.filter(alert => alert.subject !== `node/${node.name}`).map(alert => alert.text);
@@ -263,7 +263,7 @@ function remarkOn(cluster, instance) {
   }
 
   if (instance.isDown) {
-    return `${label} is ${why}`;
+    return `${instance.role === 'follower' ? 'a follower of ' : ''}${label} is ${why}`;
   }
 
   return instance.state === 'unknown' ? `${label} on ${instance.node} does not answer` : `${label} ${instanceWord(instance)}${roleOf(instance)}${hasProblem(instance) && why ? `: ${why}` : ''}`;
