@@ -42,6 +42,22 @@ public sealed class InstanceAlertsTests
     }
 
     [Fact]
+    public void Copies_of_a_service_count_as_unplaced_only_once_their_project_has_started()
+    {
+        var world = new PlanWorld();
+        world.AddNode("n1", new NodeCapacity(8_000, 8_000));
+        world.PutComponent(TestSpec.Create("shop", 1));
+        world.Settle();
+        world.PutComponent(TestSpec.Create("shop.web", 2) with { Owner = "shop", Home = HomePolicy.Anywhere });
+
+        world.SetStatus(new InstanceId("shop", 0), InstanceState.Starting);
+        Assert.Empty(All(world));
+
+        world.SetStatus(new InstanceId("shop", 0), InstanceState.Healthy);
+        Assert.Contains("have no node", Assert.Single(All(world)), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Status_names_instances_that_run_with_an_outdated_file()
     {
         var world = new PlanWorld();

@@ -291,7 +291,8 @@ internal static class InstanceAlerts
     /// </summary>
     private static IEnumerable<Notice> Unplaced(ClusterState state) =>
         state
-            .Running.Components.Values.Select(component => Planning.DesiredInstances.Unplaced(state, component).ToList())
+            .Running.Components.Values.Where(component => !Planning.DesiredInstances.AwaitOwner(state.Running, component))
+            .Select(component => Planning.DesiredInstances.Unplaced(state, component).ToList())
             .Where(instances => instances.Count > 0)
             .Select(instances => new Notice(
                 AlertCode.InstanceUnplaced,

@@ -1,5 +1,6 @@
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Projects;
 
 namespace Pryvd.Planning;
 
@@ -17,6 +18,11 @@ internal static class DesiredInstances
                 .Running.Assignments.ForComponent(component.Name)
                 .Select(assignment => assignment.Instance)
                 .Concat(PerNodePlanner.Missing(state, component.Spec, view: null).Select(missing => missing.Instance));
+
+    /// <summary>Whether these are the extra copies of a service, and the project's main instance does not serve yet.</summary>
+    public static bool AwaitOwner(ComponentTables running, Component component) =>
+        component.Spec is { Kind: MemberKind.Spread, ProjectName: var owner }
+        && !running.Assignments.ForComponent(owner).Any(running.IsServing);
 
     /// <summary>Returns the desired instances that are not assigned to a node yet.</summary>
     public static IEnumerable<InstanceId> Unplaced(ClusterState state, Component component) =>

@@ -206,18 +206,13 @@ internal sealed class PlanBuilder
     /// </summary>
     private bool AwaitsOwner(ClassifiedInstance item)
     {
-        if (item is not { Assignment: null, Component.Spec: { Kind: MemberKind.Spread, ProjectName: var owner } })
+        if (item.Assignment is not null || !DesiredInstances.AwaitOwner(Input.Running, item.Component))
         {
             return false;
         }
 
-        var isReady = Input.Running.Assignments.ForComponent(owner).Any(Input.Running.IsServing);
-        if (!isReady)
-        {
-            Wait(item, $"{item.Reason}; the instance starts when {new InstanceId(owner, 0)} is healthy");
-        }
-
-        return !isReady;
+        Wait(item, $"{item.Reason}; the instance starts when {new InstanceId(item.Component.Spec.ProjectName, 0)} is healthy");
+        return true;
     }
 
     /// <summary>Assigns the instance to the best node, or records why no node can take it yet.</summary>
