@@ -31,7 +31,11 @@ internal sealed class ReportsBench(BenchOptions options, TextWriter output)
         var running = reporters.Select(reporter => reporter.RunAsync(Random.Shared.NextDouble(), ending.Token)).ToList();
         try
         {
+            var started = Stopwatch.GetTimestamp();
             await ReadyAsync(nodes, running, stop);
+            output.WriteLine(
+                $"  all connected at once, and were ready after {Stopwatch.GetElapsedTime(started).TotalSeconds:F1} s"
+            );
             await CostAsync("without instances", nodes, stop);
             await PlaceAsync(nodes, reporters, stop);
             await CostAsync($"with {Components * PerComponent:N0} leased instances", nodes, stop);
@@ -101,7 +105,7 @@ internal sealed class ReportsBench(BenchOptions options, TextWriter output)
                 await Task.WhenAll(running.Where(reporter => reporter.IsCompleted));
                 var listed = await new Pryv.V1.Nodes.NodesClient(nodes.All[0].Channel).ListNodesAsync(
                     new ListNodesRequest { Mode = new ReadMode() },
-                    deadline: DateTime.UtcNow.AddSeconds(10),
+                    deadline: DateTime.UtcNow + Timeout,
                     cancellationToken: stop
                 );
                 return listed.Nodes.Count(node => node.State == "ready") == Reporters + 3;

@@ -1,4 +1,5 @@
 using System.Net.Security;
+using System.Runtime.CompilerServices;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 
@@ -11,6 +12,8 @@ namespace Pryvd.Identity;
 /// </summary>
 public static class PeerTls
 {
+    private static readonly ConditionalWeakTable<X509Certificate2, SslStreamCertificateContext> _contexts = [];
+
     /// <summary>
     /// TLS options for the port on which other nodes connect. A client certificate is requested but optional, because joining
     /// nodes have none. Every call must therefore check the certificate again with <see cref="PeerCertificates.CheckClient"/>.
@@ -28,6 +31,7 @@ public static class PeerTls
             ClientCertificateRequired = true,
             EnabledSslProtocols = SslProtocols.Tls13,
             CertificateRevocationCheckMode = X509RevocationMode.NoCheck,
+            CertificateChainPolicy = TrustNothing(),
             ApplicationProtocols = [SslApplicationProtocol.Http2],
             AllowRenegotiation = false,
             AllowTlsResume = false,
@@ -77,6 +81,7 @@ public static class PeerTls
         {
             EnabledSslProtocols = SslProtocols.Tls13,
             CertificateRevocationCheckMode = X509RevocationMode.NoCheck,
+            CertificateChainPolicy = TrustNothing(),
             ApplicationProtocols = [SslApplicationProtocol.Http2],
             AllowRenegotiation = false,
             AllowTlsResume = false,
@@ -94,7 +99,21 @@ public static class PeerTls
         return false;
     }
 
+    /// <summary>
+    /// pryvd validates peers itself, and ignores the chain that .NET builds. By default, .NET would load the system's trust store
+    /// for that chain, and download the issuer from any URL that a stranger's certificate names.
+    /// </summary>
+    internal static X509ChainPolicy TrustNothing() =>
+        new()
+        {
+            TrustMode = X509ChainTrustMode.CustomRootTrust,
+            RevocationMode = X509RevocationMode.NoCheck,
+            DisableCertificateDownloads = true,
+        };
+
     // Creates the certificate context in offline mode, so that .NET does not search the network for issuer certificates.
-    private static SslStreamCertificateContext ContextOf(X509Certificate2 own) =>
-        SslStreamCertificateContext.Create(own, additionalCertificates: null, offline: true);
+    internal static SslStreamCertificateContext ContextOf(X509Certificate2 own) =>
+        _contexts.GetValue(own, certificate =>
+            SslStreamCertificateContext.Create(certificate, additionalCertificates: null, offline: true)
+        );
 }

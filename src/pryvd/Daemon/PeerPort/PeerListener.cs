@@ -1,7 +1,6 @@
 using System.Net;
 using System.Net.Security;
 using System.Security.Authentication;
-using System.Security.Cryptography.X509Certificates;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;
@@ -9,6 +8,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Https;
 using Pryvd.Agent.Artifacts;
 using Pryvd.Api;
 using Pryvd.Hosting;
+using Pryvd.Identity;
 using Pryvd.Membership;
 using Pryvd.Operations.Work;
 using Pryvd.Peers;
@@ -91,11 +91,7 @@ internal static class PeerListener
             ?? throw new AuthenticationException("This node has no certificate yet; it belongs to no cluster.");
         return new SslServerAuthenticationOptions
         {
-            ServerCertificateContext = SslStreamCertificateContext.Create(
-                identity.Certificate,
-                additionalCertificates: null,
-                offline: true
-            ),
+            ServerCertificateContext = PeerTls.ContextOf(identity.Certificate),
             ClientCertificateRequired = true,
             ApplicationProtocols =
             [
@@ -106,14 +102,7 @@ internal static class PeerListener
                 Credential.Protocol,
             ],
             EnabledSslProtocols = SslProtocols.Tls13,
-
-            // By default, the handshake would download the issuer from any URL that a stranger's certificate names.
-            CertificateChainPolicy = new X509ChainPolicy
-            {
-                TrustMode = X509ChainTrustMode.CustomRootTrust,
-                RevocationMode = X509RevocationMode.NoCheck,
-                DisableCertificateDownloads = true,
-            },
+            CertificateChainPolicy = PeerTls.TrustNothing(),
             AllowRenegotiation = false,
             AllowTlsResume = false,
             RemoteCertificateValidationCallback = (_, _, _, _) => true,
