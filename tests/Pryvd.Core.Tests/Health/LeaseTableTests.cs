@@ -92,6 +92,38 @@ public sealed class LeaseTableTests
         );
     }
 
+    [Fact]
+    public void Grants_to_changing_holders_match_a_plain_dictionary_and_leave_earlier_tables_unchanged()
+    {
+        var random = new Random(1);
+        var instances = Enumerable.Range(0, 8).Select(ordinal => Core with { Ordinal = ordinal }).ToArray();
+        var (table, ends) = (LeaseTable.Create(TimeSpan.Zero), new Dictionary<InstanceId, TimeSpan>());
+        var history = new List<(LeaseTable Table, Dictionary<InstanceId, TimeSpan> Ends)>();
+        for (var second = 0; second < 2_000; second++)
+        {
+            var (now, ttl) = (Seconds(second), Seconds(random.Next(1, 8)));
+            var claimed = random.GetItems(instances, random.Next(5));
+            var report = Report with { Node = new NodeId($"id-n{random.Next(3)}") };
+            table = table.Prune(now).Grant(claimed.Select(instance => (new Claim(instance, 1), ttl)), report, now);
+            ends = ends.Where(end => end.Value > now).ToDictionary();
+            foreach (
+                var instance in claimed.Where(instance => ends.GetValueOrDefault(instance) < now + HealthTiming.WaitFor(ttl))
+            )
+            {
+                ends[instance] = now + HealthTiming.WaitFor(ttl);
+            }
+
+            history.Add((table, ends));
+        }
+
+        Assert.All(history, step =>
+        {
+            Assert.Equal(instances.Select(instance => step.Ends.GetValueOrDefault(instance)), instances.Select(step.Table.EndOf));
+            Assert.Equal(step.Ends.Count, step.Table.Count);
+            Assert.Equal(step.Ends.Values.Min(end => (TimeSpan?)end), step.Table.FindFirstEnd());
+        });
+    }
+
     private static (AssignmentTable Assignments, long Changed) Stopped(bool wanted)
     {
         var world = new PlanWorld();

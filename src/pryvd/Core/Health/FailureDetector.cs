@@ -27,12 +27,13 @@ public static class FailureDetector
     )
     {
         var watched = Watched(state).ToList();
+        var candidates = watched.FindAll(node => !IsReportingNormally(node, view, timing, now));
         List<StateVerdict> verdicts =
         [
-            .. watched.Where(node => HasRecovered(node, view, timing, applied, now)).Select(RecoveredVerdict),
-            .. watched.Where(node => IsShuttingDown(node, view)).Select(ShutdownVerdict),
+            .. candidates.Where(node => HasRecovered(node, view, timing, applied, now)).Select(RecoveredVerdict),
+            .. candidates.Where(node => IsShuttingDown(node, view)).Select(ShutdownVerdict),
         ];
-        var unresponsive = watched
+        var unresponsive = candidates
             .Where(node =>
                 node.State != NodeState.Dead && !IsShuttingDown(node, view) && SilenceOf(node, state, view, now) >= timing.Suspect
             )
@@ -99,6 +100,11 @@ public static class FailureDetector
         view.Find(node.Id) is { Stopping: false }
             ? view.OverdueOf(node.Id, now)
             : view.OverdueOf(node.Id, now) - TimeSpan.FromMilliseconds(state.Running.Graces.GetValueOrDefault(node.Id));
+
+    private static bool IsReportingNormally(Node node, ClusterView view, HealthTiming timing, TimeSpan now) =>
+        node.State is not (NodeState.Unreachable or NodeState.Dead)
+        && view.Find(node.Id) is { MachineEnds: false } known
+        && now - known.ReceivedAt < timing.Suspect;
 
     private static bool HasRecovered(Node node, ClusterView view, HealthTiming timing, long applied, TimeSpan now) =>
         node.State is NodeState.Unreachable or NodeState.Dead

@@ -16,7 +16,7 @@ public sealed record LeaseTable
     /// <summary>When this leader committed the first log entry of its term.</summary>
     public TimeSpan LedSince { get; }
 
-    private ImmutableDictionary<InstanceId, Lease> Leases { get; init; } = ImmutableDictionary<InstanceId, Lease>.Empty;
+    private LeaseMap Leases { get; init; } = LeaseMap.Empty;
 
     /// <summary>When the long and extended leases of previous leaders expire at the latest.</summary>
     private ImmutableDictionary<InstanceId, TimeSpan> Inherited { get; init; } = ImmutableDictionary<InstanceId, TimeSpan>.Empty;
@@ -87,28 +87,31 @@ public sealed record LeaseTable
     public TimeSpan EndOf(InstanceId instance) =>
         Max(Find(instance)?.Until ?? TimeSpan.Zero, Inherited.GetValueOrDefault(instance));
 
-    public Lease? Find(InstanceId instance) => Leases.GetValueOrDefault(instance);
+    public Lease? Find(InstanceId instance) => Leases.Find(instance);
 
     public int Count => Leases.Count;
 
     /// <summary>Returns when the first of the granted leases expires, or null if there are none.</summary>
-    public TimeSpan? FindFirstEnd() => Leases.IsEmpty ? null : Leases.Min(item => item.Value.Until);
+    public TimeSpan? FindFirstEnd() => Count == 0 ? null : Leases.All.Min(item => item.Value.Until);
 
     /// <summary>
     /// Grants a lease that was requested in a node report received at <paramref name="receivedAt"/>. An existing lease is never
     /// shortened.
     /// </summary>
-    public LeaseTable Grant(Claim claim, NodeReport report, TimeSpan receivedAt, TimeSpan ttl)
+    public LeaseTable Grant(Claim claim, NodeReport report, TimeSpan receivedAt, TimeSpan ttl) =>
+        Grant([(claim, ttl)], report, receivedAt);
+
+    /// <summary>Grants several leases of one report. A claim that is listed twice must have the same duration.</summary>
+    public LeaseTable Grant(IEnumerable<(Claim Claim, TimeSpan Ttl)> grants, NodeReport report, TimeSpan receivedAt)
     {
-        var until = receivedAt + HealthTiming.WaitFor(ttl);
-        var before = Find(claim.Instance);
-        var lease = new Lease(
-            claim.Generation,
-            report.Run,
-            report.Sequence,
-            before is null || until > before.Until ? until : before.Until
-        );
-        return this with { Leases = Leases.SetItem(claim.Instance, lease) };
+        var find = Leases.LookupFor(report.Node);
+        return this with { Leases = Leases.Set(report.Node, grants.Select(grant => Renew(grant.Claim, grant.Ttl))) };
+
+        (InstanceId, Lease) Renew(Claim claim, TimeSpan ttl)
+        {
+            var until = Max(receivedAt + HealthTiming.WaitFor(ttl), find(claim.Instance)?.Until ?? TimeSpan.MinValue);
+            return (claim.Instance, new Lease(claim.Generation, report.Run, report.Sequence, until));
+        }
     }
 
     /// <summary>
@@ -117,26 +120,20 @@ public sealed record LeaseTable
     /// </summary>
     public LeaseTable Shorten(NodeReport report, TimeSpan receivedAt)
     {
+        var find = Leases.LookupFor(report.Node);
         var shorter = report
             .Claims.Where(claim =>
                 claim.Remaining is { } remaining
-                && Find(claim.Instance) is { } lease
+                && find(claim.Instance) is { } lease
                 && lease.Generation == claim.Generation
                 && lease.Run == report.Run
                 && lease.Sequence < report.Sequence
                 && receivedAt + HealthTiming.WaitFor(remaining) < lease.Until
             )
             .Select(claim =>
-                KeyValuePair.Create(
-                    claim.Instance,
-                    Find(claim.Instance)! with
-                    {
-                        Until = receivedAt + HealthTiming.WaitFor(claim.Remaining!.Value),
-                    }
-                )
-            )
-            .ToList();
-        return shorter.Count == 0 ? this : this with { Leases = Leases.SetItems(shorter) };
+                (claim.Instance, find(claim.Instance)! with { Until = receivedAt + HealthTiming.WaitFor(claim.Remaining!.Value) })
+            );
+        return this with { Leases = Leases.Set(report.Node, shorter) };
     }
 
     /// <summary>
@@ -145,17 +142,17 @@ public sealed record LeaseTable
     /// </summary>
     public LeaseTable Release(NodeReport report, AssignmentTable assignments)
     {
-        var claimed = report.Claims.Select(claim => claim.Instance).ToHashSet();
-        var released = assignments
-            .On(report.Node)
-            .Where(assignment =>
-                IsToldToStop(assignment, report)
-                && !claimed.Contains(assignment.Instance)
-                && Find(assignment.Instance) is { } lease
-                && lease.Run == report.Run
-                && lease.Sequence < report.Sequence
-            );
-        return this with { Leases = Leases.RemoveRange(released.Select(assignment => assignment.Instance)) };
+        var stopped = assignments.On(report.Node).Where(assignment => IsToldToStop(assignment, report)).ToList();
+        if (stopped.Count == 0)
+        {
+            return this;
+        }
+
+        var released = stopped
+            .Select(assignment => assignment.Instance)
+            .Except(report.Claims.Select(claim => claim.Instance))
+            .Where(instance => Find(instance) is { } lease && lease.Run == report.Run && lease.Sequence < report.Sequence);
+        return this with { Leases = Leases.Remove(released) };
     }
 
     /// <summary>Whether every lease for the instance has certainly expired.</summary>
@@ -173,7 +170,7 @@ public sealed record LeaseTable
     public LeaseTable Prune(TimeSpan freshAsOf) =>
         this with
         {
-            Leases = Leases.RemoveRange(Leases.Where(item => item.Value.Until <= freshAsOf).Select(item => item.Key)),
+            Leases = Leases.Remove(Leases.All.Where(item => item.Value.Until <= freshAsOf).Select(item => item.Key)),
             Inherited = Inherited.RemoveRange(Inherited.Where(item => item.Value <= freshAsOf).Select(item => item.Key)),
         };
 

@@ -100,7 +100,7 @@ public sealed record NodeView
                 Tags = report.Tags,
                 Differing = [.. report.Differing],
                 IsPartial = report.IsPartial,
-                Claimed = [.. report.Claims.Select(claim => claim.Instance)],
+                Claimed = ClaimedIn(report, previous),
                 Claims = report.Claims,
                 Homes = (previous?.Homes ?? HomeList.Empty).Merge(report.Homes),
                 Applied = report.Applied,
@@ -116,6 +116,15 @@ public sealed record NodeView
                 PreviousPositions = previous?.Positions ?? report.Positions,
             }
         );
+
+    /// <summary>Most reports claim the same instances as the previous one, and share its set.</summary>
+    private static ImmutableHashSet<InstanceId> ClaimedIn(NodeReport report, NodeView? previous)
+    {
+        var instances = report.Claims.Select(claim => claim.Instance);
+        return previous is not null && previous.Claims.Select(claim => claim.Instance).SequenceEqual(instances)
+            ? previous.Claimed
+            : [.. instances];
+    }
 
     private static NodeView WithOldPositions(NodeView? previous, TimeSpan now, NodeView next)
     {

@@ -155,43 +155,54 @@ public sealed partial class LeaderLoop
         var shortTtl = Timing.LeaseTtl + grace;
         var reply = Reply(waiting.Report);
         reply.Promisers = ListPromisers(waiting.Report.Node);
-        foreach (var claim in waiting.Report.Claims.Where(claim => IsValid(claim, waiting.Report.Node)))
+        var grants = new List<(Claim Claim, TimeSpan Ttl)>(waiting.Report.Claims.Count);
+        foreach (var claim in waiting.Report.Claims)
         {
-            var longTtl = _state.Running.Assignments.Find(claim.Instance)!.LongLease.Ttl;
-            var ttl = longTtl > shortTtl ? longTtl : shortTtl;
-            _leases = _leases.Grant(claim, waiting.Report, waiting.ReceivedAt, ttl);
-            reply.Leases.Add(
-                new LeaseGrant
-                {
-                    Component = claim.Instance.Component,
-                    Ordinal = claim.Instance.Number,
-                    Generation = claim.Generation,
-                    TtlMs = (long)ttl.TotalMilliseconds,
-                }
-            );
+            if (_state.Running.Assignments.Find(claim.Instance) is not { } assignment)
+            {
+                continue;
+            }
+
+            if (IsValid(claim, assignment, waiting.Report.Node))
+            {
+                var ttl = assignment.LongLease.Ttl > shortTtl ? assignment.LongLease.Ttl : shortTtl;
+                grants.Add((claim, ttl));
+                reply.Leases.Add(ToGrant(claim, ttl));
+            }
+
+            if (assignment.Supersedes(waiting.Report.Node, claim.Generation))
+            {
+                reply.Revoked.Add(ToProto(claim));
+            }
         }
 
-        reply.Revoked.Add(
-            waiting
-                .Report.Claims.Where(claim =>
-                    _state.Running.Assignments.Find(claim.Instance)?.Supersedes(waiting.Report.Node, claim.Generation) == true
-                )
-                .Select(claim => new LeaseClaim
-                {
-                    Component = claim.Instance.Component,
-                    Ordinal = claim.Instance.Number,
-                    Generation = claim.Generation,
-                })
-        );
+        _leases = _leases.Grant(grants, waiting.Report, waiting.ReceivedAt);
         _effects.Add(new LeaderEffect.Reply(waiting.Ticket, reply));
     }
+
+    private static LeaseGrant ToGrant(Claim claim, TimeSpan ttl) =>
+        new()
+        {
+            Component = claim.Instance.Component,
+            Ordinal = claim.Instance.Number,
+            Generation = claim.Generation,
+            TtlMs = (long)ttl.TotalMilliseconds,
+        };
+
+    private static LeaseClaim ToProto(Claim claim) =>
+        new()
+        {
+            Component = claim.Instance.Component,
+            Ordinal = claim.Instance.Number,
+            Generation = claim.Generation,
+        };
 
     /// <summary>
     /// Whether a node's lease request is valid. The instance must be assigned to that node, and no pending decision may be about
     /// to reassign it. A stopped instance gets no new lease after its last one has ended, because a job may be moving it.
     /// </summary>
-    private bool IsValid(Claim claim, NodeId node) =>
-        _state.Running.Assignments.Find(claim.Instance) is { IsLeased: true } assignment
+    private bool IsValid(Claim claim, Assignment assignment, NodeId node) =>
+        assignment.IsLeased
         && assignment.Node == node
         && assignment.Generation == claim.Generation
         && !_undecided.Contains(claim.Instance)

@@ -4,7 +4,7 @@ using Pryv.Consensus;
 namespace Pryvd.Model;
 
 /// <summary>All nodes by id, and the active (not decommissioned) ones by name. A name belongs to one node at a time.</summary>
-public sealed record NodeTable
+public sealed class NodeTable
 {
     public static readonly NodeTable Empty = new();
 
@@ -18,8 +18,8 @@ public sealed record NodeTable
 
     public int RemovedCount => ById.Count - ByName.Count;
 
-    /// <summary>The nodes that are not decommissioned, sorted by name.</summary>
-    public IEnumerable<Node> Active => ByName.Values.Select(id => ById[id]);
+    /// <summary>The nodes that are not decommissioned, sorted by name. Cached, because the leader scans them at each tick.</summary>
+    public IEnumerable<Node> Active => field ??= ByName.Values.Select(id => ById[id]).ToArray();
 
     /// <summary>The decommissioned nodes that are still recorded, newest first.</summary>
     public IEnumerable<Node> Removed =>
@@ -40,13 +40,13 @@ public sealed record NodeTable
     public Node? FindMember(MemberId member) => member.IsNone ? null : Active.FirstOrDefault(node => node.Member == member);
 
     public NodeTable Put(Node node) =>
-        this with
+        new()
         {
             ById = ById.SetItem(node.Id, node),
             ByName = node.IsRemoved ? RemoveName(node) : ByName.SetItem(node.Name, node.Id),
         };
 
-    public NodeTable Remove(Node node) => this with { ById = ById.Remove(node.Id), ByName = RemoveName(node) };
+    public NodeTable Remove(Node node) => new() { ById = ById.Remove(node.Id), ByName = RemoveName(node) };
 
     private ImmutableSortedDictionary<string, NodeId> RemoveName(Node node) =>
         ByName.TryGetValue(node.Name, out var holder) && holder == node.Id ? ByName.Remove(node.Name) : ByName;

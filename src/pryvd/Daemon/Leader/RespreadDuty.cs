@@ -14,6 +14,9 @@ namespace Pryvd.Leader;
 /// <param name="input">The planner's view of the cluster, or null while this leader has none yet.</param>
 internal sealed class RespreadDuty(MemberSession session, Func<PlanInput?> input)
 {
+    /// <summary>While nothing has to move, the time between checks grows by one interval for this many instances.</summary>
+    private const int InstancesPerInterval = 2_000;
+
     /// <summary>Minimum time between checks, because each check examines all instances.</summary>
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(5);
 
@@ -24,16 +27,18 @@ internal sealed class RespreadDuty(MemberSession session, Func<PlanInput?> input
     private readonly PressureTracker _destinations = new(TimeSpan.FromSeconds(15));
 
     private long _lastCheck;
+    private TimeSpan _interval = CheckInterval;
 
     public async Task RunAsync()
     {
-        if (Stopwatch.GetElapsedTime(_lastCheck) < CheckInterval || input() is not { } now || Respreading.IsUnderWay(now.State))
+        if (Stopwatch.GetElapsedTime(_lastCheck) < _interval || input() is not { } now || Respreading.IsUnderWay(now.State))
         {
             return;
         }
 
         _lastCheck = Stopwatch.GetTimestamp();
         var move = Respreading.ChooseMove(now);
+        _interval = move is null ? CheckInterval * (1 + (now.Running.Assignments.Count / InstancesPerInterval)) : CheckInterval;
         _destinations.Update(move is null ? [] : [move.To!.Id]);
         if (move is null || !_destinations.IsSustained(move.To!.Id))
         {

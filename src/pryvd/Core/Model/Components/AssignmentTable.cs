@@ -3,7 +3,7 @@ using System.Collections.Immutable;
 namespace Pryvd.Model.Components;
 
 /// <summary>An immutable table of all assignments, indexed by instance and by node.</summary>
-public sealed record AssignmentTable
+public sealed class AssignmentTable
 {
     public static readonly AssignmentTable Empty = new();
 
@@ -12,16 +12,22 @@ public sealed record AssignmentTable
         Assignment
     >.Empty;
 
+    private static readonly ImmutableSortedDictionary<InstanceId, Assignment> NoAssignments = ImmutableSortedDictionary<
+        InstanceId,
+        Assignment
+    >.Empty;
+
     private ImmutableSortedDictionary<string, ImmutableSortedDictionary<long, Assignment>> ByComponent { get; init; } =
         ImmutableSortedDictionary.Create<string, ImmutableSortedDictionary<long, Assignment>>(StringComparer.Ordinal);
 
-    private ImmutableDictionary<NodeId, ImmutableSortedSet<InstanceId>> ByNode { get; init; } =
-        ImmutableDictionary<NodeId, ImmutableSortedSet<InstanceId>>.Empty;
+    private ImmutableDictionary<NodeId, ImmutableSortedDictionary<InstanceId, Assignment>> ByNode { get; init; } = [];
+
+    private Assignment[] WithStandby => field ??= [.. All.Where(assignment => assignment.Standby is not null)];
 
     public int Count { get; private init; }
 
-    /// <summary>All assignments, sorted by instance id.</summary>
-    public IEnumerable<Assignment> All => ByComponent.Values.SelectMany(instances => instances.Values);
+    /// <summary>All assignments, sorted by instance id. Cached, because many periodic tasks scan them.</summary>
+    public IEnumerable<Assignment> All => field ??= ByComponent.Values.SelectMany(instances => instances.Values).ToArray();
 
     public Assignment? Find(InstanceId instance) => InstancesOf(instance.Component).GetValueOrDefault(KeyOf(instance));
 
@@ -42,8 +48,10 @@ public sealed record AssignmentTable
     /// <summary>Returns the assignments of a component, sorted by ordinal.</summary>
     public IEnumerable<Assignment> ForComponent(string component) => InstancesOf(component).Values;
 
-    public IEnumerable<Assignment> On(NodeId node) =>
-        ByNode.GetValueOrDefault(node, ImmutableSortedSet<InstanceId>.Empty).Select(id => Find(id)!);
+    public IEnumerable<Assignment> On(NodeId node) => ByNode.GetValueOrDefault(node, NoAssignments).Values;
+
+    /// <summary>Returns the assignments whose standby is on a node, sorted by instance id.</summary>
+    public IEnumerable<Assignment> StandbysOn(NodeId node) => WithStandby.Where(assignment => assignment.Standby == node);
 
     public AssignmentTable Put(Assignment item)
     {
@@ -55,10 +63,7 @@ public sealed record AssignmentTable
                 item.Instance.Component,
                 InstancesOf(item.Instance.Component).SetItem(KeyOf(item.Instance), item)
             ),
-            ByNode = byNode.SetItem(
-                item.Node,
-                byNode.GetValueOrDefault(item.Node, ImmutableSortedSet<InstanceId>.Empty).Add(item.Instance)
-            ),
+            ByNode = byNode.SetItem(item.Node, byNode.GetValueOrDefault(item.Node, NoAssignments).SetItem(item.Instance, item)),
             Count = Count + (old is null ? 1 : 0),
         };
     }
@@ -86,7 +91,7 @@ public sealed record AssignmentTable
     private ImmutableSortedDictionary<long, Assignment> InstancesOf(string component) =>
         ByComponent.GetValueOrDefault(component, NoInstances);
 
-    private ImmutableDictionary<NodeId, ImmutableSortedSet<InstanceId>> RemoveFrom(Assignment old) =>
+    private ImmutableDictionary<NodeId, ImmutableSortedDictionary<InstanceId, Assignment>> RemoveFrom(Assignment old) =>
         ByNode[old.Node].Remove(old.Instance) is { IsEmpty: false } remaining
             ? ByNode.SetItem(old.Node, remaining)
             : ByNode.Remove(old.Node);

@@ -35,7 +35,7 @@ internal sealed class FailoverPreparer(AgentContext context)
     private async Task RunAsync(CancellationToken cancel)
     {
         var state = context.Session.Store.Read().State;
-        var standbys = state.Running.Assignments.All.Where(assignment => assignment.Standby == context.Self.Node).ToList();
+        var standbys = state.Running.Assignments.StandbysOn(context.Self.Node).ToList();
         ReportObstacles(state, standbys);
 
         // Installing a version again would replace files that a local instance uses, so those versions are left to the agent.

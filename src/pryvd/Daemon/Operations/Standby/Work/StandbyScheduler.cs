@@ -45,7 +45,7 @@ internal sealed class StandbyScheduler(AgentContext context)
         for (HashSet<InstanceId>? previous = null; ; )
         {
             var state = State;
-            var standbys = state.Running.Assignments.All.Where(assignment => assignment.Standby == context.Self.Node).ToList();
+            var standbys = state.Running.Assignments.StandbysOn(context.Self.Node).ToList();
             foreach (var assignment in standbys)
             {
                 if (previous?.Contains(assignment.Instance) != true)
