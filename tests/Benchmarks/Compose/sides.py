@@ -34,11 +34,11 @@ def project_name(number: int) -> str:
 
 
 def project_file(number: int, version: int) -> str:
-    """Returns the shop with its own name and port, and a finished image. A new version changes only the service 'web'."""
+    """Returns the shop with its own name, path and port, and a finished image. A new version changes only the service 'web'."""
     text = (lab.REPO / "examples/shop/compose.yaml").read_text()
     for old, new in {
         "name: shop": f"name: {project_name(number)}",
-        "shop.example.com: web }": f"{'shop.example.com' if number == 0 else f'{project_name(number)}.test'}: web }}\n  update: {{ healthy_for: 0s }}",
+        "shop.example.com: web }": f"shop.example.com{f'/{number}' if number else ''}: web }}\n  update: {{ healthy_for: 0s }}",
         "    ports:": f"    command: python web.py {version}\n    ports:",
         f'"{FIRST_PORT}:': f'"{FIRST_PORT + number}:',
         "build: ./app": f"image: {APP_IMAGE}",
