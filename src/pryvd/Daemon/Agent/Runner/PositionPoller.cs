@@ -4,7 +4,6 @@ using Pryvd.Agent.Core;
 using Pryvd.Hosting;
 using Pryvd.Model;
 using Pryvd.Model.Components;
-using Pryvd.Planning;
 
 namespace Pryvd.Agent.Runner;
 
@@ -14,12 +13,6 @@ namespace Pryvd.Agent.Runner;
 /// </summary>
 internal sealed class PositionPoller(AgentContext context, Func<AgentEvent, ValueTask> post)
 {
-    /// <summary>
-    /// The interval for synchronous replicas while no decision waits for them, so that an idle database costs little CPU time.
-    /// Periods follow the cluster time, so that all replicas report positions of the same second.
-    /// </summary>
-    private const long SettledPeriodMs = 10_000;
-
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
     /// <summary>Minimum time between polls, even if the cluster state changes constantly.</summary>
@@ -38,7 +31,7 @@ internal sealed class PositionPoller(AgentContext context, Func<AgentEvent, Valu
     public async Task RunAsync(CancellationToken cancel)
     {
         var store = context.Session.Store;
-        (long Applied, long Period)? lastSuccess = null;
+        var schedule = new PositionSchedule();
         while (true)
         {
             var startedAt = Stopwatch.GetTimestamp();
@@ -49,10 +42,11 @@ internal sealed class PositionPoller(AgentContext context, Func<AgentEvent, Valu
                 .Where(copy => ShouldPoll(view.State, copy))
                 .ToList();
             ForgetLags(view.State, copies);
-            var now = (Applied: view.Position.Index.Value, Period: context.Session.Time.NowMs / SettledPeriodMs);
-            var due = copies.FindAll(copy => now != lastSuccess || !QuorumPlanner.IsSettled(view.State, copy));
-            var positions = await Task.WhenAll(due.Select(copy => ReadAsync(view.State, copy, now.Applied, cancel)));
-            lastSuccess = Array.TrueForAll(positions, position => position is not null) ? now : null;
+            var due = schedule.TakeDue(view.State, copies, context.Session.Time.NowMs);
+            var positions = await Task.WhenAll(
+                due.Select(copy => ReadAsync(view.State, copy, view.Position.Index.Value, cancel))
+            );
+            schedule.Retry(due.Where((_, index) => positions[index] is null));
             if (copies.Count > 0 && due.Count == 0)
             {
                 await Task.WhenAny(moved, AlignedDelay.WaitAsync(Interval, context.Session.Clock, cancel));
