@@ -101,8 +101,13 @@ public sealed class CommitQuorumTests
 
         private void Plan()
         {
-            var before = Primary.Instance;
+            var (before, quorum) = (Primary.Instance, Primary.Quorum);
             _cluster.Plan();
+            if (Primary.Wanted && Primary.Quorum == quorum && quorum.Holders != quorum.Awaited)
+            {
+                Assert.True(_cluster.IsWatching, $"seed {seed}: the planner rests while the holders are not confirmed");
+            }
+
             if (Primary.Instance != before)
             {
                 Assert.True(HasAllCommits(Primary), $"seed {seed}: {Primary.Instance} was promoted without all commits");

@@ -44,6 +44,9 @@ internal sealed class ShopCluster
 
     public ClusterState State => _records.State;
 
+    /// <summary>Whether the last plan asks to plan again soon.</summary>
+    public bool IsWatching { get; private set; }
+
     public long Index { get; private set; }
 
     public Dictionary<InstanceId, ReplicaPosition> Positions { get; } = [];
@@ -145,6 +148,7 @@ internal sealed class ShopCluster
             TimeMs = TimeMs,
         };
         var plan = Planner.Plan(input);
+        IsWatching = plan.IsWatching;
         Assert.Empty(PlanValidator.Validate(input, plan));
         var decide = new Wire.Decide
         {

@@ -20,11 +20,19 @@ internal static class QuorumPlanner
         var input = builder.Input;
         foreach (var item in builder.Instances)
         {
-            if (
-                item.Assignment is not { Role: InstanceRole.Primary, Spec.IsSynchronous: true } primary
-                || !InSyncPlanner.IsAvailable(input, primary)
-            )
+            if (item.Assignment is not { Role: InstanceRole.Primary, Spec.IsSynchronous: true } primary)
             {
+                continue;
+            }
+
+            if (!InSyncPlanner.IsAvailable(input, primary))
+            {
+                // A new primary needs its holders as soon as it is healthy, and its status alone would not run the planner.
+                if (primary.Wanted && primary.Quorum.Holders != primary.Quorum.Awaited)
+                {
+                    builder.Watch();
+                }
+
                 continue;
             }
 
