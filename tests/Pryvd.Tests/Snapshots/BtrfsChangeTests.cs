@@ -13,6 +13,40 @@ public sealed class BtrfsChangeTests
     private const int FilesPerFolder = 50;
 
     [DiskTheory]
+    [InlineData("btrfs", 1)]
+    [InlineData("btrfs,noatime,nodatacow", 2)]
+    public async Task Changes_to_holes_preallocated_space_and_inline_data_reach_the_standby(string fileSystem, int seed)
+    {
+        using var lab = new SnapshotLab(fileSystem, fileSystem);
+        var random = new Random(seed);
+        string[] changes =
+        [
+            "echo $2 >$1; sync $1; truncate -s 2M $1",
+            "rm $1; fallocate -l 2M $1",
+            "fallocate -o $2 -l $3 $1",
+            "fallocate --punch-hole -o $2 -l $3 $1",
+            "fallocate --zero-range -o $2 -l $3 $1",
+            "truncate -s $2 $1; truncate -s 2M $1",
+            "yes $2 | head -c $3 | dd of=$1 seek=$2 oflag=seek_bytes conv=notrunc status=none",
+            "yes $2 | dd of=$1 bs=4096 seek=$(($2 / 4096)) count=9 iflag=fullblock oflag=direct conv=notrunc status=none",
+        ];
+        foreach (var change in (string[])[changes[0], .. changes, .. random.GetItems(changes, 40)])
+        {
+            SnapshotLab.Run(
+                "sh",
+                "-ec",
+                change,
+                "sh",
+                $"{lab.Home}/log",
+                $"{random.Next(2 << 20)}",
+                $"{random.Next(1, 1 << 20)}"
+            );
+            await lab.RoundAsync();
+            Assert.Equal((change, ""), (change, lab.CompareWith(lab.Home)));
+        }
+    }
+
+    [DiskTheory]
     [InlineData(1)]
     public async Task Every_kind_of_change_is_noticed_and_reaches_the_standby(int seed)
     {

@@ -161,6 +161,12 @@ public sealed class SnapshotTransferTests
         Assert.Equal(0, Libc.Ioctl(file, cloneRange, MemoryMarshal.AsBytes(range).ToArray()));
         Assert.Equal([3, 7], ChangedInSnapshot(3));
 
+        // Zeros stay unchanged, also in preallocated space like that of MariaDB's redo log.
+        Assert.Equal(0, Libc.Allocate((int)file.DangerousGetHandle(), 0, 3 * Page, Page));
+        Assert.Empty(ChangedInSnapshot(4));
+        RandomAccess.Write(file, [1], 3 * Page);
+        Assert.Equal([3], ChangedInSnapshot(5));
+
         List<int> ChangedInSnapshot(int number)
         {
             Assert.True(Subvolumes.TrySnapshot(home, $"{disk.Folder}/{number}"));

@@ -27,17 +27,25 @@ internal static class BtrfsExtents
     private const int LengthOffset = 45;
 
     private const long ExtentDataKey = 108;
+    private const byte InlineType = 0;
     private const byte RegularType = 1;
+
+    /// <summary>Inline data starts at offset 0 and is at most as large as the largest sector.</summary>
+    private const long MaxInlineBytes = 64 << 10;
 
     /// <summary>Whether this process may search the tree, which needs CAP_SYS_ADMIN.</summary>
     public static bool AreReadable(SafeFileHandle file) =>
         Search(file, inode: 0, offset: 0, new byte[ResultOffset + HeaderBytes]) is not null;
 
-    /// <summary>Lists the written extents in order. Holes, inline data and preallocated space are left out.</summary>
+    /// <summary>
+    /// Lists the extents in order. Holes and preallocated space read as zeros, so they all have the address 0. Inline data has no
+    /// address and is left out.
+    /// </summary>
     /// <exception cref="IOException">The tree cannot be read.</exception>
     public static IEnumerable<Extent> Read(SafeFileHandle file)
     {
         var (inode, buffer) = (DiskFolder.StatHandle(file).Inode, new byte[ResultOffset + ResultBytes]);
+        var zerosFrom = 0L;
         for (long next = 0, count = 1; count > 0; )
         {
             count = Search(file, inode, next, buffer)
@@ -45,19 +53,31 @@ internal static class BtrfsExtents
             for (int number = 0, header = ResultOffset; number < count; number++)
             {
                 var (start, item) = (BitConverter.ToInt64(buffer, header + FileOffsetOffset), header + HeaderBytes);
-                if (
+                if (buffer[item + TypeOffset] == InlineType)
+                {
+                    zerosFrom = MaxInlineBytes;
+                }
+                else if (
                     buffer[item + TypeOffset] == RegularType
                     && BitConverter.ToInt64(buffer, item + AreaOffset) is var area and not 0
                 )
                 {
+                    if (zerosFrom < start)
+                    {
+                        yield return new Extent(zerosFrom, start, Area: 0, Shift: 0);
+                    }
+
                     var end = start + BitConverter.ToInt64(buffer, item + LengthOffset);
                     yield return new Extent(start, end, area, BitConverter.ToInt64(buffer, item + OffsetInAreaOffset) - start);
+                    zerosFrom = end;
                 }
 
                 next = start + 1;
                 header = item + BitConverter.ToInt32(buffer, header + ItemLengthOffset);
             }
         }
+
+        yield return new Extent(zerosFrom, long.MaxValue, Area: 0, Shift: 0);
     }
 
     /// <summary>Fills the buffer with the extents of an inode that start at or after an offset.</summary>

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using System.Text;
 using Microsoft.Win32.SafeHandles;
 using Pryvd.Hosting;
 
@@ -13,7 +14,9 @@ internal sealed class DirectWriters
     /// <summary>Five minutes, which is longer than the kernel's default timeouts and retries for a disk.</summary>
     private const long MaxWriteNanos = 300_000_000_000;
 
-    private const string FlagsField = "flags:";
+    /// <summary>Enough for the first two lines of a file in /proc/PID/fdinfo.</summary>
+    private const int HeadBytes = 64;
+
     private const int AccessModeMask = 3;
 
     public static readonly int DirectFlag = RuntimeInformation.ProcessArchitecture is Architecture.Arm64 or Architecture.Arm
@@ -43,41 +46,52 @@ internal sealed class DirectWriters
         var inodes = new HashSet<ulong>();
         foreach (var process in Directory.GetDirectories("/proc").Where(path => char.IsAsciiDigit(Path.GetFileName(path)[0])))
         {
-            foreach (var info in TryRead(() => Directory.GetFiles($"{process}/fdinfo")) ?? [])
+            try
             {
-                if (TryRead(() => InodeOfDirectWriter(process, info)) is { } inode)
-                {
-                    inodes.Add(inode);
-                }
+                inodes.UnionWith(InodesOf(process));
+            }
+            catch (IOException)
+            {
+                // The process has exited, or belongs to another user.
             }
         }
 
         return inodes;
     }
 
-    private static ulong? InodeOfDirectWriter(string process, string info)
+    private static IEnumerable<ulong> InodesOf(string process)
     {
-        var line = File.ReadLines(info).FirstOrDefault(text => text.StartsWith(FlagsField, StringComparison.Ordinal));
-        var flags = line is null ? 0 : Convert.ToInt64(line[FlagsField.Length..].Trim(), 8);
-        if ((flags & DirectFlag) == 0 || (flags & AccessModeMask) == 0)
+        using var infos = DiskFolder.Open($"{process}/fdinfo");
+        foreach (var descriptor in infos.Names())
         {
-            return null;
+            var flags = ReadFlags(infos, descriptor);
+            if ((flags & DirectFlag) != 0 && (flags & AccessModeMask) != 0)
+            {
+                using var file = Libc.Open($"{process}/fd/{descriptor}", Libc.PathOnly | Libc.CloseOnExec);
+                if (!file.IsInvalid)
+                {
+                    yield return DiskFolder.StatHandle(file).Inode;
+                }
+            }
         }
-
-        using var file = Libc.Open($"{process}/fd/{Path.GetFileName(info)}", Libc.PathOnly | Libc.CloseOnExec);
-        return file.IsInvalid ? null : DiskFolder.StatHandle(file).Inode;
     }
 
-    /// <summary>Returns null if the process has exited, has closed the file, or belongs to another user.</summary>
-    private static T? TryRead<T>(Func<T> read)
+    /// <summary>
+    /// Returns the flags of an open file, or 0 if it has been closed. Every sync calls this for each open file of the machine, so
+    /// it uses no stream.
+    /// </summary>
+    private static long ReadFlags(DiskFolder infos, string descriptor)
     {
         try
         {
-            return read();
+            using var info = infos.Read(descriptor);
+            Span<byte> head = stackalloc byte[HeadBytes];
+            var text = Encoding.ASCII.GetString(head[..(info is null ? 0 : RandomAccess.Read(info, head, 0))]);
+            return text.Split('\t', '\n') is ["pos:", _, "flags:", var flags, ..] ? Convert.ToInt64(flags, 8) : 0;
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            return default;
+            return 0;
         }
     }
 }

@@ -48,6 +48,12 @@ internal sealed class TreeReplica : IDisposable
     /// <summary>Updates this folder to match another local folder. Only the blocks that differ are read.</summary>
     public void CatchUp(TreeReplica newer)
     {
+        // A fresh Btrfs snapshot of the other folder is equal to it, and the pass would examine every file.
+        if (Manifests.Digest(Manifest, ManifestDetail.Portable) == Manifests.Digest(newer.Manifest, ManifestDetail.Portable))
+        {
+            return;
+        }
+
         using var root = DiskFolder.Open(newer.Folder);
         var diff = new TreeDiff(Apply, (_, _) => 0, CancellationToken.None) { ToleratesDamage = true };
         _ = diff.Run(root, newer.Manifest, Manifest);
