@@ -131,6 +131,9 @@ class Apps(OnMachines):
 
     def pulled_plug(self) -> Allowed:
         """Switches off the next machine, beginning with one that has files, and switches it on when both users write again."""
+        if IS_HOST_BUSY:
+            # The first backup compresses all images, which takes the CPUs from the syncs on the other machines too.
+            self.wait_for_backups()
         self.wait_for_standbys()
         homes = [self.site.instance(app)["node"] for app in APPS]
         machine = min(self.site.machines, key=lambda item: (self.unplugged.count(item.name), -homes.count(item.name)))
@@ -193,7 +196,7 @@ class Apps(OnMachines):
 
     def drill(self) -> Allowed:
         self.wait_for_archive(time.time())
-        until("no backup runs", lambda: not any((job["kind"], job["state"]) == ("backup", "running") for job in self.laptop.json("job", "list")["jobs"]))
+        self.wait_for_backups()
         spare = self.site.provider.install(4)
         self.laptop.pryvd(*(word.replace("spare", spare.name) for word in manual.DRILL), "--yes")
         for service in ("blog/wordpress", "gitea-drill/server"):
@@ -250,6 +253,13 @@ class Apps(OnMachines):
         until("both standbys are current", lambda: all(map(is_ready, APPS)), patience=300)
         replicas = lambda: self.laptop.json("component", "show", "gitea")["component"]["instances"]
         until("both followers are in sync", lambda: [item["in_sync"] and not item["missing"] for item in replicas() if item["role"] == "follower"] == [True, True])
+
+    def wait_for_backups(self) -> None:
+        def have_ended() -> bool:
+            states = [job["state"] for job in self.laptop.json("job", "list")["jobs"] if job["kind"] == "backup"]
+            return bool(states) and "running" not in states
+
+        until("the backups have ended", have_ended, patience=300, pace=3)
 
     def wait_for_archive(self, moment: float) -> None:
         def is_archived() -> bool:
