@@ -181,7 +181,9 @@ internal sealed class BackupService(NodeHost host, LeaderCalls leader, Writes wr
     {
         var session = host.RequireSession();
         InstanceNode.RequireOperator(session);
-        var nodes = session.Store.Read().State.Nodes.Active.Where(node => node.Has(Duty.Worker)).ToList();
+
+        // The node with the folder comes last, so that its reasons replace those of the other nodes.
+        var nodes = Workers(session).OrderBy(node => node.Name == BackupLocations.NodeOf(request.Folder));
         var reply = new FindPlaceReply();
         foreach (var one in await Task.WhenAll(nodes.Select(node => FindOnAsync(session, node, request, context))))
         {
@@ -202,10 +204,26 @@ internal sealed class BackupService(NodeHost host, LeaderCalls leader, Writes wr
                 : new FindPlaceReply { Missing = { self } };
         }
 
-        return await host.Workloads.CheckBackupRepositoryAsync(cancel) is { Length: > 0 } error
-            ? new FindPlaceReply { Problems = { [self] = error } }
-            : new FindPlaceReply();
+        var reply = new FindPlaceReply();
+        if (await host.Workloads.CheckBackupRepositoryAsync(cancel) is { Length: > 0 } error)
+        {
+            reply.Problems[self] = error;
+        }
+
+        // The other nodes may not learn this reason, because restic can exit before it prints the error of its SFTP command.
+        if (BackupLocations.NodeOf(request.Folder) == self && SftpServer.Path is null)
+        {
+            foreach (var other in Workers(host.RequireSession()).Where(node => node.Name != self))
+            {
+                reply.Problems[other.Name] = SftpServer.MissingMessage(self);
+            }
+        }
+
+        return reply;
     }
+
+    private static IEnumerable<Model.Node> Workers(ClusterSession session) =>
+        session.Store.Read().State.Nodes.Active.Where(node => node.Has(Duty.Worker));
 
     private async Task<FindPlaceReply> FindOnAsync(
         ClusterSession session,
