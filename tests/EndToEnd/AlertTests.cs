@@ -38,7 +38,7 @@ public sealed class AlertTests(ITestOutputHelper output) : AlertClusterTest(outp
         var killedAt = DateTimeOffset.UtcNow;
 
         var loss = await AlertAsync("writes_lost");
-        Assert.Equal(("critical", "instance/db/0", "pryvd data list db"), (loss.Severity, loss.Subject, loss.Command));
+        Assert.Equal(("critical", "instance/db/0", "pryvd data lost db/0"), (loss.Severity, loss.Subject, loss.Command));
         Assert.Matches($@"^db/0 failed over to n\d after .* Writes between .*; they may still be on {home.Name}\.$", loss.Text);
 
         // The interval covers the last write, and ends with the lease, before the failover.

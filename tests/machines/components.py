@@ -67,6 +67,7 @@ class Database:
         self.name = f"db-{driver}"
         self.host = f"{self.name}.example"
         folder = "/data" if image else "$PRYVD_DATA"
+        listen = 'busybox httpd -p "$PRYVD_PORT_SQL"; ' if image else ""
         self.saved = f"/var/lib/pryvd/homes/{self.name}/0{'/data' if image else ''}/saved"
         machine.write(f"/root/{self.name}.yaml", f"""component: {self.name}
 driver: {driver}
@@ -74,7 +75,7 @@ driver: {driver}
 command:
   - /bin/sh
   - -c
-  - trap 'sleep 4; echo saved >"{folder}/saved"; exit 0' INT; trap '' TERM; while :; do sleep 0.1; done
+  - {listen}trap 'sleep 4; echo saved >"{folder}/saved"; exit 0' INT; trap '' TERM; while :; do sleep 0.1; done
 constraints: [{{ tag: node, is: {home.name} }}]
 ports: {{ sql: auto }}
 stop: {{ signal: SIGINT, grace: 20s }}

@@ -98,6 +98,8 @@ class Walk:
             self._provide(fresh)
 
     def _provide(self, machine):
+        # The machine has no mirror from which apt could fetch recommended packages.
+        machine.write("/etc/apt/apt.conf.d/90offline", 'APT::Install-Recommends "false";\n')
         machine.give(package("new"))
         (self._lab.folder / f"{machine.name}.pid").write_text(str(machine.leader_pid))
 

@@ -31,7 +31,8 @@ public sealed class DiskFaultTests(ITestOutputHelper output) : ClusterTest(outpu
         bool outOfInodes
     )
     {
-        var disk = Own(new LabDisk(160, outOfInodes ? 1_000 : 0));
+        // A disk is full below a thousandth of its inodes, and the daemon's temporary files can give a few back.
+        var disk = Own(new LabDisk(160, outOfInodes ? 5_000 : 0));
         await Nodes.FormAsync([.. Enumerable.Range(0, 3).Select(i => i == number ? disk.Habitat : Habitat.Plain)]);
         var observer = Nodes.Add(habitat: number == 3 ? disk.Habitat : Habitat.Plain);
         await observer.StartAsync();

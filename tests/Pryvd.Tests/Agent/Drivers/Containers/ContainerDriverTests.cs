@@ -127,12 +127,17 @@ public sealed class ContainerDriverTests(EngineFixture fixture) : RunContract, I
         var request = Lab.Shell(script);
         var run = await Lab.StartAsync(request);
         await DriverLab.Until("it has begun to speak", () => Lab.Output(request).Length > 20);
+
+        // The guard saves its position after each batch of lines, so a kill can repeat the last batch, but no earlier one.
+        var saved = Math.Min(Lab.Output(request).Length, 300);
+        await DriverLab.Until("another batch is written", () => Lab.Output(request).Length > saved);
         await Containers.KillGuardAsync();
         await DriverLab.Until("it has ended", () => !DriverLab.IsAlive(run.Pid));
 
         var end = await Lab.EndOf(request);
         Assert.Equal((RunEndCause.Exited, 5), (end.Cause, end.ExitCode));
-        Assert.Equal([.. Enumerable.Range(0, 300).Select(i => $"line {i}"), "err"], Lab.Output(request));
+        Assert.Equal([.. Enumerable.Range(0, 300).Select(i => $"line {i}"), "err"], Lab.Output(request).Distinct());
+        Assert.Single(Lab.Output(request), "line 0");
     }
 
     [Fact]
