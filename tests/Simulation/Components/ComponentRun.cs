@@ -65,6 +65,9 @@ internal sealed class ComponentRun
     /// <summary>Simulates the replicated database of a project, or is null.</summary>
     public SimDatabase? Database { get; set; }
 
+    /// <summary>Returns how long a leader's proposal takes to commit, or null for a random time.</summary>
+    public Func<CommandEnvelope, int?> CommitDelayMs { get; set; } = _ => null;
+
     public ComponentChecks Checks { get; }
 
     public EventScheduler Scheduler { get; } = new();

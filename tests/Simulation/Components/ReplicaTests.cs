@@ -57,6 +57,40 @@ public sealed class ReplicaTests(ITestOutputHelper output)
         Assert.True(only is not null || changes > (long)seeds, "little happened");
     }
 
+    /// <summary>Random faults almost never reconnect a node for just the time between a proposal and its commit.</summary>
+    [Fact]
+    public void A_primary_that_reconnects_during_its_failover_gets_no_lease() =>
+        ForEachSeed(run =>
+        {
+            const int CommitMs = 4_000;
+            var primary = PrimaryOf(run);
+            var node = run.Nodes.Single(node => node.Id == primary.Node);
+            var isProposed = false;
+            run.CommitDelayMs = command =>
+            {
+                var isPromotion = command.Decide?.Decisions.Any(decision => decision.Action == JobDecision.MakePrimary) == true;
+                isProposed |= isPromotion;
+                return isPromotion ? CommitMs : null;
+            };
+
+            Isolate(run, node);
+            for (var waited = 0; !isProposed; waited += 10)
+            {
+                Assert.True(waited < 30_000, "the leader proposes no promotion");
+                run.Advance(10);
+            }
+
+            run.HealLinks();
+            run.Advance(CommitMs - 100);
+            Isolate(run, node);
+            run.Advance(DeadMs);
+            Assert.NotEqual(primary.Instance, PrimaryOf(run).Instance);
+
+            run.HealLinks();
+            run.Advance(20_000);
+            RequireRecovered(run);
+        });
+
     /// <summary>H3: failover takes the dead timeout plus a short time for the role change.</summary>
     [Theory]
     [InlineData(false, 1_000)]
@@ -275,6 +309,15 @@ public sealed class ReplicaTests(ITestOutputHelper output)
                     failure
                 );
             }
+        }
+    }
+
+    private static void Isolate(ComponentRun run, SimNode node)
+    {
+        foreach (var other in run.Nodes)
+        {
+            run.Cut(node, other);
+            run.Cut(other, node);
         }
     }
 

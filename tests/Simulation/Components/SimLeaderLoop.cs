@@ -67,7 +67,8 @@ internal sealed class SimLeaderLoop(ComponentRun run, SimNode node, Action<int, 
                 break;
             case LeaderEffect.Propose propose:
                 run.Checks.RequireDeadTimeoutElapsed(node, propose.Command.ChangeNodeState);
-                later(run.Delay(!run.IsCalm && run.Next(20) == 0 ? 2_000 : 20), () => Propose(propose));
+                var delayMs = run.CommitDelayMs(propose.Command) ?? run.Delay(!run.IsCalm && run.Next(20) == 0 ? 2_000 : 20);
+                later(delayMs, () => Propose(propose));
                 break;
             case LeaderEffect.Reply reply:
                 run.Answer(node, reply.Ticket, reply.Message);

@@ -22,5 +22,10 @@ public sealed class LeaseMutationTests(ITestOutputHelper output)
     [MutationFact]
     [Trait("Length", "Long")]
     public void The_simulator_finds_each_planted_bug_that_gives_two_primaries() =>
-        MutationTests.Find(output, ReplicaMutants.All, "Copies_never_have_two_primaries", Seeds);
+        MutationTests.Find(output, ReplicaMutants.FoundByRandomFaults, "Copies_never_have_two_primaries", Seeds);
+
+    [MutationFact]
+    [Trait("Length", "Long")]
+    public void The_simulator_finds_a_lease_that_is_granted_during_a_failover() =>
+        MutationTests.Find(output, [ReplicaMutants.LeaseDuringFailover], "A_primary_that_reconnects", seeds: 1);
 }
