@@ -96,6 +96,27 @@ public sealed class TextTableTests
     }
 
     [Fact]
+    public void The_state_stays_in_its_row_although_it_is_the_widest_cell()
+    {
+        var output = new StringWriter();
+        new TextTable("NAME", "STATE", "PORTS")
+            .Row("shop.db/0.1", "healthy primary", "db=31000")
+            .Print(
+                new Terminal
+                {
+                    Out = output,
+                    Error = output,
+                    In = Stream.Null,
+                    OutIsTerminal = true,
+                    Width = 36,
+                    Environment = _ => "1",
+                }
+            );
+
+        Assert.Equal("NAME         STATE\nshop.db/0.1  healthy primary\n    PORTS: db=31000\n", output.ToString());
+    }
+
+    [Fact]
     public void In_a_pipe_every_row_is_one_line()
     {
         var output = new StringWriter();

@@ -112,7 +112,8 @@ internal sealed class TextTable(params string[] headings)
         columns.RemoveAll(column => column >= names && _rows.All(row => row[column].Length == 0));
         while (columns.Count > names && Width(columns, NarrowGap) > width)
         {
-            columns.Remove(columns.Skip(names).MaxBy(column => Width(column)));
+            // Operators scan a table for the state, so that column leaves the row last.
+            columns.Remove(columns.Skip(names).MaxBy(column => headings[column] == "STATE" ? 0 : Width(column)));
         }
 
         return (columns, NarrowGap);
