@@ -107,6 +107,15 @@ internal sealed class ComponentRun
 
     public void Cut(SimNode from, SimNode to) => _cuts.Add((from.Number, to.Number));
 
+    public void Isolate(SimNode node)
+    {
+        foreach (var other in Nodes)
+        {
+            Cut(node, other);
+            Cut(other, node);
+        }
+    }
+
     public void HealLinks() => _cuts.Clear();
 
     /// <summary>Whether a quorum currently accepts the node as its leader.</summary>

@@ -34,7 +34,7 @@ public sealed class LongLeaseTests
                 var node = run.Nodes[run.Next(run.Nodes.Count)];
                 Action[] faults =
                 [
-                    () => Isolate(run, node),
+                    () => run.Isolate(node),
                     () => node.RestartAsPlanned(run.Next(20_000)),
                     () => run.HandOver(run.Leader!),
                     node.KillDaemon,
@@ -62,7 +62,7 @@ public sealed class LongLeaseTests
             [
                 () => ComponentTests.InjectFault(run),
                 () => ComponentTests.Heal(run),
-                () => run.Running(Db).ToList().ForEach(node => Isolate(run, node)),
+                () => run.Running(Db).ToList().ForEach(node => run.Isolate(node)),
                 () => run.HandOver(run.Leader!),
                 () => run.Put(Spec with { StandbyAfterMs = run.Next(3) * 30_000 }),
                 () =>
@@ -202,16 +202,7 @@ public sealed class LongLeaseTests
     private static SimNode IsolateHome(ComponentRun run)
     {
         var home = run.Running(Db).Single();
-        Isolate(run, home);
+        run.Isolate(home);
         return home;
-    }
-
-    private static void Isolate(ComponentRun run, SimNode node)
-    {
-        foreach (var other in run.Nodes)
-        {
-            run.Cut(node, other);
-            run.Cut(other, node);
-        }
     }
 }

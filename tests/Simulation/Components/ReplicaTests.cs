@@ -73,7 +73,7 @@ public sealed class ReplicaTests(ITestOutputHelper output)
                 return isPromotion ? CommitMs : null;
             };
 
-            Isolate(run, node);
+            run.Isolate(node);
             for (var waited = 0; !isProposed; waited += 10)
             {
                 Assert.True(waited < 30_000, "the leader proposes no promotion");
@@ -82,7 +82,7 @@ public sealed class ReplicaTests(ITestOutputHelper output)
 
             run.HealLinks();
             run.Advance(CommitMs - 100);
-            Isolate(run, node);
+            run.Isolate(node);
             run.Advance(DeadMs);
             Assert.NotEqual(primary.Instance, PrimaryOf(run).Instance);
 
@@ -309,15 +309,6 @@ public sealed class ReplicaTests(ITestOutputHelper output)
                     failure
                 );
             }
-        }
-    }
-
-    private static void Isolate(ComponentRun run, SimNode node)
-    {
-        foreach (var other in run.Nodes)
-        {
-            run.Cut(node, other);
-            run.Cut(other, node);
         }
     }
 
