@@ -21,6 +21,6 @@ while read -r version commit; do
   cp -r "$sources/src/pryvd/bin/Release/net10.0" "$into/$version"
   rm -rf "$sources"
 done <<'RELEASES'
-0.5 5b14760d
 0.6 3dac8157
+0.7 30206804
 RELEASES

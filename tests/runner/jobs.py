@@ -22,7 +22,7 @@ POSTGRES_CASES = {
     "cases": "create_with_bad_init use_pooler exceed_memory change_collation set_up_backups damage_page keep_logical_slot own_access_rules",
     "images": "create_with_wrapper upgrade",
 }
-PREVIOUS_RELEASE = "3dac8157"
+PREVIOUS_RELEASE = "30206804"
 # This many seeds kill every participant of a standby sync at every step.
 ALL_STANDBY_FAULTS = 28
 STANDBY_FAULTS = "EndToEnd.Components.StandbyFaultTests"
@@ -55,7 +55,7 @@ MACHINES = Job(
 )
 STORY_FILES = Job(
     "story-files",
-    "bash tests/machines/story/prepare.sh out/machines; install -D out/machines/released/publish/pryvd out/releases/0.6/pryvd",
+    "bash tests/machines/story/prepare.sh out/machines; install -D out/machines/released/publish/pryvd out/releases/0.7/pryvd",
     after=(MACHINES.name,),
 )
 RELEASES = Job("releases", "tests/releases.sh out/releases", after=(STORY_FILES.name,))

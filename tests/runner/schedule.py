@@ -44,7 +44,7 @@ class Group:
         return self.seconds * (2 if self.mode is Mode.ALONE else 1)
 
 
-UPGRADE = Group("Upgrade", "FullyQualifiedName~UpgradeTests.M13_an_upgrade_loses_no_write&DisplayName~0.6", 100)
+UPGRADE = Group("Upgrade", "FullyQualifiedName~UpgradeTests.M13_an_upgrade_loses_no_write&DisplayName~0.7", 100)
 FIXED = ("EndToEnd.Components.ReplicaTests", "EndToEnd.PackagedProgramTests")
 
 

@@ -92,6 +92,7 @@ public sealed class FieldVersionTests
     [InlineData("""{"name":"a","separate":[{"without_follower":"refuse","cache":true,"postgres_major":15}]}""", 6)]
     [InlineData("""{"name":"a","routes":[{"host":"a","port":"b","sticky":true,"redirect":"c"}]}""", 6)]
     [InlineData("""{"name":"a","separate":[{"parts":[{"archive":true}]}]}""", 7)]
+    [InlineData("""{"name":"a","parts":[{"mtu":1400}]}""", 7)]
     [InlineData("no json", 1)]
     public void A_spec_needs_the_version_of_its_newest_key_or_choice(string json, uint version) =>
         Assert.Equal(version, SpecVersions.RequiredVersion(json, newest: 9));

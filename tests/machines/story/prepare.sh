@@ -4,7 +4,7 @@
 set -euo pipefail
 out=$(realpath -m "$1")
 cd "$(dirname "$0")/../../.."
-version=0.6.0 commit=3dac8157
+version=0.7.0 commit=30206804
 
 # The release's own Makefile builds its package. Trimming and ahead-of-time compilation are left out, because they take minutes.
 build_release() (

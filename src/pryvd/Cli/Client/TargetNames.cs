@@ -49,21 +49,12 @@ internal static class TargetNames
 
     public static async Task<ResolveTargetReply> ResolveAsync(Call call, string name, ReadMode? mode = null)
     {
-        var unchanged = new ResolveTargetReply { Instances = { name }, Data = { name } };
         if (InstanceId.TryParse(name, out _))
         {
-            return unchanged;
+            return new ResolveTargetReply { Instances = { name }, Data = { name } };
         }
 
-        try
-        {
-            var request = new ResolveTargetRequest { Name = name, Mode = mode };
-            return await call.Read(options => call.Daemon.Components.ResolveTargetAsync(request, options));
-        }
-        catch (RpcException failure) when (failure.StatusCode == StatusCode.Unimplemented)
-        {
-            // Until 0.8: a daemon of 0.6 resolves no names.
-            return unchanged;
-        }
+        var request = new ResolveTargetRequest { Name = name, Mode = mode };
+        return await call.Read(options => call.Daemon.Components.ResolveTargetAsync(request, options));
     }
 }

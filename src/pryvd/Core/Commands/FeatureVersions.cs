@@ -63,7 +63,6 @@ public static class FeatureVersions
 
     // Release 0.7
     public const uint BackupDataTime = 7;
-    public const uint ClonesWithSeveralDatabases = 7;
     public const uint DatabaseWarnings = 7;
     public const uint ForgottenNodeNames = 7;
     public const uint FrequentBackups = 7;

@@ -691,7 +691,8 @@ internal static class SpecFields
                 "for a container: the MTU of the network of the instance. The lowest value of all parts applies, unless the "
                     + "node's is lower. A change takes effect when all containers of the instance have stopped",
                 "that of the node",
-                scope: KeyScope.Part
+                scope: KeyScope.Part,
+                since: 7
             )
             .Add(
                 "stays_in",

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
@@ -90,13 +89,6 @@ public static class CloneJob
 
         return job.Get(Job.CloneOf) is { Length: > 0 } original ? new InstanceId(original, instance.Ordinal) : instance;
     }
-
-    /// <summary>Until 0.8: returns why the project cannot be cloned yet, or null. A node of 0.6 mixes up two databases.</summary>
-    public static string? FindOlderNode(ClusterState state, ComponentSpec original) =>
-        original.DatabaseParts().Count() > 1
-        && CommandVersions.FindNodeBehind(state, FeatureVersions.ClonesWithSeveralDatabases) is { } node
-            ? $"a clone with several databases needs pryvd 0.7 on all nodes, so upgrade node {node.Name} first"
-            : null;
 
     /// <summary>Returns all instances whose data the job copies.</summary>
     internal static IEnumerable<InstanceId> OriginsOf(Job job) =>

@@ -46,7 +46,7 @@ public static class RestoreTestJob
         var job = change.Job with { Kind = Kind.Name };
         ImmutableArray<string> saved = [TestedRestores.AttemptKeyOf(original.Name)];
         var obstacle = FindObstacle(original, clone, isRoot) ?? Clones.FindNameConflict(state.Running, name);
-        return (obstacle ?? CloneJob.FindOlderNode(state, original)) is { } reason
+        return obstacle is { } reason
             ? new JobChange(
                 job.With(Skipped, reason) with
                 {

@@ -44,11 +44,6 @@ internal sealed record CloneRequest(CreateCloneRequest Request, ComponentSpec Cu
             throw Errors.Invalid($"{name} is itself a clone. Clone {clone.Of} instead.");
         }
 
-        if (CloneJob.FindOlderNode(state, component.Spec) is { } obstacle)
-        {
-            throw Errors.Conflict($"{name} cannot be cloned: {obstacle}.");
-        }
-
         if (component.Spec.WithAllParts().Count == 0)
         {
             throw Errors.Invalid($"{name} cannot be cloned: it has no instances, or has an instance on each node.");
