@@ -41,12 +41,12 @@ public sealed class AlertTests(ITestOutputHelper output) : AlertClusterTest(outp
         Assert.Equal(("critical", "instance/db/0", "pryvd data lost db/0"), (loss.Severity, loss.Subject, loss.Command));
         Assert.Matches($@"^db/0 failed over to n\d after .* Writes between .*; they may still be on {home.Name}\.$", loss.Text);
 
-        // The interval covers the last write, and ends with the lease, before the failover.
+        // The interval covers the last write, and ends with the lease, rounded up to a second.
         var until = DateTimeOffset.Parse(
             $"{Regex.Match(loss.Text, " and (.*) UTC are lost").Groups[1]}Z",
             CultureInfo.InvariantCulture
         );
-        Assert.InRange(until, killedAt.AddSeconds(-2), DateTimeOffset.FromUnixTimeMilliseconds(loss.SinceMs));
+        Assert.InRange(until, killedAt, DateTimeOffset.FromUnixTimeSeconds((loss.SinceMs + 999) / 1000));
         await WaitAsync("the loss is sent", () => Task.FromResult(Messages.Contains(loss.Text, StringComparison.Ordinal)));
 
         await home.StartAsync();

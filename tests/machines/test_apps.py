@@ -94,7 +94,7 @@ class Apps(OnMachines):
             found.append(f"these files do not open: {outcome.broken}")
         if allowed.outage == FAILOVER and outcome.lost:
             first, last = self.reported_loss(app)
-            if unreported := [write for write in outcome.lost if write.answered < first or write.sent > last + 1]:
+            if unreported := [write for write in outcome.lost if write.answered < first or write.sent > last]:
                 found.append(f"the reported interval from {first} to {last} does not cover {unreported[0]}")
         return found
 

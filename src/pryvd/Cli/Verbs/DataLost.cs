@@ -15,7 +15,8 @@ internal static class DataLost
         var target = new Argument<string>("TARGET") { Description = "A project (shop) or an instance (core/1)" };
         var recover = new Option<string[]>("--recover")
         {
-            Description = "Add the missing files at or below this path to the live data; . for all; may be repeated",
+            Description =
+                "Add the missing files at or below this path to the live data, except those of databases; . for all; may be repeated",
             HelpName = "PATH",
         };
         var from = new Option<string>("--from")
@@ -70,6 +71,7 @@ internal static class DataLost
             ["node"] = reply.Node,
             ["recovered"] = isRecovered,
             ["count"] = reply.Count,
+            ["skipped"] = reply.Skipped,
             ["files"] = JsonText.Array(reply.Files, file => new JsonObject
             {
                 ["path"] = file.Path,
@@ -82,6 +84,14 @@ internal static class DataLost
         if (reply.Count > reply.Files.Count)
         {
             Report.Note(call.Terminal, $"{reply.Count - reply.Files.Count} more files are not shown.");
+        }
+
+        if (reply.Skipped > 0)
+        {
+            Report.Note(
+                call.Terminal,
+                $"skipped {reply.Skipped} of the files, because the live data has another version of them or of their database."
+            );
         }
 
         if (!isRecovered && reply.Files.Any(file => file.Missing))

@@ -49,8 +49,10 @@ internal sealed class LostFileRecovery(ClusterSession session, CancellationToken
         var (old, live) = (Connect(copy.Node, opening), Connect(assignment.Node, opening));
         var written = await ExchangeAsync(old, LostFileStreams.List, []);
         var files = await ExchangeAsync(live, LostFileStreams.Compare, written);
+        var skipped = 0;
         if (request.Recover.Count > 0)
         {
+            skipped = request.Recover.SelectMany(path => AtOrBelow(files, path)).Distinct().Count(file => !file.IsMissing);
             files = [.. request.Recover.SelectMany(path => Choose(files, path)).Distinct()];
             await TransferAsync(old, live, files);
         }
@@ -60,6 +62,7 @@ internal sealed class LostFileRecovery(ClusterSession session, CancellationToken
             Copy = copy.Id,
             Node = old.Name,
             Count = files.Count,
+            Skipped = skipped,
             Files =
             {
                 files
@@ -76,11 +79,17 @@ internal sealed class LostFileRecovery(ClusterSession session, CancellationToken
         };
     }
 
-    /// <summary>Returns the missing files at or below a path. A dot stands for all.</summary>
-    private static List<LostFile> Choose(List<LostFile> files, string path)
+    /// <summary>A dot stands for all files.</summary>
+    private static List<LostFile> AtOrBelow(List<LostFile> files, string path)
     {
         var prefix = path.TrimEnd('/') is "." ? "" : $"{path.TrimEnd('/')}/";
-        var named = files.FindAll(file => $"{file.DisplayPath}/".StartsWith(prefix, StringComparison.Ordinal));
+        return files.FindAll(file => $"{file.DisplayPath}/".StartsWith(prefix, StringComparison.Ordinal));
+    }
+
+    /// <summary>Returns the missing files at or below a path.</summary>
+    private static List<LostFile> Choose(List<LostFile> files, string path)
+    {
+        var named = AtOrBelow(files, path);
         if (named.FindAll(file => file.IsMissing) is { Count: > 0 } missing)
         {
             return missing;
@@ -88,7 +97,7 @@ internal sealed class LostFileRecovery(ClusterSession session, CancellationToken
 
         var reason =
             named.Count > 0
-                ? "The live data has another version of it, which is never overwritten"
+                ? "The live data has another version of each file there, or of the database that the file belongs to"
                 : "'pryvd data lost' lists the paths";
         throw Errors.NotFound($"Nothing was recovered, because no file is missing at '{Clip.To(path, 256)}'. {reason}.");
     }

@@ -8,7 +8,7 @@ namespace Pryvd.Agent.Data;
 /// <summary>A file in the data that an instance left behind at a failover.</summary>
 /// <param name="Path">Relative to the data folder, with one character per byte.</param>
 /// <param name="Written">The modification time in nanoseconds.</param>
-/// <param name="IsMissing">Whether the live data has nothing at this path.</param>
+/// <param name="IsMissing">Whether the live data has neither this path nor a database that the file belongs to.</param>
 internal sealed record LostFile(string Path, long Length, long Written, bool IsMissing = false)
 {
     public string DisplayPath => Encoding.UTF8.GetString(Encoding.Latin1.GetBytes(Path));
@@ -101,7 +101,7 @@ internal static class LostFiles
             {
                 yield return file with
                 {
-                    IsMissing = live is null,
+                    IsMissing = live is null && !BelongsToDatabase(home, names),
                 };
             }
         }
@@ -179,6 +179,26 @@ internal static class LostFiles
         }
 
         DurableFile.FlushAll(home);
+    }
+
+    private static bool BelongsToDatabase(string home, string[] names)
+    {
+        for (var depth = 0; depth < names.Length; depth++)
+        {
+            using var folder = OpenFolder(home, names[..depth], create: null);
+            if (folder is null)
+            {
+                return false;
+            }
+
+            var isParent = depth == names.Length - 1;
+            if (DatabaseFiles.IsDatabaseFolder(folder) || (isParent && DatabaseFiles.WouldJoinDatabase(folder, names[^1])))
+            {
+                return true;
+            }
+        }
+
+        return false;
     }
 
     private static bool IsOwn(string name) => name.StartsWith(OwnPrefix, StringComparison.Ordinal);

@@ -325,7 +325,7 @@ public static class RestoreJob
         {
             var stoppedMs = Math.Max(copyMs, StandbySchedule.StoppedAtMs(input.State, assignment) ?? input.NowMs);
             var interval =
-                $"Writes from {ClusterTimeText.Format(copyMs)} to {ClusterTimeText.Format(stoppedMs)} exist only in the "
+                $"Writes from {ClusterTimeText.Format(copyMs)} to {ClusterTimeText.FormatEnd(stoppedMs)} exist only in the "
                 + "previous data, which was set aside";
             next = next.With(Notice, next.Get(Notice).Length == 0 ? interval : $"{interval}. {next.Get(Notice)}");
         }

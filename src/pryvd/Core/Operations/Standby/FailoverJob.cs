@@ -397,7 +397,7 @@ public static class FailoverJob
 
         var failoverMs = fromMs + job.Get(AgeMs);
         var toMs = shutdownMs > 0 ? shutdownMs : Math.Max(fromMs, Math.Min(job.Get(FencedMs) ?? failoverMs, failoverMs));
-        return $"Writes between {ClusterTimeText.Format(fromMs)} and {ClusterTimeText.Format(toMs)} are lost";
+        return $"Writes between {ClusterTimeText.Format(fromMs)} and {ClusterTimeText.FormatEnd(toMs)} are lost";
     }
 
     private static StepResult Fail(string message) => new(StepOutcome.Fail, message);
