@@ -1,4 +1,5 @@
 using Pryvd;
+using Pryvd.Agent.Exec;
 using Pryvd.Agent.Storage;
 using Pryvd.Cli;
 using Pryvd.Guard;
@@ -15,6 +16,11 @@ if (!OperatingSystem.IsLinux())
 if (args is [SnapshotProcess.Verb, .. var arguments])
 {
     return await SnapshotProcess.RunAsync(arguments);
+}
+
+if (args is [CopyProcess.Verb, .. var copyArguments])
+{
+    return CopyProcess.Run(copyArguments);
 }
 
 // Snapshot processes do not count as users of a folder, because they notice when it is replaced.

@@ -68,7 +68,23 @@ public abstract class AlertClusterTest(ITestOutputHelper output) : ClusterTest(o
         Need? alert = null;
         await WaitAsync($"the status shows {code}", async () => (alert = await FindAsync(code, subject, on)) is not null);
         Output.WriteLine($"  {alert!.Severity}: {alert.Text} {alert.Effect} Next: {alert.Command}");
+        await RequireAcceptedAsync(alert.Command, on ?? Nodes.Running.First());
         return alert;
+    }
+
+    /// <summary>The command may fail for the reason of the alert, but not for its usage. One that changes something is only parsed.</summary>
+    private static async Task RequireAcceptedAsync(string command, Node node)
+    {
+        if (command.Split(' ') is not ["pryvd", .. var words])
+        {
+            return;
+        }
+
+        string[] reading = ["list", "show", "explain", "history", "logs", "lost", "peers", "render", "get", "traffic"];
+        var result = await node.Cli(
+            words.Take(2).Intersect(reading).Any() ? [.. words, "--timeout", "3s"] : [.. words, "--help"]
+        );
+        Assert.True(result.ExitCode != 2, $"{result}");
     }
 
     protected Task EndsAsync(string code, string? subject = null, Node? on = null) =>

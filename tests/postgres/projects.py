@@ -29,6 +29,8 @@ APPLICATION = """  migrate:
     volumes: ["cache:/uploads"]
     restart: always
 """
+DAMAGING_MIGRATION = """command: sh -c "psql postgres://shop:secret@db/shop -c 'delete from uploads'; rm /uploads/*; exit 1"
+    volumes: [cache:/uploads]"""
 DATABASES = ("db", "stats")
 
 
@@ -99,6 +101,25 @@ def restore_one_moment(shop: Shop) -> None:
     shop.history.writing.set()
 
 
+def undo_migration(shop: Shop) -> None:
+    """The files have no standby, so the deploy must back them up."""
+    shop.history.writing.clear()
+    until("the first backups", lambda: all(newest(shop, "backup", f"shop/{name}") for name in DATABASES), TIMEOUT)
+    upload(shop, "z")
+    good = shop.others
+    shop.others = re.sub(r"command: psql.*", DAMAGING_MIGRATION, good)
+    failure = attempt(*shop.any.command("component", "apply", shop.write(), "--yes"))
+    shop.others = good
+    say(failure.stderr)
+    assert failure.returncode == 1 and not sql(shop, "shop/db", "select name from uploads").strip(), failure
+    assert not shop.any.pryvd("exec", "-T", "shop/web", "ls", "/uploads").strip()
+
+    [command] = re.findall(r"'pryvd ([^']* --data)'", failure.stderr)
+    say(shop.any.pryvd(*command.split(), "--yes"))
+    check_uploads(shop, "shop", "a", "z")
+    shop.history.writing.set()
+
+
 def test_restore(shop: Shop) -> None:
     def find_result() -> str | None:
         time.sleep(3)
@@ -111,4 +132,4 @@ def test_restore(shop: Shop) -> None:
     assert "was restored and healthy" in result, result
 
 
-ALL = [create_with_files, use_service_names, clone_project, restore_one_moment, test_restore]
+ALL = [create_with_files, use_service_names, clone_project, restore_one_moment, undo_migration, test_restore]

@@ -11,7 +11,7 @@ from .suites import SUITES
 
 PACKAGED = 'export PRYVD_PROGRAM="$PWD/out/machines/new/publish/pryvd"'
 POSTGRES = 'PRYVD="$PWD/out/machines/new/publish/pryvd" tests/postgres/run.py'
-PROJECT_STEPS = "create_with_files use_service_names clone_project set_up_backups restore_one_moment test_restore fail_two_databases"
+PROJECT_STEPS = "create_with_files use_service_names clone_project set_up_backups restore_one_moment undo_migration test_restore fail_two_databases"
 ADMINISTRATION_STEPS = (
     "create drop_role override_settings block_replay expire_role raise_limit stall_replication_client set_up_backups "
     "switch_without_repository restore_dropped_database"

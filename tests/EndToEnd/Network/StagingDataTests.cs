@@ -35,6 +35,7 @@ public sealed class StagingDataTests(ITestOutputHelper output) : NetworkTest(out
             image: localhost/programs:1
             command: [sh, -c, "cat /data/customers >/tmp/seen; exec sleep 10000"]
             volumes: ["data:/data"]
+            scale: 2
             stop_signal: SIGKILL
             restart: always
         volumes: { data: {} }
@@ -70,6 +71,7 @@ public sealed class StagingDataTests(ITestOutputHelper output) : NetworkTest(out
         await File.WriteAllTextAsync($"{Local}/up/note", "text");
         File.CreateSymbolicLink($"{Local}/up/link", Local);
 
+        await ShellAsync("shop/db", "busybox rm -f /bin/tar /usr/bin/tar; busybox chown 33:34 /srv/data");
         await RunAsync("cp", $"{Local}/up", "shop/db:/srv/data");
         await RunAsync("cp", $"{Local}/up/note", "shop/db:/srv/data/customers");
         await RunAsync("cp", "shop/worker:/data/up", $"{Local}/down");
@@ -85,6 +87,14 @@ public sealed class StagingDataTests(ITestOutputHelper output) : NetworkTest(out
         );
         (await Nodes[0].Cli("cp", $"{Local}/up", "shop/db:/none/below")).Refused(4, "has no folder /none/");
         (await Nodes[0].Cli("cp", $"{Local}/up", "shop/db:/srv/data/customers")).Refused(1, "is a file");
+
+        Assert.Equal("33:34", await ShellAsync("shop/db", "busybox stat -c %u:%g /srv/data/up/note"));
+        await ShellAsync("shop/db", "busybox chown -hR 70:71 /srv/data/up");
+
+        // The link leads to a folder that only the node has.
+        (await Nodes[0].Cli("cp", $"{Local}/customers", "shop/db:/srv/data/up/link/new")).Refused(4, "has no folder");
+        await RunAsync("cp", $"{Local}/customers", "shop/worker:/tmp/note");
+        Assert.Equal("text", await ShellAsync("shop/worker-2", "cat /tmp/note"));
     }
 
     /// <returns>The node that the project has left.</returns>
@@ -114,6 +124,12 @@ public sealed class StagingDataTests(ITestOutputHelper output) : NetworkTest(out
         await RunAsync("cp", "shop/db:/srv/data/up", $"{Local}/{role}", "--from", id);
         await RunAsync("cp", "shop/worker:/data/up/note", $"{Local}/{role}.txt", "--from", id);
 
+        await RunAsync("cp", "shop/db:/srv/data/up", $"shop/db:/tmp/{role}", "--from", id);
+        await RunAsync("cp", "shop/db:/srv/data/up/note", $"shop/db:/tmp/{role}.txt", "--from", id);
+        Assert.Equal(
+            "70:71\n70:71\n70:71\ntext",
+            await ShellAsync("shop/db", $"cd /tmp; busybox stat -c %u:%g {role} {role}/note {role}.txt; cat {role}.txt")
+        );
         Assert.Equal(3 << 20, new DirectoryInfo($"{Local}/{role}/in ner").GetFiles().Single().Length);
         Assert.Equal("text", await File.ReadAllTextAsync($"{Local}/{role}.txt"));
         (await Nodes[0].Cli("cp", "shop/db:/srv/data/none", Local, "--from", id, "--timeout", "2m")).Refused(4, "volumes");
@@ -129,6 +145,8 @@ public sealed class StagingDataTests(ITestOutputHelper output) : NetworkTest(out
 
         (await Nodes[0].Cli([.. copy, "--timeout", "2m"])).Refused(1, "has its previous data again", "hook anonymize exited");
         await WaitForOutputAsync("own", () => ExecAsync("_staging_shop/worker", "cat /data/orders"));
+        var refused = Regex.Match(await RunAsync("data", "list", "_staging_shop"), @"(\w+) +\S+ +retired").Groups[1].Value;
+        (await Nodes[0].Cli("cp", "_staging_shop/db:/srv/data/customers", Local, "--from", refused)).Refused(5, "anonymize");
 
         await ShellAsync("shop/db", "busybox rm /srv/data/refuse");
         await RunAsync("backup", "create", "shop");
@@ -143,6 +161,13 @@ public sealed class StagingDataTests(ITestOutputHelper output) : NetworkTest(out
         // The backup is from before the erasure.
         await RunAsync([.. copy, "--at", $"{DateTime.UtcNow:s}Z"]);
         Assert.Equal("customers\norders", await ShellAsync("_staging_shop/worker", "busybox ls /data"));
+
+        await RunAsync("component", "stop", "_staging_shop", "--yes");
+        var outside = await Nodes[0].Cli("cp", $"{Local}/customers", "_staging_shop/db:/tmp", "--timeout", "2m");
+        Assert.Contains("would not be in a volume", outside.Exits(1).Error, StringComparison.Ordinal);
+        await RunAsync("cp", $"{Local}/customers", "_staging_shop/db:/srv/data");
+        await RunAsync(copy);
+        (await Nodes[0].Cli("cp", "_staging_shop/db:/srv/data/customers", Local)).Refused(5, "anonymize");
     }
 
     private async Task FormAsync()

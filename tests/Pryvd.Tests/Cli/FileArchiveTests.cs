@@ -1,5 +1,7 @@
 using System.Formats.Tar;
+using Pryvd.Agent.Exec;
 using Pryvd.Cli.Client;
+using Pryvd.Snapshots;
 
 namespace Pryvd.Tests.Cli;
 
@@ -22,7 +24,7 @@ public sealed class FileArchiveTests : IDisposable
         File.CreateSymbolicLink($"{_folder}/from/up", "..");
         using var tar = new MemoryStream();
 
-        await Archive.PackAsync($"{_folder}/from", "name", tar);
+        Archive.Pack($"{_folder}/from", "name", tar);
         await Archive.UnpackAsync(new MemoryStream(tar.ToArray()), "name", $"{_folder}/to");
 
         Assert.Equal("text", await File.ReadAllTextAsync($"{_folder}/to/.run"));
@@ -34,14 +36,16 @@ public sealed class FileArchiveTests : IDisposable
     [Theory]
     [InlineData("name/../beside")]
     [InlineData("beside")]
+    [InlineData("name/up")]
+    [InlineData("name/M\ufffdller")]
     [InlineData("name/up/beside")]
-    public async Task Nothing_is_written_outside_the_target(string path)
+    public async Task An_entry_that_cannot_be_written_as_it_is_named_leaves_nothing_behind(string path)
     {
         var link = new GnuTarEntry(TarEntryType.SymbolicLink, "name/up") { LinkName = ".." };
 
         await Assert.ThrowsAsync<InvalidDataException>(() => UnpackAsync(link, new GnuTarEntry(TarEntryType.RegularFile, path)));
 
-        Assert.Equal([$"{_folder}/to"], Directory.GetFileSystemEntries(_folder));
+        Assert.Empty(Directory.GetFileSystemEntries(_folder));
     }
 
     [Fact]
@@ -49,8 +53,8 @@ public sealed class FileArchiveTests : IDisposable
     {
         await File.WriteAllTextAsync($"{_folder}/beside", "kept");
 
+        await UnpackAsync(new GnuTarEntry(TarEntryType.SymbolicLink, "name/a") { LinkName = "../beside" });
         await UnpackAsync(
-            new GnuTarEntry(TarEntryType.SymbolicLink, "name/a") { LinkName = "../beside" },
             new GnuTarEntry(TarEntryType.RegularFile, "name/a") { DataStream = new MemoryStream("new"u8.ToArray()) },
             new GnuTarEntry(TarEntryType.HardLink, "name/b") { LinkName = "name/a" },
             new GnuTarEntry(TarEntryType.Fifo, "name/pipe")
@@ -83,6 +87,32 @@ public sealed class FileArchiveTests : IDisposable
         );
 
         Assert.Equal("kept", await File.ReadAllTextAsync(Assert.Single(Directory.GetFileSystemEntries(_folder))));
+    }
+
+    [Fact]
+    public async Task An_archive_that_is_cut_off_anywhere_changes_nothing_on_either_side()
+    {
+        Directory.CreateDirectory($"{_folder}/from/inner");
+        Directory.CreateDirectory($"{_folder}/to");
+        await File.WriteAllTextAsync($"{_folder}/from/a", "new");
+        await File.WriteAllTextAsync($"{_folder}/from/inner/b", new string('x', 1_024));
+        await File.WriteAllTextAsync($"{_folder}/to/a", "old");
+        using var tar = new MemoryStream();
+        Archive.Pack($"{_folder}/from", "", tar);
+        using var target = DiskFolder.Open($"{_folder}/to");
+
+        for (var length = 0; length <= tar.Length - 1_024; length += 256)
+        {
+            Assert.ThrowsAny<IOException>(() => new FolderUnpacker(target, null, TextWriter.Null).Run(Piped(length)));
+            await Assert.ThrowsAnyAsync<IOException>(() => Archive.UnpackAsync(Piped(length), "", $"{_folder}/to"));
+            Assert.Equal("old", await File.ReadAllTextAsync(Assert.Single(Directory.GetFileSystemEntries($"{_folder}/to"))));
+        }
+
+        new FolderUnpacker(target, null, TextWriter.Null).Run(Piped((int)tar.Length));
+        Assert.Equal(["a", "inner"], target.Names().Order(StringComparer.Ordinal));
+        Assert.Equal("new", await File.ReadAllTextAsync($"{_folder}/to/a"));
+
+        Stream Piped(int length) => System.IO.Pipelines.PipeReader.Create(new MemoryStream(tar.ToArray()[..length])).AsStream();
     }
 
     private async Task UnpackAsync(params TarEntry[] entries)

@@ -164,10 +164,13 @@ public sealed class AlertLifecycleTests
         Assert.Empty(rig.Active);
     }
 
-    [Fact]
-    public void The_lost_writes_end_when_the_lease_of_the_old_node_expired()
+    [Theory]
+    [InlineData(135_000)]
+    [InlineData(135_001)]
+    [InlineData(135_999)]
+    public void The_lost_writes_end_when_the_lease_of_the_old_node_expired(long agoMs)
     {
-        var job = Failover(1, Make.StartMs).With(JobField.Integer("fenced_ms"), Make.StartMs - 135_000);
+        var job = Failover(1, Make.StartMs).With(JobField.Integer("fenced_ms"), Make.StartMs - agoMs);
 
         Assert.Contains(
             "Writes between 2027-01-15 07:57:00 UTC and 2027-01-15 07:57:45 UTC are lost",

@@ -37,6 +37,8 @@ public sealed class MachineLossTests
         cluster.Apply(Make.State(name, "unreachable", "dead"));
         Synchronize();
         Assert.Contains("the cluster loses its quorum", Describe(), StringComparison.Ordinal);
+        var loss = new Pryvd.Planning.MachineLoss(cluster.State, [.. cluster.State.Nodes.Active.Select(node => node.Id)]);
+        Assert.Equal(["no failover, because no voter is spare"], loss.RisksOf(cluster.State.Running.Components["shop"].Spec));
 
         string Describe() => cluster.DescribeLoss(cluster.State.Running.Components["shop"].Spec)[^1];
 
@@ -48,6 +50,23 @@ public sealed class MachineLossTests
                 cluster.Plan();
             }
         }
+    }
+
+    [Theory]
+    [InlineData("/srv/uploads:/uploads", true)]
+    [InlineData("/srv/uploads:/uploads:ro", false)]
+    [InlineData("/run/docker.sock:/run/docker.sock", false)]
+    public void A_writable_folder_of_the_machine_is_named_as_lost(string mount, bool isLost)
+    {
+        var cluster = new ShopCluster();
+        var spec = cluster.Read(
+            $"component: blog\nstandby: continuous\nparts: {{ web: {{ image: web, container: {{ machine: ['{mount}'] }} }} }}"
+        );
+
+        Assert.Equal(
+            isLost,
+            Assert.Single(cluster.DescribeLoss(spec)).Contains("is lost with the machine", StringComparison.Ordinal)
+        );
     }
 
     [Theory]

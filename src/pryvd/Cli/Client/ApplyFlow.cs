@@ -17,6 +17,9 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
     /// <summary>How long to wait for a node to report the effect of a change that does not restart the instance.</summary>
     public static readonly TimeSpan ReportDelay = TimeSpan.FromSeconds(1);
 
+    /// <summary>The daemon spends up to half of this time on copying the data for a restore point.</summary>
+    private static readonly TimeSpan ApplyTimeout = TimeSpan.FromMinutes(1);
+
     /// <summary>Whether a compose project gets the full plan and the progress of each instance, as a component file does.</summary>
     public bool IsVerbose { get; init; } = true;
 
@@ -49,6 +52,7 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
             Show(Describe(reply.Components, plan, report));
         }
 
+        reply.Notes.ToList().ForEach(note => Report.Note(call.Terminal, note));
         var wait = new HealthyWait(call)
         {
             ByService = report is not null,
@@ -159,7 +163,7 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
     /// Applies the change. The request includes the versions on which the plan was based, so that it fails if a component was
     /// changed concurrently.
     /// </summary>
-    private Task<ApplyComponentsReply> Apply(PlanComponentsReply plan, long? ifVersion, ProjectChange? project) =>
+    public Task<ApplyComponentsReply> Apply(PlanComponentsReply plan, long? ifVersion, ProjectChange? project) =>
         call.Write(
             (id, options) =>
             {
@@ -178,7 +182,8 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
                 }
 
                 return call.Daemon.Components.ApplyComponentsAsync(request, options);
-            }
+            },
+            ApplyTimeout
         );
 
     /// <summary>
@@ -196,7 +201,7 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
             )
         );
 
-    private void Show(IEnumerable<string> lines)
+    public void Show(IEnumerable<string> lines)
     {
         if (!call.Output.IsJson)
         {

@@ -42,6 +42,12 @@ internal sealed class FailedUpdate(Call call, IReadOnlyDictionary<string, long> 
         var unfinished = rolledBack.Find(component => component.Update.State != "rolled_back");
         var others = rolledBack.Select(component => component.Name).Where(name => name != cause.Name).ToList();
         var kept = components.Where(item => item.Version == versions[item.Name]).Select(item => item.Name).ToList();
+        var data = new List<string>();
+        foreach (var component in rolledBack)
+        {
+            data.Add(await DescribeDataAsync(component.Name));
+        }
+
         string[] sentences =
         [
             $"Version {versions[cause.Name]} of {cause.Name} failed and {(unfinished is null ? "was" : "is being")} rolled back "
@@ -49,12 +55,27 @@ internal sealed class FailedUpdate(Call call, IReadOnlyDictionary<string, long> 
             others.Count > 0 ? $"Also rolled back: {string.Join(", ", others)}." : "",
             kept.Count > 0 ? $"Not rolled back: {string.Join(", ", kept)}." : "",
             unfinished is null ? "" : $"The rollback of {unfinished.Name} has not finished.",
+            .. data,
         ];
         return CliException.Failed(
             string.Join(' ', sentences.Where(sentence => sentence.Length > 0)),
             $"'pryvd component history {cause.Name}' shows the versions, and 'pryvd logs {cause.Name}' shows the output "
                 + "of the instances. Then apply a corrected file"
         );
+    }
+
+    private async Task<string> DescribeDataAsync(string name)
+    {
+        var current = await ProjectReport.ReadAsync(call, name, withParts: true);
+        var remedy =
+            $"any changes that it made remain. To undo them and all later writes, run 'pryvd component rollback {name} --data'.";
+        return current?.Component.Update?.Data switch
+        {
+            "used" => $"The new version was started on the data of {name}, and {remedy}",
+            "unknown" => $"The new version may have run on the data of {name}, and {remedy}",
+            "untouched" => $"The new version never started, so it has not changed the data of {name}.",
+            _ => "",
+        };
     }
 
     private bool IsRolledBack(Component component) =>

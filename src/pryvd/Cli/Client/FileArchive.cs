@@ -1,4 +1,6 @@
 using System.Formats.Tar;
+using Pryv.V1;
+using Pryvd.Hosting;
 using Pryvd.Model.Copies;
 
 namespace Pryvd.Cli.Client;
@@ -17,43 +19,204 @@ internal sealed class FileArchive(Action<string> reportSkipped, CancellationToke
     public long Bytes { get; private set; }
 
     /// <param name="name">The name of the source in the archive, or empty for only the content of a folder.</param>
-    public async Task PackAsync(string source, string name, Stream output)
+    public void Pack(string source, string name, Stream output)
     {
-        await using var writer = new TarWriter(output, TarEntryFormat.Gnu, leaveOpen: true);
-        await AddAsync(Directory.Exists(source) ? new DirectoryInfo(source) : new FileInfo(source), name);
+        var archive = new TarOutput(output);
+        (Files, Bytes) = (0, 0);
+        Add(Directory.Exists(source) ? new DirectoryInfo(source) : new FileInfo(source), name);
+        archive.Complete();
 
-        async Task AddAsync(FileSystemInfo item, string path)
+        void Add(FileSystemInfo item, string path)
         {
-            if (path.Length > 0)
+            cancel.ThrowIfCancellationRequested();
+            TarOutput.RequireText(path);
+            if (item is FileInfo { LinkTarget: null, Length: > 0 } file)
             {
-                await writer.WriteEntryAsync(item.FullName, path, cancel);
+                var entry = new GnuTarEntry(TarEntryType.RegularFile, path) { ModificationTime = file.LastWriteTimeUtc };
+                entry.Mode = OperatingSystem.IsWindows() ? entry.Mode : file.UnixFileMode;
+                using var content = file.OpenRead();
+                archive.Add(entry, content, file.Length);
+            }
+            else if (path.Length > 0)
+            {
+                archive.Add(item.FullName, path);
             }
 
-            if (item is FileInfo { LinkTarget: null } file)
+            if (item is FileInfo { LinkTarget: null } counted)
             {
-                Count(file.Length);
+                Count(counted.Length);
             }
             else if (item is DirectoryInfo folder && (folder.LinkTarget is null || path.Length == 0))
             {
                 foreach (var child in folder.EnumerateFileSystemInfos("*", AllEntries))
                 {
-                    await AddAsync(child, path.Length == 0 ? child.Name : $"{path}/{child.Name}");
+                    Add(child, path.Length == 0 ? child.Name : $"{path}/{child.Name}");
                 }
             }
         }
     }
 
-    /// <summary>Unpacks an archive. A container made it, so nothing is written outside the target or through a link.</summary>
+    /// <summary>Turns a download from a copy into an upload with the same owners.</summary>
+    /// <param name="name">The new name of the source, or empty for only the content of a folder.</param>
+    public void Repack(FilesHeader header, Stream input, string name, Stream output)
+    {
+        var archive = new TarOutput(output);
+        (Files, Bytes) = (0, 0);
+        var entry = new GnuTarEntry(header.PlainFile ? TarEntryType.RegularFile : TarEntryType.Directory, $"./{name}")
+        {
+            Mode = (UnixFileMode)header.Mode,
+            Uid = (int)header.User,
+            Gid = (int)header.Group,
+            ModificationTime = DateTimeOffset.FromUnixTimeMilliseconds(header.WrittenMs),
+        };
+        if (header.PlainFile)
+        {
+            archive.Add(
+                entry,
+                input,
+                header.HasBytes ? header.Bytes : throw new InvalidDataException("this needs pryvd 0.8 on the node")
+            );
+            Count(header.Bytes);
+        }
+        else
+        {
+            // The archive of a backup does not contain the folder itself.
+            if (header.HasBytes)
+            {
+                archive.Add(entry);
+            }
+
+            Rename(input, HomePath.Split(header.Root), name, archive);
+        }
+
+        // The download may still fail after its last entry.
+        input.CopyTo(Stream.Null);
+        archive.Complete();
+    }
+
+    /// <summary>Unpacks all of an archive or nothing. A container made it, so nothing is written outside the target.</summary>
     /// <param name="root">The name in the archive that becomes the target.</param>
     /// <exception cref="IOException">A file cannot be written, or the archive is incomplete.</exception>
     /// <exception cref="InvalidDataException">The archive is invalid.</exception>
     public async Task UnpackAsync(Stream input, string root, string target)
     {
+        // The target may be a mount point, or the only folder that the user may write to.
+        var staging = Path.Combine(
+            IsFolder(target) ? target : Path.GetDirectoryName(target)!,
+            $".pryvd-{Path.GetRandomFileName()}"
+        );
+        Directory.CreateDirectory(staging);
+        try
+        {
+            var staged = Path.Combine(staging, "new");
+            await ExtractAsync(input, root, staged);
+            foreach (var (from, to) in PlanMoves(staged, target).ToList())
+            {
+                Replace(from, to);
+            }
+        }
+        finally
+        {
+            DeleteStaging(staging);
+        }
+    }
+
+    /// <summary><see cref="DirectoryTree"/> needs Linux. Only this process writes here, and all names are text.</summary>
+    private static void DeleteStaging(string path)
+    {
+        if (!IsFolder(path))
+        {
+            File.Delete(path);
+            return;
+        }
+
+        Array.ForEach(Directory.GetFileSystemEntries(path, "*", AllEntries), DeleteStaging);
+        Directory.Delete(path);
+    }
+
+    private static bool IsFolder(string path) => Directory.Exists(path) && !IsLink(path);
+
+    /// <summary>Returns the renames that merge a new entry into the target.</summary>
+    private static IEnumerable<(string From, string To)> PlanMoves(string from, string to)
+    {
+        if (IsFolder(from) && IsFolder(to))
+        {
+            return Directory
+                .EnumerateFileSystemEntries(from, "*", AllEntries)
+                .SelectMany(child => PlanMoves(child, Path.Combine(to, Path.GetFileName(child))));
+        }
+
+        return Path.Exists(to) && IsFolder(from) != IsFolder(to)
+            ? throw new IOException($"{to} is a folder on one side, and a file or a link on the other")
+            : [(from, to)];
+    }
+
+    private static void Replace(string from, string to)
+    {
+        if (IsLink(to) || IsLink(from))
+        {
+            File.Delete(to);
+        }
+
+        if (new FileInfo(from).LinkTarget is { } link)
+        {
+            File.CreateSymbolicLink(to, link);
+        }
+        else if (Directory.Exists(from))
+        {
+            Directory.Move(from, to);
+        }
+        else
+        {
+            File.Move(from, to, overwrite: true);
+        }
+    }
+
+    private void Rename(Stream input, string[] prefix, string name, TarOutput archive)
+    {
+        using var reader = new TarReader(input, leaveOpen: true);
+        while (reader.GetNextEntry() is { } old)
+        {
+            var entry = new GnuTarEntry(old.EntryType, NameOf(old.Name))
+            {
+                Mode = old.Mode,
+                Uid = old.Uid,
+                Gid = old.Gid,
+                ModificationTime = old.ModificationTime,
+            };
+            if (old.EntryType == TarEntryType.RegularFile)
+            {
+                archive.Add(entry, old.DataStream ?? Stream.Null, old.Length);
+                Count(old.Length);
+                continue;
+            }
+
+            if (old.LinkName.Length > 0)
+            {
+                entry.LinkName = old.EntryType == TarEntryType.HardLink ? NameOf(old.LinkName) : old.LinkName;
+            }
+
+            archive.Add(entry);
+        }
+
+        string NameOf(string path) =>
+            string.Join('/', HomePath.Split(path).Skip(prefix.Length).Prepend(name.Length == 0 ? "." : name));
+    }
+
+    private async Task ExtractAsync(Stream input, string root, string target)
+    {
         var prefix = HomePath.Split(root);
         await using var reader = new TarReader(input, leaveOpen: true);
         while (await reader.GetNextEntryAsync(copyData: false, cancel) is { } entry)
         {
-            var path = PathOf(entry.Name, prefix, target);
+            var path = PathOf(TarOutput.RequireText(entry.Name), prefix, target);
+            if (path != target && Path.Exists(path))
+            {
+                throw new InvalidDataException(
+                    $"two files would get the name '{entry.Name}' here; this disk may ignore the case of names"
+                );
+            }
+
             switch (entry.EntryType)
             {
                 case TarEntryType.Directory:
@@ -66,8 +229,7 @@ internal sealed class FileArchive(Action<string> reportSkipped, CancellationToke
                     // The next copy to this destination would follow the link.
                     throw new InvalidDataException($"'{entry.Name}' is a link; copy its target {entry.LinkName} instead");
                 case TarEntryType.SymbolicLink:
-                    File.Delete(path);
-                    File.CreateSymbolicLink(path, entry.LinkName);
+                    File.CreateSymbolicLink(path, TarOutput.RequireText(entry.LinkName));
                     break;
                 case TarEntryType.HardLink when PathOf(entry.LinkName, prefix, target) is var first && !IsLink(first):
                     await using (var content = File.OpenRead(first))
@@ -104,12 +266,7 @@ internal sealed class FileArchive(Action<string> reportSkipped, CancellationToke
             }
 
             File.SetLastWriteTimeUtc(partial, written.UtcDateTime);
-            if (IsLink(path))
-            {
-                File.Delete(path);
-            }
-
-            File.Move(partial, path, overwrite: true);
+            Replace(partial, path);
         }
         finally
         {

@@ -2,6 +2,9 @@ using System.IO.Pipelines;
 using Grpc.Core;
 using Pryv.V1;
 using Pryvd.Cli.Formatting;
+using Pryvd.Model.Components;
+using Pryvd.Model.Copies;
+using Pryvd.Model.Projects;
 
 namespace Pryvd.Cli.Client;
 
@@ -15,10 +18,14 @@ internal sealed class FileTransfer(Call call, string service, string user)
     /// <summary>Exits with 0 if the destination is a folder, with 3 if it is something else, and with 1 if only its parent exists.</summary>
     private const string FindFolder = "test -d \"$0\" && exit 0; test -e \"$0\" && exit 3; test -d \"$1\" && exit 1; exit 2";
 
-    private static readonly int[] NotFoundExitCodes = [126, 127];
+    /// <summary>The exit code with which a node reports the failure of a step that it did itself.</summary>
+    private const int Refused = 4;
 
     public FileArchive Archive { get; } =
         new(name => Report.Note(call.Terminal, $"{Visible.Sanitize(name)} is no ordinary file, and was skipped."), call.Stop);
+
+    /// <summary>The containers that have received all files.</summary>
+    public List<string> Written { get; } = [];
 
     /// <returns>The path of the copy in the service.</returns>
     public async Task<string> UploadAsync(string source, string destination)
@@ -29,14 +36,40 @@ internal sealed class FileTransfer(Call call, string service, string user)
             throw new CliException(ExitCode.NotFound, $"{Visible.Sanitize(source)} does not exist.");
         }
 
+        var ownName = Path.GetFileName(source) == "." ? "" : Path.GetFileName(full);
+        return await WriteAsync(destination, ownName, Directory.Exists(full), "unpack", (name, output) =>
+            Task.Run(() => Archive.Pack(full, name, output))
+        );
+    }
+
+    /// <summary>Puts files from an older copy or a backup into the service, with their owners.</summary>
+    /// <returns>Their path in the service.</returns>
+    public Task<string> RestoreAsync(TakeFilesRequest source, string destination) =>
+        WriteAsync(destination, SplitRemote(source.Path).Name, isSourceFolder: false, "restore", (name, output) =>
+            TakeAsync(source, (header, input) => Task.Run(() => Archive.Repack(header, input, name, output)))
+        );
+
+    /// <param name="pack">Writes the archive, in which the source has the given name.</param>
+    private async Task<string> WriteAsync(
+        string destination,
+        string ownName,
+        bool isSourceFolder,
+        string action,
+        Func<string, Stream, Task> pack
+    )
+    {
         var (folder, name) = SplitRemote(destination);
-        var found = await RunAsync(["sh", "-c", FindFolder, destination, folder], Stream.Null, Stream.Null);
+        var found = await RunAsync(
+            OrderOf("find", folder, name, ["sh", "-c", FindFolder, destination, folder]),
+            Stream.Null,
+            Stream.Null
+        );
         var isFolder = found == 0;
         if (isFolder)
         {
-            (folder, name) = (destination, Path.GetFileName(source) == "." ? "" : Path.GetFileName(full));
+            (folder, name) = (destination, ownName);
         }
-        else if (found == 3 && Directory.Exists(full))
+        else if (found == 3 && isSourceFolder)
         {
             throw CliException.Failed($"{Visible.Sanitize(destination)} is a file, and a folder cannot replace it.");
         }
@@ -46,11 +79,55 @@ internal sealed class FileTransfer(Call call, string service, string user)
             throw new CliException(ExitCode.NotFound, $"{Visible.Sanitize(missing)}.", "create it first with 'pryvd exec'");
         }
 
-        await ConnectAsync(
-            output => Archive.PackAsync(full, name, output),
-            input => RunTarAsync(["-xof", "-", "-C", folder], input, Stream.Null)
-        );
+        var order = OrderOf(action, folder, name, ["tar", action == "restore" ? "-xf" : "-xof", "-", "-C", folder]);
+        foreach (var container in await ContainersAsync(destination))
+        {
+            await ConnectAsync(
+                output => pack(name, output),
+                input => RunTarAsync(new ProgramOrder(order) { Instance = container }, input, Stream.Null)
+            );
+            Written.Add(container);
+        }
+
         return isFolder ? $"{destination.TrimEnd('/')}/{name}" : destination;
+    }
+
+    /// <summary>Returns all containers of a service that is named like shop/web, unless they share the path as a volume.</summary>
+    private async Task<List<string>> ContainersAsync(string path)
+    {
+        if (service.Split('/') is not [var project, var name] || InstanceId.TryParse(service, out _))
+        {
+            return [service];
+        }
+
+        var reply = await call.Read(options =>
+            call.Daemon.Components.GetComponentAsync(
+                new GetComponentRequest
+                {
+                    Name = project,
+                    Mode = new ReadMode { Stale = true },
+                },
+                options
+            )
+        );
+        var processes = SpecJson
+            .Read(reply.Component.SpecJson)
+            .PartProcesses.Where(process => process.Part.Name == name)
+            .ToList();
+        if (
+            processes.Count == 0
+            || processes[0].Part.Folders.Keys.Any(volume => HomePath.Split(path).AsSpan().StartsWith(HomePath.Split(volume)))
+        )
+        {
+            return [service];
+        }
+
+        var elsewhere =
+            from instance in reply.Component.Instances
+            where instance.Id.Split('/')[0] == MemberNames.Create(project, name) && ComponentFormatter.Runs(instance)
+            from part in instance.Parts
+            select $"{instance.Id}/{part}";
+        return [.. processes.Select(process => $"{project}/{process.Name}"), .. elsewhere];
     }
 
     /// <param name="copy">The id of an older copy or a backup, or null for the running service.</param>
@@ -62,8 +139,14 @@ internal sealed class FileTransfer(Call call, string service, string user)
         if (copy is null)
         {
             await ConnectAsync(
-                output => RunTarAsync(["-cf", "-", "-C", folder, $"./{name}"], Stream.Null, output),
-                input => Archive.UnpackAsync(input, name, target)
+                output =>
+                    RunTarAsync(
+                        OrderOf("pack", folder, name, ["tar", "-cf", "-", "-C", folder, $"./{name}"]),
+                        Stream.Null,
+                        output
+                    ),
+                input => Archive.UnpackAsync(input, name, target),
+                forwardsFailure: true
             );
             return target;
         }
@@ -74,6 +157,21 @@ internal sealed class FileTransfer(Call call, string service, string user)
             Copy = copy,
             Path = source,
         };
+        await TakeAsync(request, (header, input) =>
+            header.PlainFile
+                ? Archive.WriteAsync(
+                    input,
+                    target,
+                    (UnixFileMode)header.Mode,
+                    DateTimeOffset.FromUnixTimeMilliseconds(header.WrittenMs)
+                )
+                : Archive.UnpackAsync(input, header.Root, target)
+        );
+        return target;
+    }
+
+    private async Task TakeAsync(TakeFilesRequest request, Func<FilesHeader, Stream, Task> consume)
+    {
         using var stream = call.Daemon.Data.TakeFiles(request, call.StreamOptions(call.ExplicitTimeout));
         await stream.ResponseStream.MoveNext(call.Stop);
         var header = stream.ResponseStream.Current.Header;
@@ -85,18 +183,9 @@ internal sealed class FileTransfer(Call call, string service, string user)
                     await output.WriteAsync(chunk.Data.Memory, call.Stop);
                 }
             },
-            input =>
-                header.PlainFile
-                    ? Archive.WriteAsync(
-                        input,
-                        target,
-                        (UnixFileMode)header.Mode,
-                        DateTimeOffset.FromUnixTimeMilliseconds(header.WrittenMs)
-                    )
-                    : Archive.UnpackAsync(input, header.Root, target),
+            input => consume(header, input),
             forwardsFailure: true
         );
-        return target;
     }
 
     /// <summary>Returns the folder and the last name of a path. The name is empty if the path stands for a folder's content.</summary>
@@ -176,31 +265,44 @@ internal sealed class FileTransfer(Call call, string service, string user)
         }
     }
 
-    private async Task RunTarAsync(string[] arguments, Stream input, Stream output)
-    {
-        if (await RunAsync(["tar", .. arguments], input, output) is not 0 and var exitCode)
-        {
-            throw CliException.Failed(
-                $"tar exited with code {exitCode} in {Visible.Sanitize(service)}, so files may be missing."
-            );
-        }
-    }
-
-    private async Task<int> RunAsync(string[] command, Stream input, Stream output)
-    {
-        using var exec = new ExecClient(call) { Input = input, Output = output };
-        var order = new ProgramOrder
+    /// <param name="command">For a node that cannot do the step itself.</param>
+    private ProgramOrder OrderOf(string action, string folder, string name, string[] command) =>
+        new()
         {
             Instance = service,
             Command = { command },
             User = user,
+            Files = new FileOrder
+            {
+                Action = action,
+                Folder = folder,
+                Name = name,
+            },
         };
-        var exitCode = await exec.RunAsync(order, hasTerminal: false);
-        return NotFoundExitCodes.Contains(exitCode)
-            ? throw CliException.Failed(
-                $"'{command[0]}' cannot be run in {Visible.Sanitize(service)}, and 'pryvd cp' needs it.",
+
+    private async Task RunTarAsync(ProgramOrder order, Stream input, Stream output)
+    {
+        if (await RunAsync(order, input, output) is not 0 and var exitCode)
+        {
+            throw CliException.Failed(
+                $"The copy ended with code {exitCode} in {Visible.Sanitize(order.Instance)}, so files may be missing."
+            );
+        }
+    }
+
+    private async Task<int> RunAsync(ProgramOrder order, Stream input, Stream output)
+    {
+        using var exec = new ExecClient(call) { Input = input, Output = output };
+        return await exec.RunAsync(order, hasTerminal: false) switch
+        {
+            Refused => throw CliException.Failed(
+                $"The files were not copied, for the reason that {Visible.Sanitize(order.Instance)} gives above."
+            ),
+            126 or 127 => throw CliException.Failed(
+                $"'{order.Command[0]}' cannot be run in {Visible.Sanitize(order.Instance)}, and 'pryvd cp' needs it there.",
                 "use another service that mounts the same volume"
-            )
-            : exitCode;
+            ),
+            var exitCode => exitCode,
+        };
     }
 }

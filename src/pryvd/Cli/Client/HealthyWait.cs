@@ -213,11 +213,14 @@ internal sealed class HealthyWait(Call call)
         AwaitingOperator.Clear();
         updates["waiting"].ToList().ForEach(component => AwaitingOperator[component.Name] = component.Update.Detail);
         var halted = updates["halted"].FirstOrDefault()?.Update.Detail;
+        var stuck = updates["halted"]
+            .Select(item => LastOutput.NamedIn(item, item.Update.Detail)?.Id ?? item.Name)
+            .FirstOrDefault();
         _halted = halted is null ? null : _halted ?? Deadline.In(HaltGracePeriod);
         return _halted is { IsExpired: true }
             ? throw CliException.Failed(
                 $"The change was applied, but its update is halted: {Sentence.WithPeriod(halted!)} The other instances keep running unchanged.",
-                $"'pryvd component explain {halted!.Split(' ')[0]}' shows the reason and the instance's last output; "
+                $"'pryvd component explain {stuck}' shows the reason and the instance's last output; "
                     + "then apply a corrected file"
             )
             : halted is not null || updates["updating"].Concat(updates["rolling_back"]).Any();

@@ -24,6 +24,11 @@ internal sealed class InstanceOutput(Call call, ReadLogsRequest request, bool ha
     /// <summary>Log lines after this time are skipped.</summary>
     public long UntilMs { get; init; } = long.MaxValue;
 
+    /// <summary>Whether the user did not choose the number of lines, and must be told when that limit is reached.</summary>
+    public bool HasDefaultTail { get; init; }
+
+    private readonly long _startedMs = call.Terminal.Clock.GetUtcNow().ToUnixTimeMilliseconds();
+    private readonly Dictionary<string, int> _storedLines = new(StringComparer.Ordinal);
     private readonly long _sinceMs = maxAge is { } age ? (call.Terminal.Clock.GetUtcNow() - age).ToUnixTimeMilliseconds() : 0;
     private readonly Lock _printLock = new();
     private bool _isPartial;
@@ -233,7 +238,7 @@ internal sealed class InstanceOutput(Call call, ReadLogsRequest request, bool ha
         using var stream = call.Daemon.Logs.ReadLogs(one, call.StreamOptions(call.Timeout));
         while (await stream.ResponseStream.MoveNext(call.Stop))
         {
-            Print(one, stream.ResponseStream.Current.Lines, isOneOfMany);
+            Print(one, stream.ResponseStream.Current, isOneOfMany);
         }
     }
 
@@ -242,8 +247,24 @@ internal sealed class InstanceOutput(Call call, ReadLogsRequest request, bool ha
             (after, options) => call.Daemon.Logs.ReadLogs(new ReadLogsRequest(one) { After = after }, options),
             "",
             lines => lines.Position,
-            lines => Print(one, lines.Lines, isOneOfMany)
+            lines => Print(one, lines, isOneOfMany)
         );
+
+    private void Print(ReadLogsRequest one, LogLines lines, bool isOneOfMany)
+    {
+        Print(one, lines.Lines, isOneOfMany);
+        lines.Notes.ToList().ForEach(note => Report.Note(call.Terminal, note));
+    }
+
+    private void NoteLimit(string instance, IEnumerable<LogLine> lines)
+    {
+        var before = _storedLines.GetValueOrDefault(instance);
+        _storedLines[instance] = before + lines.Count(line => !request.Follow || line.TimeMs <= _startedMs);
+        if (HasDefaultTail && before < request.Tail && _storedLines[instance] >= request.Tail)
+        {
+            Report.Note(call.Terminal, $"only the last {request.Tail} lines of {instance} are shown; '--tail 0' shows all.");
+        }
+    }
 
     private void Print(ReadLogsRequest one, IEnumerable<LogLine> lines, bool isOneOfMany)
     {
@@ -256,6 +277,7 @@ internal sealed class InstanceOutput(Call call, ReadLogsRequest request, bool ha
                     Print(one.Instance, line, isOneOfMany);
                 }
             });
+            NoteLimit(one.Instance, lines);
         }
     }
 

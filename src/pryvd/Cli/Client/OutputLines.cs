@@ -34,6 +34,7 @@ internal sealed class OutputLines(Call call, ReadLogsRequest request) : IDisposa
                 }
 
                 var next = _stream.ResponseStream.Current;
+                next.Notes.ToList().ForEach(note => Report.Note(call.Terminal, note));
                 next.Lines.ToList().ForEach(_lines.Enqueue);
                 _after = next.Position.Length > 0 ? next.Position : _after;
             }

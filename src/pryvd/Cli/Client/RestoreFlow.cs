@@ -23,12 +23,18 @@ internal sealed class RestoreFlow(Call call, RestoreDataRequest request)
     public async Task<int> RunAsync(bool yes, bool detach)
     {
         var plan = await PlanAsync();
-        var reply = new RestoreDataReply();
         if (plan.Copies.Count > 0)
         {
             await ConfirmAsync(plan, yes);
-            reply = await StartAsync(plan);
         }
+
+        return await RestoreAsync(plan, detach);
+    }
+
+    /// <summary>Carries out a plan that the user has confirmed.</summary>
+    public async Task<int> RestoreAsync(RestorePlan plan, bool detach)
+    {
+        var reply = plan.Copies.Count > 0 ? await StartAsync(plan) : new RestoreDataReply();
 
         var failures = plan
             .Obstacles.Concat(reply.Obstacles)

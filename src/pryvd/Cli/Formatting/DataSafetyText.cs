@@ -35,9 +35,9 @@ internal static class DataSafetyText
         ];
         var summary = string.Join(", ", parts.OfType<string>());
 
-        // The summary is empty if some instances have only a standby copy and the rest only a backup. Fall back to a general
-        // text.
-        return summary.Length > 0 ? summary : $"{safety.Copy} {AgeOf(safety.CopyMs)}";
+        // The summary is empty if some instances have only a standby copy and the rest only a backup.
+        var copies = summary.Length > 0 ? summary : $"{safety.Copy} {AgeOf(safety.CopyMs)}";
+        return string.Join("; ", safety.Risks.Prepend(copies));
 
         string AgeOf(long timeMs) => Age.Format(now.ToUnixTimeMilliseconds() - timeMs);
     }
@@ -52,6 +52,7 @@ internal static class DataSafetyText
                 ["standby"] = Times.Rfc3339(safety.StandbyMs),
                 ["history_since"] = Times.Rfc3339(safety.HistoryMs),
                 ["backup"] = Times.Rfc3339(safety.BackupMs),
+                ["risks"] = JsonText.Array(safety.Risks, risk => JsonValue.Create(risk)),
                 ["restore_tested"] = Times.Rfc3339(safety.TestedMs),
                 ["not_backed_up"] = JsonText.Array(safety.NotBackedUp, name => JsonValue.Create(name)),
             };

@@ -6,7 +6,9 @@ namespace Pryvd.Cli.Formatting;
 /// <summary>Prints the status: first what is wrong and what to do, then the details.</summary>
 internal sealed class StatusPage(Terminal terminal)
 {
-    public void Print(StatusReply status)
+    private const int MaxProjects = 20;
+
+    public void Print(StatusReply status, ListComponentsReply projects)
     {
         Verdict(status);
         var critical = status.Needs.Where(AlertText.IsCritical).Select(alert => alert.Text).Except(status.Outages).ToList();
@@ -18,6 +20,7 @@ internal sealed class StatusPage(Terminal terminal)
                 NotInACluster(status);
                 break;
             default:
+                Projects(projects);
                 Details(status);
                 Members(status);
                 Timing(status.Timing);
@@ -104,6 +107,43 @@ internal sealed class StatusPage(Terminal terminal)
         Line($"This node is not in a cluster yet (pryvd {status.Version}).");
         Line("  A new cluster:        pryvd init --cluster NAME");
         Line("  An existing cluster:  pryvd join PEER --token-file FILE   ('pryvd token create' on a member creates the token)");
+    }
+
+    private void Projects(ListComponentsReply list)
+    {
+        if (list.Components.Count == 0)
+        {
+            return;
+        }
+
+        var table = new TextTable("PROJECT", "STATE", "HEALTHY", "NODES", "DATA");
+        foreach (
+            var project in list
+                .Components.OrderBy(item => item.Stopped || item.Instances.All(ComponentFormatter.IsHealthy))
+                .Take(MaxProjects)
+        )
+        {
+            table.Row(
+                project.Name,
+                ComponentFormatter.StateWithUpdate(project),
+                ComponentFormatter.Healthy(project),
+                ComponentFormatter.Nodes(project),
+                DataSafetyText.Summary(project.Safety, terminal.Clock.GetUtcNow())
+            );
+        }
+
+        table.Print(terminal);
+        if (list.Components.Count > MaxProjects || list.NextPageToken.Length > 0)
+        {
+            Line("There are more projects; 'pryvd component list' shows all.");
+        }
+
+        if (list.Info is { Stale: true })
+        {
+            Line("These are the last states that this node knows.");
+        }
+
+        Line("");
     }
 
     private void Details(StatusReply status)

@@ -20,7 +20,7 @@ internal static class ComponentRollback
         var data = new Option<bool>("--data")
         {
             Description =
-                "Also restore the data from just before the update; requires 'update: { rollback: data }'. The newer data is retained for a day",
+                "Undo the last deploy with its changes to the data, from the newest copy before it. The newer data is kept for a day",
         };
         return new Verb(
             "rollback",
@@ -41,6 +41,7 @@ internal static class ComponentRollback
             var component = call.Value(name);
             var history = await Versions.Read(call, component, new ReadMode());
             var version = call.Value(to)
+                ?? (call.Value(data) && history.DataRollbackTo > 0 ? history.DataRollbackTo : (long?)null)
                 ?? (
                     history.RollbackTo > 0
                         ? history.RollbackTo
@@ -49,13 +50,27 @@ internal static class ComponentRollback
                             $"'pryvd component history {Visible.Sanitize(component)}' shows the stored versions"
                         )
                 );
-            var previous = new FormerVersion
+            var target = history.Versions.FirstOrDefault(item => item.Version == version);
+            if (call.Value(data) && history.Deleted is null && target is { RestorePointMs: > 0 })
             {
-                Component = component,
-                Version = version,
-                WithData = call.Value(data),
-            };
-            await new ApplyFlow(call, ComponentFiles.None, previous).Run(call.Value(yes), call.Value(detach), ifVersion: null);
+                NoteEarlierFailure(call, history, version);
+                await new DataRollbackFlow(call, component, target).RunAsync(call.Value(yes), call.Value(detach));
+            }
+            else
+            {
+                var previous = new FormerVersion
+                {
+                    Component = component,
+                    Version = version,
+                    WithData = call.Value(data),
+                };
+                await new ApplyFlow(call, ComponentFiles.None, previous).Run(
+                    call.Value(yes),
+                    call.Value(detach),
+                    ifVersion: null
+                );
+            }
+
             if (history.Deleted is null && !call.Output.IsJson)
             {
                 Report.Note(
@@ -67,5 +82,20 @@ internal static class ComponentRollback
 
             return ExitCode.Done;
         });
+    }
+
+    /// <summary>A user who has tried a deploy twice may want the data from before the first attempt.</summary>
+    private static void NoteEarlierFailure(Call call, GetComponentHistoryReply history, long target)
+    {
+        if (
+            history.Versions.Where(item => item.Version < target).ToList()
+            is [{ Fate: "failed" } failed, { RestorePointMs: > 0 } before, ..]
+        )
+        {
+            Report.Note(
+                call.Terminal,
+                $"version {failed.Version} had already failed by then; '--to {before.Version}' returns to the data from before that deploy."
+            );
+        }
     }
 }

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
+using Pryv.V1;
 using Pryvd.Cli.Client;
 using Pryvd.Cli.Formatting;
 using Pryvd.Cli.Parsing;
@@ -20,7 +21,7 @@ internal static class CpVerb
         };
         var user = new Option<string?>("--user", "-u")
         {
-            Description = "Read and write as this user [default: the service's user]",
+            Description = "The owner of new files [default: the owner of their folder, or the service's user]",
             HelpName = "NAME",
         };
         var verb = new Verb(
@@ -28,7 +29,8 @@ internal static class CpVerb
             "Copy files and folders to or from a service, or out of a backup",
             "pryvd cp shop/web:/app/uploads ./uploads",
             "pryvd cp logo.png shop/web:/app/uploads",
-            "pryvd cp shop/web:/app/uploads/logo.png . --from 3f9c02ab"
+            "pryvd cp shop/web:/app/uploads/logo.png . --from 3f9c02ab",
+            "pryvd cp shop/web:/app/uploads/2027 shop/web:/app/uploads --from 3f9c02ab"
         )
         {
             source,
@@ -39,7 +41,7 @@ internal static class CpVerb
         return verb.WithAction(globals, async call =>
         {
             var (first, second, copy) = (Parse(call.Value(source)), Parse(call.Value(destination)), call.Value(from));
-            if ((first.Service is null) == (second.Service is null))
+            if ((first.Service is null) == (second.Service is null) && (copy is null || first.Service is null))
             {
                 throw CliException.Usage(
                     "Exactly one of the two paths must be in a service.",
@@ -52,18 +54,37 @@ internal static class CpVerb
                 throw CliException.Usage("Copies and backups cannot be changed.", "omit --from to write to the current data");
             }
 
-            var service = call.Qualify(first.Service ?? second.Service!);
+            var service = call.Qualify(second.Service ?? first.Service!);
             var transfer = new FileTransfer(call, service, call.Value(user) ?? "");
             try
             {
-                var written = first.Service is null
-                    ? $"{service}:{await transfer.UploadAsync(first.Path, second.Path)}"
-                    : await transfer.DownloadAsync(first.Path, second.Path, copy);
-                Print(call, transfer.Archive, written);
+                var written = (first.Service, second.Service) switch
+                {
+                    (null, _) => await transfer.UploadAsync(first.Path, second.Path),
+                    (_, null) => await transfer.DownloadAsync(first.Path, second.Path, copy),
+                    _ => await transfer.RestoreAsync(
+                        new TakeFilesRequest
+                        {
+                            Instance = call.Qualify(first.Service),
+                            Copy = copy,
+                            Path = first.Path,
+                        },
+                        second.Path
+                    ),
+                };
+                Print(call, transfer.Archive, second.Service is null ? written : $"{service}:{written}");
+            }
+            catch (Exception failure)
+                when (transfer.Written.Count > 0 && failure is CliException or IOException or Grpc.Core.RpcException)
+            {
+                var reason = (failure as Grpc.Core.RpcException)?.Status.Detail ?? failure.Message;
+                throw CliException.Failed(
+                    Visible.Sanitize($"Only {string.Join(", ", transfer.Written)} got the files. {reason}")
+                );
             }
             catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or InvalidDataException)
             {
-                throw CliException.Failed($"The copy is incomplete: {Visible.Sanitize(failure.Message)}");
+                throw CliException.Failed($"The files were not copied: {Visible.Sanitize(failure.Message)}");
             }
         });
     }

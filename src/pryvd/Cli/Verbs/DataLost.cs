@@ -48,6 +48,14 @@ internal static class DataLost
                 Call.DefaultLongTimeout
             );
             Print(call, reply, isRecovered: request.Recover.Count > 0);
+            if (reply.Skipped > 0 || reply.Files.Any(file => !file.Missing))
+            {
+                var project = request.Instance.Split('/')[0];
+                Report.Note(
+                    call.Terminal,
+                    $"to read the files and databases that differ, run 'pryvd component clone {project} NAME --from {reply.Copy}'."
+                );
+            }
         });
     }
 

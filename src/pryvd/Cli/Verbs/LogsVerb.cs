@@ -84,11 +84,13 @@ internal static class LogsVerb
                 Instance = selection.Component,
                 Tail = maxLines,
                 Follow = call.Value(follow),
+                CompleteSinceMs = age is { } span ? (call.Terminal.Clock.GetUtcNow() - span).ToUnixTimeMilliseconds() : 0,
             };
             var output = new InstanceOutput(call, request, call.Value(times), age)
             {
                 Part = selection.Part,
                 UntilMs = until ?? long.MaxValue,
+                HasDefaultTail = call.Value(tail) is null,
             };
             await (request.Instance.Contains('/', StringComparison.Ordinal) ? output.PrintInstance() : output.PrintComponent());
         });

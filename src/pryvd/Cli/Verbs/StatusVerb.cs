@@ -1,4 +1,6 @@
+using Grpc.Core;
 using Pryv.V1;
+using Pryvd.Cli.Client;
 using Pryvd.Cli.Formatting;
 using Pryvd.Cli.Parsing;
 
@@ -6,6 +8,8 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class StatusVerb
 {
+    private static readonly TimeSpan ProjectsTimeout = TimeSpan.FromSeconds(3);
+
     public static Verb Create(GlobalOptions globals)
     {
         // --stale has no effect, because the status always comes from the local node. The flag is accepted for scripts that pass
@@ -29,8 +33,25 @@ internal static class StatusVerb
             }
             else
             {
-                new StatusPage(call.Terminal).Print(status);
+                new StatusPage(call.Terminal).Print(status, await ReadProjectsAsync(call, status));
             }
         });
+    }
+
+    /// <summary>Returns no projects after a failure, because the status is needed most when the cluster does not work.</summary>
+    private static async Task<ListComponentsReply> ReadProjectsAsync(Call call, StatusReply status)
+    {
+        var request = new ListComponentsRequest { Mode = new ReadMode { Stale = !status.Quorum || status.Leader == "" } };
+        try
+        {
+            var deadline = (call.Terminal.Clock.GetUtcNow() + ProjectsTimeout).UtcDateTime;
+            return await call.Once(options =>
+                call.Daemon.Components.ListComponentsAsync(request, options.WithDeadline(deadline))
+            );
+        }
+        catch (RpcException) when (!call.Stop.IsCancellationRequested)
+        {
+            return new ListComponentsReply();
+        }
     }
 }

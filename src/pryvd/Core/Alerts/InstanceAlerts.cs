@@ -231,12 +231,30 @@ internal static class InstanceAlerts
                 NodeNotice(
                     AlertCode.NodeDead,
                     node,
-                    $"{node.Name} is dead; no instance depends on it. {DiskCopies.Advice(node)}".TrimEnd()
+                    $"{node.Name} is dead; {DescribeCopiesOn(state, node)}. {DiskCopies.Advice(node)}".TrimEnd()
                 ) with
                 {
                     SinceMs = downtime.SinceMs(node),
                 }
             );
+    }
+
+    private static string DescribeCopiesOn(ClusterState state, Node node)
+    {
+        var standbys = state.Running.Assignments.StandbysOn(node.Id).ToList();
+        var followers = state.Running.Assignments.On(node.Id).Where(item => item.Role == InstanceRole.Follower).ToList();
+        List<string> copies = [];
+        if (standbys.Count > 0)
+        {
+            copies.Add($"the standby of {ListNames(standbys)}");
+        }
+
+        if (followers.Count > 0)
+        {
+            copies.Add($"the {(followers.Count == 1 ? "replica" : "replicas")} {ListNames(followers)}");
+        }
+
+        return copies.Count == 0 ? "no instance depends on it" : $"it had {string.Join(" and ", copies)}";
     }
 
     /// <summary>

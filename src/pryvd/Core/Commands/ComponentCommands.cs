@@ -224,6 +224,7 @@ internal static class ComponentCommands
             DataRollbackTransactions.WaiveReturn(transaction, component);
         }
 
+        UpdateSteps.ForgetFailure(transaction, write.Name);
         version = component.Version;
         return null;
     }

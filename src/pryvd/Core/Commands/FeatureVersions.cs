@@ -76,4 +76,7 @@ public static class FeatureVersions
     public const uint RestoredVersions = 7;
     public const uint ScheduledParts = 7;
     public const uint SharedVariables = 7;
+
+    // Release 0.8
+    public const uint ForgottenFailures = 8;
 }

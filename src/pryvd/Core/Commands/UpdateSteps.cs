@@ -74,6 +74,22 @@ internal static class UpdateSteps
         return null;
     }
 
+    /// <summary>Ends the report of a rolled-back update, because a user has now asked for the current version.</summary>
+    public static void ForgetFailure(StateTransaction transaction, string name)
+    {
+        var component = transaction.State.Running.Components[name];
+        if (component.Update.Failed > 0 && transaction.State.Cluster!.ClusterVersion >= FeatureVersions.ForgottenFailures)
+        {
+            transaction.Put(
+                component with
+                {
+                    Update = component.Update with { Failed = 0, Reason = "" },
+                    Changed = transaction.Index,
+                }
+            );
+        }
+    }
+
     private static string? Promote(StateTransaction transaction, Component component, string reason)
     {
         if (component.Update.Stage != UpdateStage.Canary)

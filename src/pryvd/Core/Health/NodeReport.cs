@@ -61,6 +61,9 @@ public sealed record NodeReport
     public ImmutableDictionary<InstanceId, StandbyCopy> Standbys { get; init; } =
         ImmutableDictionary<InstanceId, StandbyCopy>.Empty;
 
+    /// <summary>The time of the data in the newest frequent backup or archived log, by instance.</summary>
+    public ImmutableDictionary<string, long> BackupMs { get; init; } = ImmutableDictionary<string, long>.Empty;
+
     /// <summary>The machine is shutting down: its instances stop, and this daemon process starts no new ones.</summary>
     public bool MachineEnds { get; init; }
 

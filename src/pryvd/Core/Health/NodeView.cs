@@ -68,6 +68,9 @@ public sealed record NodeView
     public ImmutableDictionary<InstanceId, StandbyCopy> Standbys { get; init; } =
         ImmutableDictionary<InstanceId, StandbyCopy>.Empty;
 
+    /// <summary>The time of the data in the newest frequent backup or archived log, by instance.</summary>
+    public ImmutableDictionary<string, long> BackupMs { get; init; } = ImmutableDictionary<string, long>.Empty;
+
     /// <summary>
     /// The replication positions in the node's previous report. A replica's current position is compared with another replica's
     /// previous position, so that the result does not depend on which node reported first.
@@ -113,6 +116,7 @@ public sealed record NodeView
                 Positions = report.Positions,
                 Restarts = report.Restarts,
                 Standbys = report.Standbys,
+                BackupMs = report.BackupMs,
                 PreviousPositions = previous?.Positions ?? report.Positions,
             }
         );

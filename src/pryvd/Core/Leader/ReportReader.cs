@@ -108,6 +108,7 @@ internal static class ReportReader
                         PreUpdate = item.KeptVersion > 0 ? new PreUpdateSnapshot(item.KeptVersion, item.KeptMomentMs) : null,
                     }
                 ),
+            BackupMs = report.BackupMs.Take(MaxItems).ToImmutableDictionary(),
             Work = [.. report.Work.Take(MaxWorkResults).Select(Read).OfType<WorkResult>()],
         };
 

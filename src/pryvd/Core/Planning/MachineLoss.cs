@@ -16,6 +16,20 @@ public sealed class MachineLoss(ClusterState state, IReadOnlyList<NodeId> voters
     private const string NoRestart = "no restart until you act";
     private const string NoQuorum = $"{NoRestart}, because the cluster loses its quorum";
 
+    /// <summary>Paths of the machine that hold no data of an application.</summary>
+    private static readonly string[] SystemPaths =
+    [
+        "/dev",
+        "/proc",
+        "/sys",
+        "/run",
+        "/var/run",
+        "/tmp",
+        "/lib/modules",
+        "/etc/localtime",
+        "/etc/timezone",
+    ];
+
     private string Detection => $"after {state.Settings.DeadTimeoutMs / 1_000} s";
 
     public IEnumerable<string> Describe(ComponentSpec spec)
@@ -31,7 +45,11 @@ public sealed class MachineLoss(ClusterState state, IReadOnlyList<NodeId> voters
             yield break;
         }
 
-        foreach (var same in parts.Where(part => !RunOnce.AppliesTo(part)).GroupBy(part => CostOf(spec, part)))
+        // A service with 'restart: on-failure' counts as running once, but may well be a database.
+        var services = parts.Where(part =>
+            !RunOnce.AppliesTo(part) || (StandIns.WritesData(part) && !ReleaseSteps.IsStep(spec, part.Name))
+        );
+        foreach (var same in services.GroupBy(part => string.Join("; ", HostDataOf(part).Prepend(CostOf(spec, part)))))
         {
             yield return $"If the machine of {string.Join(", ", same.Select(part => part.Name))} is lost: {same.Key}.";
         }
@@ -50,6 +68,64 @@ public sealed class MachineLoss(ClusterState state, IReadOnlyList<NodeId> voters
             }
         }
     }
+
+    /// <summary>Returns why the loss of a machine would now cost a project more than the ages of its copies suggest.</summary>
+    public IEnumerable<string> RisksOf(ComponentSpec project)
+    {
+        var risks = project.WithAllParts().ProcessSpecs.SelectMany(HostDataOf).ToList();
+        var assignments = Target.Resolve(state.Running, project.Name)?.Assignments ?? [];
+        foreach (
+            var assignment in assignments.Where(item =>
+                item is { IsLeased: true, Spec.KeepsData: true, Role: not InstanceRole.Follower }
+            )
+        )
+        {
+            if (!KeepsQuorum(assignment.Node))
+            {
+                risks.Add("no failover, because no voter is spare");
+            }
+
+            if (assignment.Standby is not null && FindStandbyFault(assignment) is { } fault)
+            {
+                risks.Add(fault);
+            }
+        }
+
+        return risks.Distinct();
+    }
+
+    /// <summary>Names the writable mounts of the machine, which no standby, replica or backup contains.</summary>
+    private static IEnumerable<string> HostDataOf(ProcessSpec service) =>
+        from mount in service.Container.GetValueOrDefault(ContainerSettings.Machine, [])
+        let fields = mount.Split(':')
+        where !fields.Skip(2).SelectMany(options => options.Split(',')).Contains("ro")
+        where
+            !fields[0].EndsWith(".sock", StringComparison.Ordinal)
+            && !SystemPaths.Any(path => $"{fields[0]}/".StartsWith($"{path}/", StringComparison.Ordinal))
+        select $"all of {fields[0]} is lost with the machine";
+
+    private string? FindStandbyFault(Assignment assignment)
+    {
+        if (HasWarning(assignment, NodeWarningKind.StandbyNotReady))
+        {
+            return "the standby's node cannot run it";
+        }
+
+        if (HasWarning(assignment, NodeWarningKind.StandbyMissing) || HasWarning(assignment, NodeWarningKind.StandbyOutdated))
+        {
+            return "the standby is not being synced";
+        }
+
+        return HasWarning(assignment, NodeWarningKind.SnapshotStorageFailed) ? "the snapshot storage has failed" : null;
+    }
+
+    private bool HasWarning(Assignment assignment, NodeWarningKind kind) =>
+        new[] { assignment.Node, assignment.Standby ?? assignment.Node }
+            .SelectMany(node => state.Nodes.Find(node)?.Warnings ?? NodeWarnings.Empty)
+            .Any(warning =>
+                warning.Kind == kind
+                && (warning.Subject == $"{assignment.Instance}" || warning.Subject == assignment.Instance.Component)
+            );
 
     private string CostOf(ComponentSpec project, PartSpec part)
     {
@@ -75,6 +151,11 @@ public sealed class MachineLoss(ClusterState state, IReadOnlyList<NodeId> voters
         }
 
         var hasStandby = HasStandby(member, assignment, node);
+        if (hasStandby && assignment is not null && FindStandbyFault(assignment) is { } fault)
+        {
+            return $"a restart is not certain and the writes since the last sync are lost, because {fault}";
+        }
+
         var outage = NoRestart;
         if (hasStandby && member.Home == HomePolicy.Standby)
         {
@@ -143,7 +224,11 @@ public sealed class MachineLoss(ClusterState state, IReadOnlyList<NodeId> voters
 
     private bool HasStandby(ComponentSpec member, Assignment? assignment, NodeId? node) =>
         Standbys.IntervalMs(state.Settings, member) > 0
-        && (assignment?.Standby is { } standby ? IsResponsive(standby) : HasOtherNode(member, node));
+        && (
+            assignment?.Standby is { } standby
+                ? IsResponsive(standby) && !HasWarning(assignment, NodeWarningKind.StandbyMissing)
+                : HasOtherNode(member, node)
+        );
 
     private bool KeepsQuorum(NodeId? lost) => CountWithout([.. voters.Where(IsResponsive)], lost) > voters.Count / 2;
 

@@ -87,7 +87,7 @@ internal sealed record Trial(ClassifiedInstance Item, TrialResult Result, string
 
         if (isTrial && status?.Reason == StatusReason.GivenUp && HasReported(builder, assignment))
         {
-            return new Trial(item, TrialResult.Failed, $"on {item.Instance}, {status.Detail}");
+            return new Trial(item, TrialResult.Failed, $"on {item.Instance}, {StatusReasons.WithoutVersions(status.Detail)}");
         }
 
         return isTrial && status?.Reason != StatusReason.Releasing && IsPastDeadline(builder, item.Component, assignment)

@@ -192,8 +192,20 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
         _runner?.RenderAsync(request, cancel) ?? throw Errors.NoLeader("This node is changing its cluster membership");
 
     /// <summary>Returns the status of each program (part) in a component's instances on this node.</summary>
-    public Task<ReadPartsReply> ReadPartsAsync(ReadPartsRequest request, CancellationToken cancel) =>
-        RequireRunner().ReadPartsAsync(request.Component, cancel);
+    public async Task<ReadPartsReply> ReadPartsAsync(ReadPartsRequest request, CancellationToken cancel)
+    {
+        var (runner, session) = (RequireRunner(), host.RequireSession());
+        var reply = await runner.ReadPartsAsync(request.Component, cancel);
+        var running = session.Store.Read().State.Running;
+        if (
+            runner.Context.StartedUpdates.HasFailedDeployStarted(running, request.Component, session.Time.NowMs) is { } hasStarted
+        )
+        {
+            reply.FailedDeployStarted = hasStarted;
+        }
+
+        return reply;
+    }
 
     /// <summary>Restarts one program (part) of an instance on this node.</summary>
     /// <exception cref="RpcException">The requested program (part) is not running on this node.</exception>

@@ -34,6 +34,11 @@ internal sealed class ComponentParts(NodeHost host)
     /// </summary>
     public async Task AddAsync(ClusterState state, Pryv.V1.Component component, bool isStale, CancellationToken cancel)
     {
+        if (component.Update is { Failed: > 0 } update && !isStale)
+        {
+            update.Data = await FindEffectOnDataAsync(state, component.Name, update.Failed, cancel);
+        }
+
         var assignments = Target
             .ComponentsOf(state.Running, state.Running.Components[component.Name])
             .SelectMany(item => state.Running.Assignments.ForComponent(item.Name))
@@ -87,6 +92,37 @@ internal sealed class ComponentParts(NodeHost host)
             () => host.Workloads.RestartPartAsync(request, context.CancellationToken),
             node => node.RestartPartAsync(request, deadline: context.Deadline, cancellationToken: context.CancellationToken)
         );
+    }
+
+    /// <summary>Returns the value of <see cref="ComponentUpdate.Data"/>.</summary>
+    private async Task<string> FindEffectOnDataAsync(ClusterState state, string project, long failed, CancellationToken cancel)
+    {
+        if (state.Running.Versions.Find(project, failed) is not { } version || !RestorePoints.AppliesTo(version.Spec))
+        {
+            return "";
+        }
+
+        var nodes = Target
+            .Resolve(state.Running, project)!
+            .Assignments.Select(assignment => assignment.Node)
+            .Distinct()
+            .Select(state.Nodes.Find)
+            .ToList();
+        var replies = await Task.WhenAll(
+            nodes
+                .Where(node => node is { IsUnresponsive: false, IsRemoved: false })
+                .Select(node => QueryNodeAsync(node!, project, cancel))
+        );
+        if (replies.Any(reply => reply.FailedDeployStarted))
+        {
+            return "used";
+        }
+
+        // A job may have moved an instance away from the node that started it.
+        var mayHaveMoved = state.Jobs.Values.Any(job =>
+            job.ChangedMs >= version.TimeMs && job.Get(Model.Jobs.Job.From).Length > 0
+        );
+        return !mayHaveMoved && replies.Count(reply => reply.HasFailedDeployStarted) == nodes.Count ? "untouched" : "unknown";
     }
 
     private async Task<ReadPartsReply> QueryNodeAsync(Node node, string component, CancellationToken cancel)

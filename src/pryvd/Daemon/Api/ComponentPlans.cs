@@ -37,15 +37,14 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop, NodeHost host
         leader.Register<GetComponentRequest, GetComponentReply>("/pryv.v1.Components/GetReplicas", (request, _, _) =>
             Task.FromResult(Replicas(request, leaderLoop.InputNow))
         );
-        leader.Register<GetRestartsRequest, GetRestartsReply>("/pryv.v1.Components/GetRestarts", (_, _, _) =>
-            Task.FromResult(
+        leader.Register<GetRestartsRequest, GetRestartsReply>("/pryv.v1.Components/GetRestarts", (_, _, _) => Task.FromResult(
                 new GetRestartsReply
                 {
                     Instances = { RestartsIn(leaderLoop.InputNow) },
                     Standbys = { StandbysIn(leaderLoop.InputNow) },
+                    BackupMs = { BackupsIn(leaderLoop.InputNow) },
                 }
-            )
-        );
+            ));
     }
 
     private static Dictionary<string, Restarts> RestartsIn(PlanInput input) =>
@@ -61,6 +60,21 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop, NodeHost host
             )
             .Where(item => item.Standby is not null)
             .ToDictionary(item => $"{item.Instance}", item => item.Standby!, StringComparer.Ordinal);
+
+    /// <summary>Leaves out the backups of replaced data, and those in a previous repository.</summary>
+    private static Dictionary<string, long> BackupsIn(PlanInput input)
+    {
+        var setupMs = BackupSettings.From(input.State.Vars).RepositorySetMs;
+        var times =
+            from assignment in input.Running.Assignments.All
+            let name = $"{assignment.Instance}"
+            let savedMs = Math.Max(ReportedBy(assignment.Node, name), ReportedBy(assignment.Standby ?? assignment.Node, name))
+            where savedMs > Math.Max(setupMs, assignment.History.ReplacedMs)
+            select KeyValuePair.Create(name, savedMs);
+        return times.ToDictionary(StringComparer.Ordinal);
+
+        long ReportedBy(NodeId node, string instance) => input.View.Find(node)?.BackupMs.GetValueOrDefault(instance) ?? 0;
+    }
 
     /// <summary>Plans which users' data to move to other instances in order to relieve overloaded nodes.</summary>
     private static PlanUserMovesReply UserMoves(PlanInput input) =>
@@ -193,6 +207,7 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop, NodeHost host
     /// </summary>
     private static bool NeedsNoLease(Model.Components.ComponentTables running, Model.Components.ComponentSpec spec) =>
         spec is { IsLeased: true, IsReplicated: false, Routes.Count: > 0 } or { IsLeased: true, Traffic.Length: > 0 }
+        && !spec.KeepsData
         && running.Components.GetValueOrDefault(spec.Name) is not { Spec.IsLeased: true };
 
     /// <summary>Returns a warning if an identical spec has failed before. The warning does not block the apply request.</summary>

@@ -90,6 +90,10 @@ internal sealed class ComponentService(
         {
             await artifacts.RequireAsync(specs[0], previous.Version, context.CancellationToken);
         }
+        else
+        {
+            notes = notes.Concat(await RestorePointRequests.RunAsync(host.RequireSession(), specs, context));
+        }
 
         var reply = await writes.SendAsync<ApplyComponentsReply>(
             request,
@@ -117,7 +121,7 @@ internal sealed class ComponentService(
         var page = rest.Take(limit + 1).ToList();
         var restarts = await _restarts.ReadAsync(info, context);
         var shown = ReplySize.TakeFitting(
-            page.Take(limit).Select(item => RestartCounts.Add(view.State, ComponentMessages.ToProto(view.State, item), restarts)),
+            page.Take(limit).Select(item => _restarts.Add(view.State, ComponentMessages.ToProto(view.State, item), restarts)),
             item => item.CalculateSize()
         );
         var isLast = shown.Count == page.Count;
@@ -136,7 +140,7 @@ internal sealed class ComponentService(
         var (view, info) = await reads.GetViewAsync(request.Mode, context);
         var component = view.State.Running.Components.GetValueOrDefault(name) ?? throw NotFound(name);
         var restarts = await _restarts.ReadAsync(info, context);
-        var shown = RestartCounts.Add(view.State, ComponentMessages.ToProto(view.State, component), restarts);
+        var shown = _restarts.Add(view.State, ComponentMessages.ToProto(view.State, component), restarts);
         await (request.Parts ? _parts.AddAsync(view.State, shown, info.Stale, context.CancellationToken) : Task.CompletedTask);
         return new GetComponentReply
         {
@@ -322,7 +326,9 @@ internal sealed class ComponentService(
     {
         var specs = RequestedSpecs(request.Files, request.Former, request.Namespace);
         DeployLimits.Require(actor.Grant, host.RequireStore().Read().State, specs);
-        var cause = request.Former is { } previous ? $"component rollback to version {previous.Version}" : "component apply";
+        var cause = request.Former is { } previous
+            ? $"{RestorePoints.RollbackCause} to version {previous.Version}"
+            : "component apply";
         var envelope = RequestIds.Envelope(request.RequestId, actor, cause);
         envelope.PutComponent = ComponentRequests.Put(host.RequireStore().Read().State, request, specs);
         if (request.Project is { } project)

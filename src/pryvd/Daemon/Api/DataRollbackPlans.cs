@@ -78,7 +78,8 @@ internal static class DataRollbackPlans
         {
             throw Errors.Conflict(
                 $"{assignment.Instance} has no data copy from version {target.Version}. Nothing was changed. Such a "
-                    + "copy is kept for a day, and only for the last update. 'pryvd backup restore' restores a backup."
+                    + "copy is kept for a day, and only for the last update. Roll back without --data, and then run "
+                    + $"'pryvd component restore {target.Component} --at TIME', which uses the history or a backup."
             );
         }
 

@@ -76,13 +76,16 @@ internal static class DataSafetyMessages
         {
             StandbyMs = hasStandby && standby is { Replaced: false } ? standby.MomentMs : 0,
             HistoryMs = hasStandby ? standby?.HistoryMs ?? 0 : 0,
-            BackupMs = BackupJob.DataMsOf(state, assignment.Instance),
+            BackupMs = Math.Max(
+                BackupJob.DataMsOf(state, assignment.Instance),
+                reported.BackupMs.GetValueOrDefault($"{assignment.Instance}")
+            ),
         };
         (safety.Copy, safety.CopyMs) = safety switch
         {
             _ when HasCurrentReplica(state, assignment) => ("replica", 0),
             _ when hasStandby && standby is null => ("unknown", 0),
-            _ when safety.StandbyMs > safety.BackupMs => ("standby", safety.StandbyMs),
+            { StandbyMs: > 0 } when safety.StandbyMs >= safety.BackupMs => ("standby", safety.StandbyMs),
             { BackupMs: > 0 } => ("backup", safety.BackupMs),
             _ => ("none", 0),
         };

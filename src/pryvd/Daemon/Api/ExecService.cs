@@ -57,7 +57,13 @@ internal sealed class ExecService(NodeHost host, AuditLog audit) : Programs.Prog
 
     /// <summary>Formats the command for the audit log.</summary>
     public static string CommandOf(ProgramOrder request) =>
-        request.Command.Count == 0 ? "a shell" : string.Join(' ', request.Command);
+        request switch
+        {
+            { Files: { } files } =>
+                $"cp ({files.Action} {Path.Join(files.Folder, files.Name)}), or else {string.Join(' ', request.Command)}",
+            { Command.Count: 0 } => "a shell",
+            _ => string.Join(' ', request.Command),
+        };
 
     public static (InstanceId Instance, Node Node) Find(ClusterState state, string name)
     {

@@ -4,6 +4,8 @@ using Grpc.Core;
 using Pryv.Internal.V1;
 using Pryv.V1;
 using Pryvd.Agent.Core;
+using Pryvd.Agent.Data;
+using Pryvd.Agent.Runner;
 using Pryvd.Backup;
 using Pryvd.Model;
 using Pryvd.Model.Components;
@@ -52,7 +54,7 @@ internal sealed class FileDownload(
         ) ?? throw Errors.NotFound($"{owner} has no copy '{copyId}'; 'pryvd data list {owner}' shows its copies and backups.");
         try
         {
-            await SendBackupAsync(backup, path);
+            await SendBackupAsync(backup, owner, path);
         }
         catch (ResticException failure)
         {
@@ -107,9 +109,19 @@ internal sealed class FileDownload(
         });
     }
 
-    private async Task SendBackupAsync(StoredBackup backup, string path)
+    private async Task SendBackupAsync(StoredBackup backup, InstanceId owner, string path)
     {
         var catalog = await backups.OpenAsync(context);
+        if (DataAnonymizer.IsExpected(State, owner))
+        {
+            using var marker = new MemoryStream();
+            await catalog.DumpAsync(backup.Id, $"/{HomeMarker.FileName}", marker, context.CancellationToken);
+            if (HomeMarker.Parse(marker.ToArray()) is { AwaitsAnonymizing: true })
+            {
+                throw DataAnonymizer.NotDone(State, owner);
+            }
+        }
+
         var entry =
             path.Length == 0
                 ? new BackupEntry("dir", 0, backup.Time)
@@ -124,6 +136,9 @@ internal sealed class FileDownload(
             Root = path,
             PlainFile = entry.IsFile,
             Mode = entry.Mode,
+            Bytes = entry.Bytes,
+            User = entry.Owner.User,
+            Group = entry.Owner.Group,
             WrittenMs = entry.Written.ToUnixTimeMilliseconds(),
         };
         await SendAsync(header, (output, cancel) => catalog.DumpAsync(backup.Id, $"/{path}", output, cancel));

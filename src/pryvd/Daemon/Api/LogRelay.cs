@@ -31,6 +31,7 @@ internal sealed class LogRelay(
     /// </summary>
     private readonly Dictionary<string, string> _previousPositions = new(StringComparer.Ordinal);
     private readonly ReadLogsRequest _next = request.Clone();
+    private bool _hasBegun;
     private bool _headersSent;
     private bool _hasWritten;
     private bool _isUnreachable;
@@ -57,7 +58,10 @@ internal sealed class LogRelay(
         {
             try
             {
-                await CopyAsync(assignment);
+                if (!await CopyStoredAsync(assignment) || request.Follow)
+                {
+                    await CopyAsync(assignment);
+                }
             }
             catch (RpcException failure) when (IsUnreachable(failure))
             {
@@ -98,6 +102,34 @@ internal sealed class LogRelay(
             ? $"{instance} has written nothing yet"
             : $"{instance} has not run yet; 'pryvd component explain {instance}' shows what it is waiting for";
 
+    /// <summary>Sends the stored output of an instance that has run on other nodes. Returns false if there is no need to.</summary>
+    private async Task<bool> CopyStoredAsync(Assignment assignment)
+    {
+        if (_hasBegun || request is not { HasCompleteSinceMs: true, After: "" })
+        {
+            return false;
+        }
+
+        _hasBegun = true;
+        var once = new ReadLogsRequest(request) { Follow = false };
+        var stored = new StoredOutput(session.Store.Read(), assignment, request, (node, cancel) =>
+            node.Value == session.NodeId ? readLocal(once, cancel) : ReadRemoteAsync(node, once, cancel)
+        );
+        if (!stored.HasEarlierNodes)
+        {
+            return false;
+        }
+
+        await foreach (var lines in stored.ReadAsync(context.CancellationToken))
+        {
+            await writer.WriteAsync(lines, "");
+            _hasWritten = true;
+        }
+
+        _next.After = stored.Position;
+        return true;
+    }
+
     private async Task CopyAsync(Assignment assignment)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
@@ -105,11 +137,12 @@ internal sealed class LogRelay(
         try
         {
             var isHere = assignment.Node.Value == session.NodeId;
-            var output = isHere ? readLocal(_next, stop.Token) : ReadRemoteAsync(assignment, stop.Token);
+            var output = isHere ? readLocal(_next, stop.Token) : ReadRemoteAsync(assignment.Node, _next, stop.Token);
             await (isHere ? SendHeadersAsync() : Task.CompletedTask);
             await foreach (var lines in output)
             {
                 _isUnreachable = false;
+                lines.Notes.Add(StoredOutput.RotationNotes(_next, lines));
                 await writer.WriteAsync(lines, "");
                 _hasWritten = true;
                 _next.After = lines.Position.Length > 0 ? lines.Position : _next.After;
@@ -130,11 +163,15 @@ internal sealed class LogRelay(
         }
     }
 
-    private async IAsyncEnumerable<LogLines> ReadRemoteAsync(Assignment assignment, [EnumeratorCancellation] CancellationToken ct)
+    private async IAsyncEnumerable<LogLines> ReadRemoteAsync(
+        Model.NodeId id,
+        ReadLogsRequest part,
+        [EnumeratorCancellation] CancellationToken ct
+    )
     {
-        var node = session.Store.Read().State.Nodes.Find(assignment.Node)
-            ?? throw Errors.NotFound($"This node does not know the node of {assignment.Instance} yet; try again.");
-        using var call = session.Channels.Client(node.Id.Value, node.Address).ReadLogs(_next, cancellationToken: ct);
+        var node = session.Store.Read().State.Nodes.Find(id)
+            ?? throw Errors.NotFound($"This node does not know the node of {request.Instance} yet; try again.");
+        using var call = session.Channels.Client(node.Id.Value, node.Address).ReadLogs(part, cancellationToken: ct);
         await call.ResponseHeadersAsync;
         await SendHeadersAsync();
         while (await call.ResponseStream.MoveNext(ct))

@@ -17,6 +17,7 @@ internal static class ReplyFilters
     {
         KeepInstances(sees, reply.Instances);
         KeepInstances(sees, reply.Standbys);
+        KeepInstances(sees, reply.BackupMs);
     }
 
     public static void Resolved(Visibility sees, ResolveVarsReply reply)

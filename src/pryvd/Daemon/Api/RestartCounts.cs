@@ -43,9 +43,12 @@ internal sealed class RestartCounts(NodeHost host, LeaderCalls leader)
         }
     }
 
-    public static Component Add(Model.ClusterState state, Component component, GetRestartsReply reported)
+    public Component Add(Model.ClusterState state, Component component, GetRestartsReply reported)
     {
         component.Safety = DataSafetyMessages.Create(state, component.Name, reported);
+        component.Safety?.Risks.Add(
+            new Planning.MachineLoss(state, host.RequireSession().Voters).RisksOf(state.Running.Components[component.Name].Spec)
+        );
         foreach (var instance in component.Instances)
         {
             instance.Restarts = reported.Instances.TryGetValue(instance.Id, out var restarts) ? restarts : null;

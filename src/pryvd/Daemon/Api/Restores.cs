@@ -69,13 +69,14 @@ internal sealed class Restores(NodeHost host, LeaderCalls leader, Writes writes,
             (stored, onNodes.BackupError) = await backups.TryListAsync(context);
         }
 
-        var reported = await new RestartCounts(host, leader).ReadAsync(new ReadInfo(), context);
+        var reports = new RestartCounts(host, leader);
+        var reported = await reports.ReadAsync(new ReadInfo(), context);
         var state = State;
         // An administrator gets a backup of the name's previous owner only by its id.
         stored = [.. stored.Where(backup => request.Copy.Length > 0 || !ClusterBackups.IsFromBeforePurge(state, backup))];
         var components = state
             .Running.Components.Values.Where(item => request.Lost ? item.Spec.Kind == MemberKind.Main : item.Name == name)
-            .Select(item => RestartCounts.Add(state, ComponentMessages.ToProto(state, item), reported));
+            .Select(item => reports.Add(state, ComponentMessages.ToProto(state, item), reported));
         return new RestorePlanner(request, onNodes, stored, session.Time.NowMs) { Running = state.Running }.Plan(components);
     }
 

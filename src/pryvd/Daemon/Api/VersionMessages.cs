@@ -27,11 +27,17 @@ internal static class VersionMessages
             return null;
         }
 
-        var shown = versions.Select((item, i) => ToProto(item, i == 0 ? null : versions[i - 1])).Reverse();
+        var shown = versions
+            .Select((item, i) => ToProto(item, i == 0 ? null : versions[i - 1], RestorePoints.TimeOf(versions, item)))
+            .Reverse();
         var reply = new GetComponentHistoryReply { Versions = { shown }, Info = info };
         if (component is { Deleting: false })
         {
             reply.RollbackTo = state.Running.Versions.DefaultRollbackTarget(component)?.Version ?? 0;
+            if (RestorePoints.LastDeploy(versions) is { } deploy && RestorePoints.AppliesTo(deploy.Spec))
+            {
+                reply.DataRollbackTo = versions.Last(item => item.Version < deploy.Version).Version;
+            }
         }
         else if (versions.Count > 0)
         {
@@ -114,7 +120,7 @@ internal static class VersionMessages
             },
         };
 
-    private static Pryv.V1.ComponentVersion ToProto(ComponentVersion item, ComponentVersion? before)
+    private static Pryv.V1.ComponentVersion ToProto(ComponentVersion item, ComponentVersion? before, long restorePointMs)
     {
         var diff = before is null ? null : ComponentMessages.ToProto(SpecDiff.FromJson(before.SpecJson, item.Spec));
         return new Pryv.V1.ComponentVersion
@@ -128,6 +134,7 @@ internal static class VersionMessages
             SpecJson = item.SpecJson,
             Fate = item.Outcome.Word(),
             Reason = item.Reason,
+            RestorePointMs = restorePointMs,
         };
     }
 }

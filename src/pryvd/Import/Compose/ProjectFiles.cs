@@ -114,7 +114,7 @@ internal sealed partial class ProjectFiles(ComposeSection document, ComposeEnvir
     /// <param name="path">The file that the text comes from; empty if it is inline in the compose file.</param>
     private File WithText(File file, string path, string text)
     {
-        if (PrivateKey().IsMatch(text))
+        if (PrivateKey().IsMatch(text) || HasUnrecognisedSecret(path, text))
         {
             return file with
             {
@@ -138,6 +138,10 @@ internal sealed partial class ProjectFiles(ComposeSection document, ComposeEnvir
         document.SecretsIn(open).ToList().ForEach(secret => _secretValues[secret.Key] = secret.Value);
         return file with { Key = "template", Content = Compose.ComposeInterpolator.ForTemplate(open), IsPath = false };
     }
+
+    /// <summary>A text that refers to variables must stay a template.</summary>
+    private bool HasUnrecognisedSecret(string path, string text) =>
+        !Compose.ComposeInterpolator.HasVariable(text) && SecretFiles.MayHoldSecret(path, document.ReplaceSecrets(text));
 
     /// <summary>Returns the template expression that references a secret.</summary>
     /// <param name="value">Null if the value is not available to the import.</param>

@@ -53,10 +53,10 @@ internal static partial class SecretScanner
     /// <c>password_encryption</c> and <c>partition-key</c>.
     /// </summary>
     private static bool IsSecret(string name, string value) =>
-        SecretNames.LooksSecret(name)
-        && SecretNameSuffix().IsMatch(name)
-        && !Reference().IsMatch(value)
-        && !NonSecretValue().IsMatch(value);
+        SecretNames.LooksSecret(name) && SecretNameSuffix().IsMatch(name) && IsLiteral(value);
+
+    /// <summary>Whether a value could be a secret, unlike a reference, a path or a switch.</summary>
+    public static bool IsLiteral(string value) => !Reference().IsMatch(value) && !NonSecretValue().IsMatch(value);
 
     // Matches a setting on its own line, as in YAML, TOML, INI and Redis configuration files.
     [GeneratedRegex(

@@ -58,7 +58,11 @@ public sealed class BackupCatalog(Repository repository) : IBackupCatalog
                     node.GetProperty("type").GetString()!,
                     mode,
                     node.GetProperty("mtime").GetDateTimeOffset()
-                );
+                )
+                {
+                    Bytes = (long)node.Number("size"),
+                    Owner = ((uint)node.Number("uid"), (uint)node.Number("gid")),
+                };
             }
         }
     }

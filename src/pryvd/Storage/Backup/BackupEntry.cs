@@ -7,6 +7,10 @@ public sealed record BackupEntry(string Type, int Mode, DateTimeOffset Written)
 {
     public const int PermissionsLimit = 0x200;
 
+    public long Bytes { get; init; }
+
+    public (uint User, uint Group) Owner { get; init; }
+
     public bool IsFile => Type == "file";
 
     public bool IsFolder => Type == "dir";

@@ -144,12 +144,17 @@ internal sealed partial record HomeMarker(
             return null;
         }
 
+        // The instance can replace this file with anything, so it may not be a regular file.
+        return Parse(RegularFile.Read(path, MaxBytes) ?? throw Damaged(path, "its content is not valid"), path);
+    }
+
+    /// <exception cref="IOException">The content is invalid.</exception>
+    internal static HomeMarker Parse(byte[] content, string path = FileName)
+    {
         try
         {
-            // The instance can replace this file with anything, so it may not be a regular file.
             return
-                RegularFile.Read(path, MaxBytes) is { } content
-                && JsonSerializer.Deserialize(content, MarkerFormat.Default.HomeMarker)
+                JsonSerializer.Deserialize(content, MarkerFormat.Default.HomeMarker)
                     is { ClusterId: not null, Instance: not null } marker
                 ? marker
                 : throw Damaged(path, "its content is not valid");

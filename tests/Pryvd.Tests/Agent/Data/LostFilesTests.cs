@@ -45,6 +45,30 @@ public sealed class LostFilesTests : IDisposable
         Assert.Equal(["database"], LostFiles.Compare(Live, LostFiles.List(Old, sinceMs: 0)).Select(file => file.Path));
     }
 
+    [Theory]
+    [InlineData("notes.db-wal", "notes.db", false)]
+    [InlineData("app/notes-journal", "app/notes", false)]
+    [InlineData("notes.db", "notes.db-wal", false)]
+    [InlineData("db/journal/WiredTigerLog.0000000001", "db/WiredTiger", false)]
+    [InlineData("db/base/5/16384", "db/PG_VERSION", false)]
+    [InlineData("db/shop/orders.frm", "db/ibdata1", false)]
+    [InlineData("db/000012.log", "db/CURRENT db/LOCK", false)]
+    [InlineData("redis/appendonly.aof.1.incr.aof", "redis/appendonly.aof.2.incr.aof", false)]
+    [InlineData("a.git/refs/heads/main", "a.git/HEAD a.git/objects/x a.git/refs/x", false)]
+    [InlineData("uploads/logo.png", "db/PG_VERSION", true)]
+    [InlineData("logo.png", "notes.db notes.db-wal", true)]
+    [InlineData("travel-journal", "notes.db", true)]
+    public void A_file_of_a_live_database_does_not_count_as_missing(string lost, string live, bool isMissing)
+    {
+        foreach (var path in live.Split(' ').Select(name => $"{Live}/{name}").Append($"{Old}/{lost}"))
+        {
+            Directory.CreateDirectory(Path.GetDirectoryName(path)!);
+            File.WriteAllText(path, "x");
+        }
+
+        Assert.Equal(isMissing, Assert.Single(LostFiles.Compare(Live, LostFiles.List(Old, sinceMs: 0))).IsMissing);
+    }
+
     [Fact]
     public void A_file_that_appeared_meanwhile_is_not_overwritten()
     {

@@ -192,7 +192,7 @@ public sealed record AlertCode(
         "node_dead",
         NoticeKind.Node,
         AlertSeverity.Warning,
-        "A node is dead, and no instance depends on it.",
+        "A node is dead, and no instance is down because of it.",
         "The cluster has less capacity.",
         "pryvd node show {name}"
     );

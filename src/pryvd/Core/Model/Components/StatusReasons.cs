@@ -1,10 +1,12 @@
+using System.Text.RegularExpressions;
+
 namespace Pryvd.Model.Components;
 
 /// <summary>
 /// The phrases that describe each <see cref="StatusReason"/> in a status text. The phrases are for display only; code must use
 /// the reason code.
 /// </summary>
-public static class StatusReasons
+public static partial class StatusReasons
 {
     /// <summary>The middle of a status message. It follows the file name and precedes the cause of the error.</summary>
     public const string PreviousFileInUse = "could not be rendered, so the previous file is still in use";
@@ -46,4 +48,10 @@ public static class StatusReasons
             StatusReason.DeletingRemovedUsers => DeletesRemovedUsers,
             _ => throw new ArgumentOutOfRangeException(nameof(reason), reason, "This status reason has no fixed text."),
         };
+
+    /// <summary>Shortens the status text of a version that was given up, for a sentence that already names the versions.</summary>
+    public static string WithoutVersions(string detail) => Versions().Replace(detail, "");
+
+    [GeneratedRegex("version [0-9]+ [a-z ]+, version [0-9]+ keeps running: ")]
+    private static partial Regex Versions();
 }

@@ -60,7 +60,7 @@ public sealed record UpdateProgress(UpdatePhase Phase, string Detail)
                 component.Update.Stage != UpdateStage.None
                 && running.Assignments.ForComponent(component.Name).Any(assignment => component.Spec.Has(assignment.Instance))
             );
-        var failed = component.Update.Failed > 0 ? $"version {component.Update.Failed} failed: {component.Update.Reason}" : "";
+        var failed = component.Update.Failed > 0 ? DescribeFailure(running, component) : "";
 
         // Instances on unresponsive or removed nodes do not block a restart. They get the new version when their node returns.
         var onlyAbsentRemain =
@@ -176,6 +176,17 @@ public sealed record UpdateProgress(UpdatePhase Phase, string Detail)
         }
 
         return new UpdateProgress(UpdatePhase.Restarting, $"{CountText(restarted, wanted)} restarted");
+    }
+
+    /// <summary>A rollback gets a new number, which would otherwise look like the version that failed.</summary>
+    private static string DescribeFailure(ComponentTables running, Component component)
+    {
+        var (failed, reason) = (component.Update.Failed, component.Update.Reason);
+        var restored = running
+            .Versions.ForComponent(component.Name)
+            .LastOrDefault(item => item.Version < failed && item.SpecJson == component.SpecJson);
+        var current = restored is null ? "" : $", so version {component.Version} repeats version {restored.Version}";
+        return $"version {failed} failed ({reason.TrimEnd('.')}){current}";
     }
 
     private static string CountText(List<Assignment> subset, List<Assignment> all) =>

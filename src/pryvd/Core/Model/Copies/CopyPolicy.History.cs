@@ -71,6 +71,15 @@ public static partial class CopyPolicy
             {
                 expiries[oldestFirst[index]] = HistoryExpiry(oldestFirst, index, historyMs);
             }
+
+            // The last snapshot before each deploy is its restore point, which is not thinned.
+            foreach (var version in state.Running.Versions.ForComponent(history.Key.Instance?.Component ?? ""))
+            {
+                if (oldestFirst.FindLast(copy => Math.Max(copy.TimeMs, copy.LatestTimeMs) <= version.TimeMs) is { } point)
+                {
+                    expiries[point] = point.TimeMs + historyMs;
+                }
+            }
         }
 
         return expiries;

@@ -10,6 +10,7 @@ public static class RestoreCodes
     public const string OtherCluster = "other_cluster";
     public const string NewerInconsistent = "newer_inconsistent";
     public const string NewerData = "newer_data";
+    public const string ArchiveBehind = "archive_behind";
     public const string NotAnonymized = "not_anonymized";
     public const string MovedUsers = "moved_users";
     public const string Unlisted = "unlisted";

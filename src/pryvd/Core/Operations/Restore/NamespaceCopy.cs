@@ -83,6 +83,13 @@ internal sealed class NamespaceCopy
             return completed;
         }
 
+        if (_state.Running.Components[_to.Name].Stopped)
+        {
+            var message =
+                $"{_to.Name} is stopped, so its '{HookNames.Anonymize}' hook runs at its next start. The data cannot be read until then.";
+            completed.Warnings.Add(RestorePlanner.Notice(RestoreCodes.NotAnonymized, "", message));
+        }
+
         var hooked = Project.MemberSpecsOf(_to).Where(member => member.Hooks.ContainsKey(HookNames.Anonymize)).ToList();
         foreach (var origin in Origins.Where(origin => hooked.TrueForAll(member => member.Name != TargetOf(origin).Component)))
         {
@@ -165,7 +172,26 @@ internal sealed class NamespaceCopy
                 + "'replicas' for the same services";
         }
 
-        return FindHookObstacle() ?? Origins.Select(FindPlacementObstacle).FirstOrDefault(obstacle => obstacle is not null);
+        return FindVolumeObstacle()
+            ?? FindHookObstacle()
+            ?? Origins.Select(FindPlacementObstacle).FirstOrDefault(obstacle => obstacle is not null);
+    }
+
+    /// <summary>A folder that no service mounts where the original does is neither used nor seen by the hook.</summary>
+    private string? FindVolumeObstacle()
+    {
+        var targets = _to.WithAllParts().Parts;
+        var misplaced =
+            from part in _from.WithAllParts().Parts
+            from volume in part.Folders
+            let there = targets.FirstOrDefault(other => other.Name == part.Name)?.Folders.GetValueOrDefault(volume.Key)
+            where
+                there is null
+                    ? HasHook(_to) && !targets.Any(other => other.Folders.Values.Contains(volume.Value))
+                    : there != volume.Value
+            select $"{part.Name} keeps {volume.Key} in the volume '{volume.Value}', but {_to.Name} "
+                + $"{(there is null ? "lacks that volume" : $"uses '{there}'")}. Give both the same volume names and paths";
+        return misplaced.FirstOrDefault();
     }
 
     private string? FindHookObstacle()

@@ -18,6 +18,9 @@ public sealed class RestorePlanner(
     long nowMs
 )
 {
+    /// <summary>An archive that has not reached a time this long after it is not expected to do so.</summary>
+    private const long MaxArchiveDelayMs = 90_000;
+
     /// <summary>The copies that never change. A standby could be synced between the choice and the restore.</summary>
     private static readonly string[] FixedRoles =
     [
@@ -52,6 +55,18 @@ public sealed class RestorePlanner(
         foreach (var component in components)
         {
             var instances = component.Instances.GroupBy(LostData.SubjectOf).Where(IsSelected).ToList();
+            plan.Warnings.Add(
+                instances
+                    .Select(replicas => replicas.Key)
+                    .Where(IsArchiveBehind)
+                    .Select(instance =>
+                        Notice(
+                            RestoreCodes.ArchiveBehind,
+                            instance,
+                            $"The archive of {instance} has not reached that time yet, which takes about 30 s."
+                        )
+                    )
+            );
             var project = ProjectRestore.Create(Running, component.Name, [.. instances.Select(replicas => replicas.Key)]);
             var moment = request.Lost || request.Copy.Length > 0 ? null : project.FindMoment(AtMs, ChooseWithLog);
             if (request.HasAtMs && moment is not null && project.FindObstacle(moment) is { } obstacle)
@@ -168,6 +183,12 @@ public sealed class RestorePlanner(
         plan.Copies.Add(candidates[choice.Copy]);
         plan.Warnings.Add(choice.Codes.Select(code => Notice(code, instance, RestoreCodes.Explain(code, instance))));
     }
+
+    private bool IsArchiveBehind(string instance) =>
+        nowMs - AtMs is >= 0 and < MaxArchiveDelayMs
+        && backups
+            .Where(backup => backup.Subject == instance && backup.Series.Length > 0)
+            .Max(backup => (long?)(backup.LogUntil ?? backup.Time).ToUnixTimeMilliseconds()) < AtMs;
 
     /// <summary>Whether the instance has archived its log both before and after that time.</summary>
     private bool IsInArchive(string instance, long atMs)

@@ -74,6 +74,11 @@ internal sealed class ExecSessions
                 }
 
                 var assignment = ExecCommandBuilder.FindAssignment(context, instance);
+                DataAnonymizer.RequireDone(
+                    context.Session.Store.Read().State,
+                    instance,
+                    context.Self.Paths.Home(instance.Parent)
+                );
                 watching = HangUpOnChangeAsync(context, instance.Parent, session, lifetime.Token);
                 if (assignment is { Wanted: false, Spec.Image: not null })
                 {
@@ -82,6 +87,7 @@ internal sealed class ExecSessions
                 }
 
                 var command = await ExecCommandBuilder.BuildAsync(context, assignment, request, cancel);
+                command = await CopyCommand.ReplaceAsync(context, assignment, request, command, cancel);
                 await session.RunAsync(command, request.Terminal, from, cancel);
             }
             finally
@@ -100,7 +106,7 @@ internal sealed class ExecSessions
                 }
             );
         }
-        catch (Exception failure) when (failure is DriverException or IOException)
+        catch (Exception failure) when (failure is DriverException or IOException or Guard.GuardException)
         {
             throw Errors.Conflict($"The program could not be run in {request.Instance}: {failure.Message}");
         }
@@ -133,6 +139,7 @@ internal sealed class ExecSessions
             await shell.StartAsync(cancel);
             await using var closing = shell.Closing.Register(() => session.HangUp($"{instance} is being started"));
             var command = ExecCommandBuilder.InContainer(shell.Id, client.Request);
+            command = await CopyCommand.ReplaceAsync(context, assignment, client.Request, command, cancel);
             await session.RunAsync(command, client.Request.Terminal, client.Input, cancel);
         }
         finally

@@ -92,6 +92,7 @@ internal sealed class PortConnections
     {
         _ = InstanceId.TryParseWithPart(target.Instance, out var instance);
         var assignment = ExecCommandBuilder.FindAssignment(context, instance);
+        DataAnonymizer.RequireDone(context.Session.Store.Read().State, instance, context.Self.Paths.Home(instance.Parent));
         var hasOwnNetwork = PartNetworks.IsIsolated(assignment) && assignment.Spec.Cloned is not { IsIsolated: true };
         var owner =
             hasOwnNetwork && assignment.Spec.Network.Length > 0 ? instance with { Part = assignment.Spec.Network } : instance;

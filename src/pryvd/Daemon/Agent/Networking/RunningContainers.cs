@@ -22,6 +22,11 @@ internal sealed record RunningContainer(
 {
     /// <summary>Null if the container has no network of its own.</summary>
     public ContainerEndpoint? Endpoint { get; init; }
+
+    public string WorkingFolder { get; init; } = "";
+
+    /// <summary>USER or USER:GROUP, by name or number; empty for root.</summary>
+    public string User { get; init; } = "";
 }
 
 /// <summary>Asks the container engine for the containers of this node's instances.</summary>
@@ -54,6 +59,15 @@ internal static class RunningContainers
         ];
     }
 
+    /// <summary>Returns the container of a process, or null. Blocks until the container engine has answered.</summary>
+    public static RunningContainer? Find(Engine engine, InstanceId instance, int pid) =>
+        ItemsOf(engine.Find(ListTarget))
+            .Where(item =>
+                Text(item, "Labels", ContainerRequests.Instance).StartsWith($"{instance.Parent}", StringComparison.Ordinal)
+            )
+            .Select(item => Inspect(engine, Text(item, "Id")))
+            .FirstOrDefault(container => container?.Pid == pid);
+
     private static RunningContainer? Inspect(Engine engine, string id)
     {
         if (
@@ -71,6 +85,8 @@ internal static class RunningContainers
         var address = Ipv4.Parse(Text(network, "IPAddress"));
         return new RunningContainer(id, instance, pid, address, Text(found, "HostsPath"), isShared)
         {
+            WorkingFolder = Text(found, "Config", "WorkingDir"),
+            User = Text(found, "Config", "User"),
             Endpoint = address is { } own ? EndpointOf(found, own, network.GetProperty("IPPrefixLen").GetInt32()) : null,
         };
     }

@@ -85,6 +85,10 @@ internal sealed record AgentContext
     /// <summary>The standby copies of instance data that this node stores.</summary>
     public StandbyRegistry Standbys { get; } = new();
 
+    public RecentBackups Backups { get; } = new();
+
+    public StartedUpdates StartedUpdates { get; } = new();
+
     /// <summary>The followers on this node that report how far they have replayed their log.</summary>
     public ConcurrentDictionary<InstanceId, ReplayLag> ReplayLags { get; } = new();
 
@@ -117,6 +121,7 @@ internal sealed record AgentContext
         );
         report.Restarts.Add(Restarts.Reports());
         report.Standbys.Add(Standbys.Reports());
+        report.BackupMs.MergeFrom(Backups.Report(Session.Store.Read().State));
         var sentAt = Session.Clock.GetTimestamp();
         var reply = await Leader.CallAsync<AgentReportReply>(
             ReportMethod,

@@ -1,8 +1,11 @@
 using Pryvd.Agent.Core;
 using Pryvd.Agent.Data;
 using Pryvd.Hosting;
+using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Postgres;
+using Pryvd.Model.Projects;
+using Pryvd.Rpc;
 
 namespace Pryvd.Agent.Runner;
 
@@ -17,6 +20,26 @@ internal sealed class DataAnonymizer(AgentPaths paths, HookRunner hooks)
         CopiedData.IsAnonymizedBy(program.Spec)
         && program.Role != InstanceRole.Follower
         && HomeMarker.Read(paths.Home(program.Instance.Parent)) is { AwaitsAnonymizing: true };
+
+    /// <summary>Keeps users out of a data folder or a copy on which the hook has not succeeded.</summary>
+    /// <exception cref="Grpc.Core.RpcException">The folder still has the original's personal data.</exception>
+    public static void RequireDone(ClusterState state, InstanceId instance, string folder)
+    {
+        if (IsExpected(state, instance) && HomeMarker.TryRead(folder) is { AwaitsAnonymizing: true })
+        {
+            throw NotDone(state, instance);
+        }
+    }
+
+    public static bool IsExpected(ClusterState state, InstanceId instance) =>
+        state.Running.Components.GetValueOrDefault(instance.Component) is { } component
+        && CopiedData.IsAnonymizedBy(component.Spec);
+
+    public static Grpc.Core.RpcException NotDone(ClusterState state, InstanceId instance) =>
+        Errors.Conflict(
+            $"This data of {instance.Parent} cannot be read, because the '{HookNames.Anonymize}' hook has not succeeded on it. "
+                + $"The hook runs on the current data when the project starts; 'pryvd ps {Project.NameOf(state.Running, instance.Component)}' shows its state."
+        );
 
     /// <returns>An error, or null if the hook is no longer due.</returns>
     public async Task<string?> RunAsync(Assignment program, CancellationToken cancel)

@@ -628,6 +628,11 @@ internal sealed class EffectRunner : IAsyncDisposable
                 request = await _context.Network.PrepareAsync(request, _stop);
             }
 
+            _context.StartedUpdates.Record(
+                _context.Session.Store.Read().State.Running,
+                request.Instance.Component,
+                request.SpecVersion
+            );
             var run = await _context.Driver.StartAsync(
                 request.Container is null ? OnMachine(request) : await CompleteAsync(request),
                 _stop

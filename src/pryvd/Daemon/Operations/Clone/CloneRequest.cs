@@ -96,7 +96,16 @@ internal sealed record CloneRequest(CreateCloneRequest Request, ComponentSpec Cu
 
     private List<string> Sources()
     {
-        var count = DataSet.Create(Current).Instances.Count;
+        var instances = DataSet.Create(Current).Instances;
+        if (Request.Sources is [{ Instance.Length: > 0 } only])
+        {
+            var owner = RequestParser.ParseInstance(only.Instance).First;
+            return instances.Contains(owner)
+                ? [.. instances.Select(instance => instance == owner ? SourceOf(only) : CloneJob.Live)]
+                : throw Errors.Conflict($"That copy belongs to {owner}, which is not an instance of {Current.Name}.");
+        }
+
+        var count = instances.Count;
         if (Request.Sources.Count == 0 || count == 0)
         {
             return [.. Enumerable.Repeat(CloneJob.Live, count)];

@@ -64,7 +64,9 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
         }
 
         var due = _series
-            .Where(item => item.Value.IsDue && own.TryGetValue(item.Key, out var assignment) && IsReady(state, assignment))
+            .Where(item =>
+                IsDue(item.Key, item.Value) && own.TryGetValue(item.Key, out var assignment) && IsReady(state, assignment)
+            )
             .OrderBy(item => item.Value.BeganAt)
             .Take(MaxParallel - _series.Values.Count(series => !series.Work.IsCompleted));
         foreach (var (instance, series) in due.ToList())
@@ -72,6 +74,9 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
             series.Work = Task.Run(() => RunAsync(own[instance], series, cancel), cancel);
         }
     }
+
+    private bool IsDue(InstanceId instance, Series series) =>
+        series.IsDue || (series is { Work.IsCompleted: true, Failures: 0 } && context.Backups.IsRequested(instance));
 
     private static string TaskOf(InstanceId instance) => $"frequent backup of {instance}";
 
@@ -91,6 +96,7 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
     {
         var (instance, isLive) = (assignment.Instance, assignment.Node == context.Self.Node);
         series.BeganAt = Stopwatch.GetTimestamp();
+        var dataMs = isLive ? context.Session.Time.NowMs : context.Standbys.Find(instance)?.SnapshotTimeMs ?? 0;
         try
         {
             using var storage = await context.Storage.UseAsync(instance.Component, cancel);
@@ -107,6 +113,7 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
                     : SaveStandbyAsync(assignment, request, place, series, cancel)
             );
             series.Failures = 0;
+            context.Backups.Record(instance, dataMs);
             context.Session.Problems.Set(TaskOf(instance), null);
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)

@@ -226,6 +226,11 @@ internal sealed class LogArchiver(AgentContext context, BackupProcessRunner back
             await CheckContinuityAsync(archive, primary, series, cancel);
         }
 
+        if (error is null && backupMs > BackupJob.LogStartMsOf(state, primary) && !_gaps.ContainsKey(primary.Instance))
+        {
+            context.Backups.Record(primary.Instance, time.ToUnixTimeMilliseconds());
+        }
+
         if (!endsBatch)
         {
             _batches[primary.Instance] = (log with { Id = id }, names, backupMs);

@@ -33,6 +33,7 @@ internal sealed record StreamKind(string Name, Func<StreamRequest, CancellationT
         StoreStream.Kind,
         .. StandbyStream.All,
         CopyFilesStream.Kind,
+        RestorePointStream.Kind,
         .. CopyFetch.Streams,
         .. LostFileStreams.All,
     ];

@@ -37,6 +37,7 @@ internal static class CopyFilesStream
 
         // Tar follows the links above the path, and a link in a volume may lead anywhere on this node.
         var (root, names) = ($"{self.Paths.Homes}/{copy.DataFolder}", HomePath.Split(opening.Path));
+        DataAnonymizer.RequireDone(request.State, copy.Instance!.Value, root);
         for (var depth = 1; depth <= names.Length; depth++)
         {
             var found = FileStat.FromPath($"{root}/{string.Join('/', names[..depth])}");

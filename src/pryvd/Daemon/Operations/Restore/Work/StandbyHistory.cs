@@ -91,27 +91,30 @@ internal sealed class StandbyHistory(AgentContext context)
         );
     }
 
-    /// <summary>
-    /// Returns the time of the oldest retained snapshot of the instance's data, or 0 if there is none or the folder cannot be
-    /// read.
-    /// </summary>
-    public long OldestMs(InstanceId instance)
+    /// <summary>Returns the time of the oldest retained snapshot of the instance's data, or 0 if there is none.</summary>
+    public long OldestMs(InstanceId instance) => TimesOf(instance).DefaultIfEmpty().Min();
+
+    public long NewestMs(InstanceId instance) => TimesOf(instance).DefaultIfEmpty().Max();
+
+    /// <summary>A folder that cannot be read counts as empty.</summary>
+    private List<long> TimesOf(InstanceId instance)
     {
         var paths = context.Self.Paths;
         var prefix = paths.Home(instance) + CopyPolicy.HistorySuffix;
         try
         {
-            return Directory
-                .EnumerateDirectories(Path.GetDirectoryName(prefix)!, $"{Path.GetFileName(prefix)}*")
-                .Select(folder => CopyCatalog.Classify(context.Self.Node, Path.GetRelativePath(paths.Homes, folder)))
-                .Where(copy => copy.Role == CopyRole.History)
-                .Select(copy => copy.TimeMs)
-                .DefaultIfEmpty()
-                .Min();
+            return
+            [
+                .. Directory
+                    .EnumerateDirectories(Path.GetDirectoryName(prefix)!, $"{Path.GetFileName(prefix)}*")
+                    .Select(folder => CopyCatalog.Classify(context.Self.Node, Path.GetRelativePath(paths.Homes, folder)))
+                    .Where(copy => copy.Role == CopyRole.History)
+                    .Select(copy => copy.TimeMs),
+            ];
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            return 0;
+            return [];
         }
     }
 

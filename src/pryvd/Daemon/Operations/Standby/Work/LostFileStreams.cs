@@ -59,13 +59,10 @@ internal static class LostFileStreams
                 throw new RpcException(new Status(StatusCode.PermissionDenied, caller.ReadOnlyMessage()));
             }
 
-            return InstanceId.TryParse(request.Opening.Replica, out var instance)
-                ? SnapshotProcess.Own.Command(
-                    step,
-                    folderOf(request, instance),
-                    request.Opening.TimeMs.ToString(CultureInfo.InvariantCulture)
-                )
-                : throw Errors.Invalid("The stream needs an instance.");
+            var instance = RequestParser.ParseInstance(request.Opening.Replica);
+            var folder = folderOf(request, instance);
+            DataAnonymizer.RequireDone(request.State, instance, folder);
+            return SnapshotProcess.Own.Command(step, folder, request.Opening.TimeMs.ToString(CultureInfo.InvariantCulture));
         }
     }
 

@@ -1,0 +1,46 @@
+using Pryvd.Model.Projects;
+
+namespace Pryvd.Model.Components;
+
+/// <summary>
+/// A restore point is the time at which a deploy was committed. No process of that deploy can have written earlier, and the data is
+/// copied just before, so the version history is the only record that is needed.
+/// </summary>
+public static class RestorePoints
+{
+    /// <summary>The start of the stored cause of a version that a user's rollback has created.</summary>
+    public const string RollbackCause = "component rollback";
+
+    /// <summary>Whether a change starts other programs, which may then migrate the data.</summary>
+    public static bool ChangesPrograms(ComponentSpec before, ComponentSpec after) =>
+        !ProgramsOf(before).SequenceEqual(ProgramsOf(after));
+
+    /// <summary>With <c>rollback: data</c>, the update makes a copy of its own.</summary>
+    public static bool AppliesTo(ComponentSpec deployed) =>
+        !deployed.EffectiveUpdatePolicy.RollsBackData && Project.MemberSpecsOf(deployed).Any(DataSet.HasFiles);
+
+    /// <summary>Returns the newest version that changed the programs and was not a rollback, or null.</summary>
+    /// <param name="versions">Oldest first.</param>
+    public static ComponentVersion? LastDeploy(IReadOnlyList<ComponentVersion> versions) =>
+        versions
+            .Zip(versions.Skip(1))
+            .Reverse()
+            .Where(pair => IsDeploy(pair.First, pair.Second))
+            .Select(pair => pair.Second)
+            .FirstOrDefault();
+
+    /// <summary>Returns the time until which the data belonged to a version, or 0 if it has no restore point.</summary>
+    public static long TimeOf(IReadOnlyList<ComponentVersion> versions, ComponentVersion target)
+    {
+        var next = versions.FirstOrDefault(item => item.Version > target.Version && ChangesPrograms(target.Spec, item.Spec));
+        return next is not null && AppliesTo(next.Spec) ? next.TimeMs : 0;
+    }
+
+    private static bool IsDeploy(ComponentVersion before, ComponentVersion version) =>
+        before.Outcome != VersionOutcome.Failed
+        && !version.Cause.StartsWith(RollbackCause, StringComparison.Ordinal)
+        && ChangesPrograms(before.Spec, version.Spec);
+
+    private static IEnumerable<string> ProgramsOf(ComponentSpec project) =>
+        Project.MemberSpecsOf(project).Select(member => RuntimeSpec.Fingerprint(member, withFiles: true));
+}

@@ -1,0 +1,65 @@
+using System.Formats.Tar;
+using Pryvd.Hosting;
+using Pryvd.Snapshots;
+
+namespace Pryvd.Agent.Exec;
+
+/// <summary>Writes a file or a folder of a running service as a tar archive, without following links.</summary>
+internal sealed class FolderPacker(Stream output, ContainerFiles? container, TextWriter notes)
+{
+    private readonly TarOutput _archive = new(output);
+
+    /// <param name="name">Empty for the folder itself.</param>
+    public void Run(DiskFolder folder, string name)
+    {
+        Add(folder, name.Length == 0 ? "." : name, prefix: "", depth: 0);
+        _archive.Complete();
+    }
+
+    private void Add(DiskFolder parent, string name, string prefix, int depth)
+    {
+        var path = prefix + CopyProcess.ToText(name);
+        if (depth > Manifests.MaxDepth)
+        {
+            throw new IOException($"{path} is nested too deeply");
+        }
+
+        if (parent.Stat(name) is { IsLink: true } link)
+        {
+            var entry = EntryOf(TarEntryType.SymbolicLink, path, link);
+            entry.LinkName = CopyProcess.ToText(parent.ReadLink(name));
+            _archive.Add(entry);
+            return;
+        }
+
+        using var folder = CopyProcess.OpenFolder(parent, name);
+        using var file = parent.Stat(name) is { IsFile: true } ? parent.Read(name) : null;
+        var handle = folder?.Handle ?? file;
+        var stat = handle is null || container?.BelongsToKernel(handle) == true ? null : DiskFolder.StatHandle(handle);
+        if (stat is { IsFolder: true } && folder is not null)
+        {
+            _archive.Add(EntryOf(TarEntryType.Directory, path, stat));
+            folder.Names().ToList().ForEach(child => Add(folder, child, $"{path}/", depth + 1));
+        }
+        else if (stat is { IsFile: true } && file is not null)
+        {
+            using var content = new FileStream(file, FileAccess.Read, bufferSize: 0);
+            _archive.Add(EntryOf(TarEntryType.RegularFile, path, stat), content, stat.Length);
+        }
+        else if (depth == 0)
+        {
+            throw new IOException($"{path} is no ordinary file or folder");
+        }
+        else
+        {
+            notes.WriteLine($"note: {path} is no ordinary file, and was skipped.");
+        }
+    }
+
+    private static GnuTarEntry EntryOf(TarEntryType type, string path, DiskEntry stat) =>
+        new(type, path)
+        {
+            Mode = (UnixFileMode)(stat.Mode & ~DiskEntry.KindBits),
+            ModificationTime = DateTimeOffset.UnixEpoch.AddTicks(Math.Max(0, stat.Written) / TimeSpan.NanosecondsPerTick),
+        };
+}

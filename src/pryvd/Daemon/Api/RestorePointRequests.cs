@@ -1,0 +1,79 @@
+using Grpc.Core;
+using Pryv.Internal.V1;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+using Pryvd.Model.Projects;
+using Pryvd.Operations;
+using Pryvd.Operations.Work;
+using Pryvd.Rpc;
+using Pryvd.Sessions;
+
+namespace Pryvd.Api;
+
+/// <summary>Has the data copied before a deploy is committed. A failure never stops the deploy, which may be an urgent repair.</summary>
+internal static class RestorePointRequests
+{
+    /// <summary>A node serves a limited number of streams.</summary>
+    private const int MaxParallel = 8;
+
+    /// <returns>A warning for each instance whose data was not copied.</returns>
+    public static async Task<List<string>> RunAsync(
+        ClusterSession session,
+        IEnumerable<ComponentSpec> specs,
+        ServerCallContext context
+    )
+    {
+        var state = session.Store.Read().State;
+        var requests =
+            from spec in specs
+            from assignment in state.Running.Assignments.ForComponent(spec.Name)
+            where assignment.HomeMade && DataSet.HasFiles(assignment.Spec)
+            from node in RestorePointStream.NodesOf(state, assignment)
+            where RestorePoints.AppliesTo(spec) && RestorePoints.ChangesPrograms(state.Running.Components[spec.Name].Spec, spec)
+            select (Assignment: assignment, Node: node);
+
+        // The commit needs the other half of the caller's time.
+        var available = (context.Deadline - DateTime.UtcNow) / 2;
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
+        limit.CancelAfter(TimeSpan.FromTicks(Math.Clamp(available.Ticks, 0, RestorePointStream.Timeout.Ticks)));
+        var warnings = new List<string?>();
+        foreach (var some in requests.Chunk(MaxParallel))
+        {
+            warnings.AddRange(await Task.WhenAll(some.Select(item => WarningOfAsync(item.Assignment, item.Node))));
+        }
+
+        return [.. warnings.OfType<string>()];
+
+        async Task<string?> WarningOfAsync(Assignment assignment, NodeId node) =>
+            await RequestAsync(session, assignment, node, limit.Token) is { } error
+                ? $"The data of {assignment.Instance} was not copied before this deploy ({error}), so 'rollback --data' would need an older copy."
+                : null;
+    }
+
+    private static async Task<string?> RequestAsync(
+        ClusterSession session,
+        Assignment assignment,
+        NodeId id,
+        CancellationToken cancel
+    )
+    {
+        var state = session.Store.Read().State;
+        if (
+            state.Nodes.Find(id) is not { IsRemoved: false, IsUnresponsive: false } node
+            || !StandbySchedule.MayCopy(state, assignment)
+        )
+        {
+            return "a node is down, or a job is using the data";
+        }
+
+        var source = new HomeSource(session, node, what => new StreamOpening { What = what, Replica = $"{assignment.Instance}" });
+        return await source.ConnectAsync(RestorePointStream.Kind.Name, Stream.Null, Stream.Null, cancel) switch
+        {
+            { Exit: not null } => null,
+            { Failure.StatusCode: StatusCode.Unimplemented } => $"{node.Name} needs pryvd 0.8 for that",
+            { Failure: { } failure } when !cancel.IsCancellationRequested =>
+                $"on {node.Name}, {ConnectionFailure.Reason(failure)}",
+            _ => $"{node.Name} did not finish in time",
+        };
+    }
+}

@@ -1,0 +1,99 @@
+using Pryvd.Agent.Data;
+using Pryvd.Agent.Runner;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+using Pryvd.Model.Copies;
+using Pryvd.Rpc;
+
+namespace Pryvd.Operations.Work;
+
+/// <summary>
+/// Copies the files of an instance just before a deploy: into its history, or else into a backup if they belong to an archived
+/// database. The stream carries no data, and ends when the copy exists.
+/// </summary>
+internal sealed class RestorePointStream(AgentContext context, InstanceId instance, CancellationToken cancel)
+{
+    public static readonly StreamKind Kind = new("restore-point", ServeAsync) { IsForJobs = false };
+
+    public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
+
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
+
+    /// <summary>Returns the nodes that may have something to copy.</summary>
+    public static IEnumerable<NodeId> NodesOf(ClusterState state, Assignment assignment) =>
+        new[] { assignment.Standby, BackupNodeOf(state, assignment) }.OfType<NodeId>().Distinct();
+
+    private static NodeId? BackupNodeOf(ClusterState state, Assignment assignment) =>
+        FrequentBackupSchedule.HasArchivedDatabase(state, assignment.Instance.Component)
+            ? FrequentBackupSchedule.NodeOf(state, assignment)
+            : null;
+
+    private static async Task<BoundedCommand> ServeAsync(StreamRequest request, CancellationToken cancel)
+    {
+        var assignment = request.State.Running.Assignments.Find(RequestParser.ParseInstance(request.Opening.Replica))
+            ?? throw Errors.NotFound("the instance no longer exists");
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        limit.CancelAfter(Timeout);
+        await new RestorePointStream(request.Context, assignment.Instance, limit.Token).CopyAsync(request.State, assignment);
+        return new BoundedCommand(["/bin/true"], new Dictionary<string, string>(), "/") { Timeout = Timeout };
+    }
+
+    private async Task CopyAsync(ClusterState state, Assignment assignment)
+    {
+        var (history, time) = (new StandbyHistory(context), context.Session.Time);
+        var isStandby = assignment.Standby == context.Self.Node;
+        if (isStandby && CopyPolicy.HistoryMs(state) > 0 && history.OldestMs(instance) > 0)
+        {
+            await SnapshotAsync(history, await SyncAsync());
+
+            // A snapshot counts only for a deploy after its latest possible time.
+            var latestMs = time.MaxNowMs;
+            await UntilAsync(() => time.NowMs > latestMs);
+        }
+        else if (BackupNodeOf(state, assignment) == context.Self.Node)
+        {
+            // The database is replayed to the time of the backup, which is rounded down to a second.
+            await Task.Delay(TimeSpan.FromSeconds(1), context.Session.Clock, cancel);
+            var sinceMs = isStandby ? await SyncAsync() : time.NowMs;
+            context.Backups.Request(instance, sinceMs);
+            await UntilAsync(() => !context.Backups.IsRequested(instance));
+        }
+    }
+
+    /// <returns>The time of the call, up to which the standby now has all writes.</returns>
+    private async Task<long> SyncAsync()
+    {
+        var sinceMs = context.Session.Time.NowMs;
+        context.Standbys.RequestRounds(instance, rounds: 1);
+        await UntilAsync(() => context.Standbys.Find(instance)?.SnapshotTimeMs >= sinceMs);
+        return sinceMs;
+    }
+
+    private async Task SnapshotAsync(StandbyHistory history, long sinceMs)
+    {
+        using var storage = await context.Storage.UseForCopyAsync(instance.Component, cancel);
+        using var instanceLock = await context.UserLocks.EnterAsync(instance, StandbyScheduler.LockKey, cancel);
+        if (history.NewestMs(instance) < sinceMs)
+        {
+            await history.RecordAsync(
+                instance,
+                new StandbyFolder(context.Self.Paths.Standby(instance)),
+                hasChanged: true,
+                cancel
+            );
+        }
+
+        if (history.NewestMs(instance) < sinceMs)
+        {
+            throw Errors.Conflict("no snapshot could be taken; check the free space there");
+        }
+    }
+
+    private async Task UntilAsync(Func<bool> condition)
+    {
+        while (!condition())
+        {
+            await Task.Delay(PollInterval, context.Session.Clock, cancel);
+        }
+    }
+}
