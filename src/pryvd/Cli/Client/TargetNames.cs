@@ -34,6 +34,28 @@ internal static class TargetNames
     }
 
     /// <summary>
+    /// For commands that act on one process. Returns the name to send, which keeps its service, and the instance to show.
+    /// </summary>
+    public static async Task<(string Process, string Instance)> ProcessAsync(Call call, string name)
+    {
+        if (!name.Contains('/', StringComparison.Ordinal))
+        {
+            var instance = await InstanceAsync(call, name);
+            return (instance, instance);
+        }
+
+        try
+        {
+            return (name, (await ResolveAsync(call, name)).Instances is [var only] ? only : name);
+        }
+        catch (RpcException failure) when (failure.StatusCode == StatusCode.NotFound)
+        {
+            // An additional process, such as shop/worker-2, is not a service. The command itself reports an unknown name.
+            return (name, name);
+        }
+    }
+
+    /// <summary>
     /// Replaces the name of a service with that of the instance that runs it, or of the component if there are several. For
     /// commands that accept both.
     /// </summary>

@@ -22,13 +22,10 @@ internal static class ComponentRender
             reveal,
         }.WithAction(globals, async call =>
         {
-            var request = new RenderInstanceRequest
-            {
-                Instance = await TargetNames.InstanceAsync(call, call.Value(instance)),
-                Reveal = call.Value(reveal),
-            };
+            var (process, shown) = await TargetNames.ProcessAsync(call, call.Value(instance));
+            var request = new RenderInstanceRequest { Instance = process, Reveal = call.Value(reveal) };
             var reply = await call.Read(options => call.Daemon.Components.RenderInstanceAsync(request, options));
-            call.Output.Print(ToJson(request.Instance, reply), Lines(request.Instance, reply));
+            call.Output.Print(ToJson(shown, reply), Lines(shown, reply));
             return reply.Problem == "" && reply.Files.All(file => file.Problem == "") ? ExitCode.Done : ExitCode.Failed;
         });
     }
