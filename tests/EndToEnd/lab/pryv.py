@@ -87,9 +87,22 @@ def access():
     return demand(201, user, "POST", "/accesses", everything, personal)["access"]["token"]
 
 
+def create_stream(token: str) -> None:
+    """Until the hook 'users' has reported a new user, a proxy asks only the cores of its own machine, which may answer 421."""
+    deadline = time.monotonic() + 60
+    while True:
+        status, content = ask(user, "POST", "/streams", {"id": "diary", "name": "Diary"}, token)
+        if status == 201 or "already-exists" in str(content):
+            return
+        print(f"creating the stream of {user}: {status} {content}", file=sys.stderr)
+        if status not in (0, 421, 503) or time.monotonic() > deadline:
+            sys.exit(1)
+        time.sleep(0.5)
+
+
 def write(file):
     token = access()
-    ask(user, "POST", "/streams", {"id": "diary", "name": "Diary"}, token)
+    create_stream(token)
     with open(file, "a", buffering=1, encoding="utf-8") as out:
         for number in itertools.count():
             text = f"{os.getpid()}-{number}"
@@ -103,7 +116,7 @@ def write(file):
 
 def fill(file, count):
     token = access()
-    ask(user, "POST", "/streams", {"id": "diary", "name": "Diary"}, token)
+    create_stream(token)
 
     def some(first):
         texts = [f"{os.getpid()}-{number}" for number in range(first, min(first + BATCH, int(count)))]
