@@ -10,6 +10,8 @@ import subprocess
 import tempfile
 import time
 
+from disk import Disk
+
 HERE = pathlib.Path(__file__).resolve().parent
 REPO = HERE.parent.parent
 NET = REPO / "tests/EndToEnd/lab/net.sh"
@@ -80,6 +82,7 @@ class Machine:
             inside.mkdir(parents=True)
             subprocess.run(["mount", "--bind", lab.folder / "shared", inside], check=True)
         self._cgroups = lab.cgroups
+        self._data_disk: Disk | None = None
         self.write("/etc/hostname", self.name + "\n")
         self.write("/etc/machine-id", "")
         self.write("/etc/hosts", HOSTS)
@@ -99,7 +102,13 @@ class Machine:
         """The path of the daemon's socket as seen from the host."""
         return f"/proc/{self._leader}/root/run/pryvd/pryvd.sock"
 
+    def add_data_disk(self) -> None:
+        """The root is an overlay. This gives data and containers an ordinary file system, which a pulled plug affects."""
+        self._data_disk = Disk(self._folder / "data.img", self.root / "var/lib")
+
     def boot(self):
+        if self._data_disk:
+            self._data_disk.power_on()
         line = subprocess.run([HERE / "machine.sh", "boot", self.root, self._namespace, self._cgroups], check=True, stdout=subprocess.PIPE, text=True, timeout=60).stdout
         self._nspawn, self._leader = map(int, line.split())
 
@@ -125,7 +134,9 @@ class Machine:
             self.boot()
 
     def pull_the_plug(self):
-        """Simulates a power loss by killing all of the machine's processes."""
+        """Kills all of the machine's processes. Its data disk loses the writes that were not flushed."""
+        if self._data_disk:
+            self._data_disk.cut_power()
         os.kill(self._leader, signal.SIGKILL)
         self._gone()
 
@@ -141,7 +152,7 @@ class Machine:
     def destroy(self):
         if self.is_on and os.path.exists(f"/proc/{self._leader}"):
             self.pull_the_plug()
-        subprocess.run(["umount", "-R", self.root], check=False)
+        subprocess.run(["umount", "--lazy", self.root], check=False)
         if self._has_disk:
             subprocess.run(["umount", self._folder / "disk"], check=False)
         shutil.rmtree(self.rpm_database, ignore_errors=True)
@@ -239,7 +250,7 @@ class Lab:
         `tree` is "bare" for the machines of bare.sh. `cgroups` is "v2" for control groups of version 2 alone.
         `shared` is the path of a folder that all machines mount."""
         self.cgroups, self.shared = cgroups, shared
-        self.tree = OUT / tree
+        self.tree = (OUT / tree).resolve()
         Lab._made += 1
         self.prefix = f"pm{os.getpid()}x{Lab._made}"
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix="pryvd-machines-", dir=OUT))

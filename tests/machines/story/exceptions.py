@@ -7,7 +7,7 @@ The test has no Internet access:
 - The certificate authority is Pebble, which 'https enable' selects with two options. Host names are in /etc/hosts.
 
 The machines are containers that share the host's kernel:
-- A pulled plug kills all processes, but keeps the writes that were not flushed.
+- A pulled plug drops the unflushed writes in /var/lib, but keeps those in other folders.
 - If the kernel lacks WireGuard, 'cluster create' installs wireguard-go.
 - If the machines have no memory controller, the previews are created without '--memory'. The host limits the memory of
   the service that overloads them.

@@ -37,10 +37,7 @@ class Provider:
     def install(self, number: int) -> lab.Machine:
         """Boots a machine with a new disk."""
         machine = self._site.add(number)
-        # The machine's root is an overlay. Data and containers get an ordinary file system.
-        data = machine.root.parent / "data"
-        subprocess.run(["cp", "-a", machine.root / "var/lib", data], check=True)
-        subprocess.run(["mount", "--bind", data, machine.root / "var/lib"], check=True)
+        machine.add_data_disk()
         names = " ".join([HOST_NAME, STAGING_HOST_NAME, *PREVIEW_HOST_NAMES.values()])
         machine.write("/etc/hosts", lab.HOSTS + "".join(f"{address} {names}\n" for address in self.addresses))
         machine.write("/root/.ssh/authorized_keys", self._ssh_key)
