@@ -7,16 +7,18 @@ RUNNER = @CONFIGURATION=$(CONFIGURATION) python3 tests/all.py
 OUT = out
 TO = publish
 MACHINES = out/machines
-NUMBERS ?= $(abspath $(MACHINES))/numbers
+PREPARE = tests/machines/prepare.sh $(MACHINES)
+ON_MACHINES = cd tests/machines && PRYVD_MACHINES=$(abspath $(MACHINES)) /usr/bin/python3 run.py $(abspath $(MACHINES))/$@.numbers
 HOST_RUNTIME = $(if $(filter Darwin,$(shell uname -s)),osx,linux)-$(if $(filter aarch64 arm64,$(shell uname -m)),arm64,x64)
 RUNTIME ?= $(HOST_RUNTIME)
 TOOLCHAIN = $(if $(filter $(HOST_RUNTIME),$(RUNTIME)),,$(if $(filter %-arm64,$(RUNTIME)),aarch64,x86_64)-linux-gnu-)
-# The analyzers double the build time, so outside CI they run only in 'make build'.
+# The analyzers double the build time, so they run only in 'make build'. CI keeps the setting of that build for all
+# others, which then need not compile the libraries again.
 WITHOUT_ANALYZERS = $(if $(CI),,-p:RunAnalyzers=false)
 # The compilers run too briefly to gain from instrumented code, and collect garbage less often with a larger first generation.
 COMPILER = DOTNET_TieredPGO=0 DOTNET_gcServer=0 DOTNET_gcConcurrent=0 DOTNET_GCgen0size=10000000 dotnet
 
-.PHONY: build format lint dev dev-parts install publish client docs picture deb rpm dpkg-deb rpmbuild packages packages-test e2e-machines e2e-disks e2e-setup e2e-mesh e2e-systems e2e-copies e2e-story e2e-apps e2e-restore e2e-defaults e2e-kernel reproducible test test-rest test-all sim sim-long e2e observers chaos fuzz bench clean needs
+.PHONY: build format lint dev dev-parts install publish client docs picture deb rpm dpkg-deb rpmbuild packages new-packages old-package packages-test e2e-machines e2e-disks e2e-setup e2e-mesh e2e-systems e2e-copies e2e-story e2e-apps e2e-restore e2e-defaults e2e-kernel reproducible test test-rest test-all soak sim sim-long e2e observers chaos fuzz bench clean needs
 
 .DEFAULT_GOAL := build
 
@@ -97,19 +99,26 @@ dpkg-deb:
 rpmbuild:
 	@command -v $@ >/dev/null || { echo "$@ is missing: 'apt-get install rpm' or 'dnf install rpm-build'" >&2; exit 1; }
 
-# Builds an old and a new version of both packages for the tests below. The old version is a managed build, which
-# saves minutes. MADE=1 reuses existing packages.
-packages:
+# Builds the packages for the tests below. MADE=1 reuses existing packages.
+packages: new-packages old-package
+
+new-packages:
 ifndef MADE
 	sh tests/machines/install.sh
-	rm -rf $(MACHINES)/old $(MACHINES)/new
-	PRYVD_VERSION=0.0.9 $(MAKE) --no-print-directory deb rpm OUT=$(MACHINES)/old MANAGED=1 PUBLISH=-p:PublishReadyToRun=false
+	rm -rf $(MACHINES)/new
 	$(MAKE) --no-print-directory deb rpm OUT=$(MACHINES)/new
 endif
 
-# Checks the contents of the packages. make test-rest also runs this target if it can install the required tools.
-packages-test: packages
-	cd tests/machines && PRYVD_MACHINES=$(abspath $(MACHINES)) /usr/bin/python3 run.py $(NUMBERS) test_packages
+# The same sources with a lower version, as a managed build, which saves minutes.
+old-package:
+ifndef MADE
+	rm -rf $(MACHINES)/old
+	PRYVD_VERSION=0.0.9 $(MAKE) --no-print-directory deb OUT=$(MACHINES)/old MANAGED=1 PUBLISH=-p:PublishReadyToRun=false
+endif
+
+# Checks the contents of the packages.
+packages-test: new-packages
+	$(ON_MACHINES) test_packages
 
 # The main test: the README's installation runs a shop through its bad days, on booted machines. Requires root.
 # make e2e ONLY=story STEPS="deploy reboots"
@@ -117,59 +126,49 @@ packages-test: packages
 # make e2e ONLY=restore tests more cases of 'cluster restore' on the same machines.
 # make e2e ONLY=defaults tests shutdown, NAT and a busy package manager on them.
 # SUITE=trixie, or SUITE=sid ENGINE=docker, gives the machines another system.
-e2e-story e2e-apps e2e-restore e2e-defaults:
-ifndef MADE
-	sh tests/machines/install.sh
-	rm -rf $(MACHINES)/new
-	$(MAKE) --no-print-directory deb OUT=$(MACHINES)/new
-endif
-	bash tests/machines/story/prepare.sh $(MACHINES)
-	$(if $(filter e2e-apps,$@),bash tests/machines/apps/images.sh $(MACHINES)/apps)
-	cd tests/machines && PRYVD_MACHINES=$(abspath $(MACHINES)) /usr/bin/python3 run.py $(NUMBERS) test_$(@:e2e-%=%)$(addprefix .,$(ONLY))
+e2e-story e2e-apps e2e-restore e2e-defaults: new-packages
+	$(PREPARE) bare images released $(if $(filter e2e-apps,$@),apps)
+	$(ON_MACHINES) test_$(@:e2e-%=%)$(addprefix .,$(ONLY))
 
 # Tests a node on Debian's own kernel, in QEMU. Requires root and a free core.
 e2e-kernel: packages
 	command -v qemu-system-x86_64 >/dev/null || apt-get install -y -q --no-install-recommends qemu-system-x86
-	bash tests/machines/machine.sh tree $(abspath $(MACHINES))/trixie trixie
-	bash tests/machines/kernel.sh $(abspath $(MACHINES))/trixie $(abspath $(MACHINES))/kernel
-	cd tests/machines && PRYVD_MACHINES=$(abspath $(MACHINES)) /usr/bin/python3 run.py $(NUMBERS) kernel_suite$(addprefix .,$(ONLY))
+	$(PREPARE) kernel
+	$(ON_MACHINES) kernel_suite$(addprefix .,$(ONLY))
 
 # Tests on booted machines with systemd as PID 1: installation, adding nodes, upgrade, power loss, purge, and the commands in the
 # manual. Requires root and installs its dependencies.
 # make e2e ONLY=machines CLASS=Upgrading
 e2e-machines: packages $(if $(MADE),,build)
-	bash tests/machines/machine.sh tree $(abspath $(MACHINES))/tree
-	bash tests/machines/bare.sh $(abspath $(MACHINES))/tree $(abspath $(MACHINES))/bare
-	cd tests/machines && PRYVD_MACHINES=$(abspath $(MACHINES)) /usr/bin/python3 run.py $(NUMBERS) $(or $(addprefix test_machines.,$(ONLY)),test_machines)
+	$(PREPARE) bare
+	$(ON_MACHINES) $(or $(addprefix test_machines.,$(ONLY)),test_machines)
 
 # Fills the disks of booted machines with service data, logs, backups, temporary files and small files while clients write.
 # Requires root.
 e2e-disks: packages
-	bash tests/machines/machine.sh tree $(abspath $(MACHINES))/tree
-	cd tests/machines && PRYVD_MACHINES=$(abspath $(MACHINES)) /usr/bin/python3 run.py $(NUMBERS) test_disks
+	$(PREPARE) tree
+	$(ON_MACHINES) test_disks
 
 # Sets up clusters over ssh on machines that have only sshd, and operates them from a laptop. Requires root.
 e2e-setup: packages
-	bash tests/machines/machine.sh tree $(abspath $(MACHINES))/tree
-	bash tests/machines/bare.sh $(abspath $(MACHINES))/tree $(abspath $(MACHINES))/bare
-	cd tests/machines && PRYVD_MACHINES=$(abspath $(MACHINES)) /usr/bin/python3 run.py $(NUMBERS) test_setup$(addprefix .,$(ONLY))
+	$(PREPARE) bare
+	$(ON_MACHINES) test_setup$(addprefix .,$(ONLY))
 
 # Runs one story, from the installation to an upgrade, on booted Debian 12, 13 and sid. Requires root.
 # make e2e ONLY=systems CLASS=DebianSid
 e2e-systems: packages
-	for suite in bookworm trixie sid; do bash tests/machines/machine.sh tree $(abspath $(MACHINES))/$$suite $$suite || exit 1; done
-	cd tests/machines && PRYVD_MACHINES=$(abspath $(MACHINES)) /usr/bin/python3 run.py $(NUMBERS) test_systems$(addprefix .,$(ONLY))
+	$(PREPARE) bookworm trixie sid
+	$(ON_MACHINES) test_systems$(addprefix .,$(ONLY))
 
 # Runs the tests of copies and backups with the newest supported restic. Requires root.
 e2e-copies: $(if $(MADE),,build needs)
 	sh tests/machines/install.sh
-	CONFIGURATION=$(CONFIGURATION) bash tests/copies.sh $(abspath $(MACHINES))/sid
+	CONFIGURATION=$(CONFIGURATION) bash tests/copies.sh $(abspath $(MACHINES))
 
 # Tests the private network on booted machines, with podman, ufw, firewalld and real databases. Requires root.
 e2e-mesh: packages
-	bash tests/machines/machine.sh tree $(abspath $(MACHINES))/tree
-	bash tests/machines/networked.sh $(abspath $(MACHINES))/tree $(abspath $(MACHINES))/networked
-	cd tests/machines && PRYVD_MACHINES=$(abspath $(MACHINES)) /usr/bin/python3 run.py $(NUMBERS) test_network$(addprefix .,$(ONLY))
+	$(PREPARE) networked
+	$(ON_MACHINES) test_network$(addprefix .,$(ONLY))
 
 # Checks that the same commit produces identical bytes when built in another directory. This needs one additional build.
 reproducible: deb
@@ -192,11 +191,15 @@ test: build
 test-rest: needs build
 	$(RUNNER) test-rest
 
-# Runs every test that needs no outside archive: all planted bugs, the long tests and the booted machines. Requires root on Debian.
+# Runs every kind of test in its short form, including those on booted machines. Requires root on Debian.
 # Another job starts whenever the CPUs have time to spare. TEST_JOBS limits their number; the default is four per CPU.
 # RESUME=1 skips what passed in the previous run. ONLY="deploy Upgrading" runs only these jobs.
 test-all:
 	$(RUNNER) test-all
+
+# Runs the same tests in their long forms before a release: all planted bugs, more seeds and other Debian releases.
+soak:
+	$(RUNNER) soak
 
 # make sim            simulates $(SEEDS) clusters
 # make sim SEED=42    replays one seed with a readable trace
@@ -245,14 +248,8 @@ bench: $(if $(filter compose,$(firstword $(ARGS))),,publish)
 ifeq ($(firstword $(ARGS)),nomad)
 	python3 tests/Benchmarks/Nomad/compare.py $(wordlist 2,$(words $(ARGS)),$(ARGS))
 else ifeq ($(firstword $(ARGS)),compose)
-ifndef MADE
-	sh tests/machines/install.sh
-	rm -rf $(MACHINES)/new
-	$(MAKE) --no-print-directory deb OUT=$(MACHINES)/new
-endif
-	bash tests/machines/machine.sh tree $(abspath $(MACHINES))/tree
-	bash tests/machines/bare.sh $(abspath $(MACHINES))/tree $(abspath $(MACHINES))/bare
-	bash tests/machines/story/images.sh $(MACHINES)/images
+	$(MAKE) --no-print-directory new-packages
+	$(PREPARE) bare images
 	tests/docker.sh $(abspath out/docker)
 	PRYVD_MACHINES=$(abspath $(MACHINES)) tests/Benchmarks/Compose/compare.py $(wordlist 2,$(words $(ARGS)),$(ARGS))
 else ifeq ($(ARGS),patroni)

@@ -1,88 +1,76 @@
-"""all.py TARGET: runs the tests of the make target test, test-rest or test-all, and continues after failures.
+"""all.py TIER: runs the jobs of test, test-rest, ci, test-all or soak, and continues after failures.
 all.py e2e NAME: runs one suite or test class, and prints its output.
+all.py durations FOLDER: copies the times of the run in FOLDER to tests/EndToEnd/schedule.txt.
 
-Each job writes its output to out/TARGET/JOB.log, or to the folder RESULTS, whose earlier results then count, too. With RESUME=1,
-the jobs that passed in the previous run are not repeated. ONLY="NAME..." selects jobs, such as 'deploy' or 'HttpsTests-Long'.
+Each job writes its output to out/TIER/JOB.log, or to the folder RESULTS, whose earlier results then count, too. With RESUME=1,
+the jobs that passed in the previous run are not repeated. ONLY="NAME..." runs only these jobs, such as 'deploy' or
+'HttpsTests-Long'. The packages are built again for each commit, unless MADE=1.
 """
 
 import os
 import pathlib
 import shutil
 import signal
-import subprocess
 import sys
 import time
 
-from runner import jobs, schedule, suites
+from runner import jobs, schedule, suites, totals
 from runner.job_runner import CPUS, Job, JobRunner, report
+from runner.records import Outcome, Records
 
-LOG_LINES_OF_FAILURE = 30
-
-
-def current_commit() -> str:
-    return schedule.git("describe", "--always", "--dirty")
+# A job that hangs must not use up the time of the whole CI run.
+CI_JOB_TIMEOUT_SECONDS = 30 * 60
 
 
-def short_name(job: Job) -> str:
+def short_name(name: str) -> str:
     """The name without the namespace or module of the class."""
-    return job.name.split(".")[-1] if job.name.startswith(("EndToEnd.", "test_")) else job.name
-
-
-def select(tests: list[Job]) -> list[Job]:
-    names = os.environ.get("ONLY", "").split()
-    known = {short_name(job) for job in tests}
-    if unknown := set(names) - known:
-        sys.exit(f"There is no job {', '.join(sorted(unknown))}. The jobs are: {' '.join(sorted(known))}")
-    return [job for job in tests if not names or short_name(job) in names]
+    return name.split(".")[-1] if name.startswith(("EndToEnd.", "test_")) else name
 
 
 class Run:
-    def __init__(self, results: pathlib.Path) -> None:
-        self._results = results
+    def __init__(self, tier: str, results: pathlib.Path) -> None:
+        self._tier = tier
+        # These variables are removed, because they also have a meaning for the make targets that jobs run.
+        self._only = {short_name(name) for name in os.environ.pop("ONLY", "").split()}
+        self._keeps_packages = bool(os.environ.pop("MADE", ""))
+        os.environ.pop("MAKEFLAGS", None)
+        self.records = Records(results, schedule.git("describe", "--always", "--dirty"))
         max_jobs = int(os.environ.get("TEST_JOBS", 4 * CPUS))
-        self._runner = JobRunner(results, max_jobs, lambda name: self._marker(name).write_text(current_commit()))
+        self._runner = JobRunner(self.records, max_jobs, CI_JOB_TIMEOUT_SECONDS if tier == "ci" else float("inf"))
 
-    def run(self, target: str) -> list[str]:
-        """Returns the names of the jobs that failed or did not run."""
-        if target == "test":
-            return self._test(jobs.quick_jobs())
-        if target == "test-all":
-            return self._run([jobs.BUILD, jobs.INSTALL]) or self._test(list(jobs.all_jobs()))
-        if os.environ.get("PRYVD_REQUIRE_ALL") == "1" and jobs.is_root_on_debian():
-            return self._run([jobs.INSTALL]) or self._test(jobs.packaged_jobs())
-        return self._test(jobs.unpackaged_jobs())
+    def run(self) -> None:
+        """The tests with real daemons can be listed only after the build, so a run has two stages."""
+        setup = jobs.SETUP.get(self._tier, [])
+        checks = jobs.CHECKS if self._tier == "ci" else []
+        self._runner.run(setup + [job for job in checks if not self._only or job.name in self._only])
+        if not self._runner.passed.issuperset(job.name for job in setup):
+            return
 
-    def _test(self, tests: list[Job]) -> list[str]:
-        needed = jobs.with_preparations([job for job in select(tests) if not self._marker(job.name).exists()])
-        if jobs.PACKAGES in needed and self._is_package_current():
-            needed.remove(jobs.PACKAGES)
-            self._runner.passed.add(jobs.PACKAGES.name)
-        return self._run(needed)
+        tests = list(jobs.TIERS[self._tier]())
+        known = {short_name(job.name) for job in setup + checks + jobs.with_preparations(tests)}
+        if unknown := self._only - known:
+            sys.exit(f"There is no job {', '.join(sorted(unknown))}. The jobs are: {' '.join(sorted(known))}")
+        needed = jobs.with_preparations([job for job in jobs.with_preparations(tests) if self._is_wanted(job)])
+        self._runner.passed.update(job.name for job in needed if self._is_current_package(job))
+        self._runner.run([job for job in needed if job.name not in self._runner.passed])
 
-    def _run(self, needed: list[Job]) -> list[str]:
-        not_started = self._runner.run(needed)
-        for name in self._runner.failed:
-            lines = (self._results / f"{name}.log").read_text(errors="replace").splitlines()
-            print(f"\nThe end of {name}.log:", *lines[-LOG_LINES_OF_FAILURE:], sep="\n")
-        return self._runner.failed + [job.name for job in not_started]
+    def _is_wanted(self, job: Job) -> bool:
+        if self._only:
+            return short_name(job.name) in self._only
+        return job not in jobs.PREPARATIONS and not self.records.has_passed(job.name)
 
-    def _marker(self, name: str) -> pathlib.Path:
-        return self._results / f"{name}.passed"
-
-    def _is_package_current(self) -> bool:
-        marker, commit = self._marker(jobs.PACKAGES.name), current_commit()
-        return marker.exists() and marker.read_text() == commit and not commit.endswith("-dirty")
+    def _is_current_package(self, job: Job) -> bool:
+        return job in (jobs.PACKAGES, jobs.OLD_PACKAGE) and (self._keeps_packages or self.records.is_current(job.name))
 
 
-def run_target(target: str) -> int:
-    if target == "test-all":
-        if not jobs.is_root_on_debian():
-            sys.exit("'make test-all' requires root on Debian. 'make test test-rest' runs the tests that work on this machine.")
-        os.environ.update(PRYVD_REQUIRE_ALL="1", SIM_MUTATIONS="1", UseSharedCompilation="true")
-        os.environ.setdefault("SIM_SEEDS", "250")
+def run_tier(tier: str) -> int:
+    if tier in ("test-all", "soak") and not jobs.is_root_on_debian():
+        sys.exit(f"'make {tier}' requires root on Debian. 'make test test-rest' runs the tests that work on this machine.")
+    for name, value in jobs.environment_of(tier).items():
+        os.environ.setdefault(name, value)
 
-    results = pathlib.Path(os.environ.get("RESULTS") or f"out/{target}").resolve()
-    if not os.environ.get("RESULTS") and not os.environ.get("RESUME"):
+    results = pathlib.Path(os.environ.get("RESULTS") or f"out/{tier}").resolve()
+    if not any(map(os.environ.get, ("RESULTS", "RESUME", "ONLY"))):
         shutil.rmtree(results, ignore_errors=True)
     results.mkdir(parents=True, exist_ok=True)
     os.environ["RESULTS"] = str(results)
@@ -91,16 +79,17 @@ def run_target(target: str) -> int:
     for number in (signal.SIGINT, signal.SIGTERM):
         signal.signal(number, signal.default_int_handler)
 
+    command = ".ci/run" if tier == "ci" else f"make {tier}"
     started = time.monotonic()
+    run = Run(tier, results)
     try:
-        unfinished = Run(results).run(target)
+        run.run()
     except KeyboardInterrupt:
-        sys.exit(f"Interrupted. Continue with 'make {target} RESUME=1'.")
+        sys.exit(f"Interrupted. Continue with 'RESUME=1 {command}'.")
     report(f"Finished after {(time.monotonic() - started) / 60:.1f} minutes.")
-    if unfinished:
-        print("These jobs failed or could not start:", *unfinished)
-        print(f"Repeat them with 'make {target} RESUME=1'.", flush=True)
-    return subprocess.call([sys.executable, "tests/runner/totals.py", results, "1" if unfinished else "0"])
+    if any(record.outcome == Outcome.FAILED for record in run.records.latest.values()):
+        print(f"Repeat the failed jobs with 'RESUME=1 {command}', or one of them with 'ONLY=NAME {command}'.")
+    return totals.print_summary(results, run.records.latest)
 
 
 def main() -> int | str:
@@ -108,8 +97,13 @@ def main() -> int | str:
     match sys.argv[1:]:
         case ["e2e", name]:
             os.execvp("bash", ["bash", "-euo", "pipefail", "-c", suites.find(name).script()])
-        case ["test" | "test-rest" | "test-all" as target]:
-            return run_target(target)
+        case ["durations", folder]:
+            records = Records(pathlib.Path(folder), commit="").all
+            passed = {name: record for name, record in records.items() if record.outcome == Outcome.PASSED}
+            schedule.write_durations({short_name(name): record.seconds for name, record in passed.items() if name.startswith("EndToEnd.")})
+            return 0
+        case [tier] if tier in jobs.TIERS:
+            return run_tier(tier)
     return __doc__
 
 

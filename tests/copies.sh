@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# copies.sh SID_TREE: runs the tests of copies and backups with the restic of Debian sid. The other tests use the
+# copies.sh MACHINES: runs the tests of copies and backups with the restic of Debian sid. The other tests use the
 # host's restic. The program is replaced only in a mount namespace. RESTIC names another program. Requires root on Debian.
 set -euo pipefail
 script=$(realpath "$0")
@@ -36,5 +36,5 @@ inside() {
 [ "$1" != inside ] || inside "$2" "$3"
 
 # The restic of sid also runs on a stable release.
-[ -n "${RESTIC:-}" ] || bash tests/machines/machine.sh tree "$1" sid
-exec unshare --mount --net bash "$script" inside "${RESTIC:-$1/usr/bin/restic}" "$(readlink /proc/self/ns/mnt)"
+[ -n "${RESTIC:-}" ] || tests/machines/prepare.sh "$1" sid
+exec unshare --mount --net bash "$script" inside "${RESTIC:-$1/sid/usr/bin/restic}" "$(readlink /proc/self/ns/mnt)"

@@ -1,26 +1,32 @@
 #!/usr/bin/env bash
-# releases.sh FOLDER [VERSION]: builds the last two releases, or only VERSION, from their commits into FOLDER/VERSION, unless they
-# exist. The upgrade tests start from them. Exits with 2 if the clone lacks a commit.
+# releases.sh FOLDER [VERSION]: provides the last two releases, or only VERSION, for the upgrade tests. FOLDER/VERSION has the
+# program and its package. Exits with 2 if the clone lacks the commit of a release that is not in the cache.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-mkdir -p "$1"
-into=$(realpath "$1")
-while read -r version commit; do
-  if [ "$version" != "${2:-$version}" ] || [ -e "$into/$version/pryvd" ]; then
-    continue
-  fi
+
+# The release's own Makefile builds it. Trimming and the native compiler are left out, because they take minutes.
+build() {
+  local version=$1 commit=$2 out=$3
   if ! git cat-file -e "$commit^{commit}" 2>/dev/null; then
     echo "Release $version cannot be built, because this clone lacks commit $commit. Run 'git fetch --unshallow'." >&2
     exit 2
   fi
   sources=$(mktemp -d)
+  trap 'rm -rf "$sources"' EXIT
   git archive "$commit" | tar -x -C "$sources"
-  # Build in a separate directory, so that no file of this tree affects the build.
-  (cd "$sources" && dotnet build src/pryvd --nologo -v quiet -c Release -p:RunAnalyzers=false)
-  rm -rf "$into/$version"
-  cp -r "$sources/src/pryvd/bin/Release/net10.0" "$into/$version"
-  rm -rf "$sources"
-done <<'RELEASES'
-0.6 3dac8157
-0.7 30206804
-RELEASES
+  MAKEFLAGS='' PRYVD_VERSION=$version.0 SOURCE_DATE_EPOCH=$(git log -1 --format=%ct "$commit") \
+    make -C "$sources" deb OUT="$out" MANAGED=1 PUBLISH="-p:RunAnalyzers=false -p:PublishTrimmed=false"
+  ln "$out/publish/pryvd" "$out/pryvd"
+}
+
+if [ "$1" = --build ]; then
+  build "${@:2}"
+  exit
+fi
+
+for release in 0.6:3dac8157 0.7:30206804; do
+  version=${release%:*} commit=${release#*:}
+  if [ "$version" = "${2:-$version}" ]; then
+    tests/cached.sh "$1/$version" "$commit $(declare -f build)" tests/releases.sh --build "$version" "$commit" {}
+  fi
+done

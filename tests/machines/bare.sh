@@ -6,14 +6,11 @@ set -eu
 tree=$1 bare=$2 engine=${3:-}
 offered="restic btrfs-progs rsync podman catatonit runc iptables nftables conntrack wireguard-tools wireguard-go nginx-light lego curl openssl ca-certificates"
 grep -q bookworm "$tree/etc/os-release" || offered="$offered aardvark-dns"
-version="2 $offered"
-[ "$(cat "$bare/.complete" 2>/dev/null)" != "$version" ] || exit 0
 
 inside() { unshare --pid --fork --mount-proc --root "$bare" env DEBIAN_FRONTEND=noninteractive "$@" >&2; }
 
 rm -rf "$bare"
-cp -a "$tree" "$bare"
-rm "$bare/.complete"
+cp -a "$tree/." "$bare"
 echo 'APT::Install-Recommends "false";' >"$bare/etc/apt/apt.conf.d/90small"
 # The tree uses the host's mirror. If that is a snapshot, it also needs the host's setting for old package lists.
 apt-config dump Acquire::Check-Valid-Until >"$bare/etc/apt/apt.conf.d/90mirror"
@@ -56,4 +53,3 @@ for file in "$bare"/var/cache/apt/archives/*.deb; do
 done >Packages
 echo 'deb [trusted=yes] file:/srv/packages ./' >"$bare/etc/apt/sources.list"
 rm -rf "$bare/usr/sbin/policy-rc.d" "$bare"/var/lib/apt/lists/* "$bare"/var/cache/apt/*.bin
-echo "$version" >"$bare/.complete"

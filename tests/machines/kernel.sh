@@ -6,14 +6,12 @@ tree=$1 kernel=$2
 packages="linux-image-cloud-amd64 linux-sysctl-defaults initramfs-tools zstd udev apparmor openssh-server nftables iptables conntrack
   wireguard-tools wireguard-go podman crun aardvark-dns catatonit btrfs-progs systemd-cryptsetup cryptsetup-bin e2fsprogs busybox-static
   needrestart"
-[ "$(cat "$kernel/.complete" 2>/dev/null)" != "$packages" ] || exit 0
 
 inside() { unshare --pid --fork --mount-proc --root "$kernel" env -i PATH=/usr/sbin:/usr/bin DEBIAN_FRONTEND=noninteractive "$@" >&2; }
 put() { install -D -m "$1" /dev/stdin "$kernel$2"; }
 
 rm -rf "$kernel"
 cp -a "$tree/." "$kernel"
-rm "$kernel/.complete"
 printf '#!/bin/sh\nexit 101\n' | put 755 /usr/sbin/policy-rc.d
 # A small initial RAM disk is faster to build and to unpack.
 printf 'MODULES=list\nFSTYPE=ext4\n' | put 644 /etc/initramfs-tools/conf.d/small
@@ -25,4 +23,3 @@ inside apt-get clean
 inside systemctl enable -q podman.socket
 rm -r "$kernel/usr/sbin/policy-rc.d" "$kernel"/var/lib/apt/lists/*
 : >"$kernel/etc/resolv.conf"
-echo "$packages" >"$kernel/.complete"

@@ -1,6 +1,6 @@
 #!/bin/bash
 # Runs a machine with systemd as PID 1 on a Debian tree, in its own network namespace.
-#   machine.sh tree TREE [SUITE]   creates the tree if it is missing, by default of the host's release; takes about a minute
+#   machine.sh tree TREE [SUITE]   creates the tree, by default of the host's release; takes about a minute
 #   machine.sh boot ROOT NS [v2]   boots the files in ROOT in namespace NS; prints the pids of systemd-nspawn and of the machine's PID 1.
 #                                  With v2, the machine has only control groups of version 2, whatever the host has.
 #   machine.sh forget NS           removes the control groups that a stopped machine left on the host
@@ -10,7 +10,6 @@ shift
 
 tree() {
   local tree=$1 suite=$2 mirror
-  [ ! -e "$tree/.complete" ] || [ ! -e "$tree/usr/bin/restic" ] || return 0
   # shellcheck source=/dev/null # provided by the host
   [ -n "$suite" ] || suite=$(. /etc/os-release && echo "${VERSION_CODENAME:-bookworm}")
   mirror=$(cat /etc/apt/sources.list /etc/apt/sources.list.d/debian.sources 2>/dev/null | sed -n 's/^URIs: *\(http[^ ]*\).*/\1/p; s/^deb \(\[[^]]*\] \)\{0,1\}\(http[^ ]*\) .*/\2/p' | head -n1)
@@ -21,7 +20,6 @@ tree() {
   rm -rf "$tree"/var/cache/apt/archives/*.deb
   # These units are useless without a console and Internet access.
   chroot "$tree" systemctl mask -q console-getty.service systemd-logind.service apt-daily.timer apt-daily-upgrade.timer
-  touch "$tree/.complete"
 }
 
 inside() { nsenter -t "$1" -m -u -i -p -n -C -r -w "${@:2}"; }

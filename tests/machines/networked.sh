@@ -5,13 +5,11 @@ set -eu
 tree=$1 networked=$2
 packages="openssh-server podman runc iptables nftables conntrack wireguard-tools wireguard-go ufw firewalld
   postgresql redis-server python3-psycopg2 python3-redis"
-[ "$(cat "$networked/.complete" 2>/dev/null)" != "$packages" ] || exit 0
 
 inside() { chroot "$networked" env DEBIAN_FRONTEND=noninteractive LC_ALL=C "$@" >&2; }
 
 rm -rf "$networked"
 cp -a "$tree/." "$networked"
-rm "$networked/.complete"
 echo force-unsafe-io >"$networked/etc/dpkg/dpkg.cfg.d/fast"
 printf '#!/bin/sh\nexit 101\n' >"$networked/usr/sbin/policy-rc.d"
 chmod 755 "$networked/usr/sbin/policy-rc.d"
@@ -25,4 +23,3 @@ inside systemctl disable -q firewalld postgresql redis-server
 inside systemctl mask -q podman-auto-update.service podman-restart.service
 inside systemctl enable -q podman.socket
 rm "$networked/usr/sbin/policy-rc.d"
-echo "$packages" >"$networked/.complete"

@@ -1,14 +1,10 @@
 """The base class of the tests on booted machines."""
 
-import os
 import time
 import unittest
 
 import lab
 from components import Component
-
-# With fewer than two CPUs for each of three machines, starts and syncs wait for a CPU.
-IS_HOST_BUSY = len(os.sched_getaffinity(0)) < 6
 
 
 def seconds_since(start):

@@ -1,4 +1,4 @@
-"""run.py FOLDER MODULE...: runs the tests and writes their counts to FOLDER for tests/totals.py. MODULE may end in .Class.test.
+"""run.py REPORT MODULE...: runs the tests and writes their results to REPORT for tests/runner. MODULE may end in .Class.test.
 run.py --list: prints all classes. The line of a class that measures time ends in the word 'timed'."""
 
 import io
@@ -26,7 +26,12 @@ def run(tests):
     said = io.StringIO()
     result = unittest.TextTestRunner(stream=said, verbosity=2).run(unittest.TestSuite(tests))
     print(said.getvalue(), flush=True)
-    return result.testsRun, len(result.skipped), [[test.id(), trace[-1000:]] for test, trace in result.failures + result.errors]
+    # After a failed setUpClass, the tests have not run.
+    found = {test.id(): {"outcome": "passed" if result.testsRun else "skipped"} for test in tests}
+    for outcome, items in (("skipped", result.skipped), ("failed", result.failures + result.errors)):
+        found |= {getattr(test, "test_case", test).id(): {"outcome": outcome, "message": text[-1000:]} for test, text in items}
+    steps = [step for test in tests for step in getattr(test, "step_results", [])]
+    return [{"name": name, **fields} for name, fields in found.items()] + steps
 
 
 def list_classes():
@@ -40,17 +45,15 @@ def list_classes():
 def main():
     if sys.argv[1] == "--list":
         return list_classes()
-    folder, names = pathlib.Path(sys.argv[1]), sys.argv[2:]
+    report, names = pathlib.Path(sys.argv[1]), sys.argv[2:]
     beside, alone = classes_of(names)
     with multiprocessing.Pool(2) as pool:
         done = pool.map(run, beside, chunksize=1)
     done += [run(tests) for tests in alone]
-    failures = [failure for _, _, failed in done for failure in failed]
-    skipped = sum(skips for _, skips, _ in done)
-    numbers = {"passed": sum(count for count, _, _ in done) - len(failures) - skipped, "failed": len(failures), "skipped": skipped, "failures": failures}
-    folder.mkdir(parents=True, exist_ok=True)
-    (folder / f"{names[0]}.numbers").write_text(json.dumps(numbers))
-    return 1 if failures else 0
+    results = [result for of_class in done for result in of_class]
+    report.parent.mkdir(parents=True, exist_ok=True)
+    report.write_text(json.dumps(results, indent=2))
+    return 1 if any(result["outcome"] == "failed" for result in results) else 0
 
 
 if __name__ == "__main__":

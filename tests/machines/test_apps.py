@@ -2,37 +2,30 @@
 
 No setting of pryvd is changed, and both users write throughout. story/exceptions.py lists what differs from a real installation.
 STEPS="pulled_plug reboots" runs only these steps after the first day. With "upgrade", both start on the previous release.
+TIME_LIMITS=1 also checks how long a failover takes and how much it loses.
 """
 
 import concurrent.futures
 import contextlib
 import dataclasses
 import datetime
-import os
 import re
 import time
 from collections.abc import Callable
 
 import lab
 from apps.site import APPS, Outcome, Site
-from on_machines import IS_HOST_BUSY, OnMachines
+from scenario import CHECKS_TIME_LIMITS, Scenario
 from story import manual
 from story.stage import REPOSITORY, save_journals, timestamp, until
 
 # The reboots complete the upgrade: until then, the guards of the previous release start the containers.
 STEPS = ["upgrade", "reboots", "restart", "pulled_plug", "pulled_plug", "pulled_plug", "drain", "broken_update", "deleted_issue", "drill",
          "loss_of_all_machines"]
-SHORT_STEPS = ["restart", "pulled_plug"]
-
-LINE = "  standby: continuous\n"
-LINES_OF_PREVIOUS_RELEASE = "  home: standby\n  standby: 10s\n"
 
 # All times are in seconds.
-# The targets are 10 s and 1 s.
-FAILOVER = 15 if IS_HOST_BUSY else 10
-LOST_AT_FAILOVER = 2 if IS_HOST_BUSY else 1
-# After a failover, the third machine loads the images and copies the data. On shared CPUs, that slows the application's own start.
-START_SLOWDOWN = 2 if IS_HOST_BUSY else 1
+FAILOVER = 10
+LOST_AT_FAILOVER = 1
 LOST_WITH_ALL_MACHINES = 300
 # How much earlier than requested a restore may end without asking.
 RESTORE_TOLERANCE = 60
@@ -49,29 +42,27 @@ class Allowed:
     outage: float = float("inf")
 
 
-class Apps(OnMachines):
-    MEASURES = True
+class Apps(Scenario):
+    SUITE = "apps"
+    PREREQUISITES = {"pulled_plug": "restart"}
 
     def test_real_applications_survive_their_bad_days(self) -> None:
-        self.steps = os.environ.get("STEPS", "").split() or (SHORT_STEPS if os.environ.get("CI") else STEPS)
-        self.assertLessEqual(set(self.steps), set(STEPS), "STEPS names an unknown step")
+        self.choose_steps(STEPS)
         with contextlib.ExitStack() as cleanup:
             self.site = Site(cleanup)
             self.laptop = self.site.laptop
             self.unplugged: list[str] = []
             self.own_start = dict.fromkeys(APPS, 0.0)
-            self.start_delays: list[float] = []
             self.release = "1"
             try:
-                violations = [text for name in ["first_day", *self.steps] for text in self.play(getattr(self, name))]
-                violations += [f"containers started {delay:.1f} s after a pulled plug" for delay in self.start_delays if delay > FAILOVER]
-                self.assertFalse(violations, "\n".join(violations))
+                self.play_steps(self.play)
             except Exception:
                 self.save_evidence()
                 raise
 
     def play(self, step: Callable[[], Allowed]) -> list[str]:
         self.started = time.time()
+        self.start_delays: list[float] = []
         allowed = step()
         found = [line for machine in self.site.machines if machine.is_on for line in machine.fatal_lines("pryvd*")]
         for app, outcome in self.site.finish_step(self.started).items():
@@ -79,13 +70,15 @@ class Apps(OnMachines):
             self.measured(f"{step.__name__}, {app}", f"{time.time() - self.started:.0f} s, longest outage {outcome.outage:.1f} s, "
                           f"{len(outcome.lost)} writes of {lost_for:.1f} s lost, {len(outcome.broken)} rows without their file")
             if step.__name__ == "restart":
-                self.own_start[app] = outcome.outage * START_SLOWDOWN
+                self.own_start[app] = outcome.outage
             found += [f"{app}: {text}" for text in self.violations_of(app, allowed, outcome)]
-        return [f"{step.__name__}: {text}" for text in found]
+        if CHECKS_TIME_LIMITS:
+            found += [f"the containers started after {delay:.1f} s" for delay in self.start_delays if delay > FAILOVER]
+        return found
 
     def violations_of(self, app: str, allowed: Allowed, outcome: Outcome) -> list[str]:
         found = []
-        if outcome.outage > allowed.outage + self.own_start[app]:
+        if CHECKS_TIME_LIMITS and outcome.outage > allowed.outage + self.own_start[app]:
             found.append(f"writes failed for {outcome.outage:.1f} s, and {allowed.outage + self.own_start[app]:.1f} s are allowed")
         start, end = allowed.lost_between
         if lost := [write for write in outcome.lost if write.answered < start or write.sent > end]:
@@ -101,8 +94,6 @@ class Apps(OnMachines):
     def first_day(self) -> Allowed:
         if "upgrade" in self.steps:
             self.laptop.install("released")
-            for app in APPS:
-                self.site.edit(app, LINE, LINES_OF_PREVIOUS_RELEASE)
         self.laptop.pryvd(*manual.CREATE, "--yes")
         self.laptop.pryvd(*manual.ENABLE_HTTPS, *self.site.authority_options, "--yes")
         for app in APPS:
@@ -114,11 +105,10 @@ class Apps(OnMachines):
         return Allowed()
 
     def upgrade(self) -> Allowed:
-        """Installs this release, and then moves both projects with their data to a continuous standby."""
+        """Installs this release, which takes over the continuous standbys of the previous one."""
         self.laptop.install("new")
         self.laptop.pryvd(*manual.UPGRADE, "--yes")
         for app in APPS:
-            self.site.edit(app, LINES_OF_PREVIOUS_RELEASE, LINE)
             self.apply(app)
         self.wait_for_standbys()
         return Allowed()
@@ -131,9 +121,10 @@ class Apps(OnMachines):
 
     def pulled_plug(self) -> Allowed:
         """Switches off the next machine, beginning with one that has files, and switches it on when both users write again."""
-        if IS_HOST_BUSY:
+        if CHECKS_TIME_LIMITS:
             # The first backup compresses all images, which takes the CPUs from the syncs on the other machines too.
             self.wait_for_backups()
+        confirmed = time.time()
         self.wait_for_standbys()
         homes = [self.site.instance(app)["node"] for app in APPS]
         machine = min(self.site.machines, key=lambda item: (self.unplugged.count(item.name), -homes.count(item.name)))
@@ -149,7 +140,9 @@ class Apps(OnMachines):
         self.site.provider.power_on(machine)
         if homes[APPS.index("gitea")] == machine.name:
             self.recover_lost_attachments()
-        return Allowed(lost_between=(self.started - LOST_AT_FAILOVER, unplugged), broken=("gitea",), outage=FAILOVER)
+        # On any host, the writes that the standby had confirmed are safe, and the reported interval covers all lost writes.
+        safe_until = self.started - LOST_AT_FAILOVER if CHECKS_TIME_LIMITS else confirmed
+        return Allowed(lost_between=(safe_until, unplugged), broken=("gitea",), outage=FAILOVER)
 
     def reboots(self) -> Allowed:
         self.wait_for_standbys()

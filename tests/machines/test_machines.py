@@ -1,7 +1,9 @@
 """Booted machines: G1, G2, M1, M3, M13, R1, R8, H2, H4. Each test gets its own machines with a minimal Debian and systemd."""
 
+import pathlib
 import re
 import subprocess
+import tempfile
 import time
 import unittest
 
@@ -120,7 +122,10 @@ class Installing(OnMachines):
 
     def test_R8_the_rpm_is_installed_upgraded_and_removed_on_a_machine_that_runs(self):
         machine = self.machines(1)[0]
-        machine.rpm("--nodeps", "-i", lab.package("old", "rpm"))
+        # Only the package's scripts are tested here, so the old package has the same program.
+        with tempfile.TemporaryDirectory() as folder:
+            subprocess.run(["env", "PRYVD_VERSION=0.0.9", lab.REPO / "packaging/rpm/build.sh", lab.OUT / "new/publish/pryvd", folder], check=True)
+            machine.rpm("--nodeps", "-i", *pathlib.Path(folder).glob("*-0.0.9-*.rpm"))
         self.assertTrue(machine.is_active(), "installed and started")
         self.assertEqual("enabled", machine.run("systemctl", "is-enabled", "pryvd").stdout.strip())
         machine.pryvd("init")
@@ -133,7 +138,7 @@ class Installing(OnMachines):
         self.assertNotEqual(daemon, machine.pid(), "an upgrade restarts the daemon")
         self.assertEqual(guard, machine.pid("pryvd-guard"), "an upgrade does not restart the guard")
         self.assertEqual(before, running(machine), "an upgrade does not restart instances")
-        self.assertNotIn("0.0.9", machine.pryvd("--version").stdout)
+        self.assertNotIn("0.0.9", machine.rpm("-q", "pryvd"))
         self.assertEqual("log_level: warning\n", machine.read("/etc/pryvd/pryvd.yaml"))
 
         machine.rpm("-e", "pryvd")

@@ -3,7 +3,7 @@
 The operator types the commands of the tutorial and the guides on a laptop (story/manual.py).
 story/exceptions.py lists what differs from a real installation.
 STEPS="deploy reboots" runs only these steps after the first day, and TRANSCRIPT=1 prints each command with its output
-and saves the logs.
+and saves the logs. TIME_LIMITS=1 also checks how long each outage lasts.
 With "upgrade", the shop starts on the previous release with a standby, and the steps from "reboots" on need "replicas" first.
 """
 
@@ -18,7 +18,8 @@ import time
 from collections.abc import Callable
 
 import lab
-from on_machines import IS_HOST_BUSY, OnMachines, seconds_since
+from on_machines import seconds_since
+from scenario import CHECKS_TIME_LIMITS, Scenario
 from story import manual
 from story.customer import INTERVAL, longest_outage
 from story.previews import Previews
@@ -29,9 +30,6 @@ from story.team import Team
 STEPS = ["upgrade", "network_outage", "replicas", "failing_orders", "rehearsal", "network_outage", "reboots", "staging", "key_rotation",
          "dropped_table", "failing_daemons", "overload", "deploy_with_previews", "pulled_plug", "pulled_plug", "pulled_plug", "replacement",
          "loss_of_all_machines"]
-# CI has no time for the rehearsal, the failing daemons, the overload, the previews and every machine's plug.
-SHORT_STEPS = ["upgrade", "network_outage", "replicas", "deploy", "failing_orders", "network_outage", "reboots", "staging",
-               "key_rotation", "dropped_table", "pulled_plug", "replacement", "loss_of_all_machines"]
 
 # All times are in seconds.
 NETWORK_OUTAGE = 12
@@ -41,12 +39,12 @@ OVERLOAD = 90
 ARCHIVE_DELAY = 60
 # The time from the first order that a bad version fails until its rollback starts.
 BAD_VERSION = 30
-# The time in which the shop's five containers must stop and start on a busy host.
+# The time in which the shop's five containers must stop and start.
 RESTART = 30
 # The time in which a follower and the project must take over from a lost machine.
 FAILOVER = 15
 # The longest outage during planned work, and the time for which requests may fail in all of it.
-PLANNED_OUTAGE, PLANNED_FAILURES = (10, 5) if IS_HOST_BUSY else (3, 1)
+PLANNED_OUTAGE, PLANNED_FAILURES = 3, 1
 # The time from the end of 'cluster restore' until the shop serves again.
 REBUILD = 45
 
@@ -63,12 +61,12 @@ class Allowed:
     lost_between: tuple[float, float] = (0, 0)
 
 
-class Story(OnMachines):
-    MEASURES = True
+class Story(Scenario):
+    SUITE = "story"
+    PREREQUISITES = {"replicas": "upgrade", "replacement": "pulled_plug"}
 
     def test_the_shop_survives_its_bad_days(self) -> None:
-        self.steps = os.environ.get("STEPS", "").split() or (SHORT_STEPS if os.environ.get("CI") else STEPS)
-        self.assertLessEqual(set(self.steps), set(STEPS + SHORT_STEPS), "STEPS names an unknown step")
+        self.choose_steps(STEPS, others=("deploy",))
         with contextlib.ExitStack() as cleanup:
             self.stage = Stage(cleanup)
             self.laptop = self.stage.laptop
@@ -76,8 +74,7 @@ class Story(OnMachines):
             self.unplugged: list[str] = []
             self.running_previews: Previews | None = None
             try:
-                violations = [text for name in ["first_day", *self.steps] for text in self.play(getattr(self, name))]
-                self.assertFalse(violations, "\n".join(violations))
+                self.play_steps(self.play)
             except Exception:
                 self.stage.save_evidence()
                 raise
@@ -85,7 +82,6 @@ class Story(OnMachines):
                 self.stage.save_evidence()
 
     def play(self, step: Callable[[], Allowed]) -> list[str]:
-        """Runs a step and returns the harm that was not allowed. Such harm does not keep later steps from running."""
         start = time.monotonic()
         allowed = step()
         outcome = self.stage.finish_step()
@@ -93,7 +89,7 @@ class Story(OnMachines):
         self.measured(step.__name__, f"{seconds_since(start):.0f} s, {len(outcome.orders)} requests, {len(outcome.failed)} failed, "
                                      f"longest outage {longest_outage(outcome.orders):.1f} s, {len(outcome.lost)} orders lost")
         crashes = [line for machine in self.stage.machines if machine.is_on for line in machine.fatal_lines("pryvd*")]
-        return [f"{step.__name__}: {text}" for text in violations_of(allowed, outcome) + crashes]
+        return violations_of(allowed, outcome) + crashes
 
     def first_day(self) -> Allowed:
         if "upgrade" in self.steps:
@@ -162,7 +158,8 @@ class Story(OnMachines):
         web.write_text(good)
         first_failure = min(order.sent for order in self.stage.customer.orders() if "no_such_table" in order.error)
         rollback = max(self.laptop.json("component", "history", "shop")["versions"], key=lambda version: version["version"])
-        self.assertLess(timestamp(rollback["time"]) - first_failure, BAD_VERSION)
+        if CHECKS_TIME_LIMITS:
+            self.assertLess(timestamp(rollback["time"]) - first_failure, BAD_VERSION)
         return Allowed(failures_for=BAD_VERSION)
 
     def rehearsal(self) -> Allowed:
@@ -227,8 +224,7 @@ class Story(OnMachines):
     def overload(self) -> Allowed:
         """Another project keeps all CPUs of every machine busy, and fills its memory again and again."""
         if not MEMORY_GROUPS.exists():
-            print("The overload is skipped, because its memory limit needs a host with control groups of version 1.", flush=True)
-            return Allowed()
+            self.skipTest("The memory limit needs a host with control groups of version 1.")
         self.stage.wait_for_followers()
         started, since = self.database_start(), time.time()
         hog = shutil.copytree(lab.HERE / "story/hog", self.laptop.home / "hog")
@@ -331,9 +327,11 @@ class Story(OnMachines):
 
 def violations_of(allowed: Allowed, outcome: Outcome) -> list[str]:
     found = []
-    if (downtime := len(outcome.failed) * INTERVAL) > allowed.failures_for:
+    downtime = len(outcome.failed) * INTERVAL
+    # A step that may fail no request at all must achieve that on any host.
+    if downtime > allowed.failures_for and (CHECKS_TIME_LIMITS or not allowed.failures_for):
         found.append(f"requests failed for {downtime} s, and {allowed.failures_for:.0f} s are allowed; the first: {outcome.failed[0]}")
-    if (outage := longest_outage(outcome.orders)) > allowed.outage:
+    if CHECKS_TIME_LIMITS and (outage := longest_outage(outcome.orders)) > allowed.outage:
         found.append(f"no order was confirmed for {outage:.1f} s, and {allowed.outage:.0f} s are allowed")
     start, end = allowed.lost_between
     if lost := [order for order in outcome.lost if order.answered < start or order.sent > end]:

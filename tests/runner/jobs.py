@@ -1,6 +1,9 @@
-"""The jobs of 'make test', 'make test-rest' and 'make test-all'."""
+"""The jobs of each tier of tests. docs/contributing/hacking.md describes the tiers."""
 
+import dataclasses
 import os
+import random
+import re
 import shutil
 import subprocess
 from collections.abc import Iterable, Iterator
@@ -37,42 +40,63 @@ SMOKE_TESTS = "EndToEnd.StoryTests"
 # Its machines and containers need more than one CPU.
 STORY = "test_story.Story"
 APPS = "test_apps.Apps"
-# The names and filters of the jobs that plant bugs.
-SHORT_MUTATIONS = {"mutations": "Length!=Long"}
-LONG_MUTATIONS = {"mutations-Long": "Length=Long"}
-
-BUILD = Job("build", "make build BUILD=-p:RunAnalyzers=false")
-# Only this job installs packages on the host, because two runs of apt would block each other.
-INSTALL = Job("install", "make needs; sh tests/machines/install.sh; sh tests/install-https.sh; tests/docker.sh out/docker")
-# Without the sync, the first log flushes of the tests would wait for these files.
-PACKAGES = Job("packages", "make packages; sync")
-MACHINES = Job(
-    "machine-trees",
-    """machines=$PWD/out/machines
-    bash tests/machines/machine.sh tree "$machines/tree"
-    bash tests/machines/bare.sh "$machines/tree" "$machines/bare"
-    """,
-)
-STORY_FILES = Job(
-    "story-files",
-    "bash tests/machines/story/prepare.sh out/machines; install -D out/machines/released/publish/pryvd out/releases/0.7/pryvd",
-    after=(MACHINES.name,),
-)
-RELEASES = Job("releases", "tests/releases.sh out/releases", after=(STORY_FILES.name,))
-MORE_MACHINES = Job(
-    "other-trees",
-    """machines=$PWD/out/machines
-    for suite in bookworm trixie sid; do bash tests/machines/machine.sh tree "$machines/$suite" $suite; done
-    bash tests/machines/networked.sh "$machines/tree" "$machines/networked"
-    """,
-    after=(MACHINES.name,),
-)
-APP_IMAGES = Job("app-images", "bash tests/machines/apps/images.sh out/machines/apps")
-PREPARATIONS = (PACKAGES, MACHINES, STORY_FILES, RELEASES, MORE_MACHINES, APP_IMAGES)
+OTHER_DISTRIBUTIONS = ("test_systems.Debian13", "test_systems.DebianSid")
+CI_STORY_STEPS = "upgrade replicas deploy dropped_table pulled_plug replacement loss_of_all_machines"
+# The sum of the durations of the groups with real daemons in CI.
+CI_DAEMON_SECONDS = 600
+# The steps that have time limits.
+TIMED_STEPS = {STORY: "failing_orders network_outage reboots dropped_table pulled_plug replacement loss_of_all_machines", APPS: "pulled_plug"}
+PLANTING = dotnet.classes("Each_bug_can_be_planted")
+ALL_MUTATIONS = "Category=Mutation"
 
 
 def is_root_on_debian() -> bool:
     return os.geteuid() == 0 and shutil.which("apt-get") is not None
+
+
+def preparation(name: str, contents: str, skip_reason: str = "") -> Job:
+    return Job(name, f"tests/machines/prepare.sh out/machines {contents}", skip_reason=skip_reason)
+
+
+BUILD = Job("build", "make build BUILD=-p:RunAnalyzers=false")
+# A warning does not stop this build, so that one run shows all warnings and all failing tests. The job 'analyzers' fails instead.
+# Files that had a warning are touched, because the compiler reports nothing about a project that is up to date.
+ANALYZED_BUILD = Job(
+    "build",
+    """mkdir -p out; touch out/warnings.txt
+    sed -nE 's|^[^/]*(/[^(]+)[(].*|\\1|p' out/warnings.txt | xargs -r -d '\\n' touch -c
+    make build BUILD="-p:TreatWarningsAsErrors=false '-flp:warningsonly;logfile=out/warnings.txt'"
+    """,
+)
+# Only this job installs packages on the host, because two runs of apt would block each other.
+INSTALL = Job("install", "make needs; sh tests/machines/install.sh; sh tests/install-https.sh; tests/docker.sh out/docker" if is_root_on_debian() else "make needs")
+# These jobs must pass before any test starts.
+SETUP = {"ci": [INSTALL, ANALYZED_BUILD], "test-all": [INSTALL, BUILD], "soak": [INSTALL, BUILD]}
+CHECKS = [
+    Job("lint", "make lint", after=(INSTALL.name,)),
+    Job("analyzers", "! grep warning out/warnings.txt", after=(BUILD.name,)),
+    Job("docs", f"make docs PRYVD=src/pryvd/bin/{dotnet.CONFIGURATION}/net10.0/pryvd", after=(BUILD.name,)),
+]
+
+# The native compiler runs beside the unit tests. Without the sync, the first log flushes of later tests would wait for its files.
+PACKAGES = Job("packages", "make new-packages; sync", Mode.BACKGROUND)
+OLD_PACKAGE = Job("old-package", "make old-package", after=(PACKAGES.name,))
+MACHINES = preparation("machine-trees", "bare images")
+RELEASE = preparation("release", "released", "" if schedule.git("cat-file", "-t", PREVIOUS_RELEASE) else f"this clone lacks commit {PREVIOUS_RELEASE}")
+RELEASES = Job("releases", "tests/releases.sh out/releases", after=(RELEASE.name,))
+MORE_MACHINES = preparation("other-trees", "bookworm networked")
+DISTRIBUTIONS = preparation("distributions", "trixie sid")
+APP_IMAGES = preparation("app-images", "apps", "" if shutil.which("micromamba") else "micromamba is missing, which fetches Gitea")
+PREPARATIONS = (PACKAGES, OLD_PACKAGE, MACHINES, RELEASE, RELEASES, MORE_MACHINES, DISTRIBUTIONS, APP_IMAGES)
+
+
+def environment_of(tier: str) -> dict[str, str]:
+    """The defaults of the variables that choose the length and the seeds of tests."""
+    seed = str(schedule.commit_seed())
+    common = {"PRYVD_REQUIRE_ALL": "1", "UseSharedCompilation": "true", "SIM_FIRST": seed, "CHAOS_SEED": seed}
+    short = {**common, "SIM_SEEDS": "250", "SIM_MUTATIONS": "1", "SIM_MUTANT": seed, "CHAOS_MINUTES": "2", "DAEMON_OUTAGE": "90"}
+    long = {**common, "SIM_SEEDS": "5000", "SIM_MUTATIONS": "1", "CHAOS_MINUTES": "20", "FUZZ_SECONDS": "60", "STANDBY_SEEDS": str(ALL_STANDBY_FAULTS)}
+    return {"ci": short, "test-all": short, "soak": long}.get(tier, {})
 
 
 def test_job(name: str, project: str, test_filter: str, mode: Mode = Mode.SHARED, limit: Limit | None = None) -> Job:
@@ -82,25 +106,32 @@ def test_job(name: str, project: str, test_filter: str, mode: Mode = Mode.SHARED
 def quick_jobs() -> list[Job]:
     """The smoke test mostly waits, so the tests that only compute run beside it."""
     projects = [test_job(project, project, QUICK, limit=UNIT_TESTS) for project in UNIT_PROJECTS]
-    return [test_job("smoke", "EndToEnd", dotnet.classes(SMOKE_TESTS)), test_job("Simulation", "Simulation", QUICK), *projects]
+    return [test_job("smoke", "EndToEnd", dotnet.classes(SMOKE_TESTS)), test_job("Simulation", "Simulation", f"({QUICK})|{PLANTING}"), *projects]
 
 
-def slow_jobs(planted_bugs: dict[str, str], *builds: Job) -> Iterator[Job]:
+def slow_jobs(planted_bugs: str, *builds: Job) -> Iterator[Job]:
     """The planted bugs copy the build output, so they wait for the builds that change it."""
     slow = "Length=Slow|Category=Fuzz"
     if os.environ.get("PRYVD_REQUIRE_ALL") == "1" or (os.geteuid() == 0 and shutil.which("podman") and shutil.which("runc")):
         slow += "|Category=Containers"
     else:
-        print("ContainerDriverTests are skipped: they require root, podman and runc (make needs).")
+        yield Job("containers", "", skip_reason="it requires root, podman and runc (make needs)")
     for project in UNIT_PROJECTS:
         yield test_job(f"{project}-Slow", project, f"{ORDINARY}&({slow})", Mode.ALONE)
 
     # The planted bugs get a compiler server of their own, which inherits their low priority.
-    for name, test_filter in planted_bugs.items():
-        mutations = dotnet.test("Simulation", f"Category=Mutation&{test_filter}", name)
-        command = f"SharedCompilationId=mutations {mutations} -- xUnit.ParallelizeTestCollections=false"
-        yield Job(name, command, Mode.BACKGROUND, tuple(job.name for job in builds))
-    yield test_job("Simulation-Slow", "Simulation", f"{ORDINARY}&Category!=Mutation&({slow})", Mode.BACKGROUND)
+    mutations = dotnet.test("Simulation", planted_bugs, "mutations")
+    command = f"SharedCompilationId=mutations {mutations} -- xUnit.ParallelizeTestCollections=false"
+    yield Job("mutations", command, Mode.BACKGROUND, tuple(job.name for job in builds))
+    simulations = test_job("Simulation-Slow", "Simulation", f"{ORDINARY}&Category!=Mutation&({slow})", Mode.BACKGROUND)
+    yield dataclasses.replace(simulations, after=tuple(job.name for job in builds))
+
+
+def mutation_of_commit() -> str:
+    """A filter for one of the tests that plant bugs. SIM_MUTANT then selects one of its bugs."""
+    files = sorted(schedule.ROOT.glob("tests/Simulation/Mutations/*.cs"))
+    tests = [f"{file.stem}.{name}" for file in files for name in re.findall(r"\[MutationFact\].*?void (\w+)", file.read_text(), re.S)]
+    return "FullyQualifiedName=Simulation.Mutations." + random.Random(schedule.commit_seed()).choice(tests)
 
 
 def daemon_jobs(groups: Iterable[schedule.Group], limit: Limit | None = None) -> Iterator[Job]:
@@ -109,51 +140,53 @@ def daemon_jobs(groups: Iterable[schedule.Group], limit: Limit | None = None) ->
         command = dotnet.in_own_network(dotnet.test("EndToEnd", group.filter, group.name))
         after = [PACKAGES.name]
         if "Upgrade" in group.name:
-            after.append(RELEASES.name if group.name.endswith(".UpgradeTests-Long") else STORY_FILES.name)
+            after.append(RELEASES.name if group.name.endswith(".UpgradeTests-Long") else RELEASE.name)
         yield Job(group.name, f"{PACKAGED}; {command}", group.mode, tuple(after), limit)
 
 
-def machine_job(name: str, mode: Mode, *after: Job) -> Job:
-    command = f'cd tests/machines; /usr/bin/python3 run.py "$RESULTS" {name}'
+def machine_job(test: str, mode: Mode, *after: Job, name: str = "", variables: str = "") -> Job:
+    name = name or test
+    command = f'cd tests/machines; {variables} /usr/bin/python3 run.py "$RESULTS/{name}.numbers" {test}'
     return Job(name, command, mode, tuple(job.name for job in (PACKAGES, *after)), BOOTED_MACHINES)
 
 
 def unpackaged_jobs() -> list[Job]:
-    """The rest of the tests on a machine that cannot build packages and boot machines."""
-    return [*slow_jobs(SHORT_MUTATIONS | LONG_MUTATIONS), test_job("EndToEnd", "EndToEnd", f"{ORDINARY}&FullyQualifiedName!~{SMOKE_TESTS}", Mode.ALONE)]
+    """The tests after 'make test' that need no packages and no booted machines."""
+    return [*slow_jobs(ALL_MUTATIONS), test_job("EndToEnd", "EndToEnd", f"{ORDINARY}&FullyQualifiedName!~{SMOKE_TESTS}", Mode.ALONE)]
 
 
-def packaged_jobs() -> list[Job]:
-    """The rest of the tests in CI. TEST_SECONDS limits the groups with real daemons, and TEST_MACHINES the booted machines."""
-    groups = schedule.list_groups(dotnet.assembly("EndToEnd"))
-    if budget := os.environ.get("TEST_SECONDS"):
-        groups = schedule.select(groups, int(budget))
-    machines = [f"test_machines.{name}" for name in os.environ.get("TEST_MACHINES", "").split()] or ["test_machines"]
-    jobs = [
-        *daemon_jobs(groups, Limit("groups with real daemons", 2)),
-        machine_job("test_story", Mode.ALONE, STORY_FILES),
-        machine_job("test_packages", Mode.ALONE),
-        *(machine_job(name, Mode.ALONE, MACHINES) for name in machines),
-        *slow_jobs(SHORT_MUTATIONS, PACKAGES),
-    ]
-    if shutil.which("micromamba"):
-        jobs.append(machine_job(APPS, Mode.ALONE, STORY_FILES, APP_IMAGES))
-    else:
-        print("Gitea and WordPress are skipped, because micromamba is missing. It fetches Gitea.")
-    if schedule.git("cat-file", "-t", PREVIOUS_RELEASE):
-        return jobs
-    print(f"The story and the upgrade tests are skipped, because this clone lacks commit {PREVIOUS_RELEASE}.")
-    return [job for job in jobs if {STORY_FILES.name, RELEASES.name}.isdisjoint(job.after)]
-
-
-def all_jobs() -> Iterator[Job]:
+def ci_jobs() -> Iterator[Job]:
     yield from quick_jobs()
+    yield Job("runner", "cd tests; python3 -m unittest runner.test_runner")
+    if not is_root_on_debian():
+        yield from unpackaged_jobs()
+        return
+    yield from slow_jobs(mutation_of_commit(), PACKAGES)
+    groups = schedule.select(schedule.list_groups(dotnet.assembly("EndToEnd")), int(os.environ.get("TEST_SECONDS", CI_DAEMON_SECONDS)))
+    yield from daemon_jobs(groups, Limit("groups with real daemons", 3))
+    yield machine_job("test_packages", Mode.SHARED)
+    yield machine_job("test_machines.Installing", Mode.SHARED, MACHINES)
+    yield machine_job(STORY, Mode.ALONE, MACHINES, RELEASE, variables=f'STEPS="${{STEPS:-{CI_STORY_STEPS}}}"')
+
+
+def machine_jobs(is_soak: bool) -> Iterator[Job]:
     listing = subprocess.check_output(["/usr/bin/python3", "run.py", "--list"], cwd="tests/machines", text=True)
-    for name, *marks in map(str.split, listing.splitlines()):
-        if name == APPS:
-            yield machine_job(name, Mode.ALONE, STORY_FILES, APP_IMAGES)
-        else:
-            yield machine_job(name, Mode.ALONE if name == STORY else schedule.mode_of(marks), STORY_FILES, MORE_MACHINES)
+    for test, *marks in map(str.split, listing.splitlines()):
+        if test in TIMED_STEPS:
+            needs = (MACHINES, APP_IMAGES) if test == APPS else (MACHINES,)
+            yield machine_job(test, Mode.ALONE, RELEASE, *needs)
+            yield machine_job(test, Mode.EXCLUSIVE, *needs, name=f"{test}-Speed", variables=f'TIME_LIMITS=1 STEPS="{TIMED_STEPS[test]}"')
+        elif test not in OTHER_DISTRIBUTIONS:
+            yield machine_job(test, schedule.mode_of(marks), OLD_PACKAGE, MACHINES, RELEASE, MORE_MACHINES)
+        elif is_soak:
+            yield machine_job(test, schedule.mode_of(marks), OLD_PACKAGE, DISTRIBUTIONS)
+
+
+def all_jobs(is_soak: bool = False) -> Iterator[Job]:
+    yield from quick_jobs()
+    yield from machine_jobs(is_soak)
+    no_archive = "" if os.environ.get("PRYV_CORE") else "PRYV_CORE does not name an archive of Pryv.io"
+    yield Job("pryv", f"{PACKAGED}\n{SUITES['pryv'].script('pryv')}", Mode.ALONE, (PACKAGES.name,), skip_reason=no_archive)
     for name, mode in (("deploy", Mode.ALONE), ("docker", Mode.SHARED), ("observers", Mode.ALONE)):
         yield Job(name, f"{PACKAGED}\n{SUITES[name].script(name)}", mode, (PACKAGES.name,))
     yield Job("postgres", POSTGRES, Mode.ALONE, (PACKAGES.name,))
@@ -165,20 +198,25 @@ def all_jobs() -> Iterator[Job]:
         yield Job(f"postgres-{name}", f"{POSTGRES} {steps}", Mode.ALONE, (PACKAGES.name,))
     on_docker = f'tests/docker.sh out/docker; PATH="$PWD/out/docker:$PATH" ENGINE=docker {POSTGRES}'
     yield Job("postgres-user", f"{on_docker} create_with_own_user cut_primary", Mode.ALONE, (PACKAGES.name,))
+    days = 365 if is_soak else 40
     for name in ("years", "crowd"):
-        yield Job(name, f'export PRYVD="$PWD/out/machines/new/publish/pryvd"\n{SUITES[name].script()}', Mode.ALONE, (PACKAGES.name,))
-    yield Job("copies", f"{PACKAGED}; make e2e-copies MADE=1", after=(PACKAGES.name, MORE_MACHINES.name))
+        yield Job(name, f'export ARGS="--days {days}" PRYVD="$PWD/out/machines/new/publish/pryvd"\n{SUITES[name].script()}', Mode.ALONE, (PACKAGES.name,))
+    if is_soak:
+        yield Job("copies", f"{PACKAGED}; make e2e-copies MADE=1", after=(PACKAGES.name, DISTRIBUTIONS.name))
 
     groups = schedule.list_groups(dotnet.assembly("EndToEnd"))
     for job in sorted(daemon_jobs(groups), key=lambda job: job.name != STANDBY_FAULTS):
         seeds = f"export STANDBY_SEEDS=${{STANDBY_SEEDS:-{ALL_STANDBY_FAULTS}}}; " if job.name == STANDBY_FAULTS else ""
         yield Job(job.name, seeds + job.command, job.mode, job.after)
-    yield from slow_jobs(SHORT_MUTATIONS | LONG_MUTATIONS, PACKAGES)
+    yield from slow_jobs(ALL_MUTATIONS, PACKAGES)
 
 
 def with_preparations(jobs: list[Job]) -> list[Job]:
     """Adds the jobs that build what these jobs need."""
-    for preparation in reversed(PREPARATIONS):
-        if any(preparation.name in job.after for job in jobs):
-            jobs = [preparation, *jobs]
+    for needed in reversed(PREPARATIONS):
+        if needed not in jobs and any(needed.name in job.after for job in jobs):
+            jobs = [needed, *jobs]
     return jobs
+
+
+TIERS = {"test": quick_jobs, "test-rest": unpackaged_jobs, "ci": ci_jobs, "test-all": all_jobs, "soak": lambda: all_jobs(is_soak=True)}

@@ -1,7 +1,8 @@
 """Groups the tests with real daemons, and selects those that CI runs.
 
 Groups are taken in this order until their durations add up to the time budget:
-1. a fixed set: an upgrade from the previous release, a database failover, and the tests of the native program
+1. a fixed set: an upgrade from the previous release, its commands, random faults, a database failover, and the tests of the
+   native program
 2. classes whose own file changed, with their long tests
 3. classes that cover a changed folder, according to EndToEnd/schedule.txt
 Within 2 and 3 the shortest groups come first.
@@ -20,6 +21,7 @@ from dataclasses import dataclass
 from .job_runner import Mode
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
+TABLE = ROOT / "tests/EndToEnd/schedule.txt"
 RECENT_SECONDS = 12 * 3600
 DEFAULT_SECONDS = 90
 LONG_SECONDS = 300
@@ -45,13 +47,20 @@ class Group:
 
 
 UPGRADE = Group("Upgrade", "FullyQualifiedName~UpgradeTests.M13_an_upgrade_loses_no_write&DisplayName~0.7", 100)
-FIXED = ("EndToEnd.Components.ReplicaTests", "EndToEnd.PackagedProgramTests")
+FIXED = ("EndToEnd.Components.ReplicaTests", "EndToEnd.PackagedProgramTests", "EndToEnd.Faults.ChaosTests",
+         "EndToEnd.Components.CommandUpgradeTests-Long")
 
 
 def git(*arguments):
     """Returns the output, or an empty string if the command fails, for example outside a repository."""
     result = subprocess.run(["git", *arguments], cwd=ROOT, capture_output=True, text=True, check=False)
     return result.stdout.strip() if result.returncode == 0 else ""
+
+
+def commit_seed() -> int:
+    """A number that changes with each commit to the simulated code. Other commits keep it, so that they cannot hide a failure."""
+    trees = git("rev-parse", "HEAD:src/Pryv.Consensus", "HEAD:src/pryvd/Core").split()
+    return int(os.environ.get("TEST_SEED") or 1 + sum(int(tree[:6], 16) for tree in trees))
 
 
 def changed_files():
@@ -78,13 +87,22 @@ def mode_of(words: list[str]) -> Mode:
 
 def read_table():
     table = {}
-    for line in (ROOT / "tests/EndToEnd/schedule.txt").read_text().splitlines():
+    for line in TABLE.read_text().splitlines():
         if not line or line.startswith("#"):
             continue
         name, seconds, *names = line.split()
         folders = tuple(path for folder in names if folder not in MODES for path in find_folders(folder))
         table[name] = (int(seconds), folders, mode_of(names))
     return table
+
+
+def write_durations(durations: dict[str, int]) -> None:
+    lines = TABLE.read_text().splitlines()
+    rows = {name: rest for name, *rest in (line.split() for line in lines if line and not line.startswith("#"))}
+    for name, seconds in durations.items():
+        rows[name] = [str(seconds), *rows.get(name, [])[1:]]
+    table = [f"{name:29} {seconds:>3}  {' '.join(words)}".rstrip() for name, (seconds, *words) in sorted(rows.items())]
+    TABLE.write_text("\n".join([line for line in lines if line.startswith("#")] + table) + "\n")
 
 
 def list_classes(assembly, condition):

@@ -64,7 +64,7 @@ SUITES = {
     "standby": Suite(classes("StandbyFaultTests", *([] if SEED else ["Components.StandbyTests"])), setup=seeds("STANDBY", 0, 500)),
     "trees": Suite(unit_tests=classes("ChangingTreeTests", "TreeCopyTests"), setup=seeds("TREE", 1, 200)),
     "update": Suite(classes("UpdateUnderLoadTests")),
-    "upgrade": Suite(classes("Components.UpgradeTests"), setup=f"tests/releases.sh out/releases; {seeds('UPGRADE', 1, 1)}"),
+    "upgrade": Suite(classes("Components.UpgradeTests", "CommandUpgradeTests"), setup=f"tests/releases.sh out/releases; {seeds('UPGRADE', 1, 1)}"),
     "users": Suite(classes("UserMoveTests")),
     "years": Suite(setup="tests/years/run.py years ${ARGS:-}; tests/years/run.py outage"),
     "crowd": Suite(setup=f'{DOCKER}; tests/years/run.py projects; PATH="$PRYVD_DOCKER:$PATH" ENGINE=docker tests/years/run.py projects'),

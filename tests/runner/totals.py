@@ -1,38 +1,62 @@
-"""totals.py FOLDER FAILED: prints the failures, the slowest tests and a line of totals for all test results in FOLDER."""
-import datetime, glob, html, json, os, re, sys
-passed = failed = skipped = 0
-slow, runs, failures = [], [], []
-for path in sorted(glob.glob(sys.argv[1] + "/**/*.trx", recursive=True)):
-    report = open(path, encoding="utf-8-sig").read()
-    for result in re.findall(r'<UnitTestResult [^>]*outcome="Failed".*?</UnitTestResult>', report, re.S):
-        why = re.search(r"<Message>(.*?)</Message>", result, re.S)
-        failures.append(html.unescape(re.search(r'testName="([^"]*)"', result).group(1)))
-        print("FAILED", failures[-1])
-        print("      ", html.unescape(why.group(1))[:1000].replace("\n", "\n       ") if why else "(no message)")
-    for result in re.findall(r"<UnitTestResult [^>]*>", report):
-        name, took = (re.search(rf'\b{what}="([^"]*)"', result) for what in ("testName", "duration"))
-        if took:
-            hours, minutes, seconds = took.group(1).split(":")
-            slow.append((int(hours) * 3600 + int(minutes) * 60 + float(seconds), html.unescape(name.group(1))))
-    start, finish = (datetime.datetime.fromisoformat(re.search(rf'<Times [^>]*{what}="([^"]*)"', report).group(1)[:19]) for what in ("start", "finish"))
-    runs.append(((finish - start).total_seconds(), "all of " + os.path.basename(path)[:-4]))
-    counters = re.search(r"<Counters ([^>]*)/>", report).group(1)
-    number = lambda name: int(re.search(rf'\b{name}="(\d+)"', counters).group(1))
-    passed += number("passed")
-    failed += number("failed") + number("error") + number("timeout") + number("aborted")
-    skipped += number("total") - number("executed")
-for path in glob.glob(sys.argv[1] + "/*.numbers"):
-    numbers = json.load(open(path))
-    for name, why in numbers["failures"]:
-        failures.append(name)
-        print("FAILED", name + "\n       " + why.replace("\n", "\n       "))
-    passed, failed, skipped = passed + numbers["passed"], failed + numbers["failed"], skipped + numbers["skipped"]
-for seconds, name in sorted(runs, reverse=True)[:10] + sorted(slow, reverse=True)[:10]:
-    print(f"{seconds:7.1f} s  {name[:150]}")
-# The names are repeated, because CI keeps only the end of a long log.
-for name in failures:
-    print("FAILED", name[:150])
-if sys.argv[2] == "1" and failed == 0:
-    failed = 1  # A crashed test host reports no failures.
-print(f"{passed} passed, {failed} failed, {skipped} skipped")
-sys.exit(1 if failed or not passed else 0)
+"""The summary of a run: the slowest jobs and tests, the failures and a line of totals."""
+
+import dataclasses
+import json
+import pathlib
+import textwrap
+from collections.abc import Iterator
+from xml.etree import ElementTree
+
+from .records import Outcome, Record, reports_of
+
+TRX_OUTCOMES = {"Passed": Outcome.PASSED, "NotExecuted": Outcome.SKIPPED}
+MAX_LISTED = 15
+
+
+@dataclasses.dataclass(frozen=True)
+class Result:
+    name: str
+    outcome: Outcome
+    seconds: float = 0
+    message: str = ""
+
+
+def read_report(path: pathlib.Path) -> Iterator[Result]:
+    if path.suffix == ".numbers":
+        for item in json.loads(path.read_text()):
+            yield Result(item["name"], Outcome(item["outcome"]), item.get("seconds", 0), item.get("message", ""))
+        return
+    for item in ElementTree.parse(path).iterfind("{*}Results/{*}UnitTestResult"):
+        hours, minutes, seconds = map(float, item.get("duration", "0:0:0").split(":"))
+        outcome = TRX_OUTCOMES.get(item.attrib["outcome"], Outcome.FAILED)
+        yield Result(item.attrib["testName"], outcome, hours * 3600 + minutes * 60 + seconds, item.findtext(".//{*}Message", ""))
+
+
+def results_of(folder: pathlib.Path, job: str, record: Record) -> list[Result]:
+    """A job that was skipped, or that failed without a failed test, counts as one test. A crashed test host reports no failure."""
+    reports = reports_of(folder, job)
+    results = [result for path in reports for result in read_report(path)]
+    if reports and not results:
+        return [Result(job, Outcome.FAILED, message="The job ran no test.")]
+    if record.outcome != Outcome.PASSED and all(result.outcome != record.outcome for result in results):
+        results.append(Result(job, record.outcome, message=f"See {job}.log."))
+    return results
+
+
+def print_summary(folder: pathlib.Path, records: dict[str, Record]) -> int:
+    """Returns the exit code of the run."""
+    results = [result for job, record in records.items() for result in results_of(folder, job, record)]
+    passed, failed, skipped = ([result for result in results if result.outcome == outcome] for outcome in Outcome)
+    print("  time    CPU  job")
+    for job, record in sorted(records.items(), key=lambda item: -item[1].seconds)[:MAX_LISTED]:
+        print(f"{record.seconds:4} s {record.cpu_seconds:4} s  {job}")
+    print("  time  test")
+    for result in sorted(results, key=lambda result: -result.seconds)[:MAX_LISTED]:
+        print(f"{result.seconds:4.0f} s  {result.name[:150]}")
+    for result in failed:
+        print("FAILED", result.name, "\n" + textwrap.indent(result.message[:1000], "       "))
+    # The names are repeated, because CI keeps only the end of a long log.
+    for result in failed:
+        print("FAILED", result.name[:150])
+    print(f"{len(passed)} passed, {len(failed)} failed, {len(skipped)} skipped")
+    return 1 if failed else 0

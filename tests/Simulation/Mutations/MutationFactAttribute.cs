@@ -3,22 +3,21 @@ using System.Globalization;
 namespace Simulation.Mutations;
 
 /// <summary>
-/// Marks a test that builds the product, which is skipped by default. SIM_MUTATIONS=1 runs all bugs; SIM_MUTATIONS=2/3 runs the
-/// second of three shards.
+/// Marks a test that builds the product, which runs only with SIM_MUTATIONS=1. SIM_MUTANT=N limits each test to its Nth bug.
 /// </summary>
 public sealed class MutationFactAttribute : FactAttribute
 {
-    private static readonly int[] _requested =
-    [
-        .. (Environment.GetEnvironmentVariable("SIM_MUTATIONS") ?? "")
-            .Split('/', StringSplitOptions.RemoveEmptyEntries)
-            .Select(number => int.Parse(number, CultureInfo.InvariantCulture)),
-    ];
+    public MutationFactAttribute()
+    {
+        if (string.IsNullOrEmpty(Environment.GetEnvironmentVariable("SIM_MUTATIONS")))
+        {
+            Skip = "it builds a copy of the sources for each planted bug: set SIM_MUTATIONS=1";
+        }
+    }
 
-    public MutationFactAttribute() =>
-        Skip = _requested.Length > 0 ? null : "it builds a copy of the sources for each planted bug: set SIM_MUTATIONS=1";
-
-    /// <summary>Returns the mutants that SIM_MUTATIONS selects.</summary>
+    /// <summary>Returns the mutants that SIM_MUTANT selects. The number wraps around, so that a seed can be used.</summary>
     public static IEnumerable<Mutant> Selected(IReadOnlyList<Mutant> all) =>
-        _requested is [var shard, var shards] ? all.Where((_, number) => number % shards == shard % shards) : all;
+        int.TryParse(Environment.GetEnvironmentVariable("SIM_MUTANT"), CultureInfo.InvariantCulture, out var number)
+            ? [all[number % all.Count]]
+            : all;
 }

@@ -3,7 +3,6 @@
 # images are made from the packages of Debian 12 and conda-forge.
 # Like the published images, they start as root, prepare their volume, and then drop to the service's user.
 set -euo pipefail
-! cmp -s "$0" "$1/.complete" || exit 0
 command -v micromamba >/dev/null || { echo "micromamba is missing. It fetches Gitea, which Debian 12 does not have." >&2; exit 2; }
 mkdir -p "$1/debs/partial"
 out=$(realpath "$1")
@@ -98,5 +97,3 @@ rm -f /run/apache2.pid
 exec apache2 -DFOREGROUND
 END
 finish wordpress
-
-cp "$0" "$out/.complete"

@@ -4,8 +4,6 @@
 set -euo pipefail
 out=$(realpath -m "$1")
 postgres=$(dirname "$0")/../../postgres
-sources=("$0" "$postgres"/{image,docker-entrypoint}.sh)
-! cmp -s <(cat "${sources[@]}") "$out/.complete" || exit 0
 mkdir -p "$out"
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
@@ -47,4 +45,3 @@ mkdir "$root/data"
 
 bash "$postgres/image.sh" "$(dirname "$(find /usr/lib/postgresql -name initdb | sort | tail -n 1)")" "$out/postgres.tar"
 for name in python redis; do tar -cf "$out/$name.tar" -C "$work/$name" .; done
-cat "${sources[@]}" >"$out/.complete"

@@ -235,9 +235,18 @@ public sealed class Recorder : IAsyncDisposable
             PageSize = 10_000,
             Mode = new ReadMode(),
         };
-        var vars = (await node.Vars.ListVarsAsync(request, deadline: DateTime.UtcNow + Until.DefaultTimeout)).Vars.ToDictionary(
-            v => v.Key
-        );
+        var vars = new Dictionary<string, Var>(StringComparer.Ordinal);
+        do
+        {
+            var page = await node.Vars.ListVarsAsync(request, deadline: DateTime.UtcNow + Until.DefaultTimeout);
+            foreach (var item in page.Vars)
+            {
+                vars.Add(item.Key, item);
+            }
+
+            request.PageToken = page.NextPageToken;
+        } while (request.PageToken.Length > 0);
+
         foreach (var key in History.Select(s => s.Key).Distinct())
         {
             var var = vars.GetValueOrDefault(KeyOf(key));

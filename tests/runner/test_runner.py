@@ -1,0 +1,59 @@
+"""The runner decides whether CI passes, so it must not lose a failure. Run 'python3 -m unittest runner.test_runner' in tests."""
+
+import contextlib
+import io
+import os
+import pathlib
+import subprocess
+import tempfile
+import unittest
+
+from . import totals
+from .job_runner import Job, JobRunner, Mode
+from .records import Records
+from .schedule import ROOT
+
+
+class RunnerTests(unittest.TestCase):
+    def setUp(self) -> None:
+        folder = tempfile.TemporaryDirectory()
+        self.addCleanup(folder.cleanup)
+        self.folder = pathlib.Path(folder.name)
+
+    def run_jobs(self, *jobs: Job, timeout_seconds: float = 120) -> tuple[int, str]:
+        """Returns the exit code and the last line."""
+        self.records = Records(self.folder, "abc")
+        with contextlib.redirect_stdout(io.StringIO()) as output:
+            JobRunner(self.records, 4, timeout_seconds).run(list(jobs))
+            code = totals.print_summary(self.folder, self.records.latest)
+        return code, output.getvalue().splitlines()[-1]
+
+    def reporting(self, outcome: str, code: int) -> Job:
+        return Job("a", f"""echo '[{{"name": "x", "outcome": "{outcome}"}}]' >{self.folder}/a.numbers; exit {code}""")
+
+    def test_a_crash_fails_the_run_and_jobs_that_cannot_run_are_skipped(self) -> None:
+        jobs = [Job("c", "true", after=("b",)), Job("b", "true", after=("a",)), Job("d", "true", skip_reason="a tool is missing")]
+        self.assertEqual((1, "1 passed, 1 failed, 3 skipped"), self.run_jobs(self.reporting("passed", 1), *jobs))
+
+    def test_a_repeated_job_replaces_its_result_and_counts_as_a_retry(self) -> None:
+        self.assertEqual((1, "0 passed, 1 failed, 0 skipped"), self.run_jobs(self.reporting("failed", 1)))
+        self.assertEqual((0, "1 passed, 0 failed, 0 skipped"), self.run_jobs(self.reporting("passed", 0)))
+        self.assertEqual(1, self.records.all["a"].retries)
+
+    def test_a_job_that_hangs_fails(self) -> None:
+        self.assertEqual((1, "0 passed, 1 failed, 0 skipped"), self.run_jobs(Job("a", "exec sleep infinity"), timeout_seconds=1))
+
+    def test_an_exclusive_job_waits_for_background_jobs(self) -> None:
+        exclusive = Job("a", f"test -e {self.folder}/done", Mode.EXCLUSIVE)
+        self.assertEqual(0, self.run_jobs(exclusive, Job("b", f"sleep 2; touch {self.folder}/done", Mode.BACKGROUND))[0])
+
+    def test_the_cache_builds_again_only_for_another_key_or_after_a_failure(self) -> None:
+        def build(key: str, content: str, code: int = 0) -> str:
+            command = [ROOT / "tests/cached.sh", self.folder / "link", key, "sh", "-ec", f'mkdir "$0"; printf {content} >"$0/file"; exit {code}', "{}"]
+            self.assertEqual(code, subprocess.call(command, env={**os.environ, "TEST_CACHE": str(self.folder / "cache")}))
+            return (self.folder / "link/file").read_text()
+
+        self.assertEqual("first", build("one", "first"))
+        self.assertEqual("first", build("one", "second"))
+        self.assertEqual("first", build("two", "broken", code=1))
+        self.assertEqual("third", build("two", "third"))
