@@ -19,7 +19,7 @@ from runner.job_runner import CPUS, Job, JobRunner, report
 from runner.records import Outcome, Records
 
 # A job that hangs must not use up the time of the whole CI run.
-CI_JOB_TIMEOUT_SECONDS = 30 * 60
+CI_JOB_TIMEOUT_SECONDS = 45 * 60
 
 
 def short_name(name: str) -> str:

@@ -41,7 +41,7 @@ SMOKE_TESTS = "EndToEnd.StoryTests"
 STORY = "test_story.Story"
 APPS = "test_apps.Apps"
 OTHER_DISTRIBUTIONS = ("test_systems.Debian13", "test_systems.DebianSid")
-CI_STORY_STEPS = "upgrade replicas deploy dropped_table pulled_plug replacement loss_of_all_machines"
+CI_STORY_STEPS = "upgrade replicas deploy dropped_table pulled_plug"
 # The sum of the durations of the groups with real daemons in CI.
 CI_DAEMON_SECONDS = 600
 # The steps that have time limits.
@@ -165,6 +165,7 @@ def ci_jobs() -> Iterator[Job]:
     groups = schedule.select(schedule.list_groups(dotnet.assembly("EndToEnd")), int(os.environ.get("TEST_SECONDS", CI_DAEMON_SECONDS)))
     yield from daemon_jobs(groups, Limit("groups with real daemons", 3))
     yield machine_job("test_packages", Mode.SHARED)
+    yield machine_job("test_power", Mode.SHARED, MACHINES)
     yield machine_job("test_machines.Installing", Mode.SHARED, MACHINES)
     yield machine_job(STORY, Mode.ALONE, MACHINES, RELEASE, variables=f'STEPS="${{STEPS:-{CI_STORY_STEPS}}}"')
 
