@@ -124,14 +124,26 @@ public sealed class ProjectOutputTests
     {
         using var folder = new TemporaryFolder();
         var inner = Directory.CreateDirectory(folder.In("app")).FullName;
-        Assert.Equal(ExitCode.WrongUsage, Assert.Throws<CliException>(() => ComposeFolder.FindFiles(inner, _ => null)).ExitCode);
+        Assert.Equal(ExitCode.WrongUsage, Assert.Throws<CliException>(() => FindFiles(inner, _ => null)).ExitCode);
 
         File.WriteAllText(folder.In("docker-compose.yml"), "");
-        Assert.Equal(["../docker-compose.yml"], ComposeFolder.FindFiles(inner, _ => null));
+        Assert.Equal(["../docker-compose.yml"], FindFiles(inner, _ => null));
 
         File.WriteAllText(folder.In("compose.yaml"), "");
-        Assert.Equal(["compose.yaml"], ComposeFolder.FindFiles(folder.In(""), _ => null));
-        Assert.Equal(["a.yaml", "b.yaml"], ComposeFolder.FindFiles(inner, _ => "a.yaml:b.yaml"));
+        Assert.Equal(["compose.yaml"], FindFiles(folder.In(""), _ => null));
+        Assert.Equal(["a.yaml", "b.yaml"], FindFiles(inner, name => name == "COMPOSE_FILE" ? "a.yaml:b.yaml" : null));
+
+        File.WriteAllText(folder.In("compose.override.yaml"), "");
+        Assert.Equal(["compose.yaml", "compose.override.yaml"], FindFiles(folder.In(""), _ => null));
+        Assert.Equal(["compose.yaml"], FindFiles(folder.In(""), _ => null, "compose.yaml"));
+
+        File.WriteAllText(folder.In(".env"), "COMPOSE_PATH_SEPARATOR=,\nCOMPOSE_FILE=a.yaml,b.yaml");
+        Assert.Equal(["a.yaml", "b.yaml"], FindFiles(folder.In(""), _ => null));
+
+        static IReadOnlyList<string> FindFiles(string current, Func<string, string?> variable, params string[] named) =>
+            new ComposeSelection { Files = named }
+                .Resolve(current, variable)
+                .Files;
     }
 
     [Fact]

@@ -2,8 +2,10 @@ using System.Security.Cryptography;
 using Pryv.V1;
 using Pryvd.Agent.Images;
 using Pryvd.Cli.Parsing;
+using Pryvd.Model.Schema;
 using Pryvd.Specs;
 using Pryvd.Specs.Compose;
+using Pryvd.Specs.Yaml;
 
 namespace Pryvd.Cli.Client;
 
@@ -38,7 +40,8 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
         bool isPulled,
         bool isBuilt,
         bool needsYes = false,
-        bool isVerbose = true
+        bool isVerbose = true,
+        ComposeSelection? selection = null
     )
     {
         var sources = new List<(string Path, string Yaml)>();
@@ -47,32 +50,35 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
             sources.Add((path, await Text(call, path)));
         }
 
-        if (sources.Where(file => ComposeFile.IsComposeFile(file.Yaml)).ToList() is not [var first, .. var others] composed)
+        if (!sources.Exists(file => ComposeFile.IsComposeFile(file.Yaml)))
         {
-            return await FromSources(call, sources, new ImageResolver(call) { IsPulled = isPulled });
+            return await FromSources(call, sources, new ImageResolver(call) { IsPulled = _ => isPulled });
         }
+
+        // An override file need not have services.
+        var composed = sources.FindAll(file => !ComponentsIn(file.Yaml).Any());
+        var (first, others) = (composed[0], composed[1..]);
 
         var (project, secrets) = await ProjectFile.ImportedAsync(
             call,
             first.Path,
             first.Yaml,
             running: null,
+            selection,
             [.. others.Select(file => file.Path)]
         );
+        ProjectFile.PrintNotes(call, project);
+        var main = selection?.InFolder(first.Path) ?? first.Path;
         await using var images = new ImageResolver(call)
         {
-            IsPulled = isPulled,
+            IsPulled = image => project.Details.Any(service => service.Image == image && service.IsPulled(isPulled)),
             Builds = isBuilt ? project.Builds : [],
             NeedsYes = needsYes,
             IsVerbose = isVerbose,
             IsChange = secrets.Values.Count > 0 || secrets.Project is { Existing.Versions: [] },
-            BuildFolder = ResolvePath(first.Path, "."),
+            BuildFolder = ResolvePath(main, "."),
         };
-        var loaded = await FromSources(
-            call,
-            [.. sources.Except(composed), ($"{first.Path} as a component", project.Yaml)],
-            images
-        );
+        var loaded = await FromSources(call, [.. sources.Except(composed), ($"{main} as a component", project.Yaml)], images);
         loaded.Files[^1].FromCompose = true;
         return loaded with { Secrets = secrets };
     }
@@ -146,11 +152,18 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
         await call.Read(options => call.Daemon.Components.PlanComponentsAsync(request, options));
         foreach (var (file, image) in images)
         {
-            file.Artifacts[image] = await resolver.ResolveAsync(image);
+            file.Artifacts[image] = await resolver.ResolveAsync(image, [.. ComponentsIn(file.Yaml).Select(call.Qualify)]);
         }
     }
 
-    private static Task<string> Text(Call call, string path) =>
+    private static IEnumerable<string> ComponentsIn(string yaml) =>
+        YamlTreeReader
+            .Read("", yaml, hasAliases: true)
+            .Documents.OfType<YamlMap>()
+            .Select(document => document.Text("component"))
+            .Where(name => name.Length > 0);
+
+    public static Task<string> Text(Call call, string path) =>
         path == "-"
             ? BoundedText.FromStream(call.Terminal.In, "standard input", MaxBytes, call.Stop)
             : BoundedText.FromFile(path, MaxBytes, call.Stop);

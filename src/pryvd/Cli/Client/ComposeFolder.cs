@@ -62,32 +62,6 @@ internal static class ComposeFolder
         string In(string path) => Path.GetFullPath(path, folder);
     }
 
-    /// <summary>Returns the files that compose would use in a folder: those of COMPOSE_FILE, or the nearest default one.</summary>
-    /// <exception cref="CliException">There is no compose file.</exception>
-    public static string[] FindFiles(string folder, Func<string, string?> variable)
-    {
-        if (variable("COMPOSE_FILE") is { Length: > 0 } named)
-        {
-            return named.Split(Path.PathSeparator, StringSplitOptions.RemoveEmptyEntries);
-        }
-
-        for (var above = new DirectoryInfo(folder); above is not null; above = above.Parent)
-        {
-            if (
-                ProjectDocument.DefaultFileNames.Select(name => Path.Combine(above.FullName, name)).FirstOrDefault(File.Exists) is
-                { } found
-            )
-            {
-                return [Path.GetRelativePath(folder, found)];
-            }
-        }
-
-        throw CliException.Usage(
-            $"There is no compose.yaml or docker-compose.yml in {folder} or above it.",
-            "run the command in the project's folder, or name the file: 'pryvd up FILE'"
-        );
-    }
-
     /// <summary>Lists the files in a folder recursively. Unreadable folders are treated as empty.</summary>
     private static IReadOnlyList<string> FilesIn(string path, string folder)
     {

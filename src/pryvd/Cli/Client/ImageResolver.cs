@@ -20,8 +20,8 @@ internal sealed class ImageResolver(Call call) : IAsyncDisposable
     private Task<string>? _architecture;
     private LocalBuilds? _built;
 
-    /// <summary>Whether to check the registries for newer images.</summary>
-    public bool IsPulled { get; init; }
+    /// <summary>Whether to ask the registry for a newer image of a name.</summary>
+    public Func<string, bool> IsPulled { get; init; } = _ => false;
 
     /// <summary>The images to build, each after those that it depends on.</summary>
     public IReadOnlyList<ServiceBuild> Builds { get; init; } = [];
@@ -42,7 +42,8 @@ internal sealed class ImageResolver(Call call) : IAsyncDisposable
     private bool HasOwnEngine =>
         call.Daemon.Host is not null || _engineVariables.Any(name => !string.IsNullOrEmpty(call.Terminal.Environment(name)));
 
-    public async Task<ArtifactContent> ResolveAsync(string name)
+    /// <param name="components">The components that keep the image which they run under this name.</param>
+    public async Task<ArtifactContent> ResolveAsync(string name, IReadOnlyList<string> components)
     {
         if (_built is null && Builds.Count > 0)
         {
@@ -52,11 +53,18 @@ internal sealed class ImageResolver(Call call) : IAsyncDisposable
         }
 
         var built = _built?.Find(name);
-        var key = built?.Id ?? name;
+        var key = built?.Id ?? string.Join(' ', components.Prepend(name));
         if (!_resolved.TryGetValue(key, out var content))
         {
             content = built is null
-                ? await FindAsync(name)
+                ? await FindAsync(
+                    new TakeImageRequest
+                    {
+                        Name = name,
+                        Pull = IsPulled(name),
+                        Components = { components },
+                    }
+                )
                 : await new ImageUpload(call, RequireEngine(name)) { NeedsYes = NeedsYes }.SendAsync(built);
             _resolved[key] = content;
         }
@@ -78,24 +86,35 @@ internal sealed class ImageResolver(Call call) : IAsyncDisposable
     /// to may have an older image with that name. An image that this machine pulled from a registry is used only as a last
     /// resort, so that the deployed version does not depend on who deploys it.
     /// </summary>
-    private async Task<ArtifactContent> FindAsync(string name)
+    private async Task<ArtifactContent> FindAsync(TakeImageRequest request)
     {
-        var engine = HasOwnEngine ? LocalEngine.Find(call) : null;
-        var local = engine is null ? null : await engine.InspectAsync(name);
-        if (engine is null || local is null)
+        if (!HasOwnEngine || LocalEngine.Find(call) is not { } engine)
         {
-            return await TakeFromNodeAsync(name);
+            return await TakeFromNodeAsync(request);
         }
 
-        if (await engine.IsFromRegistryAsync(local))
+        var local = await engine.InspectAsync(request.Name);
+        if (local is null || await engine.IsFromRegistryAsync(local))
         {
             try
             {
-                return await TakeFromNodeAsync(name);
+                return await TakeFromNodeAsync(request);
             }
             catch (RpcException failure) when (failure.StatusCode == StatusCode.ResourceExhausted)
             {
-                Report.Note(call.Terminal, $"the node could not get {name}, so the image on this machine is used.");
+                // This machine may have a login that the node lacks. If it has none, the node's error is the true reason.
+                var architecture = await ArchitectureAsync();
+                if (request.Pull || local?.Architecture != architecture)
+                {
+                    local = await engine.PullAsync(request.Name, architecture);
+                }
+
+                if (local is null)
+                {
+                    throw;
+                }
+
+                Report.Note(call.Terminal, $"the node could not get {request.Name}, so the image on this machine is used.");
             }
         }
 
@@ -109,15 +128,12 @@ internal sealed class ImageResolver(Call call) : IAsyncDisposable
     private async Task<string> ReadArchitectureAsync() =>
         (await call.Read(options => call.Daemon.Artifacts.FindImageAsync(new FindImageRequest(), options))).Architecture;
 
-    private async Task<ArtifactContent> TakeFromNodeAsync(string name)
+    private async Task<ArtifactContent> TakeFromNodeAsync(TakeImageRequest request)
     {
-        var found = await call.Once(
-            options => call.Daemon.Artifacts.TakeImageAsync(new TakeImageRequest { Name = name, Pull = IsPulled }, options),
-            _pullTimeout
-        );
-        if (IsPulled)
+        var found = await call.Once(options => call.Daemon.Artifacts.TakeImageAsync(request, options), _pullTimeout);
+        if (request.Pull)
         {
-            Report.Note(call.Terminal, About(name, found));
+            Report.Note(call.Terminal, About(request.Name, found));
         }
 
         return found;

@@ -34,6 +34,13 @@ internal sealed class LocalEngine(Call call, string program)
 
     public LocalEngine For(Call other) => new(other, program);
 
+    /// <summary>Returns null if the registry does not provide the image.</summary>
+    public async Task<LocalImage?> PullAsync(string name, string architecture)
+    {
+        var (code, _, _) = await RunAsync(["pull", "--quiet", $"--platform=linux/{architecture}", "--", name]);
+        return code == 0 ? await InspectAsync(name) : null;
+    }
+
     /// <summary>Builds an image. If that fails, all of the engine's output is shown.</summary>
     /// <param name="names">The names that the image gets in the engine.</param>
     /// <param name="privateTag">A further name, which no other build uses.</param>

@@ -50,7 +50,8 @@ internal sealed record ProjectFile(string Project, ComponentSpec Spec, Component
             return new ProjectFile(spec.Name, spec, loaded);
         }
 
-        var (imported, secrets) = await ImportedAsync(call, path, text, running, others);
+        var (imported, secrets) = await ImportedAsync(call, path, text, running, selection: null, others);
+        PrintNotes(call, imported);
         var files = await ComponentFiles.FromSources(
             call,
             [(Path.Combine(Path.GetDirectoryName(Path.GetFullPath(path))!, $"{imported.Name}.yaml"), imported.Yaml)]
@@ -66,7 +67,7 @@ internal sealed record ProjectFile(string Project, ComponentSpec Spec, Component
     public delegate IReadOnlyDictionary<string, ILookup<string, string>> ContainerSettingsLookup(string project);
 
     /// <summary>
-    /// Converts a compose file to a component and prints notes about differences in behaviour. The caller must upload the
+    /// Converts a compose file to a component. The caller must upload the
     /// returned secrets.
     /// </summary>
     /// <param name="running">
@@ -78,12 +79,15 @@ internal sealed record ProjectFile(string Project, ComponentSpec Spec, Component
         string path,
         string text,
         ContainerSettingsLookup? running,
+        ComposeSelection? selection,
         params string[] others
     )
     {
         var (file, folder) = path == "-" ? ("standard input", ".") : (path, Path.GetDirectoryName(Path.GetFullPath(path))!);
         var space = await FindNamespaceAsync(call);
-        var environment = ComposeFolder.CreateEnvironment(call.Terminal.Environment, path, folder, others) with
+        var local = selection?.CreateEnvironment(call.Terminal.Environment, others)
+            ?? ComposeFolder.CreateEnvironment(call.Terminal.Environment, path, folder, others);
+        var environment = local with
         {
             IsTakenOver = running is not null,
             IsApplied = true,
@@ -108,7 +112,6 @@ internal sealed record ProjectFile(string Project, ComponentSpec Spec, Component
             throw CliException.Failed(fault.ToString());
         }
 
-        imported.Notes.ToList().ForEach(note => call.Terminal.Error.WriteLine(Visible.Sanitize(note.ToString())));
         return (imported, secrets);
     }
 
@@ -156,6 +159,9 @@ internal sealed record ProjectFile(string Project, ComponentSpec Spec, Component
         var reply = await call.Read(options => call.Daemon.Namespaces.ListNamespacesAsync(new(), options));
         return reply.Namespaces.FirstOrDefault(space => space.Name == call.Namespace);
     }
+
+    public static void PrintNotes(Call call, ImportedProject project) =>
+        project.Notes.ToList().ForEach(note => call.Terminal.Error.WriteLine(Visible.Sanitize(note.ToString())));
 
     private static ComponentSpec SpecOf(ComponentFiles files)
     {

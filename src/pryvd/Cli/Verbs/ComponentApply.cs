@@ -17,7 +17,7 @@ internal static class ComponentApply
             "pryvd component apply shop.yaml --rehearse",
             "pryvd component apply wiki.yaml --pull"
         );
-        return Complete(verb, globals, ComponentArguments.Files());
+        return Complete(verb, globals, ComponentArguments.Files(), isUp: false);
     }
 
     public static Verb Up(GlobalOptions globals)
@@ -34,10 +34,10 @@ internal static class ComponentApply
             Description = "A compose file and its override files (COMPOSE_FILE) [default: the file that compose would find]",
             Arity = ArgumentArity.ZeroOrMore,
         };
-        return Complete(verb, globals, files);
+        return Complete(verb, globals, files, isUp: true);
     }
 
-    private static Verb Complete(Verb verb, GlobalOptions globals, Argument<string[]> files)
+    private static Verb Complete(Verb verb, GlobalOptions globals, Argument<string[]> files, bool isUp)
     {
         var ifVersion = Flags.IfVersion();
         ifVersion.Description = "Apply a single component only if it has this version; 0 means that it must not exist";
@@ -76,9 +76,11 @@ internal static class ComponentApply
         return verb.WithAction(globals, async call =>
         {
             var rehearse = rehearsal.Read(call);
-            var paths = call.Optional(files!) is [_, ..] named
-                ? named
-                : ComposeFolder.FindFiles(Directory.GetCurrentDirectory(), call.Terminal.Environment);
+            var named = call.Optional(files!) ?? [];
+            var selection = isUp
+                ? new ComposeSelection { Files = named }.Resolve(Directory.GetCurrentDirectory(), call.Terminal.Environment)
+                : null;
+            var paths = selection?.Files ?? named;
             var needsYes = rehearse is null && !call.Value(yes) && !call.Terminal.CanPrompt;
             var loaded = await ComponentFiles.Read(
                 call,
@@ -86,7 +88,8 @@ internal static class ComponentApply
                 call.Value(pull),
                 isBuilt: !call.Value(noBuild),
                 needsYes,
-                call.Value(verbose)
+                call.Value(verbose),
+                selection
             );
             if (loaded.Secrets.Project is { } project)
             {

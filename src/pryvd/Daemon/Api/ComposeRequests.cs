@@ -59,7 +59,7 @@ internal sealed class ComposeRequests(ProjectWrites projects, ArtifactService ar
         var project = ComposeProject.Import(FileName, source.Yaml, environment);
         Validate(project, source);
 
-        request.Files.Add(await FileOfAsync(project, source, environment, context));
+        request.Files.Add(await FileOfAsync(name, project, source, environment, context));
         request.Project = new ProjectChange
         {
             Component = name,
@@ -92,6 +92,7 @@ internal sealed class ComposeRequests(ProjectWrites projects, ArtifactService ar
     }
 
     private async Task<ComponentFile> FileOfAsync(
+        string component,
         ImportedProject project,
         ComposeSource source,
         ComposeEnvironment environment,
@@ -121,7 +122,14 @@ internal sealed class ComposeRequests(ProjectWrites projects, ArtifactService ar
         {
             if (!file.Artifacts.ContainsKey(image.Name))
             {
-                file.Artifacts[image.Name] = await artifacts.TakeImage(new TakeImageRequest { Name = image.Name }, context);
+                var isPulled = project.Details.Any(service => service.Image == image.Name && service.Pull == PullPolicy.Always);
+                var request = new TakeImageRequest
+                {
+                    Name = image.Name,
+                    Pull = isPulled,
+                    Components = { component },
+                };
+                file.Artifacts[image.Name] = await artifacts.TakeImage(request, context);
             }
         }
 

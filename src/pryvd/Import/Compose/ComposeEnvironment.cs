@@ -53,6 +53,14 @@ public sealed record ComposeEnvironment(Func<string, string?> Variable, Func<str
     /// <summary>The override files, in order; null to use those that compose finds by default.</summary>
     public IReadOnlyList<string>? OverrideFiles { get; init; }
 
+    /// <summary>
+    /// Groups of files with variables; an earlier group takes precedence. Null to use COMPOSE_ENV_FILES or .env.
+    /// </summary>
+    internal IReadOnlyList<IReadOnlyList<string>>? EnvFiles { get; init; }
+
+    /// <summary>The services that are included, with their dependencies, even if none of their profiles is selected.</summary>
+    internal IReadOnlyCollection<string> EnabledServices { get; init; } = [];
+
     /// <summary>The machine's architecture as container images name it, such as amd64.</summary>
     public string Architecture { get; init; } = "";
 

@@ -10,7 +10,7 @@ public static class ComposeFile
     public static bool IsComposeFile(string text) =>
         YamlTreeReader.Read("", text, hasAliases: true).Documents is [YamlMap document, ..]
         && document.Find("component") is null
-        && document.Find("services") is YamlMap;
+        && (document.Find("services") is YamlMap || document.Find("include") is YamlList);
 
     /// <param name="file">The file name, used in messages to the user.</param>
     /// <param name="environment">Provides the variables and files that the compose file references.</param>

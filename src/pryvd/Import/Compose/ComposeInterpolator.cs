@@ -44,15 +44,13 @@ internal sealed partial class ComposeInterpolator
             ',',
             StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries
         );
-        var local = CreateContext(
-            new FileContext(
-                "",
-                name => _outside(name) ?? ProjectNameVariable(name),
-                name => PublicCallerValue(name) ?? ProjectNameVariable(name)
-            ),
+        var caller = new FileContext(
             "",
-            files.Length > 0 ? files : [DefaultFile]
+            name => _outside(name) ?? ProjectNameVariable(name),
+            name => PublicCallerValue(name) ?? ProjectNameVariable(name)
         );
+        var groups = environment.EnvFiles ?? [files.Length > 0 ? files : [DefaultFile]];
+        var local = groups.Aggregate(caller, (outer, group) => CreateContext(outer, "", group));
         Main = local with { PublicValueOf = name => local.PublicValueOf(name) ?? NamespaceVariable(name) };
     }
 
@@ -210,7 +208,8 @@ internal sealed partial class ComposeInterpolator
     /// Interpolates the variables in a YAML scalar. Unset variables become empty strings. Returns an empty string if the YAML
     /// node is not a scalar.
     /// </summary>
-    public string Interpolate(YamlNode? node) => Fill(node, node is null ? ValueOf : SourceAt(node.At).ValueOf, EmptyWithNote);
+    public string Interpolate(YamlNode? node) =>
+        Fill(node, node is null ? ValueOf : SourceAt(node.At).ValueOf, EmptyWithNote, EmptyWithRefusal);
 
     /// <summary>Returns the text of a scalar with a <see cref="Variable"/> placeholder for each variable.</summary>
     public string Unfilled(YamlNode? node) => Fill(node, Variable, (_, name) => Variable(name));
@@ -320,6 +319,12 @@ internal sealed partial class ComposeInterpolator
 
     private string? PublicCallerValue(string name) =>
         _outside(name) is { } value ? _secrets.Seal(name, value, $"printenv {name}") : null;
+
+    private string EmptyWithRefusal(YamlText text, string name)
+    {
+        _notes.Refuse(text.At, $"the required variable {name} has no value; set it in the file .env or in your environment");
+        return EmptyWithNote(text, name);
+    }
 
     private string EmptyWithNote(YamlText text, string name)
     {

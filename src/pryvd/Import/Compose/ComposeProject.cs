@@ -60,6 +60,7 @@ public static partial class ComposeProject
             );
         }
 
+        ComposeSchema.Check(document, notes);
         var root = new ComposeSection(document, interpolator, notes);
         var name = NameOf(root, interpolator, environment);
         interpolator.Project = name;
@@ -91,8 +92,26 @@ public static partial class ComposeProject
         }
 
         ImportValidator.NoteRejections(name, component, ReferencedFiles(component, files, environment), root);
-        return new ImportedProject(name, component, project.Folders, secrets, notes.All(), null)
+        var graph = new ServiceGraph(services);
+        var details = services
+            .Select(service =>
+                ImportedService.From(name, service, services, graph) with
+                {
+                    IsInProfile = IsInProfile(service.Keys),
+                }
+            )
+            .ToList();
+        return new ImportedProject(
+            name,
+            component,
+            project.Folders,
+            secrets,
+            notes.All(),
+            environment.BuildsImages ? notes.Refusal : null
+        )
         {
+            Details = details,
+            NodeFolders = ExtensionKeys.NodeFoldersOf(root),
             Unset = interpolator.Unset,
             Record = project.Record,
             Services = project.Services,
@@ -117,7 +136,7 @@ public static partial class ComposeProject
             .ToDictionary(item => item.Path, item => item.Text!, StringComparer.Ordinal);
 
     /// <summary>Determines the project name as compose does: from the environment, then the file, then the folder name.</summary>
-    private static string NameOf(ComposeSection document, ComposeInterpolator interpolator, ComposeEnvironment environment)
+    internal static string NameOf(ComposeSection document, ComposeInterpolator interpolator, ComposeEnvironment environment)
     {
         var declared = document.Text("name");
         var names = new[]
@@ -141,12 +160,20 @@ public static partial class ComposeProject
         ComposeEnvironment environment
     )
     {
-        var profiles = (interpolator.ValueOf("COMPOSE_PROFILES") ?? "").Split(',', StringSplitOptions.TrimEntries);
         var all = ((YamlMap)document.Take("services")!)
             .Entries.Select(service => (service.Key, Section: new ComposeSection((YamlMap)service.Value, interpolator, notes)))
             .ToList();
         interpolator.CollectSecrets(all.Select(service => (service.Key.Value, service.Section)));
-        var sections = all.Where(service => IsActive(service.Key, service.Section, profiles)).ToList();
+        var enabled = environment.EnabledServices.ToList();
+        for (var i = 0; i < enabled.Count; i++)
+        {
+            var needs = all.Where(service => service.Key.Value == enabled[i])
+                .SelectMany(service => ServiceReader.DependsOn(service.Section));
+            enabled.AddRange([.. needs.Select(needed => needed.Service).Except(enabled)]);
+        }
+
+        var sections = all.Where(service => enabled.Contains(service.Key.Value) || IsActive(service.Key, service.Section))
+            .ToList();
         var project = ProjectInfo.Create(
             yaml,
             document,
@@ -165,10 +192,17 @@ public static partial class ComposeProject
     /// <summary>
     /// A service without profiles is always active. Any other service needs one of its profiles to be selected.
     /// </summary>
-    private static bool IsActive(YamlText name, ComposeSection service, string[] active)
+    internal static bool IsInProfile(ComposeSection service)
+    {
+        var selected = (service.Variable("COMPOSE_PROFILES") ?? "").Split(',', StringSplitOptions.TrimEntries);
+        var profiles = service.Strings("profiles");
+        return profiles.Count == 0 || selected.Contains("*") || profiles.Intersect(selected, StringComparer.Ordinal).Any();
+    }
+
+    private static bool IsActive(YamlText name, ComposeSection service)
     {
         var profiles = service.Strings("profiles");
-        var isActive = profiles.Count == 0 || active.Contains("*") || profiles.Intersect(active, StringComparer.Ordinal).Any();
+        var isActive = IsInProfile(service);
         if (!isActive)
         {
             service.AddNote(

@@ -138,6 +138,9 @@ internal sealed class ComposeSection(YamlMap? map, ComposeInterpolator interpola
     public SourcePosition PositionOf(string key) =>
         map?.Entries.FirstOrDefault(entry => entry.Key.Value == key).Key?.At ?? map?.At ?? default;
 
+    /// <inheritdoc cref="ImportNotes.Refusal"/>
+    public void Refuse(SourcePosition at, string reason) => notes.Refuse(at, reason);
+
     public void AddNote(string key, string advice) => notes.Add(PositionOf(key), key, advice);
 
     /// <summary>Tells the user that a compose key has no equivalent in pryvd, with the standard advice for that key.</summary>

@@ -44,6 +44,12 @@ internal sealed partial class ExistingFolders(IReadOnlyList<ComponentSpec> versi
         bool IsFree(string name) => !isTaken(name) && !IsPrivate(name);
     }
 
+    public bool MountsFile(string service, string target) =>
+        Parts.Any(part =>
+            part.Name == service
+            && (part.Files.Any(file => file.Mount == target) || part.Bundles.Any(bundle => bundle.Mount == target))
+        );
+
     public static bool IsPrivate(string name) => ProjectPath.IsBelow(name, SpecRules.PrivateFolders);
 
     /// <summary>

@@ -11,6 +11,7 @@ internal static class ExtensionKeys
 {
     private const string ExtensionKey = "x-pryvd";
     private const string Parts = "parts";
+    private const string NodeFolders = "node_folders";
 
     /// <summary>
     /// How many levels deep x-pryvd keys are merged into the generated component. Below that, an x-pryvd value replaces the
@@ -44,8 +45,9 @@ internal static class ExtensionKeys
             services
                 .Where(service => service.Own is not null && known?.Find(service.Name) is not null)
                 .Select(service => YamlNodes.Map((Parts, YamlNodes.Map((service.Name, service.Own)))))
-                .Aggregate(project.Find(ExtensionKey) is YamlMap own ? Merge(root, own, MergeDepth) : root, (all, part) =>
-                    Merge(all, part, MergeDepth)
+                .Aggregate(
+                    project.Find(ExtensionKey) is YamlMap own ? Merge(root, ComponentKeys(own), MergeDepth) : root,
+                    (all, part) => Merge(all, part, MergeDepth)
                 )
         );
     }
@@ -59,6 +61,10 @@ internal static class ExtensionKeys
             ?.Entries.Where(entry => entry.Key.Value == "component")
             .Select(entry => (SourcePosition?)entry.Key.At)
             .FirstOrDefault();
+
+    /// <summary>Returns the paths that stay mounts of the node, although services write to them.</summary>
+    public static IReadOnlyList<string> NodeFoldersOf(ComposeSection project) =>
+        [.. project.Child(ExtensionKey).Strings(NodeFolders).Where(path => path.Length > 0).Select(ProjectPath.Clean)];
 
     public static bool HasContinuousStandby(ComposeSection project) =>
         (project.Peek(ExtensionKey) as YamlMap)?.Find("standby") is YamlText { Value: Model.Components.Standbys.ContinuousWord };
@@ -94,4 +100,10 @@ internal static class ExtensionKeys
                     .. upper.Entries.Where(entry => lower.Find(entry.Key.Value) is null),
                 ],
             };
+
+    private static YamlMap ComponentKeys(YamlMap own) =>
+        own with
+        {
+            Entries = [.. own.Entries.Where(entry => entry.Key.Value != NodeFolders)],
+        };
 }

@@ -14,6 +14,14 @@ internal sealed class ImportNotes(string file, Func<string, string?> advice)
 
     public string File => file;
 
+    /// <summary>
+    /// The first error for which docker compose rejects the project. It prevents a deploy, but not a conversion.
+    /// </summary>
+    public SpecFault? Refusal { get; private set; }
+
+    public void Refuse(SourcePosition at, string reason) =>
+        Refusal ??= new SpecFault(at.File ?? file, at.Line, at.Column, reason);
+
     public void Add(SourcePosition at, string key, string advice) => Add(new ImportNote(at.File ?? file, at.Line, key, advice));
 
     /// <summary>Adds the advice for a key that the import did not use.</summary>

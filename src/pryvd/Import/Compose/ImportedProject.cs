@@ -35,6 +35,11 @@ public sealed record ImportedProject(
 
     /// <summary>The images that the caller must build. Empty unless <see cref="ComposeEnvironment.BuildsImages"/>.</summary>
     public IReadOnlyList<ServiceBuild> Builds { get; init; } = [];
+
+    internal IReadOnlyList<ImportedService> Details { get; init; } = [];
+
+    /// <summary>The folders that the file asks to mount from the node, under <c>node_folders</c>.</summary>
+    internal IReadOnlyList<string> NodeFolders { get; init; } = [];
 }
 
 /// <summary>

@@ -144,7 +144,8 @@ internal sealed partial class PartVolumes
             AddNote(
                 volume,
                 $"{volume.Source} stays on the machine, so data that {_service.Name} writes to it does not move with "
-                    + "the instance and is not backed up. Use a volume for data, or add :ro"
+                    + "the instance and is not backed up"
+                    + (_folders.IsNodeFolder(volume) ? "" : ". Use a volume for data, or add :ro")
             );
         }
     }
@@ -170,6 +171,14 @@ internal sealed partial class PartVolumes
         {
             var reason = content.Obstacle.Length > 0 ? content.Obstacle : "is missing";
             AddNote(volume, $"{volume.Source} was not imported because it {reason}; build an image that contains the file");
+            if (_folders.Existing.MountsFile(_service.Name, volume.Target))
+            {
+                _service.Keys.AddMissingData(
+                    volume.At,
+                    $"{volume.Source} {reason}, so {_service.Name} would lose {volume.Target}. Restore the file, or remove the mount"
+                );
+            }
+
             return;
         }
         else

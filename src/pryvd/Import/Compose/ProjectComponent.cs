@@ -15,7 +15,7 @@ internal sealed class ProjectComponent(
     ComposeEnvironment environment
 )
 {
-    private readonly ProjectFolders _folders = new(name, document.Child("volumes"), services, environment);
+    private readonly ProjectFolders _folders = new(name, document, services, environment);
 
     /// <summary>The component's folders. Available after <see cref="Write"/>.</summary>
     public IReadOnlyList<ImportedFolder> Folders => _folders.All;

@@ -22,7 +22,7 @@ internal sealed class ProjectDocument(ComposeInterpolator interpolator, ComposeE
         "docker-compose.yml",
         "docker-compose.yaml",
     ];
-    private static readonly string[] DefaultOverrideNames =
+    public static readonly string[] DefaultOverrideNames =
     [
         "compose.override.yml",
         "compose.override.yaml",

@@ -24,6 +24,7 @@ internal sealed partial class ProjectFolders
 
     private readonly string _project;
     private readonly ComposeSection _volumes;
+    private readonly IReadOnlyList<string> _nodeFolders;
     private readonly ComposeEnvironment _environment;
     private readonly List<ImportedFolder> _all = [];
     private readonly HashSet<string> _usedNames = new(StringComparer.Ordinal);
@@ -44,11 +45,17 @@ internal sealed partial class ProjectFolders
     private readonly IReadOnlyList<string> _displaced;
 
     /// <param name="project">The project name, which container engines use as the prefix of volume names.</param>
-    /// <param name="volumes">The compose file's top-level 'volumes' section.</param>
-    public ProjectFolders(string project, ComposeSection volumes, IReadOnlyList<Service> services, ComposeEnvironment environment)
+    /// <param name="document">The compose file.</param>
+    public ProjectFolders(
+        string project,
+        ComposeSection document,
+        IReadOnlyList<Service> services,
+        ComposeEnvironment environment
+    )
     {
         _project = project;
-        _volumes = volumes;
+        _volumes = document.Child("volumes");
+        _nodeFolders = ExtensionKeys.NodeFoldersOf(document);
         _environment = environment;
         Existing = new ExistingFolders(environment.Versions);
         var mounts = services
@@ -119,6 +126,9 @@ internal sealed partial class ProjectFolders
     /// </summary>
     public RecordedFolder RecordOf(ServiceVolume volume) => Names.All[SourceOf(volume)];
 
+    public bool IsNodeFolder(ServiceVolume volume) =>
+        _nodeFolders.Any(folder => SourceOf(volume) == folder || ProjectPath.IsBelow(SourceOf(volume), folder));
+
     public void SetRecord(ServiceVolume volume, RecordedFolder folder) => Names.Set(SourceOf(volume), folder);
 
     /// <summary>
@@ -168,6 +178,7 @@ internal sealed partial class ProjectFolders
         var added = _dataMounts.FindAll(mount =>
             !IsKnown(mount.Volume) && !_environment.Versions.Any(version => Has(version, mount))
         );
+        added.ForEach(mount => NoteEmptySuccessor(document, mount));
         foreach (var (part, target, name) in unmounted)
         {
             var source = Names.All.FirstOrDefault(entry => entry.Value.Name == name).Key;
@@ -203,6 +214,29 @@ internal sealed partial class ProjectFolders
             version.Parts.Any(part => part.Folders.Values.Contains(Names.All[mount.Source].Name));
     }
 
+    /// <summary>Warns if a new volume takes the place of one with data, even if other services still mount the old one.</summary>
+    private void NoteEmptySuccessor(ComposeSection document, Mount mount)
+    {
+        var (_, service, volume) = mount;
+        var old = Existing.FolderAt(service.Name, volume.Target);
+        if (old is null || !Existing.Describe(old)!.IsWritten || (volume.IsPath && !HasNothingToSend(volume)))
+        {
+            return;
+        }
+
+        if (!volume.IsPath && _volumes.Exists && _volumes.Peek(volume.Source) is null)
+        {
+            document.Refuse(volume.At, $"the volume {volume.Source} is not listed under 'volumes'; check its spelling");
+        }
+
+        document.AddNote(
+            volume.At,
+            "volumes",
+            $"{service.Name} will start with an empty {volume.Target}, because {volume.Source} is new. Its present data "
+                + $"stays in the folder {old}. To keep using that data, restore the previous name"
+        );
+    }
+
     private bool HasNothingToSend(ServiceVolume volume) =>
         !volume.IsFile && _environment.ContentOf(volume.Source) is not { Files: > 0, Obstacle: "" };
 
@@ -215,6 +249,7 @@ internal sealed partial class ProjectFolders
         volume.IsPath
         && (
             _propagated.Overlaps(volume.Source, _ => true)
+            || IsNodeFolder(volume)
             || (volume.Source.StartsWith('/') && SystemPaths().IsMatch(volume.Source))
         );
 

@@ -92,7 +92,7 @@ internal static class ServiceReader
     }
 
     /// <summary>Returns the dependencies, including those implied by 'links' and 'volumes_from'.</summary>
-    private static IReadOnlyList<(string Service, string Condition)> DependsOn(ComposeSection service)
+    public static IReadOnlyList<(string Service, string Condition)> DependsOn(ComposeSection service)
     {
         var declared = service.Take("depends_on") is YamlMap map
             ? map.Entries.Select(entry =>

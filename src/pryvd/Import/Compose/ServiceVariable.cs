@@ -142,6 +142,10 @@ internal sealed record ServiceVariable(string Name, string Value, string? File, 
             {
                 if (definition?.Flag("required") != false)
                 {
+                    service.Refuse(
+                        at,
+                        $"the env_file {Model.Clip.To(path, 128)} cannot be read; create it, or set 'required: false'"
+                    );
                     service.AddNote(
                         at,
                         "env_file",

@@ -70,7 +70,7 @@ internal sealed class ArtifactService(ArtifactStore store, ImageExport images, F
     {
         try
         {
-            return await images.ExportAsync(request.Name, request.Pull, NarrowedGrant(context), context.CancellationToken);
+            return await images.ResolveAsync(request, NarrowedGrant(context), context.CancellationToken);
         }
         catch (Exception failure) when (failure is ArtifactException or GuardException or IOException)
         {

@@ -9,6 +9,7 @@ using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Namespaces;
 using Pryvd.Model.Projects;
+using Pryvd.Rpc;
 
 namespace Pryvd.Agent.Images;
 
@@ -25,19 +26,100 @@ internal sealed class ImageExport(NodeHost host, LeaderCalls leader, ArtifactSto
 
     private static readonly string[] _authErrorKeywords = ["denied", "unauthorized", "authentication", "credentials"];
 
+    private readonly DeployedImages _deployed = new(host, store);
     private readonly RegistryLogins _logins = new(host, leader);
     private readonly NodeImages _images = new(host.Options.ContainerEngine);
     private readonly OwnedImages _owned = new(new AgentPaths(host.Folder.Path));
     private readonly ConcurrentQueue<(string Id, string Sha256)> _exported = new();
 
-    /// <summary>Exports an image into the artifact store.</summary>
-    /// <param name="name">For example redis:7.</param>
-    /// <param name="forcePull">Whether to pull even if the engine already stores the image.</param>
+    /// <summary>
+    /// Returns the image that a request means, and puts it into the artifact store. A deployed image is replaced only by a pull
+    /// or by a later build on this node, because each engine may have pulled another release under the same tag.
+    /// </summary>
     /// <exception cref="Guard.GuardException">The engine or the registry rejected the request.</exception>
     /// <exception cref="ArtifactException">There is no space.</exception>
-    public async Task<ArtifactContent> ExportAsync(string name, bool forcePull, Grant? caller, CancellationToken cancel)
+    public async Task<ArtifactContent> ResolveAsync(TakeImageRequest request, Grant? caller, CancellationToken cancel)
     {
+        var name = request.Name;
         RequireName(name);
+        if (request.Pull || request.PulledId.Length > 0)
+        {
+            var isPresent = !request.Pull && FindLocal(name) is { } pulled && IdOf(pulled) == request.PulledId;
+            return await ExportAsync(name, forcePull: !isPresent, caller, cancel);
+        }
+
+        var visible = request.Components.Where(component => caller?.Covers(NamespaceName.OfComponent(component)) != false);
+        return _deployed.Find(visible, name) is { } process
+            ? await KeepAsync(name, process, caller, cancel)
+            : await ExportAsync(name, forcePull: false, caller, cancel);
+    }
+
+    private async Task<ArtifactContent> KeepAsync(string name, ProcessSpec process, Grant? caller, CancellationToken cancel)
+    {
+        var local = await Task.Run(() => FindLocal(name), cancel);
+        if (local is not null && IdOf(local.Value) == process.Image!.Id)
+        {
+            return await ExportAsync(name, forcePull: false, caller, cancel);
+        }
+
+        var stored = await _deployed.ReadAsync(process, cancel);
+        var isOlder = local is not null && DeployedImages.CreationTimeOf(local.Value) < stored?.Created;
+        if (local is not null && !isOlder && await IsBuiltHereAsync(name, local.Value, caller, cancel))
+        {
+            return await ExportAsync(name, forcePull: false, caller, cancel);
+        }
+
+        var content = stored?.Content ?? await ExportAsync(name, forcePull: false, caller, cancel);
+        return content.ImageId == process.Image!.Id
+            ? content
+            : throw Errors.Conflict(
+                $"Nothing was changed, because no reachable node stores the deployed image {name}, and that name now means "
+                    + "another image. Wait for the node that has the image, or add --pull to deploy the newest one."
+            );
+    }
+
+    private JsonElement? FindLocal(string name)
+    {
+        try
+        {
+            return _images.Engine.Find($"/images/{name}/json");
+        }
+        catch (Guard.GuardException)
+        {
+            // A node needs no engine to keep a deployed image. An export reports the failure.
+            return null;
+        }
+    }
+
+    /// <summary>Some engines give a digest to every image, and then only the registry can tell a build from a pull.</summary>
+    private async Task<bool> IsBuiltHereAsync(string name, JsonElement image, Grant? caller, CancellationToken cancel)
+    {
+        if (_owned.WasPulled(IdOf(image)))
+        {
+            return false;
+        }
+
+        var login = await _logins.GetAuthAsync(name, caller, cancel);
+        return !await Task.Run(() => IsInRegistry(_images.Engine, name, image, login), cancel);
+    }
+
+    private static bool IsInRegistry(Engine engine, string name, JsonElement image, string login) =>
+        DigestsOf(image)
+            .Any(source => RegistryLogins.KeyOf(source) == RegistryLogins.KeyOf(name) && CanPull(engine, source, login));
+
+    /// <summary>Leaves out the registry 'localhost', under which podman lists its own builds.</summary>
+    private static IEnumerable<string> DigestsOf(JsonElement image) =>
+        image.TryGetProperty("RepoDigests", out var digests) && digests.ValueKind == JsonValueKind.Array
+            ? digests
+                .EnumerateArray()
+                .Select(digest => digest.GetString()!)
+                .Where(digest => !digest.StartsWith("localhost/", StringComparison.Ordinal))
+            : [];
+
+    private static string IdOf(JsonElement image) => image.GetProperty("Id").GetString()!;
+
+    private async Task<ArtifactContent> ExportAsync(string name, bool forcePull, Grant? caller, CancellationToken cancel)
+    {
         var engine = _images.Engine;
         var login = await _logins.GetAuthAsync(name, caller, cancel);
         if (caller is { IsClusterWide: false })
@@ -46,7 +128,7 @@ internal sealed class ImageExport(NodeHost host, LeaderCalls leader, ArtifactSto
         }
 
         var (image, pullError) = await Task.Run(() => Find(engine, name, login, forcePull), cancel);
-        var id = image.GetProperty("Id").GetString()!;
+        var id = IdOf(image);
         _owned.Renew(id);
         var (sha256, size) = FindExistingArtifact(id)
             ?? await store.ImportAsync(part => Task.Run(() => SaveAsync(engine, name, id, part, cancel), cancel));
@@ -123,17 +205,12 @@ internal sealed class ImageExport(NodeHost host, LeaderCalls leader, ArtifactSto
     /// </summary>
     private void RequireAccess(Engine engine, string name, string login, Grant caller)
     {
-        if (
-            engine.Find($"/images/{name}/json") is not { } local
-            || UsesOf(local.GetProperty("Id").GetString()!).Any(use => caller.Covers(use.Namespace))
-        )
+        if (engine.Find($"/images/{name}/json") is not { } local || UsesOf(IdOf(local)).Any(use => caller.Covers(use.Namespace)))
         {
             return;
         }
 
-        var hasDigests = local.TryGetProperty("RepoDigests", out var digests) && digests.ValueKind == JsonValueKind.Array;
-        IEnumerable<string> sources = hasDigests ? digests.EnumerateArray().Select(digest => digest.GetString()!) : [];
-        if (!sources.Any(source => RegistryLogins.KeyOf(source) == RegistryLogins.KeyOf(name) && CanPull(engine, source, login)))
+        if (!IsInRegistry(engine, name, local, login))
         {
             throw new EngineException(
                 "no registry provides it to this namespace. Build or pull it on your own machine, or set the secret "
@@ -183,9 +260,9 @@ internal sealed class ImageExport(NodeHost host, LeaderCalls leader, ArtifactSto
         {
             Pull(engine, name, login);
         }
-        catch (EngineException failure) when (local is not null)
+        catch (EngineException failure) when (local is not null && !DigestsOf(local.Value).Any())
         {
-            // The pull failed, so use the local image, which may have been built locally and never pushed to a registry.
+            // The image was built here and never pushed, so no registry has a newer one.
             return (local.Value, failure.Message);
         }
 
@@ -211,8 +288,7 @@ internal sealed class ImageExport(NodeHost host, LeaderCalls leader, ArtifactSto
         catch (EngineException failure)
         {
             throw new EngineException(
-                "the engine has no such image, and pulling from the registry failed: "
-                    + $"{failure.Message.TrimEnd('.', '\n')}. {AdviceFor(name, failure.Message)}"
+                "pulling from the registry failed: " + $"{failure.Message.TrimEnd('.', '\n')}. {AdviceFor(name, failure.Message)}"
             );
         }
     }

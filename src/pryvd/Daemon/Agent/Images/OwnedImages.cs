@@ -58,6 +58,8 @@ internal sealed class OwnedImages(AgentPaths paths)
         }
     }
 
+    public bool WasPulled(string id) => File.Exists($"{Folder}/{Digits(id)}");
+
     public static HashSet<string> IdsIn(Engine engine) =>
         engine.Find("/images/json?all=1") is { ValueKind: JsonValueKind.Array } images
             ? [.. images.EnumerateArray().Select(IdOf)]
