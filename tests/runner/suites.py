@@ -66,6 +66,11 @@ SUITES = {
     "update": Suite(classes("UpdateUnderLoadTests")),
     "upgrade": Suite(classes("Components.UpgradeTests", "CommandUpgradeTests"), setup=f"tests/releases.sh out/releases; {seeds('UPGRADE', 1, 1)}"),
     "users": Suite(classes("UserMoveTests")),
+    "compose": Suite(
+        setup=f"""{DOCKER}
+        [ -d out/compose ] || micromamba create -q -y -p "$PWD/out/compose" -c conda-forge docker-compose
+        PATH="$PRYVD_DOCKER:$PATH" tests/compose/run.py ${{ARGS:-}}"""
+    ),
     "years": Suite(setup="tests/years/run.py years ${ARGS:-}; tests/years/run.py outage"),
     "crowd": Suite(setup=f'{DOCKER}; tests/years/run.py projects; PATH="$PRYVD_DOCKER:$PATH" ENGINE=docker tests/years/run.py projects'),
 }

@@ -39,7 +39,7 @@ public static class CommandLine
     {
         try
         {
-            var line = Synonyms.Translate(args);
+            var line = Synonyms.MarkShortForm(args, Synonyms.Translate(args));
             var parsed = CommandTree
                 .Create(terminal with { OpenBackups = BackupCatalog.Open }, entryPoints, line.FirstOrDefault())
                 .Parse(line, _parser);

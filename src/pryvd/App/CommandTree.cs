@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.CommandLine.Help;
 using Pryvd.Backup;
 using Pryvd.Cli.Completion;
+using Pryvd.Cli.Compose;
 using Pryvd.Cli.Contexts;
 using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Verbs;
@@ -34,6 +35,7 @@ internal static class CommandTree
         ("token", Tokens),
         ("access", Access),
         ("up", ComponentApply.Up),
+        ("compose", Compose),
         ("ps", PsVerb.Create),
         ("status", StatusVerb.Create),
         ("top", TopVerb.Create),
@@ -83,6 +85,7 @@ internal static class CommandTree
         "audit",
         "check-config",
         "completion",
+        "config",
         "dev",
         "diff",
         "digest",
@@ -157,6 +160,17 @@ internal static class CommandTree
         }
 
         return verb;
+    }
+
+    private static Verb Compose(GlobalOptions globals)
+    {
+        // Several commands print at once when they follow the logs of several services.
+        var terminal = globals.Terminal with
+        {
+            Out = TextWriter.Synchronized(globals.Terminal.Screen),
+            Pipe = globals.Terminal.Pipe is { } pipe ? Stream.Synchronized(pipe) : null,
+        };
+        return new ComposeNoun(globals, (line, stop) => CommandLine.Run(line, terminal, globals.EntryPoints, stop)).Create();
     }
 
     private static Verb Access(GlobalOptions globals) =>

@@ -23,6 +23,14 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
     /// <summary>Whether a compose project gets the full plan and the progress of each instance, as a component file does.</summary>
     public bool IsVerbose { get; init; } = true;
 
+    /// <summary>The services of a compose project that must run afterwards. Null leaves stopped ones as they are.</summary>
+    public ServiceStart? Start { get; init; }
+
+    /// <summary>Whether to refuse a project whose services would miss the data that a node has at a mounted path.</summary>
+    public bool RequiresData { get; init; }
+
+    private IEnumerable<string> StartLines => Start?.Lines ?? [];
+
     private string Namespace =>
         previous is not null && NamespaceName.IsQualified(previous.Component)
             ? NamespaceName.OfComponent(previous.Component)
@@ -46,7 +54,9 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
 
         await new ArtifactUpload(call).Upload(files.Uploads);
         var change = await files.Secrets.PrepareAsync(call);
+        change?.Services = Start?.Change;
         var reply = await Apply(plan, ifVersion, change);
+        await (Start?.StartProjectAsync() ?? Task.CompletedTask);
         if (yes)
         {
             Show(Describe(reply.Components, plan, report));
@@ -62,9 +72,7 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
                 .Select(diff => diff.Name)
                 .ToHashSet(StringComparer.Ordinal),
         };
-        var found = isDetached
-            ? []
-            : await wait.Run(reply.Components.Zip(reply.Versions).ToDictionary(item => item.First.Name, item => item.Second));
+        var found = isDetached ? [] : await WaitAsync(wait, reply);
         var isRunning = found.Any(component => !component.Stopped);
         var isHealthy = wait.AwaitingOperator.Count == 0 && isRunning;
         Show(reply.DeletedSecrets.Select(key => $"- secret {key} of {files.Secrets.Component}"));
@@ -75,7 +83,13 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
 
         call.Output.Print(
             ToJson(reply, isHealthy),
-            Summary(reply, isDetached, isRunning, wait.AwaitingOperator, isProject: report is not null)
+            Summary(
+                reply,
+                isDetached,
+                isRunning && Start is not { IsPartial: true } && found.All(item => item.StoppedServices.Count == 0),
+                wait.AwaitingOperator,
+                isProject: report is not null
+            )
         );
         if (report is not null && isRunning)
         {
@@ -119,7 +133,19 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
             Former = previous,
             Namespace = Namespace,
         };
+        var folders = files.Secrets.Project is { } project ? new NodeFolderCheck(project) : null;
+        request.NodePaths.Add(folders?.Paths ?? []);
         var plan = await call.Read(options => call.Daemon.Components.PlanComponentsAsync(request, options));
+        plan.Notes.Add(folders?.Notes ?? []);
+        if (RequiresData)
+        {
+            folders?.Require(plan);
+        }
+
+        if (!plan.SingleServices && (Start?.Change is not null || files.Files.Any(file => file.KeptServices.Count > 0)))
+        {
+            throw ProjectServices.NeedsUpgrade();
+        }
 
         // A daemon of 0.5 ignores the field, and would replace the components of the default namespace.
         return Namespace.Length > 0 && plan.Components.Any(diff => NamespaceName.OfComponent(diff.Name) != Namespace)
@@ -146,14 +172,36 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
             [
                 .. ComponentFormatter.Lines(changes),
                 .. files.Secrets.Lines,
+                .. StartLines,
                 .. ComponentFormatter.Steps(plan),
                 .. ComponentFormatter.Notes(plan),
             ]
-            : [.. report.Changes(changes), .. files.Secrets.Lines, .. report.Notes(plan)];
+            : [.. report.Changes(changes), .. files.Secrets.Lines, .. StartLines, .. report.Notes(plan)];
+
+    private async Task<IReadOnlyList<Component>> WaitAsync(HealthyWait wait, ApplyComponentsReply reply)
+    {
+        var versions = reply.Components.Zip(reply.Versions).ToDictionary(item => item.First.Name, item => item.Second);
+        if (Start is null)
+        {
+            return await wait.Run(versions);
+        }
+
+        // An update comes first, so that no service that has exited runs again in its old version.
+        var isChanged = reply.Components.Any(diff => diff.Change != "unchanged");
+        var found = isChanged ? await wait.Run(versions) : [];
+        await Start.WaitAsync();
+        if (!isChanged && !Start.IsPartial)
+        {
+            found = await wait.Run(versions);
+        }
+
+        await Start.RequireServersAsync();
+        return found;
+    }
 
     private async Task Confirm(PlanComponentsReply plan)
     {
-        if (ComponentFormatter.Changes(plan) || plan.ReturnsData || files.Secrets.Values.Count > 0)
+        if (ComponentFormatter.Changes(plan) || plan.ReturnsData || StartLines.Any() || files.Secrets.Values.Count > 0)
         {
             await Question.Confirm(call, yes: false, "The cluster will make these changes.");
         }

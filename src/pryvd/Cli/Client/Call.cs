@@ -25,6 +25,7 @@ internal sealed class Call : IDisposable
     private readonly GlobalOptions _globals;
     private readonly ParseResult _arguments;
     private readonly Lock _connecting = new();
+    private Call? _parent;
     private ContextAddress? _node;
     private Connection? _connection;
     private TimeSpan _connectDuration;
@@ -39,7 +40,11 @@ internal sealed class Call : IDisposable
 
     public CancellationToken Stop { get; }
 
-    public Terminal Terminal => _globals.Terminal;
+    public Terminal Terminal
+    {
+        get => field ?? _globals.Terminal;
+        private init;
+    }
 
     public DaemonEntryPoints? EntryPoints => _globals.EntryPoints;
 
@@ -59,6 +64,11 @@ internal sealed class Call : IDisposable
     {
         get
         {
+            if (_parent is not null)
+            {
+                return _parent.Daemon;
+            }
+
             lock (_connecting)
             {
                 if (_connection is { } broken && (broken.IsTunnelClosed || _wantsReconnect))
@@ -199,6 +209,22 @@ internal sealed class Call : IDisposable
     /// node addresses.
     /// </summary>
     public void ReconnectOnNextUse() => _wantsReconnect = true;
+
+    /// <summary>
+    /// Returns a copy of this call that prints to standard error, for steps before a program whose output may be piped.
+    /// </summary>
+    public Call ToStandardError() =>
+        new(_globals, _arguments, Stop)
+        {
+            Terminal = Terminal with { Out = Terminal.Error, OutIsTerminal = false, Pipe = null },
+            _parent = this,
+        };
+
+    /// <summary>Returns the options that all commands share, as they were typed.</summary>
+    public IEnumerable<string> GlobalArguments() =>
+        from option in (Option[])[_globals.Output, _globals.Socket, _globals.Context, _globals.Namespace, _globals.Timeout]
+        from token in _arguments.GetResult(option)?.Tokens ?? []
+        select $"{option.Name}={token.Value}";
 
     public void Dispose() => _connection?.Dispose();
 

@@ -72,6 +72,8 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
         await using var images = new ImageResolver(call)
         {
             IsPulled = image => project.Details.Any(service => service.Image == image && service.IsPulled(isPulled)),
+            MayPull = project.MayPull,
+            Pinned = secrets.Project!.Existing.Record.StagedImages ?? new Dictionary<string, string>(),
             Builds = isBuilt ? project.Builds : [],
             NeedsYes = needsYes,
             IsVerbose = isVerbose,
@@ -150,7 +152,7 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
         images.ForEach(named => named.File.Artifacts[named.Image] = _placeholderImage);
         var request = new PlanComponentsRequest { Files = { files }, Namespace = call.Namespace ?? "" };
         await call.Read(options => call.Daemon.Components.PlanComponentsAsync(request, options));
-        foreach (var (file, image) in images)
+        foreach (var (file, image) in images.Where(named => resolver.IsNeeded(named.Image)))
         {
             file.Artifacts[image] = await resolver.ResolveAsync(image, [.. ComponentsIn(file.Yaml).Select(call.Qualify)]);
         }

@@ -8,6 +8,8 @@ namespace Pryvd.Cli.Client;
 /// </summary>
 internal sealed record ComposeSelection
 {
+    private const string OverrideName = "the command line";
+
     public IReadOnlyList<string> Files { get; init; } = [];
 
     public string? Name { get; init; }
@@ -17,6 +19,9 @@ internal sealed record ComposeSelection
     public IReadOnlyList<string> EnvFiles { get; init; } = [];
 
     public string? Folder { get; init; }
+
+    /// <summary>The text of a last override file, which stands for options such as --scale.</summary>
+    public string? Override { get; init; }
 
     /// <inheritdoc cref="ComposeEnvironment.EnabledServices"/>
     public IReadOnlyCollection<string> EnabledServices { get; init; } = [];
@@ -74,9 +79,11 @@ internal sealed record ComposeSelection
             };
         string Relative(string path) => ComposeFolder.ToComposePath(Path.GetRelativePath(Folder!, Path.GetFullPath(path)));
 
-        return ComposeFolder.CreateEnvironment(ValueOf, InFolder(Files[0]), Folder!) with
+        var local = ComposeFolder.CreateEnvironment(ValueOf, InFolder(Files[0]), Folder!);
+        return local with
         {
-            OverrideFiles = [.. overrides.Select(Relative)],
+            File = path => path == OverrideName ? Override : local.File(path),
+            OverrideFiles = [.. overrides.Select(Relative).Concat(Override is null ? [] : [OverrideName])],
             EnvFiles =
             [
                 [.. EnvFiles.Select(Relative)],

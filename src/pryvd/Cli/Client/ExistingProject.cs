@@ -24,6 +24,26 @@ internal sealed record ExistingProject(IReadOnlyList<Var> Vars, IReadOnlyList<Co
             ? AppliedProject.Read(stored)
             : ProjectRecord.None;
 
+    /// <summary>The number of the last version, even if the project is deleted; 0 if there is none.</summary>
+    public long Version { get; private init; }
+
+    /// <summary>Known only if the record has a removal, which has no effect if its deletion failed.</summary>
+    private bool IsDeleted { get; init; }
+
+    /// <summary>Loads the project without the values of its secrets.</summary>
+    public static async Task<ExistingProject> LoadAsync(Call call, string component)
+    {
+        var (vars, versions) = (await VarsAsync(call, component, reveal: false), await VersionsAsync(call, component));
+        var project = new ExistingProject(vars, [.. versions.Select(item => item.Spec)])
+        {
+            Version = versions.FirstOrDefault().Number,
+        };
+        return project with
+        {
+            IsDeleted = project.Record.Removal is not null && await new ProjectServices(call, component).FindAsync() is null,
+        };
+    }
+
     /// <param name="component">Name of the project.</param>
     /// <param name="import">Converts the project. The recorded data folders decide which files become secrets.</param>
     public static async Task<ExistingProject> LoadAsync(
@@ -32,7 +52,7 @@ internal sealed record ExistingProject(IReadOnlyList<Var> Vars, IReadOnlyList<Co
         Func<ExistingProject, ImportedProject> import
     )
     {
-        var masked = new ExistingProject(await VarsAsync(call, component, reveal: false), await VersionsAsync(call, component));
+        var masked = await LoadAsync(call, component);
         var values = import(masked).Secrets.Values.Distinct().ToDictionary(ReplacedSecrets.HashOf);
         var request = new CompareSecretsRequest { Component = component, Hashes = { values.Keys } };
         try
@@ -89,14 +109,14 @@ internal sealed record ExistingProject(IReadOnlyList<Var> Vars, IReadOnlyList<Co
         return None;
     }
 
-    private static async Task<IReadOnlyList<ComponentSpec>> VersionsAsync(Call call, string component)
+    private static async Task<IReadOnlyList<(long Number, ComponentSpec Spec)>> VersionsAsync(Call call, string component)
     {
         try
         {
             return
             [
                 .. (await Client.Versions.Read(call, component, new ReadMode())).Versions.Select(version =>
-                    SpecJson.Read(version.SpecJson).WithAllParts()
+                    (version.Version, SpecJson.Read(version.SpecJson).WithAllParts())
                 ),
             ];
         }
@@ -115,7 +135,7 @@ internal sealed record ExistingProject(IReadOnlyList<Var> Vars, IReadOnlyList<Co
                 StringComparer.Ordinal
             ),
             Versions = Versions,
-            Record = Record,
+            Record = IsDeleted ? Record.AfterRemoval(Version) : Record,
         };
 
     /// <summary>Returns whether the cluster already stores this value as a secret.</summary>

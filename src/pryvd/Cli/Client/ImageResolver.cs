@@ -23,6 +23,15 @@ internal sealed class ImageResolver(Call call) : IAsyncDisposable
     /// <summary>Whether to ask the registry for a newer image of a name.</summary>
     public Func<string, bool> IsPulled { get; init; } = _ => false;
 
+    /// <summary>Whether a missing image may be pulled.</summary>
+    public Func<string, bool> MayPull { get; init; } = _ => true;
+
+    /// <summary>Whether a service that is being deployed uses an image. The other images are not resolved.</summary>
+    public Func<string, bool> IsNeeded { get; init; } = _ => true;
+
+    /// <summary>The ids that some names must have, such as those that an earlier pull or build found.</summary>
+    public IReadOnlyDictionary<string, string> Pinned { get; init; } = new Dictionary<string, string>();
+
     /// <summary>The images to build, each after those that it depends on.</summary>
     public IReadOnlyList<ServiceBuild> Builds { get; init; } = [];
 
@@ -52,19 +61,20 @@ internal sealed class ImageResolver(Call call) : IAsyncDisposable
             await _built.RunAsync(Builds, await ArchitectureAsync());
         }
 
+        var request = new TakeImageRequest
+        {
+            Name = name,
+            Pull = IsPulled(name),
+            NeverPull = !MayPull(name),
+            PulledId = Pinned.GetValueOrDefault(name, ""),
+            Components = { components },
+        };
         var built = _built?.Find(name);
         var key = built?.Id ?? string.Join(' ', components.Prepend(name));
         if (!_resolved.TryGetValue(key, out var content))
         {
             content = built is null
-                ? await FindAsync(
-                    new TakeImageRequest
-                    {
-                        Name = name,
-                        Pull = IsPulled(name),
-                        Components = { components },
-                    }
-                )
+                ? await FindStagedBuildAsync(name) ?? await FindAsync(request)
                 : await new ImageUpload(call, RequireEngine(name)) { NeedsYes = NeedsYes }.SendAsync(built);
             _resolved[key] = content;
         }
@@ -73,6 +83,19 @@ internal sealed class ImageResolver(Call call) : IAsyncDisposable
     }
 
     public ValueTask DisposeAsync() => _built?.DisposeAsync() ?? ValueTask.CompletedTask;
+
+    /// <summary>Returns null unless this machine's engine has the very image that an earlier command built or pulled.</summary>
+    private async Task<ArtifactContent?> FindStagedBuildAsync(string name)
+    {
+        if (IsPulled(name) || !Pinned.TryGetValue(name, out var id) || !HasOwnEngine || LocalEngine.Find(call) is not { } engine)
+        {
+            return null;
+        }
+
+        return await engine.InspectAsync(name) is { } local && local.Id == id
+            ? await new ImageUpload(call, engine).SendAsync(local)
+            : null;
+    }
 
     private LocalEngine RequireEngine(string image) =>
         LocalEngine.Find(call)
@@ -94,7 +117,7 @@ internal sealed class ImageResolver(Call call) : IAsyncDisposable
         }
 
         var local = await engine.InspectAsync(request.Name);
-        if (local is null || await engine.IsFromRegistryAsync(local))
+        if (local is null || request.PulledId.Length > 0 || await engine.IsFromRegistryAsync(local))
         {
             try
             {
@@ -104,7 +127,7 @@ internal sealed class ImageResolver(Call call) : IAsyncDisposable
             {
                 // This machine may have a login that the node lacks. If it has none, the node's error is the true reason.
                 var architecture = await ArchitectureAsync();
-                if (request.Pull || local?.Architecture != architecture)
+                if (!request.NeverPull && (request.Pull || local?.Architecture != architecture))
                 {
                     local = await engine.PullAsync(request.Name, architecture);
                 }

@@ -108,5 +108,17 @@ internal sealed record ProjectSecrets(string Component, IReadOnlyDictionary<stri
         return plan;
     }
 
+    /// <summary>Stores the record of a project without deploying it.</summary>
+    public static Task SaveRecordAsync(Call call, string component, ExistingProject existing, ProjectRecord record) =>
+        new VarBatchWriter(call).RunAsync([
+            new VarAssignment
+            {
+                Scope = ScopeOf(component),
+                Key = ProjectRecord.Key,
+                Json = record.ToJson(),
+                IfVersion = existing.Vars.FirstOrDefault(item => item.Key == ProjectRecord.Key)?.Version ?? 0,
+            },
+        ]);
+
     private static string ScopeOf(string component) => $"{VarScope.ForComponent(component)}";
 }

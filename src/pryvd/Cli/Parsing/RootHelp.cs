@@ -10,7 +10,7 @@ internal static class RootHelp
     private static readonly (string Title, string[] Names)[] _groups =
     [
         ("Begin", ["dev", "cluster", "init", "join", "leave", "token", "access"]),
-        ("Every day", ["up", "ps", "logs", "exec", "cp", "port-forward"]),
+        ("Every day", ["up", "compose", "ps", "logs", "exec", "cp", "port-forward"]),
         ("Look", ["status", "alert", "top", "ui", "node", "event", "audit", "job"]),
         ("Workloads", ["component", "namespace", "route", "https", "network", "traffic", "user"]),
         ("Set", ["var", "notify"]),

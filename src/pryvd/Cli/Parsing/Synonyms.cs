@@ -7,6 +7,11 @@ namespace Pryvd.Cli.Parsing;
 internal static class Synonyms
 {
     /// <summary>
+    /// A hidden flag that marks a verb which was typed without its noun, and therefore also takes the name of a service.
+    /// </summary>
+    public const string ShortFormFlag = "--short-form";
+
+    /// <summary>
     /// Command aliases. For example, 'ls' means 'component list'. The third value is used instead if an argument follows: 'ls
     /// NAME' means 'component show NAME'.
     /// </summary>
@@ -134,12 +139,16 @@ internal static class Synonyms
         ),
         ("proxy|expose|port", "'pryvd route list' shows the addresses of healthy instances"),
         ("edit|patch", "change the component's file, then 'pryvd component apply FILE'"),
+        ("build|pull", "'pryvd compose build' and 'pryvd compose pull' get the images of a compose project"),
         (
-            "build|pull|push|images|image",
+            "push|images|image",
             "set 'image:' or 'artifact:' in the component file; 'pryvd component apply FILE' uploads it to the cluster"
         ),
-        ("compose|stack|convert", "'pryvd component import compose.yaml' converts a compose file to component files"),
-        ("down", "'pryvd component stop shop' stops a project, and 'pryvd component delete shop' removes it"),
+        ("stack|convert", "'pryvd component import compose.yaml' converts a compose file to component files"),
+        (
+            "down",
+            "'pryvd compose down' or 'pryvd component stop shop' stops a project, and 'pryvd component delete shop' removes it"
+        ),
         ("operator", "'pryvd raft peers' lists the voters, 'pryvd snapshot save' saves a snapshot of the cluster's state"),
         (
             "snapshots",
@@ -148,7 +157,8 @@ internal static class Synonyms
         ("kill", "'pryvd component restart core/0' restarts an instance, 'pryvd component stop core' stops a component"),
         (
             "config|configure|settings",
-            "the settings of a node are in /etc/pryvd/pryvd.yaml; 'pryvd check-config FILE' checks them"
+            "the settings of a node are in /etc/pryvd/pryvd.yaml; 'pryvd check-config FILE' checks them. "
+                + "'pryvd compose config' prints a compose project"
         ),
         ("login|logout|auth", "there is no login: access to the daemon's socket grants full control"),
         ("update|upgrade", "install the new package on one node at a time; the daemon restarts automatically"),
@@ -191,6 +201,7 @@ internal static class Synonyms
             {
                 var rest = words[pattern.Length..];
                 words = [.. (rest is [[not '-', ..], ..] ? withArgument ?? meant : meant).Split(' '), .. rest];
+
                 break;
             }
         }
@@ -209,7 +220,11 @@ internal static class Synonyms
             words = ["component", "export", .. words[2..flag], .. words[(flag + length)..]];
         }
 
-        if (words is ["exec", ..])
+        if (words is ["compose", ..])
+        {
+            words = ComposeArguments.Separate(words);
+        }
+        else if (words is ["exec", ..])
         {
             words = [.. ExecArguments.Separate(words)];
         }
@@ -223,6 +238,15 @@ internal static class Synonyms
         }
 
         return [.. args.Take(start), .. words];
+    }
+
+    /// <summary>Adds <see cref="ShortFormFlag"/> to a translated command line if its noun was not typed.</summary>
+    public static IReadOnlyList<string> MarkShortForm(IReadOnlyList<string> typed, IReadOnlyList<string> line)
+    {
+        var same = typed.Zip(line).TakeWhile(pair => pair.First == pair.Second).Count();
+        return typed.ElementAtOrDefault(same) is "start" or "stop" or "restart" && line.ElementAtOrDefault(same) == "component"
+            ? [.. line.Take(same + 2), ShortFormFlag, .. line.Skip(same + 2)]
+            : line;
     }
 
     /// <summary>

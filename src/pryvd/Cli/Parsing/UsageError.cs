@@ -44,14 +44,14 @@ internal static class UsageError
     // Such an option is almost always a typo.
     private static string? UnknownWord(ParseResult parsed, IReadOnlyList<string> args)
     {
-        var beforeDashes = args.TakeWhile(arg => arg != "--")
-            .Except(args.SkipWhile(arg => arg != "--"))
-            .ToHashSet(StringComparer.Ordinal);
+        // The parser assigns the words in order, so those after '--' come last.
+        var literal = args.SkipWhile(arg => arg != "--").Skip(1).Count();
         return parsed
             .CommandResult.Children.OfType<ArgumentResult>()
             .SelectMany(argument => argument.Tokens)
             .Select(token => token.Value)
-            .FirstOrDefault(value => value.Length > 1 && value[0] == '-' && beforeDashes.Contains(value))
+            .SkipLast(literal)
+            .FirstOrDefault(value => value.Length > 1 && value[0] == '-' && args.Contains(value))
             ?? parsed.UnmatchedTokens.FirstOrDefault();
     }
 
@@ -63,6 +63,11 @@ internal static class UsageError
         var positionalKind = parsed.CommandResult.Command.Subcommands.Count > 0 ? "command" : "argument";
         var kind = word.StartsWith('-') ? "option" : positionalKind;
         var known = Candidates(parsed.CommandResult.Command, word.StartsWith('-')).ToList();
+        if (ComposeArguments.Instead(PathOf(parsed), shown) is { } advice)
+        {
+            return CliException.Usage($"'{PathOf(parsed)}' has no {kind} '{shown}'.", advice);
+        }
+
         return kind == "command" && Synonyms.Instead(word) is { } instead
             ? CliException.Usage($"'{PathOf(parsed)}' has no command '{shown}'.", instead)
             : CliException.Usage(

@@ -81,6 +81,20 @@ internal static class ComponentApply
                 ? new ComposeSelection { Files = named }.Resolve(Directory.GetCurrentDirectory(), call.Terminal.Environment)
                 : null;
             var paths = selection?.Files ?? named;
+            if (
+                isUp
+                && named.FirstOrDefault(name =>
+                    name != "-" && !Path.Exists(name) && Model.Names.IsName(name) && !Path.HasExtension(name)
+                )
+                    is { } service
+            )
+            {
+                throw CliException.Failed(
+                    $"There is no file {service}.",
+                    $"'pryvd up' deploys all services; 'pryvd compose up -d {service}' deploys one"
+                );
+            }
+
             var needsYes = rehearse is null && !call.Value(yes) && !call.Terminal.CanPrompt;
             var loaded = await ComponentFiles.Read(
                 call,
@@ -102,11 +116,27 @@ internal static class ComponentApply
                 return;
             }
 
-            await new ApplyFlow(call, loaded) { IsVerbose = call.Value(verbose) }.Run(
-                call.Value(yes),
-                call.Value(detach),
-                call.Value(ifVersion)
-            );
+            await new ApplyFlow(call, loaded)
+            {
+                IsVerbose = call.Value(verbose),
+                RequiresData = !call.Value(withoutData),
+                Start = isUp ? await StartOfAsync(call, loaded.Secrets) : null,
+            }.Run(call.Value(yes), call.Value(detach), call.Value(ifVersion));
         });
+    }
+
+    private static async Task<ServiceStart?> StartOfAsync(Call call, ProjectSecrets secrets)
+    {
+        if (secrets.Project?.Imported is not { } project)
+        {
+            return null;
+        }
+
+        var before = await new ProjectServices(call, secrets.Component).FindAsync();
+        return new ServiceStart(call, secrets.Component, before?.Component, project.Services)
+        {
+            RunsAgain = name => project.Details.Any(service => service.Name == name && service.IsServer),
+            Servers = [.. project.Details.Where(service => service.HasPorts).Select(service => service.Name)],
+        };
     }
 }

@@ -1,4 +1,7 @@
 using System.CommandLine;
+using Pryvd.Cli.Client;
+using Pryvd.Cli.Compose;
+using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Cli.Verbs;
 
@@ -26,4 +29,9 @@ internal static class ComponentArguments
 
     public static Option<bool> Detach() =>
         new("--detach") { Description = "Do not wait until all instances are healthy [default: wait 5m, or --timeout]" };
+
+    public static Option<bool> ShortForm() => new(Synonyms.ShortFormFlag) { Hidden = true, Arity = ArgumentArity.Zero };
+
+    public static async Task<string> ResolveAsync(Call call, Argument<string> name, Option<bool> shortForm) =>
+        call.Value(shortForm) ? await ServiceNameResolver.ResolveAsync(call, call.Value(name)) : call.Value(name);
 }

@@ -25,6 +25,7 @@ internal static class ComponentRestart
             Description = "Do not wait for health after restarting a single instance or part, or with --all-at-once",
         };
         var yes = Flags.Yes();
+        var shortForm = ComponentArguments.ShortForm();
         return new Verb(
             Change,
             "Restart a component, an instance or a part. Instances restart one at a time, and each must become healthy "
@@ -37,19 +38,24 @@ internal static class ComponentRestart
         {
             target,
             atOnce,
+            shortForm,
             detach,
             yes,
-        }.WithAction(globals, call =>
+        }.WithAction(globals, async call =>
         {
-            var name = call.Value(target);
+            var name = await ComponentArguments.ResolveAsync(call, target, shortForm);
             if (!name.Contains('/', StringComparison.Ordinal))
             {
-                return RestartComponent(call, name, call.Value(atOnce), call.Value(detach), call.Value(yes));
+                await RestartComponent(call, name, call.Value(atOnce), call.Value(detach), call.Value(yes));
             }
-
-            return InstanceId.TryParse(name, out _)
-                ? RestartInstance(call, name, call.Value(detach))
-                : RestartPart(call, name, call.Value(atOnce), call.Value(detach), call.Value(yes));
+            else if (InstanceId.TryParse(name, out _))
+            {
+                await RestartInstance(call, name, call.Value(detach));
+            }
+            else
+            {
+                await RestartPart(call, name, call.Value(atOnce), call.Value(detach), call.Value(yes));
+            }
         });
     }
 

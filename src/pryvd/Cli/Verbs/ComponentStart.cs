@@ -8,9 +8,19 @@ internal static class ComponentStart
     public static Verb Create(GlobalOptions globals)
     {
         var name = ComponentArguments.Name();
-        return new Verb("start", "Start a component that was stopped", "pryvd component start core") { name }.WithAction(
-            globals,
-            call => ComponentChange.Run(call, call.Value(name), "start", "is being started")
+        name.Description = "A component (shop) or one of its services (shop/web)";
+        var shortForm = ComponentArguments.ShortForm();
+        return new Verb("start", "Start a component or a service that was stopped", "pryvd component start core")
+        {
+            name,
+            shortForm,
+        }.WithAction(globals, async call =>
+            await ComponentChange.Run(
+                call,
+                await ComponentArguments.ResolveAsync(call, name, shortForm),
+                "start",
+                "is being started"
+            )
         );
     }
 }

@@ -10,6 +10,8 @@ internal static class ComponentStop
     public static Verb Create(GlobalOptions globals)
     {
         var name = ComponentArguments.Name();
+        name.Description = "A component (shop) or one of its services (shop/web)";
+        var shortForm = ComponentArguments.ShortForm();
         var detach = new Option<bool>("--detach")
         {
             Description = "Do not wait until all instances have exited [default: wait 5m, or --timeout]",
@@ -17,18 +19,33 @@ internal static class ComponentStop
         var yes = Flags.Yes();
         return new Verb(
             "stop",
-            "Stop all instances of a component; their data is retained",
+            "Stop all instances of a component, or one service; their data is retained",
             "pryvd component stop core",
             "pryvd component stop core --yes"
         )
         {
             name,
             detach,
+            shortForm,
             yes,
         }.WithAction(globals, async call =>
         {
-            // Only a whole component can be stopped. The daemon rejects an instance id with a hint.
-            var component = call.Value(name);
+            var component = await ComponentArguments.ResolveAsync(call, name, shortForm);
+            if (
+                component.Split('/') is [var project, var service]
+                && !Model.Components.InstanceId.TryParse(component, out _)
+                && !call.Value(detach)
+            )
+            {
+                var stopped = await ComponentChange.Send(call, component, "stop");
+                await new ProjectServices(call, project).WaitStoppedAsync([service]);
+                call.Output.Print(
+                    JsonViews.Write(stopped),
+                    $"{component} is stopped, with any schedule; 'pryvd start {component}' starts it."
+                );
+                return;
+            }
+
             var running = component.Contains('/', StringComparison.Ordinal)
                 ? 0
                 : (await ComponentChange.Get(call, component)).Instances.Count(instance => instance.Wanted);

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Text.Json.Nodes;
 using Pryv.V1;
 using Pryvd.Cli.Client;
+using Pryvd.Cli.Compose;
 using Pryvd.Cli.Formatting;
 using Pryvd.Cli.Parsing;
 using Pryvd.Model;
@@ -54,7 +55,7 @@ internal static class CpVerb
                 throw CliException.Usage("Copies and backups cannot be changed.", "omit --from to write to the current data");
             }
 
-            var service = call.Qualify(second.Service ?? first.Service!);
+            var service = await ServiceNameResolver.ResolveAsync(call, call.Qualify(second.Service ?? first.Service!));
             var transfer = new FileTransfer(call, service, call.Value(user) ?? "");
             try
             {
@@ -90,7 +91,7 @@ internal static class CpVerb
     }
 
     /// <summary>A single letter before the colon is a drive of Windows.</summary>
-    private static (string? Service, string Path) Parse(string text)
+    public static (string? Service, string Path) Parse(string text)
     {
         var colon = text.IndexOf(':', StringComparison.Ordinal);
         var isLocal = colon < 1 || text[0] is '.' or '/' || (colon == 1 && OperatingSystem.IsWindows());

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Pryv.V1;
 using Pryvd.Cli.Client;
+using Pryvd.Cli.Compose;
 using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Cli.Verbs;
@@ -50,7 +51,7 @@ internal static class ExecVerb
                 var terminal = call.Terminal;
                 var request = new ProgramOrder
                 {
-                    Instance = call.Value(instance),
+                    Instance = await ServiceNameResolver.ResolveAsync(call, call.Value(instance)),
                     Command = { call.Optional(command) ?? [] },
                     User = call.Value(user) ?? "",
                 };

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Pryv.V1;
 using Pryvd.Cli.Client;
+using Pryvd.Cli.Compose;
 using Pryvd.Cli.Parsing;
 using Pryvd.Model.Components;
 
@@ -57,7 +58,13 @@ internal static class LogsVerb
         {
             var isSearch = search.IsRequested(call, call.Value(follow));
             var named = call.Optional(target)
-                ?? (isSearch ? "" : throw CliException.Usage($"'pryvd logs' needs INSTANCE: {TargetHelp}."));
+                ?? (
+                    isSearch
+                        ? ""
+                        : (await ServiceNameResolver.FindAsync(call))?.Name
+                            ?? throw CliException.Usage($"'pryvd logs' needs INSTANCE: {TargetHelp}.")
+                );
+            named = await ServiceNameResolver.ResolveAsync(call, named);
             var maxLines = call.Value(tail)
                 ?? (call.Value(since) is null && (isSearch || call.Value(search.Until) is null) ? DefaultTail : 0);
             var age = await Since.AgeAsync(call, call.Value(since));

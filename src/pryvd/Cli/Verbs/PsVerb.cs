@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Text.Json.Nodes;
 using Pryv.V1;
 using Pryvd.Cli.Client;
+using Pryvd.Cli.Compose;
 using Pryvd.Cli.Formatting;
 using Pryvd.Cli.Parsing;
 
@@ -25,6 +26,7 @@ internal static class PsVerb
         return verb.WithAction(globals, async call =>
         {
             var (name, mode) = (call.Optional(target!), call.Mode(stale));
+            name = name is null ? null : await ServiceNameResolver.ResolveAsync(call, name);
             var (components, info, json) = name is null ? await ReadAllAsync(call, mode) : await ReadOneAsync(call, name, mode);
             var services = components.SelectMany(ServiceStatus.ListOf).ToList();
             if (services.Find(service => service.Name == name) is { } named)

@@ -48,7 +48,10 @@ internal static class ComponentCommands
         }
 
         UpdateBatches.AfterPut(transaction, before.Running, command);
-        return ProjectVariables.Apply(transaction, command) ?? CheckClusterLimits(transaction) ?? Reply.Ok(versions);
+        return ProjectVariables.Apply(transaction, command)
+            ?? PartStops.Apply(transaction, command.ChangeParts)
+            ?? CheckClusterLimits(transaction)
+            ?? Reply.Ok(versions);
     }
 
     public static CommandReply Apply(StateTransaction transaction, ChangeComponent command)
@@ -66,6 +69,11 @@ internal static class ComponentCommands
         if (command.HasStopped && component.Spec.Owner.Length > 0)
         {
             return Reply.Conflict(DerivedComponents.BelongsToOwner(component.Spec));
+        }
+
+        if (command.Parts is not null)
+        {
+            return PartStops.Apply(transaction, command.Parts) ?? Reply.Ok([component.Version]);
         }
 
         if (command.RunPart is { } part)
@@ -309,6 +317,7 @@ internal static class ComponentCommands
             RunVersion = runVersion,
             Batch = old is not null && !isRollback && (old.Update.IsTrial || old.RunVersion == runVersion) ? old.Batch : 0,
             Stopped = old?.Stopped ?? (isRollback && deleted is { Stopped: true }),
+            StoppedParts = PartStops.Retain(old, spec),
             Deleting = false,
             RestartFrom = old?.RestartFrom ?? 0,
             Created = old?.Created ?? (recordsCreation ? transaction.Index.Value : 0),
@@ -341,7 +350,7 @@ internal static class ComponentCommands
         return item;
     }
 
-    private static Component Change(StateTransaction transaction, Component? old, Component item, string kind)
+    public static Component Change(StateTransaction transaction, Component? old, Component item, string kind)
     {
         var next = item with { Changed = transaction.Index };
         transaction.Put(next);

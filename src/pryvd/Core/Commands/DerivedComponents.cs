@@ -87,7 +87,7 @@ internal static class DerivedComponents
                 transaction.Put(
                     item with
                     {
-                        Stopped = owner.Stopped,
+                        Stopped = IsStopped(owner, spec),
                         Update = item.Update with { IsPaused = owner.Update.IsPaused },
                     }
                 );
@@ -97,6 +97,30 @@ internal static class DerivedComponents
         if (!owner.Update.IsTrial)
         {
             Delete(transaction, owner.Name, except: [.. wanted.Select(spec => spec.Name)]);
+        }
+
+        if (transaction.State.Cluster!.ClusterVersion >= FeatureVersions.SingleServices)
+        {
+            FollowStops(transaction, owner);
+        }
+    }
+
+    /// <summary>
+    /// Stops and starts the generated components with their services. Stopped copies on other nodes have the previous version
+    /// while the owner tests a new one, so they start afterwards.
+    /// </summary>
+    public static void FollowStops(StateTransaction transaction, Component owner)
+    {
+        foreach (var derived in Active(transaction, owner.Name).Where(item => item.Stopped != IsStopped(owner, item.Spec)))
+        {
+            if (!derived.Stopped || derived.Spec.Kind == MemberKind.Database || !owner.Update.IsTrial)
+            {
+                ComponentCommands.Change(
+                    transaction,
+                    derived,
+                    new ChangeComponent { Name = derived.Name, Stopped = !derived.Stopped }
+                );
+            }
         }
     }
 
@@ -127,6 +151,11 @@ internal static class DerivedComponents
         {
             var forwarded = new ChangeComponent(command) { Name = derived.Name, Promote = false };
             forwarded.Restart.Clear();
+            if (transaction.State.Running.Components[command.Name].StoppedParts.Contains(derived.Spec.Parts[0].Name))
+            {
+                forwarded.ClearStopped();
+            }
+
             ComponentCommands.Change(transaction, derived, forwarded);
         }
     }
@@ -173,4 +202,7 @@ internal static class DerivedComponents
         var deleted = running.Versions.ForComponent(derived.Name) is [.., var last] ? last.Spec : null;
         return (current ?? deleted) is { } other && other.Owner != derived.Owner;
     }
+
+    private static bool IsStopped(Component owner, ComponentSpec derived) =>
+        owner.Stopped || owner.StoppedParts.Contains(derived.Parts[0].Name);
 }

@@ -79,4 +79,5 @@ public static class FeatureVersions
 
     // Release 0.8
     public const uint ForgottenFailures = 8;
+    public const uint SingleServices = 8;
 }

@@ -39,6 +39,11 @@ internal static class PartRuns
             return Reply.Conflict($"{name} has no schedule; 'pryvd component restart {name}' restarts a service");
         }
 
+        if (instance.IsStopped(command.Part))
+        {
+            return Reply.Conflict($"{name} is stopped; 'pryvd start {component}/{command.Part}' resumes its schedule");
+        }
+
         if (schedule.Run > 0)
         {
             return Reply.Conflict($"{name} is running now; 'pryvd logs {name} -f' follows its output");
@@ -69,6 +74,18 @@ internal static class PartRuns
         old.PartSchedules.RemoveRange(
             old.PartSchedules.Keys.Except(spec.Parts.Where(part => part.Schedule is not null).Select(part => part.Name))
         );
+
+    /// <summary>Ends the current runs of some parts, and lets their schedules begin anew.</summary>
+    public static Assignment Reset(Assignment instance, IReadOnlyList<string> parts, long nowMs) =>
+        instance with
+        {
+            PartSchedules = instance.PartSchedules.SetItems(
+                PartSchedule
+                    .AllOf(instance)
+                    .Where(item => parts.Contains(item.Part.Name))
+                    .Select(item => KeyValuePair.Create(item.Part.Name, item.Schedule with { Run = 0, CheckedMs = nowMs }))
+            ),
+        };
 
     private static void Put(StateTransaction transaction, Assignment instance, string part, PartSchedule schedule) =>
         transaction.Put(instance with { PartSchedules = instance.PartSchedules.SetItem(part, schedule) });

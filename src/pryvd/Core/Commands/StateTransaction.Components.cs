@@ -45,6 +45,7 @@ internal sealed partial class StateTransaction
     public void Put(Assignment item)
     {
         var old = State.Running.Assignments.Find(item.Instance);
+        item = PartStops.Follow(State.Running, old, item);
         State = State with { Running = State.Running with { Assignments = State.Running.Assignments.Put(item) } };
         _changes.Put(Tables.Assignments, item.Instance.ToString(), AssignmentRow.Write(item), isNew: false);
         this.UpdateAddresses(AddressKeys.For(old), AddressKeys.For(item));

@@ -27,6 +27,7 @@ internal static class ComponentMessages
             Name = component.Name,
             Version = component.Version,
             Stopped = component.Stopped,
+            StoppedServices = { component.StoppedParts },
             Deleting = component.Deleting,
             SpecJson = component.SpecJson,
             Instances = { Target.ComponentsOf(state.Running, component).SelectMany(item => InstancesOf(state, item)) },

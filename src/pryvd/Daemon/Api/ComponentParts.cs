@@ -149,7 +149,7 @@ internal sealed class ComponentParts(NodeHost host)
         var schedule = instance.PartSchedules.GetValueOrDefault(part.Name, PartSchedule.None);
         shown.NextRunMs = schedule.NextMs(state, instance, part) ?? 0;
         shown.Runs.Add(schedule.Runs.Reverse().Select(ComponentMessages.ToProto));
-        if (instance.Wanted && schedule.Run == 0)
+        if (instance.Wanted && !instance.IsStopped(part.Name) && schedule.Run == 0)
         {
             shown.State = ComponentMessages.Scheduled;
             shown.Detail = schedule.Runs is [.., { Failure.Length: > 0 } last] ? $"its last run failed: {last.Failure}" : "";

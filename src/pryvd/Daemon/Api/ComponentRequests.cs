@@ -95,6 +95,11 @@ internal static class ComponentRequests
         }
 
         var isInstance = InstanceId.TryParse(request.Target, out var instance);
+        if (!isInstance && ServiceChangeOf(request) is { } parts)
+        {
+            return new ChangeComponent { Name = parts.Component, Parts = parts };
+        }
+
         var command = new ChangeComponent { Name = isInstance ? instance.Component : RequestNames.Component(request.Target) };
         switch (request.Change, isInstance)
         {
@@ -131,6 +136,27 @@ internal static class ComponentRequests
 
         return command;
     }
+
+    public static ChangeParts ToCommand(string project, ServiceChange change) =>
+        new()
+        {
+            Component = RequestNames.Component(project),
+            Stop = { change.Stop },
+            Start = { change.Start },
+            Activate = change.Activate,
+        };
+
+    private static ChangeParts? ServiceChangeOf(ChangeComponentRequest request) =>
+        (request.Change, request.Target.Split('/')) switch
+        {
+            ("services", [var project]) => ToCommand(project, request.Services ?? new ServiceChange()),
+            ("stop", [var project, var service]) => ToCommand(project, new ServiceChange { Stop = { service } }),
+            ("start", [var project, var service]) => ToCommand(
+                project,
+                new ServiceChange { Start = { service }, Activate = true }
+            ),
+            _ => null,
+        };
 
     private static ChangeComponent Trigger(string target)
     {

@@ -3,6 +3,7 @@ using Pryv.Consensus;
 using Pryv.Internal.V1;
 using Pryv.V1;
 using Pryvd.Agent.Artifacts;
+using Pryvd.Commands;
 using Pryvd.Membership;
 using Pryvd.Model.Components;
 using Pryvd.Model.Projects;
@@ -50,7 +51,11 @@ internal sealed class ComponentService(
             ChangeMethod,
             "component change",
             request => request.RequestId,
-            (request, envelope) => envelope.ChangeComponent = ComponentRequests.Change(request)
+            (request, envelope) =>
+                envelope.ChangeComponent = PartStops.IncludeInStart(
+                    host.RequireStore().Read().State,
+                    ComponentRequests.Change(request)
+                )
         );
         writes.Register<DeleteComponentRequest>(
             DeleteMethod,
@@ -63,12 +68,16 @@ internal sealed class ComponentService(
     public override async Task<PlanComponentsReply> PlanComponents(PlanComponentsRequest request, ServerCallContext context)
     {
         await AwaitNamespaceAsync(request.Namespace, context);
-        RequestedSpecs(request.Files, request.Former, request.Namespace);
-        return await leader.CallAsync<PlanComponentsReply>(
+        var specs = RequestedSpecs(request.Files, request.Former, request.Namespace);
+        var plan = await leader.CallAsync<PlanComponentsReply>(
             request,
             context,
             Caller.Identify(context, host.RequireSession().NodeName)
         );
+        plan.SingleServices = PartStops.AreSupported(host.RequireStore().Read().State);
+        IEnumerable<string> paths = Caller.GrantOf(context) is { IsRestricted: true } ? [] : request.NodePaths;
+        await new MachineInspection(host).AddToAsync(plan, specs, paths, context.CancellationToken);
+        return plan;
     }
 
     public override async Task<ApplyComponentsReply> ApplyComponents(ApplyComponentsRequest request, ServerCallContext context)
@@ -146,6 +155,7 @@ internal sealed class ComponentService(
         {
             Component = shown,
             Info = info,
+            SingleServices = PartStops.AreSupported(view.State),
             File = request.WithFile ? SpecYaml.Format(component.Spec) : "",
             AfterDelete = VersionMessages.AfterDelete(view.State, new DeleteComponent { Name = name }),
             MachineLoss = { new Planning.MachineLoss(view.State, host.RequireSession().Voters).Describe(component.Spec) },
@@ -334,6 +344,9 @@ internal sealed class ComponentService(
         if (request.Project is { } project)
         {
             await _projects.AddAsync(envelope.PutComponent, project, actor, cancel);
+            envelope.PutComponent.ChangeParts = project.Services is { } services
+                ? ComponentRequests.ToCommand(project.Component, services)
+                : null;
         }
 
         foreach (var password in ComponentRequests.NewPasswords(host.RequireStore().Read().State, specs))

@@ -52,7 +52,7 @@ internal sealed class ComposeRequests(ProjectWrites projects, ArtifactService ar
             Folder = record.Folder,
             Machine = record.Machine,
             Architecture = NodeImages.Architecture,
-            Record = record,
+            Record = record.AfterRemoval(state.Running.Deleted.GetValueOrDefault(name)?.Version ?? 0),
             StoredVariables = stored,
             Versions = [.. state.Running.Versions.ForComponent(name).Reverse().Select(version => version.Spec)],
         };

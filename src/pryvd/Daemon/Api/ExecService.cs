@@ -1,10 +1,14 @@
 using Grpc.Core;
 using Pryv.Internal.V1;
 using Pryv.V1;
+using Pryvd.Agent.Artifacts;
+using Pryvd.Commands;
 using Pryvd.Membership;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Namespaces;
 using Pryvd.Model.Projects;
+using Pryvd.Operations;
 using Pryvd.Operations.Work;
 using Pryvd.Rpc;
 using Pryvd.Sessions;
@@ -16,7 +20,7 @@ namespace Pryvd.Api;
 /// Runs an operator's command inside an instance. Any node accepts the request. The instance's node runs the process, and this
 /// node relays its input and output.
 /// </summary>
-internal sealed class ExecService(NodeHost host, AuditLog audit) : Programs.ProgramsBase
+internal sealed class ExecService(NodeHost host, AuditLog audit, ArtifactService images) : Programs.ProgramsBase
 {
     private const int MaxArguments = 1_000;
 
@@ -36,7 +40,17 @@ internal sealed class ExecService(NodeHost host, AuditLog audit) : Programs.Prog
 
         var session = host.RequireSession();
         InstanceNode.RequireOperator(session);
-        var (instance, node) = Find(session.Store.Read().State, request.Instance);
+        var state = session.Store.Read().State;
+        if ((request.NewContainer is not null || request.Environment.Count > 0) && !PartStops.AreSupported(state))
+        {
+            throw Errors.Conflict(
+                "A new container or additional variables need pryvd 0.8 on all nodes. Upgrade the cluster first."
+            );
+        }
+
+        var (instance, node) = request.NewContainer is null
+            ? Find(state, request.Instance)
+            : PrepareContainer(state, request, context);
         var (command, caller) = (CommandOf(request), Caller.Identify(context, session.NodeName));
         AuditLog.SetSubject(context, $"instance/{instance} on {node.Name}: {command}");
         audit.ExecStarted(context, $"{instance}", node.Name, command);
@@ -61,6 +75,8 @@ internal sealed class ExecService(NodeHost host, AuditLog audit) : Programs.Prog
         {
             { Files: { } files } =>
                 $"cp ({files.Action} {Path.Join(files.Folder, files.Name)}), or else {string.Join(' ', request.Command)}",
+            { NewContainer: { } container } =>
+                $"in a new container: {string.Join(' ', request.Command.Prepend(container.Entrypoint)).Trim()}",
             { Command.Count: 0 } => "a shell",
             _ => string.Join(' ', request.Command),
         };
@@ -75,6 +91,65 @@ internal sealed class ExecService(NodeHost host, AuditLog audit) : Programs.Prog
             : throw Errors.Conflict(
                 $"{instance} is not running on any node: its node was removed from the cluster, and no other node is assigned yet."
             );
+    }
+
+    /// <summary>
+    /// Replaces the file in the request with the spec of the service, which passes the same checks as a deploy.
+    /// </summary>
+    private (InstanceId Instance, Node Node) PrepareContainer(ClusterState state, ProgramOrder request, ServerCallContext context)
+    {
+        if (request.Instance.Split('/') is not [var project, var name] || request.NewContainer.File is not { } file)
+        {
+            throw Errors.Invalid("A new container needs the file of its project, and a name such as shop/web.");
+        }
+
+        var spec = SpecCompiler
+            .Compile(state, [file], previous: null, NamespaceName.OfComponent(project))
+            .FirstOrDefault(item => item.Name == project)
+            ?? throw Errors.Invalid("The file does not define the project of the new container.");
+        DeployLimits.Require(Caller.GrantOf(context), state, [spec]);
+        images.RequireTrustedImages([spec], context);
+        if (ComponentCommands.FindObstacle(state, spec) is { } obstacle)
+        {
+            throw Errors.Conflict(obstacle);
+        }
+
+        if (spec.HasDatabase(name))
+        {
+            throw Errors.Conflict(
+                $"{name} has replicas or an archive, so only its server may open its data; use 'pryvd exec {project}/{name}'."
+            );
+        }
+
+        var service = spec.Parts.FirstOrDefault(part => part.Name == name && part.Image is not null)
+            ?? throw Errors.NotFound($"{project} has no container '{Clip.To(name, Names.MaxName)}'.");
+        if (
+            state.Running.Assignments.ServingOf(new InstanceId(project, 0)) is not { Wanted: true, Spec.Parts.Count: > 0 } parent
+            || state.Nodes.Find(parent.Node) is not { IsRemoved: false } node
+        )
+        {
+            throw Errors.Conflict($"{project} is not running on any node; 'pryvd component explain {project}' shows why.");
+        }
+
+        if (spec.KeepsData && !parent.Spec.KeepsData)
+        {
+            throw Errors.Conflict(
+                $"{project} has no data folder yet, so the files that {name} writes would be lost; "
+                    + $"run 'pryvd compose create {name}' first."
+            );
+        }
+
+        request.NewContainer.File = null;
+        request.NewContainer.SpecJson = SpecJson.Write(
+            new ComponentSpec
+            {
+                Name = project,
+                Count = 1,
+                Command = [],
+                Parts = [service],
+            }
+        );
+        return (parent.Instance with { Part = name }, node);
     }
 
     private static async Task RunRemoteAsync(

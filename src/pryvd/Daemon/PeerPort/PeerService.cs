@@ -222,6 +222,12 @@ internal sealed class PeerService(NodeHost host, LeaderCalls leader, ArtifactSto
         return host.Workloads.ReadPartsAsync(request, context.CancellationToken);
     }
 
+    public override Task<TestMachineReply> TestMachine(TestMachineRequest request, ServerCallContext context)
+    {
+        access.RequireOperator(context, request);
+        return new MachineInspection(host).InspectHereAsync(request);
+    }
+
     public override Task<Pryv.V1.RestartPartReply> RestartPart(Pryv.V1.RestartPartRequest request, ServerCallContext context)
     {
         access.RequireOperator(context, request);

@@ -58,7 +58,7 @@ public sealed record ComposeEnvironment(Func<string, string?> Variable, Func<str
     /// </summary>
     internal IReadOnlyList<IReadOnlyList<string>>? EnvFiles { get; init; }
 
-    /// <summary>The services that are included, with their dependencies, even if none of their profiles is selected.</summary>
+    /// <summary>The services that are included even if none of their profiles is selected.</summary>
     internal IReadOnlyCollection<string> EnabledServices { get; init; } = [];
 
     /// <summary>The machine's architecture as container images name it, such as amd64.</summary>

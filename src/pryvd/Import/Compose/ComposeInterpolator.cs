@@ -322,7 +322,11 @@ internal sealed partial class ComposeInterpolator
 
     private string EmptyWithRefusal(YamlText text, string name)
     {
-        _notes.Refuse(text.At, $"the required variable {name} has no value; set it in the file .env or in your environment");
+        if (NamespaceVariable(name) is null)
+        {
+            _notes.Refuse(text.At, $"the required variable {name} has no value; set it in the file .env or in your environment");
+        }
+
         return EmptyWithNote(text, name);
     }
 

@@ -93,14 +93,7 @@ public static partial class ComposeProject
 
         ImportValidator.NoteRejections(name, component, ReferencedFiles(component, files, environment), root);
         var graph = new ServiceGraph(services);
-        var details = services
-            .Select(service =>
-                ImportedService.From(name, service, services, graph) with
-                {
-                    IsInProfile = IsInProfile(service.Keys),
-                }
-            )
-            .ToList();
+        var details = services.Select(service => ImportedService.From(name, service, graph)).ToList();
         return new ImportedProject(
             name,
             component,
@@ -164,15 +157,10 @@ public static partial class ComposeProject
             .Entries.Select(service => (service.Key, Section: new ComposeSection((YamlMap)service.Value, interpolator, notes)))
             .ToList();
         interpolator.CollectSecrets(all.Select(service => (service.Key.Value, service.Section)));
-        var enabled = environment.EnabledServices.ToList();
-        for (var i = 0; i < enabled.Count; i++)
-        {
-            var needs = all.Where(service => service.Key.Value == enabled[i])
-                .SelectMany(service => ServiceReader.DependsOn(service.Section));
-            enabled.AddRange([.. needs.Select(needed => needed.Service).Except(enabled)]);
-        }
 
-        var sections = all.Where(service => enabled.Contains(service.Key.Value) || IsActive(service.Key, service.Section))
+        var sections = all.Where(service =>
+                environment.EnabledServices.Contains(service.Key.Value) || IsActive(service.Key, service.Section)
+            )
             .ToList();
         var project = ProjectInfo.Create(
             yaml,

@@ -38,6 +38,8 @@ public sealed record ImportedProject(
 
     internal IReadOnlyList<ImportedService> Details { get; init; } = [];
 
+    internal bool MayPull(string image) => !Details.Any(service => service.Image == image && service.Pull == PullPolicy.Never);
+
     /// <summary>The folders that the file asks to mount from the node, under <c>node_folders</c>.</summary>
     internal IReadOnlyList<string> NodeFolders { get; init; } = [];
 }

@@ -5,30 +5,22 @@ internal sealed record ImportedService(string Name, string Image, PullPolicy Pul
 {
     public bool HasBuild { get; private init; }
 
-    /// <summary>The services that must run before this one starts.</summary>
-    public IReadOnlyList<string> Needs { get; private init; } = [];
-
     /// <summary>Whether the service is meant to keep running, even if its restart policy lets it exit.</summary>
     public bool IsServer { get; private init; }
 
-    /// <summary>Whether the service has no profile, or a selected one.</summary>
-    public bool IsInProfile { get; init; }
+    /// <summary>Whether clients connect to the service, so that its exit is a failure with any exit code.</summary>
+    public bool HasPorts { get; private init; }
 
     /// <param name="isRequested">Whether the command line asks for a pull.</param>
     public bool IsPulled(bool isRequested) => Pull == PullPolicy.Always || (isRequested && Pull == PullPolicy.Missing);
 
-    public static ImportedService From(string project, Service service, IReadOnlyList<Service> all, ServiceGraph graph) =>
+    public static ImportedService From(string project, Service service, ServiceGraph graph) =>
         new(service.Name, service.Keys.Text("image") ?? $"{project}-{service.Name}", PullPolicyOf(service.Keys))
         {
             HasBuild = service.Keys.Peek("build") is not null,
-            Needs =
-            [
-                .. service
-                    .DependsOn.Select(needed => needed.Service)
-                    .Append(ServicePart.NetworkOf(service, all))
-                    .Intersect(all.Select(other => other.Name)),
-            ],
+
             IsServer = graph.IsServer(service),
+            HasPorts = service.Ports.Count > 0 && !graph.IsAwaited(service),
         };
 
     private static PullPolicy PullPolicyOf(ComposeSection service)

@@ -175,7 +175,8 @@ internal sealed partial class PartVolumes
             {
                 _service.Keys.AddMissingData(
                     volume.At,
-                    $"{volume.Source} {reason}, so {_service.Name} would lose {volume.Target}. Restore the file, or remove the mount"
+                    $"{volume.Source} {reason}, so {_service.Name} would lose {volume.Target}. "
+                        + "Restore the file, or remove the mount"
                 );
             }
 

@@ -242,7 +242,7 @@ internal sealed partial class ProjectFolders
 
     private bool MayHaveBeenMoved(string source, ServiceVolume successor) =>
         successor.IsPath
-        && !source.StartsWith(FolderNames.VolumePrefix, StringComparison.Ordinal)
+        && !source.Contains(FolderNames.VolumePrefix, StringComparison.Ordinal)
         && _environment.IsFile(Names.Display(source)) is null;
 
     private bool BelongsToMachine(ServiceVolume volume) =>

@@ -35,6 +35,17 @@ internal static class ServiceReader
         };
     }
 
+    /// <summary>
+    /// Returns the services that start with this one. An optional dependency does so only if its profile is selected.
+    /// </summary>
+    public static IEnumerable<string> NeedsOf(ComposeSection service, Func<string, bool> isActive)
+    {
+        var needs = DependsOn(service)
+            .Select(needed => needed.Service)
+            .Where(name => isActive(name) || service.Child("depends_on").Child(name).Flag("required") != false);
+        return service.Text("network_mode")?.Split(':') is ["service", var owner] ? needs.Append(owner) : needs;
+    }
+
     private static IReadOnlyList<string> ReadArguments(ComposeSection service, string key)
     {
         var arguments = service.Arguments(key);
@@ -92,7 +103,7 @@ internal static class ServiceReader
     }
 
     /// <summary>Returns the dependencies, including those implied by 'links' and 'volumes_from'.</summary>
-    public static IReadOnlyList<(string Service, string Condition)> DependsOn(ComposeSection service)
+    private static IReadOnlyList<(string Service, string Condition)> DependsOn(ComposeSection service)
     {
         var declared = service.Take("depends_on") is YamlMap map
             ? map.Entries.Select(entry =>

@@ -524,6 +524,35 @@ public sealed class PartsTests
         Assert.Equal(InstanceState.Healthy, Recorded(world).State);
     }
 
+    [Fact]
+    public void A_stopped_part_is_no_outage_and_holds_up_no_other_part()
+    {
+        var world = Running();
+        world.Assign(Core0, (current, _) => current! with { StoppedParts = ["db"] });
+        world.RunFor(10_000);
+        world.Crash(world.Run(Part("web"))!, 1);
+        world.RunFor(10_000);
+        Assert.Equal([Part("web")], world.Alive.Select(run => run.Instance));
+        Assert.Equal((InstanceState.Healthy, ""), Recorded(world));
+
+        world.Assign(Core0, (current, _) => current! with { StoppedParts = [] });
+        world.RunFor(10_000);
+        Assert.NotNull(world.Run(Part("db")));
+    }
+
+    [Fact]
+    public void A_part_that_is_done_runs_once_more_on_request()
+    {
+        var world = Running();
+        world.Deliver(new AgentEvent.RestartRequested(Part("setup")));
+        world.RunFor(5_000);
+        world.Crash(world.Run(Part("setup"))!, 0);
+        world.RunFor(60_000);
+
+        Assert.Equal(2, world.Starts.Count(start => start.Instance == Part("setup")));
+        Assert.Equal((InstanceState.Healthy, ""), Recorded(world));
+    }
+
     private static InstanceId Part(string name) => Core0 with { Part = name };
 
     private static bool Pass(World world)

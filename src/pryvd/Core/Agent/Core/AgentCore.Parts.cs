@@ -26,6 +26,8 @@ public sealed partial class AgentCore
                 .OrderBy(runtime => runtime.Instance),
         ];
 
+    public InstanceRuntime? Find(InstanceId part) => _instances.GetValueOrDefault(part);
+
     private bool IsRestartRequested(InstanceRuntime runtime) =>
         _stopsAtMs is null
         && runtime is { Assignment.Wanted: true, RunToRestart: { } again, Current: { } run }
@@ -38,8 +40,11 @@ public sealed partial class AgentCore
             .Where(other => other != runtime.Instance && _instances.ContainsKey(other))
             .Select(RuntimeOf);
 
-    /// <summary>Returns all programs that currently make up the instance. No program waits for a scheduled one.</summary>
+    /// <summary>Returns all programs that currently make up the instance. None waits for a scheduled or stopped one.</summary>
     private IEnumerable<InstanceRuntime> Parts(InstanceRuntime runtime) =>
+        PartsWithStopped(runtime).Where(part => part.Assignment is not { IsStoppedPart: true });
+
+    private IEnumerable<InstanceRuntime> PartsWithStopped(InstanceRuntime runtime) =>
         runtime.Assignment?.Parent is { } parent
             ? PartAssignments.For(parent).Where(part => !part.IsScheduledPart).Select(part => RuntimeOf(part.Instance))
             : [];
@@ -51,6 +56,11 @@ public sealed partial class AgentCore
     private VersionInstallState VersionOf(InstanceRuntime runtime)
     {
         var own = VersionAt(runtime);
+        if (runtime.Assignment is { IsOneOff: true })
+        {
+            return own;
+        }
+
         if (
             own.Stage == VersionStage.Ready
             && Parts(runtime)
@@ -96,6 +106,11 @@ public sealed partial class AgentCore
     /// </summary>
     private LocalStep? WaitForParts(InstanceRuntime runtime)
     {
+        if (runtime.Assignment is { IsOneOff: true })
+        {
+            return null;
+        }
+
         if (_assignments.Awaited.TryGetValue(runtime.Instance, out var separate))
         {
             return LocalStep.Status(InstanceState.Starting, $"waits until {separate} is healthy");
@@ -177,10 +192,13 @@ public sealed partial class AgentCore
 
         return needed.Contains(runtime.Assignment.Service)
             ? null
-            : Parts(runtime)
+            : PartsWithStopped(runtime)
                 .FirstOrDefault(other =>
-                    other.Instance.Part == name && (other.Current is null || other.HasRemovedUsers) && !LocalDiff.IsDone(other)
+                    other.Instance.Part == name && (!HasCheckedData(other) || other.HasRemovedUsers) && !LocalDiff.IsDone(other)
                 );
+
+        static bool HasCheckedData(InstanceRuntime part) =>
+            part is { Current: not null } or { Assignment.IsStoppedPart: true, Folder.Stage: FolderStage.Ready };
     }
 
     private static bool IsOutdated(InstanceRuntime runtime) => runtime.Current is { } run && !runtime.IsUpToDate(run);
@@ -218,6 +236,7 @@ public sealed partial class AgentCore
 
     private static bool HasReached(InstanceRuntime part, PartStage stage) =>
         LocalDiff.IsDone(part)
+        || part.Assignment is { IsStoppedPart: true }
         || (
             part.Current is { IsStarting: false } run
             && part.IsUpToDate(run)
@@ -230,7 +249,7 @@ public sealed partial class AgentCore
     /// </summary>
     private bool IsStillNeeded(InstanceRuntime runtime, long run) =>
         !IsUnhealthy(runtime, run)
-        && Parts(runtime)
+        && PartsWithStopped(runtime)
             .Any(other =>
                 other is { IsIdle: false, Current: not { HasProcessExited: true }, Assignment: { } assignment }
                 && (assignment.Spec.After.ContainsKey(runtime.Instance.Part) || assignment.Spec.Network == runtime.Instance.Part)

@@ -43,7 +43,7 @@ public sealed partial class AgentCore
         }
 
         _instances[runtime.Instance] = runtime with { LastCountedRun = last.Run };
-        if (!assignment.IsScheduledPart && WasUnexpectedExit(runtime, last, assignment))
+        if (assignment is { IsScheduledPart: false, IsOneOff: false } && WasUnexpectedExit(runtime, last, assignment))
         {
             var description = LocalDiff.DescribeLastExit(runtime);
             _effects.Add(new AgentEffect.CountRestart(runtime.Instance, last.Run, description, runtime.Crashes.IsLoop));

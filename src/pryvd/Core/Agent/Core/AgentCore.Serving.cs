@@ -67,7 +67,7 @@ public sealed partial class AgentCore
     /// </summary>
     private bool CanServe(InstanceRuntime runtime) =>
         _stopsAtMs is null
-        && runtime is { Assignment: { Wanted: true, IsRelease: false }, Current: { } run, Status: { } status }
+        && runtime is { Assignment: { Wanted: true, IsRelease: false, IsOneOff: false }, Current: { } run, Status: { } status }
         && !runtime.StopRequested.Contains(run.Run)
         && (
             status.State == InstanceState.Healthy

@@ -88,7 +88,7 @@ public sealed partial class AgentCore
     private bool NeedsChangedPart(InstanceRuntime part, bool acceptsStandIns) =>
         part.Assignment!.Spec.After.Keys.Select(name => RuntimeOf(part.Instance with { Part = name }))
             .Concat(OwnerOfNetwork(part) is { } owner ? [owner] : [])
-            .Where(needed => !IsStep(needed) && !LocalDiff.IsDone(needed))
+            .Where(needed => !IsStep(needed) && !LocalDiff.IsDone(needed) && needed.Assignment is not { IsStoppedPart: true })
             .Where(needed => !acceptsStandIns || StandInOf(needed) is null)
             .Any(needed => (needed.Current ?? needed.LastEnd) is not { } run || !needed.IsUpToDate(run));
 

@@ -218,7 +218,7 @@ public sealed partial class AgentCore
                 Change(requested.Instance, f =>
                     f with
                     {
-                        RunToRestart = f.Current?.Run,
+                        RunToRestart = (f.Current ?? f.LastEnd)?.Run ?? 0,
                         Crashes = CrashHistory.Empty,
                         StartFailure = null,
                     }

@@ -173,6 +173,9 @@ public sealed record InstanceRuntime(InstanceId Instance)
     /// <summary>Id of the process that an operator asked to restart.</summary>
     public long? RunToRestart { get; init; }
 
+    /// <summary>Whether an operator has asked for another run since the last process started.</summary>
+    public bool AwaitsRerun => RunToRestart == (LastEnd?.Run ?? 0);
+
     /// <summary>Id of a process that failed to change its replica role and must be restarted in the new role.</summary>
     public long? RoleChangeFailedRun { get; init; }
 

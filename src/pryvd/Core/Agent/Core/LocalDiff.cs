@@ -74,7 +74,8 @@ public static class LocalDiff
         {
             { Assignment: null } => StepWhenUnassigned(runtime),
             { Starting: not null } => LocalStep.Wait,
-            { Assignment: { Wanted: false, Rollback.DataVersion: > 0 }, Alive.Count: 0 } => AwaitCopy(runtime, nowMs),
+            { Assignment: { Wanted: false, Rollback.DataVersion: > 0 } or { IsStoppedPart: true }, Alive.Count: 0 } =>
+                CheckFolderWhileStopped(runtime, nowMs),
             { Assignment.Wanted: false } => StepWhenUnwanted(runtime),
             { Alive.Count: > 1 } => StopOldest(runtime with { Alive = runtime.Alive.RemoveAt(runtime.Alive.Count - 1) }),
             { Current: { } run } => StepWhenRunning(runtime, run, version, stamp, nowMs),
@@ -110,10 +111,10 @@ public static class LocalDiff
                 );
 
     /// <summary>
-    /// Returns the next action for an instance that is stopped until a job has copied its data. The data folder is still checked
-    /// meanwhile, because the copy would never finish if the data were lost.
+    /// Returns the next action for a stopped service, or for an instance that is stopped until a job has copied its data. Both
+    /// must notice if the data is lost: the copy would never finish, and the instance of the service would count as healthy.
     /// </summary>
-    private static LocalStep AwaitCopy(InstanceRuntime runtime, long nowMs)
+    private static LocalStep CheckFolderWhileStopped(InstanceRuntime runtime, long nowMs)
     {
         var stopped = LocalStep.Status(InstanceState.Stopped, "");
         var unchanged = runtime.Status is { State: InstanceState.DataLost } ? LocalStep.Wait : stopped;
@@ -446,7 +447,7 @@ public static class LocalDiff
     public static bool IsDone(InstanceRuntime runtime) =>
         runtime.Assignment is { } assignment
         && RunOnce.AppliesTo(assignment.Spec)
-        && runtime is { IsIdle: true, AwaitsBoot: false }
+        && runtime is { IsIdle: true, AwaitsBoot: false, AwaitsRerun: false }
         && (
             runtime.LastEnd is { End.Cause: RunEndCause.Exited } last && runtime.IsUpToDate(last)
                 ? last.End!.ExitCode == 0
@@ -475,7 +476,7 @@ public static class LocalDiff
     private static bool HasExhaustedRetries(InstanceRuntime runtime, Assignment assignment) =>
         assignment.Spec.Restart.Retries is { } retries
         && RunOnce.AppliesTo(assignment.Spec)
-        && runtime is { IsIdle: true, AwaitsBoot: false, HasSucceededBefore: false }
+        && runtime is { IsIdle: true, AwaitsBoot: false, AwaitsRerun: false, HasSucceededBefore: false }
         && (runtime.Crashes.Failures > retries || RunOnce.HasFailedPermanently(assignment, runtime.Recorded));
 
     /// <summary>Installs the component version while the instance waits for disk space or for its data to arrive.</summary>

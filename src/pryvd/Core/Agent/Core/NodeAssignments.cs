@@ -115,6 +115,17 @@ public sealed record NodeAssignments(
         };
     }
 
+    /// <summary>Adds the one-off containers that may still run.</summary>
+    public NodeAssignments With(IEnumerable<Assignment> oneOffs) =>
+        this with
+        {
+            Mine = Mine.SetItems(
+                oneOffs
+                    .Where(item => OneOffs.Fits(item, All.Find(item.Instance.Parent)))
+                    .Select(item => KeyValuePair.Create(item.Instance, item))
+            ),
+        };
+
     /// <summary>
     /// Splits an instance's assignment into one per process: each service, the 'release' hook, and each temporary process that
     /// serves requests during an update.

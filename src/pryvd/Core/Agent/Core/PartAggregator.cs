@@ -230,8 +230,36 @@ internal static class PartAggregator
             PreviousLease = parts.Select(part => part.PreviousLease).OfType<InheritedLease>().MaxBy(lease => lease.EndBootMs),
             RequestedLeaseEndMs = parts.Max(part => part.LeasedUntilMs),
             Position = parts.Select(part => part.Position).OfType<ReplicaPosition>().FirstOrDefault(),
-            Status = parts.TrueForAll(part => part.Status is not null) ? StatusOf(parts) : null,
+            Status = parts.TrueForAll(part => part.Status is not null)
+                ? StatusOf(parts.ConvertAll(part => AsCounted(part, parts)))
+                : null,
         };
+
+    /// <summary>
+    /// A service that an operator has stopped counts as healthy, once some service has checked the data folder.
+    /// </summary>
+    private static InstanceRuntime AsCounted(InstanceRuntime part, List<InstanceRuntime> parts)
+    {
+        if (part is not { Assignment: { IsStoppedPart: true } assignment, Status: { State: not InstanceState.DataLost } status })
+        {
+            return part;
+        }
+
+        var isChecked = parts.Exists(other => !other.Assignment!.IsStoppedPart || other.Folder.Stage == FolderStage.Ready);
+        var isVerified = assignment.Verify > 0;
+        return part with
+        {
+            Alive = [],
+            Status = status with
+            {
+                State = isChecked ? InstanceState.Healthy : InstanceState.Starting,
+                SpecVersion = assignment.RunVersion,
+                Restart = assignment.Restart,
+                ReasonCode = isVerified ? StatusReason.Verified : StatusReason.None,
+                Detail = isVerified ? StatusReason.Verified.Sentence() : part.Folder.Reason,
+            },
+        };
+    }
 
     /// <summary>
     /// Returns the instance's status, which is the most severe state of any of its programs (parts). The status text lists the

@@ -89,13 +89,16 @@ internal static class PartNetworks
     /// </summary>
     private static IEnumerable<string> AuxiliaryNames(Assignment assignment)
     {
-        if (!assignment.IsStandIn)
+        if (assignment is { IsStandIn: false, IsOneOff: false })
         {
             return assignment.IsAuxiliary ? [assignment.Instance.Part] : [];
         }
 
         var standIns = StandIns.OwnersIn(assignment.Parent!.Spec).Select(StandIns.NameOf);
-        return assignment.Parent.Spec.Hooks.ContainsKey(HookNames.Release) ? standIns.Prepend(HookNames.Release) : standIns;
+        var helpers = assignment.Parent.Spec.Hooks.ContainsKey(HookNames.Release)
+            ? standIns.Prepend(HookNames.Release)
+            : standIns;
+        return assignment.IsOneOff ? helpers.Concat(OneOffs.Names) : helpers;
     }
 
     /// <summary>

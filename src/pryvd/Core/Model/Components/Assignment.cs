@@ -34,6 +34,8 @@ public sealed record Assignment
 
     public bool IsRelease => IsAuxiliary && Instance.Part == HookNames.Release;
 
+    public bool IsOneOff => IsAuxiliary && OneOffs.Names.Contains(Instance.Part);
+
     public bool IsStandIn => IsAuxiliary && Instance.Part.EndsWith(StandIns.Name, StringComparison.Ordinal);
 
     /// <summary>Which of its part's processes this is: 1 for <c>web</c>, 2 for <c>web-2</c>.</summary>
@@ -144,6 +146,19 @@ public sealed record Assignment
 
     /// <summary>Whether the instance should run. A stopped instance keeps its data folder.</summary>
     public required bool Wanted { get; init; }
+
+    /// <summary>Follows <see cref="Component.StoppedParts"/>.</summary>
+    public IReadOnlyList<string> StoppedParts { get; init; } = [];
+
+    /// <summary>Whether a service of this instance is stopped, or shares the network of a stopped one.</summary>
+    public bool IsStopped(string service) =>
+        StoppedParts.Count > 0
+        && Spec.Parts.Any(part =>
+            part.Name == service && (StoppedParts.Contains(service) || StoppedParts.Contains(part.Network))
+        );
+
+    /// <summary>Whether this is a stopped service of an instance that keeps running.</summary>
+    public bool IsStoppedPart => Parent is { Wanted: true } && !IsAuxiliary && Parent.IsStopped(Service);
 
     /// <summary>
     /// True once the instance's data folder has been created. From then on, the data counts as lost if the file that identifies

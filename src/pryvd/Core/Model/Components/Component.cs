@@ -24,6 +24,9 @@ public sealed record Component
     /// <summary>If true, the component's instances are stopped, but their data folders are kept.</summary>
     public required bool Stopped { get; init; }
 
+    /// <summary>The services that an operator has stopped one by one, sorted by name.</summary>
+    public IReadOnlyList<string> StoppedParts { get; init; } = [];
+
     /// <summary>The component is being deleted: its instances are stopped and removed, and then this record is removed.</summary>
     public required bool Deleting { get; init; }
 

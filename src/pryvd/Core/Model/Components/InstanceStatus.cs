@@ -76,7 +76,7 @@ public sealed record InstanceStatus(
     /// <param name="assignment">The assignment of the whole instance, not of one of its services (parts).</param>
     public int? ServedPort(Assignment assignment, string port)
     {
-        if (!assignment.Wanted)
+        if (!assignment.Wanted || IsOfStoppedPart(assignment, port))
         {
             return null;
         }
@@ -91,4 +91,8 @@ public sealed record InstanceStatus(
     /// If this is the status of one service (part) of an instance, the status of the whole instance. Otherwise null.
     /// </summary>
     public InstanceStatus? Parent { get; init; }
+
+    private static bool IsOfStoppedPart(Assignment assignment, string port) =>
+        assignment.StoppedParts.Count > 0
+        && assignment.Spec.Ports.Any(item => item.Name == port.Split('/')[0] && assignment.IsStopped(item.Part));
 }

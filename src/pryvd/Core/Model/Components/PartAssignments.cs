@@ -63,6 +63,7 @@ public static class PartAssignments
         {
             Instance = parent.Instance with { Part = name },
             Parent = parent,
+            Wanted = parent.Wanted && !parent.IsStopped(part.Name),
             RunVersion = runVersion,
             Spec = spec,
             Verify = spec.Update is not null && parent.Verify == parent.RunVersion ? runVersion : 0,

@@ -20,7 +20,7 @@ public sealed record PartSchedule(long Run, long CheckedMs, IReadOnlyList<PastRu
     /// </summary>
     public long? NextMs(ClusterState state, Assignment instance, PartSpec part)
     {
-        if (!instance.Wanted || instance.Spec.Cloned is not null)
+        if (!instance.Wanted || instance.IsStopped(part.Name) || instance.Spec.Cloned is not null)
         {
             return null;
         }

@@ -28,6 +28,7 @@ public static class ReleaseAssignment
         {
             Instance = assignment.Instance with { Part = HookNames.Release },
             Owner = owner.Instance,
+            Wanted = assignment.Wanted,
             Verify = 0,
             Spec = owner.Spec with
             {

@@ -137,7 +137,9 @@ public static class SeparateParts
 
         var part = spec.PartProcesses.FirstOrDefault(process => process.Name == program.Owner.Part).Part;
         var needsUpdate = (program.IsRelease || ReleaseSteps.IsStep(program)) && program.Previous is not null;
-        return part?.After.Keys.FirstOrDefault(name => spec.HasDatabase(name) && !IsReady(MemberNames.Create(spec.Name, name)));
+        return part?.After.Keys.FirstOrDefault(name =>
+            spec.HasDatabase(name) && !program.StoppedParts.Contains(name) && !IsReady(MemberNames.Create(spec.Name, name))
+        );
 
         bool IsReady(string component) =>
             state.Running.Assignments.ServingOf(new InstanceId(component, 0)) is { } primary
@@ -156,7 +158,7 @@ public static class SeparateParts
         return spec is { Kind: MemberKind.Database } && spec.Owner == owner ? spec : null;
     }
 
-    private static ComponentSpec Select(ComponentSpec whole, List<PartSpec> parts)
+    internal static ComponentSpec Select(ComponentSpec whole, List<PartSpec> parts)
     {
         var ports = whole.Ports.Where(port => parts.Exists(part => part.Name == port.Part)).ToList();
         return new ComponentSpec
@@ -171,7 +173,7 @@ public static class SeparateParts
         };
     }
 
-    private static ComponentSpec WithParts(ComponentSpec spec, IReadOnlyList<ComponentSpec> groups)
+    internal static ComponentSpec WithParts(ComponentSpec spec, IReadOnlyList<ComponentSpec> groups)
     {
         var parts = groups.SelectMany(group => group.Parts).ToList();
         return spec with

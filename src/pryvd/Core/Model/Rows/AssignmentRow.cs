@@ -51,6 +51,7 @@ public static class AssignmentRow
             StoppedAfterFailure = row.Has("stopped_after_failure"),
             ScheduleCheckedMs = row.OptionalNumber("seen_ms"),
             Runs = ReadRuns(row),
+            StoppedParts = row.OptionalTexts("stopped_parts"),
             PartSchedules = ReadPartSchedules(row),
             Standby = row.Has("standby") ? new NodeId(row.Text("standby")) : null,
             Rollback = RollbackDataRow.Read(row),
@@ -169,6 +170,7 @@ public static class AssignmentRow
             .OptionalNumber("seen_ms", item.ScheduleCheckedMs)
             .Runs(item.Runs)
             .PartSchedules(item.PartSchedules)
+            .OptionalTexts("stopped_parts", item.StoppedParts)
             .OptionalNumber("release", item.Release)
             .OptionalNumber("restarts_changed", item.RestartsChanged ? 1 : 0)
             .Unchanged(item.Unchanged)

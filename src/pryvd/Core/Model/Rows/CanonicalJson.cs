@@ -106,6 +106,9 @@ public sealed class CanonicalJson
 
     public CanonicalJson Texts(string name, IEnumerable<string> values) => List(name, values, text => Quoted(text));
 
+    public CanonicalJson OptionalTexts(string name, IReadOnlyList<string> values) =>
+        values.Count == 0 ? this : Texts(name, values);
+
     public CanonicalJson Tags(string name, TagSet tags)
     {
         var inner = new CanonicalJson();

@@ -21,6 +21,7 @@ public static class ComponentRow
             Version = row.Number("version"),
             RunVersion = row.Number("run_version"),
             Stopped = row.Flag("stopped"),
+            StoppedParts = row.OptionalTexts("stopped_parts"),
             Deleting = row.Flag("deleting"),
             RestartFrom = row.OptionalNumber("restart"),
             Released = row.OptionalNumber("released"),
@@ -48,6 +49,7 @@ public static class ComponentRow
             .OptionalNumber("created", component.Created)
             .OptionalText("left_data", component.DataRetention == DataRetention.Stays ? "" : component.DataRetention.Word())
             .OptionalNumber("empty_from", component.EmptyFrom)
+            .OptionalTexts("stopped_parts", component.StoppedParts)
             .Json("spec", component.SpecJson);
     }
 

@@ -56,6 +56,8 @@ public readonly struct RowReader
 
     public RowReader Object(string name) => new(_row.GetProperty(name));
 
+    public IReadOnlyList<string> OptionalTexts(string name) => Has(name) ? Texts(name) : [];
+
     public bool IsNull(string name) => _row.GetProperty(name).ValueKind == JsonValueKind.Null;
 
     public bool Has(string name) => _row.TryGetProperty(name, out _);

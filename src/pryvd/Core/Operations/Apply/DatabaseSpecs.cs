@@ -41,7 +41,7 @@ internal sealed class DatabaseSpecs(ClusterState state, IEnumerable<Pryv.V1.Comp
             && spec is { Home: not HomePolicy.Wait, Parts.Count: > 0, HasDatabases: true, StaysIn: "" }
             && spec.DatabaseParts().All(part => part.IsReplicated)
             && !state.Running.OrphanedHomes.ContainsKey(new InstanceId(spec.Name, 0))
-            && spec.Parts.All(part => part.IsCache || !KeepsData(part))
+            && spec.Parts.All(part => part.IsCache || !KeepsData(part, current?.Spec))
             && !HasUnusedVolumes(current?.Spec, spec);
         return mayStartAnywhere ? spec with { Home = HomePolicy.Anywhere, StandbyMs = null, StandbyAfterMs = null } : spec;
     }
@@ -82,8 +82,13 @@ internal sealed class DatabaseSpecs(ClusterState state, IEnumerable<Pryv.V1.Comp
             : null;
     }
 
-    private bool KeepsData(PartSpec part) =>
-        part.Image is not { Data.Count: 0 } || StandIns.WritesData(part) || ConfigOf(part) is not { Volumes.Count: 0 };
+    private bool KeepsData(PartSpec part, ComponentSpec? current)
+    {
+        // A request has no image for a service that it leaves unchanged.
+        var isKnownStateless = current is { KeepsData: false } && files.Any(file => file.KeptServices.Contains(part.Name));
+        return !isKnownStateless
+            && (part.Image is not { Data.Count: 0 } || StandIns.WritesData(part) || ConfigOf(part) is not { Volumes.Count: 0 });
+    }
 
     /// <summary>
     /// Whether the data folder has volumes that no service mounts any more. The folder must then keep moving with its instance,

@@ -79,7 +79,7 @@ internal static class SpecCompiler
         return
         [
             .. specs
-                .Select(spec => projects.Contains(spec.Name) ? WithComposeDefaults(state, spec) : spec)
+                .Select(spec => projects.Contains(spec.Name) ? WithKept(state, WithComposeDefaults(state, spec), compose) : spec)
                 .Select(spec => databases.Complete(spec, projects.Contains(spec.Name))),
         ];
 
@@ -109,6 +109,18 @@ internal static class SpecCompiler
         var current = stored?.WithAllParts();
         var routed = ComposeRouting.WithDefaults(spec, stored);
         return ImageChecks.WithoutHarmful(UpdateOrders.WithComposeDefaults(routed, current), current);
+    }
+
+    private static ComponentSpec WithKept(ClusterState state, ComponentSpec spec, List<ComponentFile> files)
+    {
+        var kept = files.SelectMany(file => file.KeptServices).ToList();
+        var merged = KeptServices.Apply(spec, state.Running.Components.GetValueOrDefault(spec.Name)?.Spec, kept);
+        return kept.Count > 0 && SpecRules.Validate(merged) is [var error, ..]
+            ? throw Errors.Invalid(
+                $"The services that stay unchanged ({string.Join(", ", kept)}) do not fit the others: {error.Path}: "
+                    + $"{error.Message}. Deploy all services, with --remove-orphans if some are no longer in the file."
+            )
+            : merged;
     }
 
     private static SpecFile ToSpecFile(ComponentFile file) =>

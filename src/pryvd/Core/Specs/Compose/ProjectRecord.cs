@@ -26,6 +26,29 @@ public sealed partial record ProjectRecord(string Machine, string Folder, IReadO
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IReadOnlyList<string>? Secrets { get; init; }
 
+    /// <summary>The ids of the images that were pulled or built for the next deploy, by name.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyDictionary<string, string>? StagedImages { get; init; }
+
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public VolumeRemoval? Removal { get; init; }
+
+    /// <summary>
+    /// Returns the record for the next deploy. Removed volumes get new folders, and their old folders keep their names, so that
+    /// a rollback finds them.
+    /// </summary>
+    /// <param name="version">The project's last version. Undoing the removal creates a newer one.</param>
+    public ProjectRecord AfterRemoval(long version)
+    {
+        if (Removal?.Version != version)
+        {
+            return this;
+        }
+
+        string Retire(string source) => Removal.Volumes.Contains(source.Split('/')[0]) ? $"removed-{version}:{source}" : source;
+        return this with { Sources = Sources.ToDictionary(item => Retire(item.Key), item => item.Value), Removal = null };
+    }
+
     /// <exception cref="JsonException">The text is not a record.</exception>
     public static ProjectRecord Parse(string json) =>
         JsonSerializer.Deserialize(json, ProjectRecordFormat.Default.ProjectRecord) ?? throw new JsonException("it is null");
@@ -76,3 +99,6 @@ public sealed record RecordedFolder(string Name)
     /// <summary>The number of local files that were last copied into the folder.</summary>
     public int Files { get; init; }
 }
+
+/// <summary>The volumes that 'compose down -v' has removed when it deleted a version of the project.</summary>
+public sealed record VolumeRemoval(long Version, IReadOnlyList<string> Volumes);

@@ -83,7 +83,7 @@ internal sealed class VersionInstaller(
     {
         lock (_tidying)
         {
-            Folders.Prune(retentionOf, folder => images?.Forget(folder));
+            Folders.Prune(retentionOf, folder => images?.Forget(folder, new OwnedImages(self.Paths)));
         }
     }
 

@@ -45,7 +45,7 @@ internal static class ExecCommandBuilder
     /// directory and the user.
     /// </summary>
     public static CommandRequest InContainer((InstanceId Instance, long Run) container, ProgramOrder request) =>
-        CreateCommand(CommandOf(request), WithTerminalType(new Dictionary<string, string>(), request), "/", request.User) with
+        CreateCommand(CommandOf(request), WithSessionVariables(new Dictionary<string, string>(), request), "/", request.User) with
         {
             Inside = container,
             Terminal = request.Terminal is { } size ? (size.Columns, size.Rows) : null,
@@ -118,7 +118,7 @@ internal static class ExecCommandBuilder
         command[0] = ExecutablePath.Find(command[0], environment[InstanceVariables.Artifact], environment["PATH"]);
         return CreateCommand(
             command,
-            WithTerminalType(environment, request),
+            WithSessionVariables(environment, request),
             home,
             request.User.Length > 0 ? request.User : assignment.Spec.UserAndGroup ?? ""
         ) with
@@ -127,11 +127,16 @@ internal static class ExecCommandBuilder
         };
     }
 
-    private static IDictionary<string, string> WithTerminalType(IDictionary<string, string> environment, ProgramOrder request)
+    private static IDictionary<string, string> WithSessionVariables(IDictionary<string, string> environment, ProgramOrder request)
     {
         if (request.Terminal is not null)
         {
             environment[TerminalType] = request.TerminalType;
+        }
+
+        foreach (var (name, value) in request.Environment)
+        {
+            environment[name] = value;
         }
 
         return environment;
@@ -152,4 +157,33 @@ internal static class ExecCommandBuilder
             NullDevice.Path,
             NullDevice.Path
         );
+
+    /// <summary>
+    /// Gives a program of a stopped instance the image, variables and folders that were applied last. The instance itself gets
+    /// them only when it starts.
+    /// </summary>
+    public static Assignment WithLatestSettings(AgentContext context, Assignment stopped)
+    {
+        var component = context.Session.Store.Read().State.Running.Components[stopped.Instance.Component];
+        var parent = stopped.Parent ?? stopped;
+        if (parent.SpecVersion == component.Version || parent.Spec.KeepsData != component.Spec.KeepsData)
+        {
+            return stopped;
+        }
+
+        var spec = component.Spec with { Ports = [.. component.Spec.Ports.Where(port => parent.Ports.ContainsKey(port.Name))] };
+        var latest = parent with
+        {
+            Spec = spec,
+            SpecVersion = component.Version,
+            RunVersion = component.RunVersion,
+            Unchanged = Assignment.NoParts,
+        };
+        var program = PartAssignments
+            .For(latest)
+            .FirstOrDefault(part => part.Instance == stopped.Instance && part.Spec.Image is not null);
+
+        // Only the files of the assigned version are rendered.
+        return program is null ? stopped : program with { Spec = program.Spec with { Files = stopped.Spec.Files } };
+    }
 }

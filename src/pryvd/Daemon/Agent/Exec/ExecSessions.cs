@@ -25,6 +25,8 @@ internal sealed class ExecSessions
     private readonly ConcurrentDictionary<InstanceId, ShellContainer> _shells = new();
     private int _count;
 
+    public OneOffTable OneOffs { get; } = new();
+
     /// <summary>Whether an exec session is still active in the instance.</summary>
     public bool AnyIn(InstanceId instance) => _running.Values.Contains(instance);
 
@@ -73,13 +75,20 @@ internal sealed class ExecSessions
                     );
                 }
 
-                var assignment = ExecCommandBuilder.FindAssignment(context, instance);
                 DataAnonymizer.RequireDone(
                     context.Session.Store.Read().State,
                     instance,
                     context.Self.Paths.Home(instance.Parent)
                 );
                 watching = HangUpOnChangeAsync(context, instance.Parent, session, lifetime.Token);
+                if (FindOneOff(context, instance, request) is var (parent, service))
+                {
+                    using var container = new OneOffContainer(context, parent, service, request);
+                    await session.RunAsync(await container.StartAsync(cancel), request.Terminal, from, cancel);
+                    return;
+                }
+
+                var assignment = ExecCommandBuilder.FindAssignment(context, instance);
                 if (assignment is { Wanted: false, Spec.Image: not null })
                 {
                     await RunInShellAsync(context, assignment, session, (request, from), cancel);
@@ -116,6 +125,31 @@ internal sealed class ExecSessions
         }
     }
 
+    /// <summary>
+    /// Returns the settings of a container for this session, if it asks for one or its service is stopped or between its runs.
+    /// </summary>
+    private static (Assignment Parent, PartSpec Service)? FindOneOff(
+        AgentContext context,
+        InstanceId instance,
+        ProgramOrder request
+    )
+    {
+        if (request.NewContainer is null)
+        {
+            return
+                ExecCommandBuilder.FindAssignment(context, instance)
+                    is { Wanted: false, Spec.Image: not null, Parent: { Wanted: true } running } idle
+                ? (running, running.Spec.Parts.First(part => part.Name == idle.Service))
+                : null;
+        }
+
+        return
+            context.Session.Store.Read().State.Running.Assignments.Find(instance.Parent) is { Wanted: true } parent
+            && parent.Node == context.Self.Node
+            ? (parent, SpecJson.Read(request.NewContainer.SpecJson).Parts[0])
+            : throw Errors.Conflict($"{instance.Parent} is not running on node {context.Self.Name} any more; try again.");
+    }
+
     private async Task RunInShellAsync(
         AgentContext context,
         Assignment assignment,
@@ -125,7 +159,7 @@ internal sealed class ExecSessions
     )
     {
         var instance = assignment.Instance.Parent;
-        var shell = new ShellContainer(context, assignment);
+        var shell = new ShellContainer(context, ExecCommandBuilder.WithLatestSettings(context, assignment));
         await RegisterShellAsync(instance, shell, cancel);
         try
         {

@@ -21,8 +21,8 @@ internal sealed class ShellContainer(AgentContext context, Assignment assignment
     private const string Name = "pryvd-shell";
     private const int LeaseMs = 15_000;
 
-    private static readonly string[] Idle = ["sh", "-c", "while sleep 3600; do :; done"];
-    private static readonly StopPolicy Kill = new("SIGKILL", 1_000);
+    public static readonly string[] Idle = ["sh", "-c", "while sleep 3600; do :; done"];
+    public static readonly StopPolicy Kill = new("SIGKILL", 1_000);
     private static readonly TimeSpan RenewInterval = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 

@@ -42,19 +42,32 @@ internal sealed class ImageExport(NodeHost host, LeaderCalls leader, ArtifactSto
     {
         var name = request.Name;
         RequireName(name);
-        if (request.Pull || request.PulledId.Length > 0)
+        var visible = request.Components.Where(component => caller?.Covers(NamespaceName.OfComponent(component)) != false);
+        var deployed = request.Pull ? null : _deployed.Find(visible, name);
+        if (deployed is not null && (request.PulledId.Length == 0 || request.PulledId == deployed.Image!.Id))
         {
-            var isPresent = !request.Pull && FindLocal(name) is { } pulled && IdOf(pulled) == request.PulledId;
-            return await ExportAsync(name, forcePull: !isPresent, caller, cancel);
+            return await KeepAsync(name, deployed, acceptsBuild: request.PulledId.Length == 0, caller, cancel);
         }
 
-        var visible = request.Components.Where(component => caller?.Covers(NamespaceName.OfComponent(component)) != false);
-        return _deployed.Find(visible, name) is { } process
-            ? await KeepAsync(name, process, caller, cancel)
-            : await ExportAsync(name, forcePull: false, caller, cancel);
+        var local = request.NeverPull || request.PulledId.Length > 0 ? await Task.Run(() => FindLocal(name), cancel) : null;
+        if (request.NeverPull && local is null)
+        {
+            throw new EngineException(
+                "the engine has no such image, and its pull policy is 'never'. Build or load the image first."
+            );
+        }
+
+        var isOutdated = request.PulledId.Length > 0 && local is not null && IdOf(local.Value) != request.PulledId;
+        return await ExportAsync(name, request.Pull || isOutdated, caller, cancel);
     }
 
-    private async Task<ArtifactContent> KeepAsync(string name, ProcessSpec process, Grant? caller, CancellationToken cancel)
+    private async Task<ArtifactContent> KeepAsync(
+        string name,
+        ProcessSpec process,
+        bool acceptsBuild,
+        Grant? caller,
+        CancellationToken cancel
+    )
     {
         var local = await Task.Run(() => FindLocal(name), cancel);
         if (local is not null && IdOf(local.Value) == process.Image!.Id)
@@ -64,7 +77,7 @@ internal sealed class ImageExport(NodeHost host, LeaderCalls leader, ArtifactSto
 
         var stored = await _deployed.ReadAsync(process, cancel);
         var isOlder = local is not null && DeployedImages.CreationTimeOf(local.Value) < stored?.Created;
-        if (local is not null && !isOlder && await IsBuiltHereAsync(name, local.Value, caller, cancel))
+        if (acceptsBuild && local is not null && !isOlder && await IsBuiltHereAsync(name, local.Value, caller, cancel))
         {
             return await ExportAsync(name, forcePull: false, caller, cancel);
         }

@@ -93,8 +93,8 @@ internal sealed class NodeImages(string? enginePath)
         }
     }
 
-    /// <summary>Removes the image of a version that is no longer needed, unless the image is still in use.</summary>
-    public void Forget(string version)
+    /// <summary>Removes the image of a version that is no longer needed. If the image is in use, it is removed later.</summary>
+    public void Forget(string version, OwnedImages owned)
     {
         if (ImageInfo.Read(version) is not { IsOurs: true } image)
         {
@@ -103,11 +103,11 @@ internal sealed class NodeImages(string? enginePath)
 
         try
         {
-            Engine.Delete($"/images/{image.Id}");
+            owned.RemoveOrAdopt(Engine, image.Id);
         }
-        catch (GuardException)
+        catch (Exception failure) when (failure is GuardException or IOException)
         {
-            // The image is in use or the engine is unreachable. A leftover image only costs disk space.
+            // The engine is unreachable or the disk is full. A leftover image must not keep other space from being freed.
         }
     }
 

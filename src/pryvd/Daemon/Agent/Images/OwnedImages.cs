@@ -43,7 +43,9 @@ internal sealed class OwnedImages(AgentPaths paths)
             DelaysFirstRun = true,
         };
 
-        bool IsNeededNow(string id) => IsNeeded(parts.Session.Store.Read().State.Running, id);
+        bool IsNeededNow(string id) =>
+            IsNeeded(parts.Session.Store.Read().State.Running, id)
+            || parts.ExecSessions.OneOffs.Read().Wanted.Any(oneOff => Digits(oneOff.Spec.Image!.Id) == id);
 
         void Run()
         {
@@ -55,6 +57,23 @@ internal sealed class OwnedImages(AgentPaths paths)
             {
                 parts.Session.Context.Logger.LogDebug("Unneeded images could not be removed: {Reason}", failure.Message);
             }
+        }
+    }
+
+    /// <summary>Removes an image that pryvd has loaded, or tracks it while another component still uses it.</summary>
+    public void RemoveOrAdopt(Engine engine, string id)
+    {
+        if (engine.Find($"/images/{id}/json") is not { } image || TryRemove(engine, id, [.. TagsOf(image)]))
+        {
+            return;
+        }
+
+        lock (_gate)
+        {
+            DurableFile.CreateFolder(Folder);
+
+            // An archive brings at most one name, so further names were added by hand and keep the image.
+            Write(IdOf(image), TagsOf(image).Take(1).Append(Used));
         }
     }
 

@@ -173,6 +173,11 @@ internal sealed class AgentRunner(
         _ = InstanceId.TryParseWithPart(request.Part, out var part);
         var runtime = (await QueryPartsAsync(part.Component, cancel)).FirstOrDefault(runtime => runtime.Instance == part)
             ?? throw Errors.Conflict($"{request.Part} is not on node {context.Self.Name} any more; try again.");
+        if (runtime.Assignment is { IsStoppedPart: true } stopped)
+        {
+            throw Errors.Conflict($"{part} is stopped; 'pryvd start {part.Component}/{stopped.Service}' starts it.");
+        }
+
         if (runtime.Assignment is { IsScheduledPart: true, Wanted: false })
         {
             throw Errors.Conflict($"{part} is between its scheduled runs; 'pryvd component trigger {part}' runs it now.");
@@ -221,6 +226,7 @@ internal sealed class AgentRunner(
             effectRunner.Execute(effects);
             TrackShutdown(core, events);
             TrackStopReport(effects, events);
+            context.ExecSessions.OneOffs.Observe(core);
             while (_queries.TryDequeue(out var query))
             {
                 query(core);
@@ -291,6 +297,7 @@ internal sealed class AgentRunner(
         for (var at = 0L; !_removal.Confirmed.IsCompleted; )
         {
             var moved = session.Store.WorkloadChanged;
+            var (oneOffs, oneOffsChanged) = context.ExecSessions.OneOffs.Read();
             var trustChanged = session.Context.Trust.Changed;
             var view = session.Store.Read();
             var unverified = session.Context.Trust.Waiting(view.State, self);
@@ -304,7 +311,7 @@ internal sealed class AgentRunner(
             // Report a change of the node's address first. Enabling the private network changes the address and restarts
             // instances, which must then start with the new address.
             await PostAddressIfChangedAsync();
-            var assignments = NodeAssignments.FromState(view.State, self, session.Epoch, view.Position.Index) with
+            var assignments = NodeAssignments.FromState(view.State, self, session.Epoch, view.Position.Index).With(oneOffs) with
             {
                 Unverified = unverified,
             };
@@ -319,7 +326,7 @@ internal sealed class AgentRunner(
                 last.Applied < view.Position.Index
                     ? Task.Delay(StateRefreshInterval, context.Session.Clock, woken.Token)
                     : session.Store.WaitAppliedAsync(view.Position.Index.Next(), woken.Token);
-            await Task.WhenAny(moved, more, trustChanged, _removal.Confirmed);
+            await Task.WhenAny(moved, more, trustChanged, oneOffsChanged, _removal.Confirmed);
             await woken.CancelAsync();
             _stop.Token.ThrowIfCancellationRequested();
         }

@@ -29,6 +29,7 @@ internal sealed class RouteOutcomes(TimeProvider clock)
             from assignment in running.Assignments.All
             where running.Components.GetValueOrDefault(assignment.Instance.Component) is { Stopped: false, Deleting: false }
             from route in assignment.Spec.Routes
+            where !assignment.Spec.Ports.Any(port => port.Name == route.Port && assignment.IsStopped(port.Part))
             select HostPattern.ForInstance(route.Host, assignment.Instance) + route.Path
         ).ToHashSet(StringComparer.Ordinal);
         var targets =

@@ -1,0 +1,186 @@
+using System.Text.Json.Nodes;
+using Pryv.V1;
+using Pryvd.Cli.Client;
+using Pryvd.Cli.Formatting;
+using Pryvd.Cli.Parsing;
+using static Pryvd.Cli.Compose.ComposeNoun;
+
+namespace Pryvd.Cli.Compose;
+
+/// <summary>The commands that stop and start deployed services, without changing their settings.</summary>
+internal static class ComposeLifecycle
+{
+    public static Verb Start(ComposeNoun noun)
+    {
+        var services = Services();
+        var verb = new Verb("start", "Start deployed services and those that they depend on", "pryvd compose start web")
+        {
+            services,
+            Flag("--wait", "Wait until they are healthy, which is the default"),
+        };
+        return noun.With(verb, async (call, project) =>
+        {
+            var named = project.Select(call.Optional(services) ?? []);
+            var current = await project.RequireDeployedAsync();
+            if (!named.Intersect(ProjectServices.NamesIn(current.Component)).Any())
+            {
+                throw CliException.Failed(
+                    $"{Lines.Names([.. named])} cannot start before a deploy.",
+                    "use 'pryvd compose up -d' instead"
+                );
+            }
+
+            await StartAsync(project, current, project.Model.WithDependencies(named));
+            return ExitCode.Done;
+        });
+    }
+
+    public static Verb Stop(ComposeNoun noun)
+    {
+        var services = Services();
+        return noun.With(
+            new Verb("stop", "Stop services until they are started again", "pryvd compose stop web") { services },
+            (call, project) => StopAsync(noun, project, call.Optional(services) ?? [])
+        );
+    }
+
+    public static Verb Restart(ComposeNoun noun)
+    {
+        var services = Services();
+        var verb = new Verb("restart", "Restart services with their deployed settings", "pryvd compose restart web")
+        {
+            services,
+            Flag("--no-deps", "Restart no other service, which is the default"),
+        };
+        return noun.With(verb, async (call, project) =>
+        {
+            var named = project.Select(call.Optional(services) ?? []);
+            if (await FindAsync(project) is not { } current)
+            {
+                return ExitCode.Done;
+            }
+
+            var running = ProjectServices
+                .ContainersOf(current.Component, named)
+                .Where(item =>
+                    item.Container.State is not ("stopped" or ComponentFormatter.Scheduled)
+                    && !ProjectServices.HasExited(item.Container)
+                )
+                .Select(item => item.Service)
+                .Distinct()
+                .OrderBy(service => project.Model.WithDependencies([service]).Count)
+                .ToList();
+            await StartAsync(project, current, named.Except(running));
+            return await RestartAsync(noun, project, running);
+        });
+    }
+
+    public static Verb Down(ComposeNoun noun)
+    {
+        var (services, yes) = (Services(), Flags.Yes());
+        var volumes = Flag("--volumes", "Delete the project with its volumes. This can be undone until the next deploy", "-v");
+        var orphans = Flag("--remove-orphans", "Also stop the services that are no longer in the file, which is the default");
+        var verb = new Verb("down", "Stop the project. Its data, standby and backups stay", "pryvd compose down")
+        {
+            services,
+            volumes,
+            orphans,
+            yes,
+        };
+        return noun.With(verb, async (call, project) =>
+        {
+            var named = call.Optional(services) ?? [];
+            if (named.Length > 0 && (call.Value(volumes) || call.Value(orphans)))
+            {
+                throw CliException.Usage(
+                    "-v and --remove-orphans apply only to a whole project.",
+                    "to give one service an empty volume, rename the volume in the file"
+                );
+            }
+
+            if (!call.Value(volumes))
+            {
+                // As under docker compose, the services that depend on the named ones go down with them.
+                var dependents = project
+                    .Select()
+                    .Where(service => project.Model.WithDependencies([service]).Intersect(named).Any());
+                return await StopAsync(noun, project, [.. named.Union(dependents)]);
+            }
+
+            if (await FindAsync(project) is { } current)
+            {
+                await new VolumeRemover(project).RemoveAsync(current.Component, call.Value(yes));
+            }
+
+            return ExitCode.Done;
+        });
+    }
+
+    public static Task<int> RestartAsync(ComposeNoun noun, LocalProject project, IEnumerable<string> services) =>
+        noun.ForwardEachAsync(
+            project.Call,
+            services.Select(service => new[] { "component", "restart", $"{project.Name}/{service}", "--yes" })
+        );
+
+    private static async Task StartAsync(LocalProject project, GetComponentReply current, IEnumerable<string> named)
+    {
+        var deployed = ProjectServices.NamesIn(current.Component);
+        if (named.Intersect(deployed).ToList() is not [_, ..] services)
+        {
+            return;
+        }
+
+        var start = new ServiceStart(project.Call, project.Name, current.Component, services)
+        {
+            IsPartial = services.Count < deployed.Count,
+        };
+        if (start.Change is { } change)
+        {
+            await ChangeAsync(project, current, change);
+        }
+
+        await start.StartProjectAsync();
+        await start.WaitAsync();
+        Print(project, "started", services);
+    }
+
+    private static async Task<int> StopAsync(ComposeNoun noun, LocalProject project, string[] named)
+    {
+        var selected = project.Select(named);
+        if (await FindAsync(project) is not { } current)
+        {
+            return ExitCode.Done;
+        }
+
+        if (named.Length == 0)
+        {
+            return await noun.ForwardAsync(project.Call, "component", "stop", project.Name, "--yes");
+        }
+
+        var services = selected.Intersect(ProjectServices.NamesIn(current.Component)).ToList();
+        await ChangeAsync(project, current, new ServiceChange { Stop = { services } });
+        await project.Services.WaitStoppedAsync(services);
+        Print(project, "stopped", services);
+        return ExitCode.Done;
+    }
+
+    private static Task<WriteReply> ChangeAsync(LocalProject project, GetComponentReply current, ServiceChange change) =>
+        current.SingleServices ? project.Services.ChangeAsync(change) : throw ProjectServices.NeedsUpgrade();
+
+    private static async Task<GetComponentReply?> FindAsync(LocalProject project)
+    {
+        var current = await project.Services.FindAsync();
+        if (current is null)
+        {
+            Report.Note(project.Call.Terminal, $"{project.Name} is not deployed, so there is nothing to do.");
+        }
+
+        return current;
+    }
+
+    private static void Print(LocalProject project, string outcome, List<string> services) =>
+        project.Call.Output.Print(
+            new JsonObject { [outcome] = JsonText.Array(services, service => (JsonNode)service) },
+            [.. services.Select(service => $"{project.Name}/{service} has {outcome}.")]
+        );
+}

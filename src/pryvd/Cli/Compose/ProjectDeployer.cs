@@ -1,0 +1,63 @@
+using Pryv.V1;
+using Pryvd.Cli.Client;
+using Pryvd.Cli.Formatting;
+
+namespace Pryvd.Cli.Compose;
+
+/// <summary>Deploys some services of a project for 'up', 'create' and 'run', and leaves the others as they are.</summary>
+internal sealed record ProjectDeployer(LocalProject Project, ImageOptions Images, bool Yes, bool WithoutData, bool RemovesOrphans)
+{
+    /// <summary>Whether deployed services keep their settings.</summary>
+    public bool NoRecreate { get; init; }
+
+    /// <param name="updated">The services that get the settings of the files.</param>
+    /// <param name="started">Those of them that must run afterwards.</param>
+    /// <returns>The project before the deploy, or null if it is new.</returns>
+    public async Task<Component?> DeployAsync(IReadOnlyList<string> updated, IReadOnlyList<string> started)
+    {
+        var call = Project.Call;
+        var before = (await Project.Services.FindAsync())?.Component;
+        var deployed = before is null ? [] : ProjectServices.NamesIn(before);
+        var converted = await ConvertedProject.LoadAsync(Project, updated.Union(deployed));
+        if (before is null && await new VolumeRemover(Project).FinishAsync(converted.Applied.Existing))
+        {
+            converted = await ConvertedProject.LoadAsync(Project, updated);
+        }
+
+        ProjectFile.PrintNotes(call, converted.Imported);
+        await converted.Applied.ConfirmAsync(call, Yes, WithoutData);
+
+        // A new project gets all its services at once, because adding one later restarts the others.
+        List<string> changed = [.. before is null ? Project.Select().Union(updated) : updated.Except(NoRecreate ? deployed : [])];
+        var retained = Retained(deployed);
+        var start = new ServiceStart(call, Project.Name, before, started)
+        {
+            Created = [.. changed.Except(deployed).Except(started)],
+            IsPartial = changed.Union(retained).Except(started).Any(),
+            Servers = [.. converted.Details(started).Where(service => service.HasPorts).Select(service => service.Name)],
+        };
+        var flow = new ApplyFlow(call, await converted.ToFilesAsync(changed, retained, Images))
+        {
+            IsVerbose = false,
+            Start = start,
+            RequiresData = !WithoutData,
+        };
+        await flow.Run(yes: true, isDetached: false, ifVersion: null);
+        return before;
+    }
+
+    private IReadOnlyList<string> Retained(IReadOnlyList<string> deployed)
+    {
+        var orphans = deployed.Except(Project.AllServices).ToList();
+        if (RemovesOrphans || orphans.Count == 0)
+        {
+            return [.. deployed.Except(orphans)];
+        }
+
+        Report.Note(
+            Project.Call.Terminal,
+            $"these services are no longer in the file, and stay until you add --remove-orphans: {Lines.Names([.. orphans])}."
+        );
+        return deployed;
+    }
+}

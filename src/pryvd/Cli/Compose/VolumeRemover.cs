@@ -1,0 +1,83 @@
+using Pryv.V1;
+using Pryvd.Cli.Client;
+using Pryvd.Model.Projects;
+using Pryvd.Specs.Compose;
+
+namespace Pryvd.Cli.Compose;
+
+/// <summary>
+/// Carries out 'down -v' in two steps, so that it can be undone. The command deletes the project and notes its volumes. Only
+/// the next deploy discards them. As under docker compose, mounted folders and external volumes keep their data.
+/// </summary>
+internal sealed class VolumeRemover(LocalProject project)
+{
+    public async Task RemoveAsync(Component component, bool yes)
+    {
+        var existing = await ExistingProject.LoadAsync(project.Call, project.Name);
+        var record = existing.Record with { Removal = new VolumeRemoval(component.Version, [.. project.Model.OwnVolumes]) };
+        var surviving = Surviving(record);
+        var spec = Model.Components.SpecJson.Read(component.SpecJson);
+        var isRecorded = spec.WithAllParts()
+            .Parts.SelectMany(part => part.Folders.Values)
+            .All(name => ExistingFolders.IsPrivate(name) || record.Sources.Values.Any(folder => folder.Name == name));
+        if (!isRecorded || (surviving.Count > 0 && spec.HasDatabases))
+        {
+            throw CliException.Failed(
+                $"The volumes of {project.Name} cannot be removed apart from its other data. Nothing was changed.",
+                $"'pryvd component delete {project.Name} --purge' deletes all of its data, and 'pryvd compose down' none"
+            );
+        }
+
+        var others = surviving.Count > 0 ? $" The data in {string.Join(", ", surviving)} stays." : "";
+        await Question.Confirm(
+            project.Call,
+            yes,
+            $"{project.Name} will be deleted, and its volumes will be empty at the next deploy.{others}"
+        );
+        await ProjectSecrets.SaveRecordAsync(project.Call, project.Name, existing, record);
+        var reply = await DeleteAsync(
+            new DeleteComponentRequest { Data = surviving.Count > 0 ? "" : "expires", IfVersion = component.Version }
+        );
+        project.Call.Output.Print(
+            Formatting.JsonViews.Write(reply),
+            $"{project.Name} is deleted. Until the next deploy, 'pryvd component rollback {project.Name}' "
+                + "restores it with its volumes."
+        );
+        Verbs.VarSet.PrintNotes(project.Call, reply.Notes);
+    }
+
+    /// <summary>Purges a deleted project that has no data except for removed volumes. Returns whether it did.</summary>
+    public async Task<bool> FinishAsync(ExistingProject existing)
+    {
+        if (existing.Record.Removal?.Version != existing.Version || Surviving(existing.Record).Count > 0)
+        {
+            return false;
+        }
+
+        await DeleteAsync(new DeleteComponentRequest { Data = "purged", IfVersion = existing.Version });
+        return true;
+    }
+
+    private static List<string> Surviving(ProjectRecord record) =>
+        [
+            .. record
+                .Sources.Where(item =>
+                    (item.Value.IsWritten || item.Value.IsDetached) && !record.Removal!.Volumes.Contains(item.Key.Split('/')[0])
+                )
+                .Select(item => item.Key),
+        ];
+
+    private async Task<WriteReply> DeleteAsync(DeleteComponentRequest request)
+    {
+        var call = project.Call;
+        var reply = await call.Write(
+            (id, options) =>
+                call.Daemon.Components.DeleteComponentAsync(
+                    new DeleteComponentRequest(request) { Name = project.Name, RequestId = id },
+                    options
+                )
+        );
+        await new EndWait(call, project.Name).Deleted();
+        return reply;
+    }
+}

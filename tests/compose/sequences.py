@@ -1,0 +1,217 @@
+"""Command sequences in the style of applications' manuals, on stand-in projects."""
+
+import random
+from typing import Any
+
+from registry import HOST, Registry
+from sides import Pair, lab
+
+Project = dict[str, Any]
+
+
+def service(name: str, tag: str, volume: str, **more: object) -> Project:
+    settings = {"image": f"{HOST}/app:{tag}", "command": f"serve {name}", "restart": "always", "volumes": [f"{volume}:/data"]}
+    return settings | {"environment": {"SETTING": f"${{{name.upper()}:-}}"}} | more
+
+
+def install(pair: Pair, files: str = "files", tag: str = "${TAG:-1}", **more: Project) -> Project:
+    """Writes a project with a database and a web server. The tag with the project's name moves with each release."""
+    Registry.publish(pair.pryvd.project, "first")
+    services = {"db": service("db", "1", "rows"), "web": service("web", tag, files, depends_on=["db"])}
+    project = {"services": services | more, "volumes": {"rows": {}, "files": {}}, "x-pryvd": {"update": {"healthy_for": "0s"}}}
+    pair.write("compose.yaml", project)
+    return project
+
+
+def mastodon(pair: Pair) -> None:
+    """Sets up before the first start, and migrates with the new image while the old one still serves."""
+    install(pair, sidekiq=service("sidekiq", "${TAG:-1}", "files", env_file=".env.production"))
+    pair.run("compose up -d", code=1)
+    pair.write(".env.production", "SECRET_KEY_BASE=0123456789abcdef\n")
+    pair.run("compose run --rm web migrate setup")
+    pair.run("compose up -d")
+    pair.write(".env", "TAG=2\n")
+    pair.run("compose run --rm -e SETTING=pre-deployment web migrate")
+    pair.run("compose up -d")
+    pair.prints("compose exec -T -e A=b -w /data sidekiq sh -c 'echo $A $SECRET_KEY_BASE; cat migrations'")
+    pair.run("compose run --rm --no-deps web sh -c 'exit 7'", code=7)
+
+
+def synapse(pair: Pair) -> None:
+    """Generates its configuration into a mounted folder, and upgrades under a moving tag."""
+    install(pair, files="./files", tag="synapse")
+    _, generated = pair.run("compose run --rm --no-deps -e NAME=a.example web sh -c 'echo $NAME >/data/homeserver.yaml'")
+    assert "pryvd compose cp web:/data/. ./files" in generated.stderr, generated
+    pair.run("compose up -d")
+    pair.prints("compose cp web:/data/homeserver.yaml copy >&2 && cat copy")
+    Registry.publish("synapse", "second")
+    pair.run("compose up -d")
+    pair.run("compose pull")
+    pair.run("compose up -d")
+
+
+def zulip(pair: Pair) -> None:
+    """Upgrades and restores while the project is down."""
+    install(pair)
+    pair.run("compose pull && compose up web --wait")
+    pair.run("compose exec -T db sh -c 'echo message >/data/table' && compose exec -T db cat /data/table >dump")
+    pair.run("compose down")
+    pair.write(".env", "TAG=2\n")
+    pair.prints("compose run --rm --no-deps -u 1234 --entrypoint sh web -c 'echo $RELEASE $ENTERED; id -u'")
+    pair.run("compose run --rm -T web sh -c 'migrate && cat >/data/restored' <dump")
+    pair.run("compose up -d")
+
+
+def ghost(pair: Pair) -> None:
+    """Has tools and optional services in profiles."""
+    tool = {"image": f"{HOST}/app:2", "profiles": ["setup"], "volumes": ["files:/data"], "depends_on": ["db"]}
+    install(pair, login=tool, analytics=service("analytics", "1", "files", profiles=["analytics"]))
+    pair.run("compose run --rm login")
+    pair.run("compose --profile analytics up -d")
+    pair.write(".env", "WEB=changed\nANALYTICS=changed\n")
+    pair.run("compose up -d")
+    pair.prints("compose run --rm --no-deps -v rows:/rows login ls /rows")
+    pair.prints("compose exec -T web rm /bin/id && compose up -d --force-recreate web >&2 && compose exec -T web id -u")
+
+
+def plausible(pair: Pair) -> None:
+    """Moves its database to a new volume while the application is stopped."""
+    project = install(pair)
+    pair.run("compose up -d && compose exec -T db sh -c 'echo visit >/data/table'")
+    pair.run("compose stop web && compose cp db:/data/table dump")
+    pair.prints("compose ps --services")
+    pair.run("compose stop db")
+    project["services"]["db"] = service("db", "2", "rows2")
+    project["volumes"]["rows2"] = {}
+    pair.write("compose.yaml", project)
+    _, renamed = pair.run("compose up -d db")
+    assert "db will start with an empty /data" in renamed.stderr, renamed
+    pair.run("compose cp dump db:/data/table && compose start web")
+    pair.run("compose down -v $YES && compose up -d")
+
+
+def immich(pair: Pair) -> None:
+    """Restores its database into an empty volume. The photos in a mounted folder must survive that."""
+    install(pair, files="./library")
+    pair.run("compose up -d && compose exec -T web sh -c 'echo wedding >/data/photo'")
+    pair.run("compose exec -T db sh -c 'echo album >/data/table; echo >/data/damage; cat /data/table' >dump")
+    pair.only_pryvd("compose down -v", code=2, says="--yes")
+    pair.only_pryvd("compose down -v --yes && pryvd component rollback immich --yes && compose up -d")
+    pair.compare()
+    pair.run("compose down -v $YES")
+    pair.run("compose create && compose start db")
+    pair.run("compose exec -T db sh -c 'cat >/data/table' <dump && compose up -d")
+
+
+def files(pair: Pair) -> None:
+    """Every way to choose, name and combine files."""
+    for number, path in enumerate(["compose.yaml", "docker-compose.override.yml", "live.yaml", "other/live.yaml"]):
+        image = f"${{COMPOSE_PROJECT_NAME}}/{number}:x${{A:-}}-${{B:-}}"
+        pair.write(path, {"services": {f"s{number}": {"image": image}, "tool": {"image": f"tool{number}", "profiles": ["tools"]}}})
+    pair.write("included.yaml", {"name": "named", "include": ["other/live.yaml"]})
+    pair.write("volumes.yaml", {"volumes": {"more": {}}})
+    pair.write(".env", "A=top\n")
+    pair.write("other/.env", "A=other\nB=other$A\n")
+    pair.write("live.env", "COMPOSE_FILE=live.yaml:compose.yaml\nCOMPOSE_PROFILES=tools\nCOMPOSE_PROJECT_NAME=live\n")
+    for start in (
+        "compose",
+        "compose -f compose.yaml",
+        "compose -f other/live.yaml -f live.yaml -f volumes.yaml --profile tools",
+        "compose -f included.yaml",
+        "compose -f - <live.yaml",
+        "compose -p chosen --env-file other/.env --env-file .env",
+        "compose --env-file live.env",
+        "compose --project-directory other",
+        "cd other; compose",
+        "export COMPOSE_FILE=other/live.yaml; compose",
+        "export COMPOSE_DISABLE_ENV_FILE=1; compose",
+        "cp live.env .env; compose",
+    ):
+        pair.prints(f"{start} config --images | sort")
+    pair.run("compose --env-file missing config", code=1)
+    pair.write("live.yaml", {"services": {"web": {"image": "web", "volume": ["/data"]}}})
+    pair.run("compose up -d", code=1)
+
+
+def shuffled(pair: Pair) -> None:
+    """Random commands and edits. 'start' and 'restart' are compared only while docker compose has the containers."""
+    names = ["db", "web", "worker"]
+    install(pair, tag="shuffled", worker=service("worker", "shuffled", "files"))
+    pair.run("compose up -d")
+    settings: dict[str, int] = {}
+    has_containers = True
+    for step in range(15):
+        name = random.choice(names)
+        some = random.choice([name, name, ""])
+        if random.random() < 0.4:
+            settings[random.choice(names).upper()] = step
+            pair.write(".env", "".join(f"{key}={value}\n" for key, value in settings.items()))
+        Registry.publish("shuffled", f"step{step}")
+        commands = [f"up -d {some}", f"up -d --no-deps {name}", f"up -d --no-recreate {some}", f"stop {some}", f"stop {name}", f"pull {some}"]
+        commands = [command for command in commands if has_containers or "--no-recreate" not in command]
+        commands += ["down", f"run --rm {name} sh -c 'echo $RELEASE $SETTING >>/data/runs'"]
+        command = random.choice(commands + [f"start {some}", f"restart {some}"] * has_containers)
+        pair.run(f"compose {command}")
+        has_containers = command == "up -d " or (has_containers and command != "down")
+    pair.run("compose up -d")
+
+
+def failover(pair: Pair) -> None:
+    """A stopped service stays stopped on another node, and no node's own tags change the image."""
+    project = install(pair, tag="failover", worker=service("worker", "1", "files"))
+    project["x-pryvd"]["standby"] = "continuous"
+    pair.write("compose.yaml", project)
+    pair.run("compose up -d")
+    Registry.publish("failover", "second")
+    for _ in range(2):
+        pair.pryvd.machines.append(pair.pryvd.machines.pop(0))
+        lab.run(*pair.pryvd.running[0].engine, "pull", f"{HOST}/app:failover")
+        pair.run("compose up -d")
+    pair.run("compose stop worker && compose run --rm web sh -c 'migrate before && busybox sync'")
+    pair.pryvd.cut_home()
+    pair.compare(seconds=120)
+    pair.run("compose pull web && compose run --rm web migrate after")
+    pair.run("compose up -d")
+
+
+def safeguards(pair: Pair) -> None:
+    """What pryvd adds to docker compose, or does differently."""
+    cron = service("cron", "1", "files", restart="no") | {"x-pryvd": {"schedule": "0 3 29 2 *"}}
+    project = install(pair, cron=cron)
+    project["services"]["web"] |= {"restart": "on-failure", "ports": ["8080:80"]}
+    pair.write("compose.yaml", project)
+
+    def expect(*services: str) -> None:
+        lab.until(f"exactly {services} run", lambda: set(pair.pryvd.containers()) == set(services))
+
+    pair.only_pryvd("pryvd up --yes && pryvd exec cron true && pryvd component trigger safeguards/cron --detach")
+    expect("db", "web", "cron")
+    pair.only_pryvd("pryvd stop cron && compose logs --tail 5 web db && pryvd exec web sh -c '(sleep 1; kill 1) >&- 2>&- &'")
+    lab.until("web has exited", lambda: "done" in pair.pryvd.shell("pryvd ps web").stdout)
+    expect("db")
+    pair.only_pryvd("pryvd up --yes", says="+ start web")
+    expect("db", "web")
+
+    Registry.is_down = True
+    pair.only_pryvd("pryvd up --yes --pull", code=1, says="pulling from the registry failed")
+    Registry.is_down = False
+
+    pair.write(".env", "TAG=2\n")
+    pair.only_pryvd("compose stop && compose create && pryvd exec web sh -c 'echo release $RELEASE'", says="release 2")
+
+    pair.write("other.yaml", {"services": {"postgres": service("postgres", "1", "./rows")}})
+    pair.only_pryvd("compose -p db -f other.yaml create && pryvd stop db", code=2, says="safeguards/db")
+
+    node = pair.pryvd.running[0]
+    photos = f"{node.data}/photos"
+    node.shell(f"mkdir {photos}; echo wedding >{photos}/first")
+    project["services"]["web"]["volumes"].append(f"{photos}:/photos")
+    pair.write("compose.yaml", project)
+    pair.only_pryvd("compose up -d", code=1, says="node_folders")
+    project["x-pryvd"] |= {"node_folders": [photos], "constraints": [{"tag": "node", "is": [node.name]}]}
+    del project["services"]["web"]["ports"]
+    pair.write("compose.yaml", project)
+    pair.only_pryvd("compose -p album run --rm --no-deps web cat /photos/first", says="wedding")
+
+
+ALL = (files, mastodon, synapse, zulip, ghost, plausible, immich, shuffled, safeguards, failover)
