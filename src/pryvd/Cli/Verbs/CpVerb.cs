@@ -66,7 +66,7 @@ internal static class CpVerb
                     _ => await transfer.RestoreAsync(
                         new TakeFilesRequest
                         {
-                            Instance = call.Qualify(first.Service),
+                            Instance = await ServiceNameResolver.ResolveAsync(call, call.Qualify(first.Service)),
                             Copy = copy,
                             Path = first.Path,
                         },

@@ -38,6 +38,11 @@ internal sealed class ExecService(NodeHost host, AuditLog audit, ArtifactService
             throw Errors.Invalid($"The first message must be the command to run, with at most {MaxArguments} arguments.");
         }
 
+        if (request.Files is not null && (request.NewContainer is not null || request.Environment.Count > 0))
+        {
+            throw Errors.Invalid("'files' cannot be combined with 'environment' or 'new_container'.");
+        }
+
         var session = host.RequireSession();
         InstanceNode.RequireOperator(session);
         var state = session.Store.Read().State;
