@@ -444,7 +444,10 @@ files:
       add_routes() {
         for host; do
           # An authority refuses names that a wildcard in the same request covers.
-          case " $names " in *" $host "* | *" *.${host#*.} "*) continue ;; esac
+          case " $names " in
+            *" $host "*) continue ;;
+            *" *.${host#*.} "*) below_wildcards="$below_wildcards $host"; continue ;;
+          esac
           case $host in '*'*) covers "$current" "$host" || echo "$host wildcard" >>"$problems"; continue ;; esac
           # A name that has a certificate does not lose it because it was unreachable for a moment.
           tries=0
@@ -458,18 +461,25 @@ files:
         done
       }
 
+      # The routes below a wildcard that has left $names are requested by their own names.
+      replace_wildcards() {
+        set -- $below_wildcards
+        below_wildcards=
+        if [ $# -gt 0 ]; then add_routes "$@"; skip_waiting; limit_names; fi
+      }
+
       # Keeps $names within the authority's limits. Names that the certificate already has come first.
       limit_names() {
         issued=$(xargs -n 1 <namespaces/issued | awk -v since=$(($(date +%s) - 7 * 86400)) '$1 > since')
         wanted=$names names= new=
         for host in $wanted; do
-          if covers "$current" "$host"; then names="$names $host"; else new="$new $host"; fi
+          if covers "$current" "$host" && [ "$(echo $names | wc -w)" -lt 100 ]; then names="$names $host"; else new="$new $host"; fi
         done
         for host in $new; do
-          if [ "$(echo $issued | wc -w)" -ge "$(cat namespaces/per-week)" ]; then
+          if [ $prefix != https ] && [ "$(echo $issued | wc -w)" -ge "$(cat namespaces/per-week)" ]; then
             echo "$host limited the namespaces have had $(cat namespaces/per-week) new certificates within a week" >>"$problems"
           elif [ "$(echo $names | wc -w)" -ge 100 ]; then
-            echo "$host limited the certificate of the namespaces has 100 names" >>"$problems"
+            echo "$host limited the certificate already has 100 names" >>"$problems"
           else
             names="$names $host"
           fi
@@ -496,19 +506,21 @@ files:
       }
 
       archive() { tar -C "$data" --sort=name --mtime=@0 --mode=go= -c accounts | gzip -n | base64 -w0; }
-      # Requests a certificate for $names, and saves the account even if the request fails.
+      # Requests a certificate for $names, and saves the account even if the request fails. The argument is the challenge for
+      # the names other than wildcards: http or dns.
       request() {
         # lego 5 has its options after the command, and has renamed some.
         first= last=run http="--http.port" quick="--dns.disable-cp"
         if lego run --help 2>&1 | grep -q -e '--http.address'; then first=run last= http="--http.address" quick="--dns.propagation.wait 1s"; fi
-        how="--http $http :$PRYVD_PORT_CHALLENGE"
+        how=
+        if [ "$1" = http ]; then how="--http $http :$PRYVD_PORT_CHALLENGE"; fi
+        # A wildcard needs a DNS challenge, which the nodes answer with the records that dns.sh sets. Given both, lego prefers HTTP.
+        case $names in *'*'*) how="$how --dns exec $quick" ;; esac
         set --
         # The first name becomes the common name, which has at most 64 characters.
         common=$(printf '%s\n' $names | awk 'length <= 64 { print; exit }')
         for host in $common $(printf '%s\n' $names | grep -vxF -e "$common"); do
           set -- "$@" --domains "$host"
-          # A wildcard needs a DNS challenge. The nodes answer it with the records that dns.sh sets.
-          case $host in '*'*) how="--dns exec $quick" ;; esac
         done
         rm -rf "$data/certificates"
         result=0
@@ -521,10 +533,18 @@ files:
         fi
         return $result
       }
+      # A name beside a wildcard may be delegated for DNS challenges, and not be reachable over HTTP. If this request fails too, the
+      # errors of the first one count.
+      request_over_dns() {
+        case $names in *'*'*) ;; *) return 1 ;; esac
+        if grep -q '^\[\*' "$data/log" || ! grep -q '^\[[^]]*\] ' "$data/log"; then return 1; fi
+        mv "$data/log" "$data/http-log"
+        request dns || { mv "$data/http-log" "$data/log"; return 1; }
+      }
       # Prints the error that concerns a name. lego puts the name in brackets if its challenge fails. If the authority rejects the
-      # order itself, the error mentions the name.
+      # order itself, the error mentions the name. lego repeats an error of the last step, such as a CAA check, for all names.
       error_for() {
-        errors=$(grep -v '\[INFO\]' "$data/log" || true)
+        errors=$(grep -v '\[INFO\]' "$data/log" | sed '/\/finalize/s/^\[[^]]*\] //')
         if printf '%s\n' "$errors" | grep -q '^\[[^]]*\] '; then
           printf '%s\n' "$errors" | awk -v tag="[$1]" '$1 == tag'
         else
@@ -554,7 +574,7 @@ files:
       }
 
       obtain() {
-        if [ -s "$backoff" ] && needs_request; then skip_waiting; fi
+        if [ -s "$backoff" ] && needs_request; then skip_waiting; replace_wildcards; fi
         while needs_request; do
           if [ -z "$saved" ]; then
             need lego
@@ -563,13 +583,13 @@ files:
             # The proxies learn this instance's port when the run starts. Give them time to reload.
             sleep 1
           fi
-          if request; then forget $names; install; break; fi
+          if request http || request_over_dns; then forget $names; install; break; fi
           if [ -z "$is_registered_again" ] && grep -q accountDoesNotExist "$data/log"; then
             is_registered_again=yes
             find "$data/accounts" -name account.json -delete
             continue
           fi
-          # Try again without the names that were refused. Any other failure ends the run.
+          # Try again without the names that were refused.
           accepted=
           for host in $names; do
             error=$(error_for "$host")
@@ -578,33 +598,41 @@ files:
             back_off "$host" "$error"
           done
           if [ "$(echo $accepted)" = "$(echo $names)" ]; then
-            error=$(summary <"$data/log")
-            for host in $names; do echo "$host failed $error" >>"$problems"; done
-            break
+            # The error names no host. A new name may have caused it, so the certificate is still renewed for the names that it has.
+            error=$(summary <"$data/log") accepted=
+            for host in $names; do
+              if covers "$current" "$host"; then accepted="$accepted $host"; else echo "$host failed $error" >>"$problems"; fi
+            done
+            if [ "$(echo $accepted)" = "$(echo $names)" ]; then
+              for host in $names; do echo "$host failed $error" >>"$problems"; done
+              break
+            fi
           fi
           names=$accepted
+          replace_wildcards
         done
       }
 
       need curl openssl
-      saved= is_registered_again= lines=
+      saved= is_registered_again= lines= below_wildcards=
       use https .
       names=$(xargs <hosts) all=$(cat hosts; echo; cat routes)
       all=$(printf '%s\n' $all | sort -u)
       add_routes $(cat routes)
+      limit_names
       obtain
       # The host name of another namespace needs nothing more if this certificate covers it, for example with a wildcard.
       others=
       for host in $(cat namespaces/routes); do
         if printf '%s\n' $all | grep -qxF -e "$host"; then continue; fi
-        if covers "$current" "$host"; then all="$all $host"; else others="$others $host"; fi
+        if covers "$current" "$host" && ! grep -qF "*.${host#*.} refused" "$problems"; then all="$all $host"; else others="$others $host"; fi
       done
       report
       if [ -s "$current" ]; then echo "the certificate is good until $(of -enddate | cut -d= -f2)"; else echo "there is no certificate yet"; fi
 
       if [ -n "$others" ] || [ -s namespaces/https.pem ]; then
         use https.namespaces namespaces
-        names= all=$others
+        names= below_wildcards= all=$others
         add_routes $others
         limit_names
         obtain

@@ -10,13 +10,22 @@ namespace Pryvd.Tests.Outside;
 public sealed class CertificateScriptTests : IDisposable
 {
     private const string Lego = """
-        names= previous=
+        set -f
+        names= previous= challenge=dns
         for word; do
+          [ "$word" != --http ] || challenge=http
           case $previous in --domains) names="$names $word" ;; --path) path=$word ;; esac
           previous=$word
         done
         [ -n "$names" ] || exit 0
         echo $names >>"$TEST/orders"
+        for name in $names; do
+          case $challenge:$name in
+            dns:shop.test | http:internal.test | *:'*.undelegated.test') echo "[$name] acme:error:unauthorized"; exit 1 ;;
+            *:new.limited.test) echo 'acme:error:rateLimited :: too many certificates for "limited.test"'; exit 1 ;;
+            *:caa.test) printf '[%s] POST :: /acme/finalize/1 :: acme:error:caa :: Rechecking CAA for "caa.test"\n' $names; exit 1 ;;
+          esac
+        done
         mkdir -p "$path/certificates"
         openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -keyout /dev/null -subj /CN=test \
           -addext "subjectAltName=$(printf 'DNS:%s\n' $names | paste -sd,)" -out "$path/certificates/new.pem"
@@ -31,12 +40,19 @@ public sealed class CertificateScriptTests : IDisposable
         esac
         """;
 
+    private const string Curl = """
+        case $* in
+          */alive) printf 204 ;;
+          *) [ ! -e "$TEST/due" ] || echo '{"renewalInfo": "info", "start": "2020-01-01T00:00:00Z"}' ;;
+        esac
+        """;
+
     private readonly TemporaryFolder _folder = new();
 
     public CertificateScriptTests()
     {
         Array.ForEach(["bin", "vars", "files/namespaces"], name => Directory.CreateDirectory(_folder.In(name)));
-        foreach (var (name, script) in new[] { ("lego", Lego), ("pryvd", Variables), ("curl", "printf 204"), ("sleep", "") })
+        foreach (var (name, script) in new[] { ("lego", Lego), ("pryvd", Variables), ("curl", Curl), ("sleep", "") })
         {
             File.WriteAllText(_folder.In($"bin/{name}"), $"#!/bin/sh\n{script}\n");
             File.SetUnixFileMode(_folder.In($"bin/{name}"), UnixFileMode.UserRead | UnixFileMode.UserExecute);
@@ -77,6 +93,35 @@ public sealed class CertificateScriptTests : IDisposable
         Assert.Contains("a.pr.test", HostsIn(CertificateStatus.Ok));
     }
 
+    [ProgramFact("openssl")]
+    public async Task A_name_that_is_not_reachable_over_http_is_validated_with_its_wildcard()
+    {
+        await RunAsync("", hosts: "internal.test *.internal.test", routes: "");
+
+        Assert.Equal(2, HostsIn(CertificateStatus.Ok).Count());
+    }
+
+    [ProgramFact("openssl")]
+    public async Task The_routes_below_a_refused_wildcard_get_a_certificate()
+    {
+        var orders = await RunAsync("", hosts: "*.undelegated.test", routes: "www.undelegated.test", exitCode: 1);
+
+        Assert.Equal(["*.undelegated.test", "www.undelegated.test"], orders);
+    }
+
+    [ProgramFact("openssl")]
+    public async Task A_new_name_that_fails_the_whole_order_does_not_prevent_the_renewal()
+    {
+        await RunAsync("");
+        await File.WriteAllTextAsync(_folder.In("due"), "");
+
+        foreach (var name in new[] { "new.limited.test", "caa.test" })
+        {
+            Assert.Equal([$"shop.test {name}", "shop.test"], await RunAsync("", hosts: name, exitCode: 1));
+            Assert.Equal(["shop.test"], HostsIn(CertificateStatus.Ok));
+        }
+    }
+
     private string Variable(string key) =>
         File.Exists(_folder.In($"vars/{key}")) ? File.ReadAllText(_folder.In($"vars/{key}")) : "";
 
@@ -84,14 +129,14 @@ public sealed class CertificateScriptTests : IDisposable
         CertificateStatus.Parse(Variable(CertificateStatus.Key)).Where(name => name.State == state).Select(name => name.Host);
 
     /// <summary>Returns the names in each order that the run placed.</summary>
-    private async Task<string[]> RunAsync(string previews, string hosts = "")
+    private async Task<string[]> RunAsync(string previews, string hosts = "", string routes = "shop.test", int exitCode = 0)
     {
         foreach (var file in Specs.Files.One(FrontDoorFile.Read().Split("\n---\n")[1]).Files)
         {
             var content = file.Path switch
             {
                 _ when file.IsText => file.Template,
-                "routes" => "shop.test",
+                "routes" => routes,
                 "hosts" => hosts,
                 "namespaces/routes" => previews,
                 "namespaces/per-week" => "2",
@@ -119,7 +164,7 @@ public sealed class CertificateScriptTests : IDisposable
         var output = await Task.WhenAll(check.StandardOutput.ReadToEndAsync(), check.StandardError.ReadToEndAsync())
             .WaitAsync(TimeSpan.FromMinutes(5));
         await check.WaitForExitAsync();
-        Assert.True(check.ExitCode == 0, string.Concat(output));
+        Assert.True(check.ExitCode == exitCode, string.Concat(output));
         return await File.ReadAllLinesAsync(_folder.In("orders"));
     }
 }
