@@ -64,6 +64,8 @@ def enter(folder: Path) -> None:
         unshare = ["unshare", "--net", "--pid", "--fork", "--kill-child", "--mount-proc"]
         os.execvpe("unshare", [*unshare, "sh", "-c", '"$@"; exit', "sh", sys.executable, "-B", *sys.argv], environment)
     assert os.getppid() == 1 and not run("ip", "route"), "not in namespaces of its own"
+    if restic := os.environ.get("RESTIC"):
+        run("mount", "--bind", restic, shutil.which("restic"))
     folder.mkdir(mode=0o755, parents=True)
     os.chdir(folder)
     os.environ.pop("PRYVD", None)

@@ -16,11 +16,12 @@ import faults
 import large
 import operations
 import projects
+import providers
 import users
 from lab import Machine, attempt, enter, say
 from shop import Shop
 
-MODULES = (operations, backups, checks, faults, large, users, projects, administration, cases, archive)
+MODULES = (operations, backups, checks, faults, large, users, projects, administration, cases, archive, providers)
 STEPS = {step.__name__: step for module in MODULES for step in module.ALL}
 
 

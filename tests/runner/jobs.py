@@ -197,6 +197,8 @@ def all_jobs(is_soak: bool = False) -> Iterator[Job]:
     yield Job("postgres-checks", f"{POSTGRES} {checks}", Mode.ALONE, (PACKAGES.name,))
     for name, steps in POSTGRES_CASES.items():
         yield Job(f"postgres-{name}", f"{POSTGRES} {steps}", Mode.ALONE, (PACKAGES.name,))
+    if shutil.which("micromamba"):
+        yield Job("postgres-providers", POSTGRES.replace("run.py", "providers.sh"), Mode.ALONE, (PACKAGES.name,))
     on_docker = f'tests/docker.sh out/docker; PATH="$PWD/out/docker:$PATH" ENGINE=docker {POSTGRES}'
     yield Job("postgres-user", f"{on_docker} create_with_own_user cut_primary", Mode.ALONE, (PACKAGES.name,))
     days = 365 if is_soak else 40

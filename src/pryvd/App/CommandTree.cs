@@ -277,7 +277,8 @@ internal static class CommandTree
             BackupList.Create(globals),
             BackupVerify.Create(globals),
             BackupRestore.Create(globals),
-            BackupForget.Create(globals)
+            BackupForget.Create(globals),
+            BackupPrune.Create(globals)
         );
 
     private static Verb Nodes(GlobalOptions globals) =>

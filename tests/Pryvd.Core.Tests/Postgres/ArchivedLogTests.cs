@@ -46,6 +46,34 @@ public sealed class ArchivedLogTests
         Assert.Equal(version, RecoveryPoint.RollForward(Assert.Single(StoredBackup.ReadAll(json)), atMs).Version);
     }
 
+    [Theory]
+    [InlineData(80, 50_000L, "b@50000", 50)]
+    [InlineData(80, 200_000L, "b@80000", 200)]
+    [InlineData(80, null, "b@80000", 300)]
+    [InlineData(90, null, "b@80000", 80)]
+    public void An_idle_time_is_restored_from_the_last_upload_only_if_the_backup_reaches_it(
+        long upload,
+        long? atMs,
+        string id,
+        long second
+    )
+    {
+        var backup = Backups[0] with
+        {
+            Id = "b",
+            Time = DateTimeOffset.UnixEpoch,
+            LogUntil = DateTimeOffset.FromUnixTimeSeconds(80),
+        };
+        var idle = new Dictionary<string, long>
+        {
+            [IdleLogs.KeyOf(backup.Series, DateTimeOffset.FromUnixTimeSeconds(upload))] = 300_000,
+        };
+
+        var point = RecoveryPoint.RollForward(IdleLogs.Extend(backup, idle), atMs);
+
+        Assert.Equal((id, second), (point.Id, point.Time.ToUnixTimeSeconds()));
+    }
+
     [Fact]
     public void The_log_expires_with_the_last_backup_of_its_series() =>
         Assert.Equal(Logs, ArchivedLog.Expired(Logs, [Backup(day: 30) with { Series = "b" }]));

@@ -14,7 +14,7 @@ namespace Pryvd.Tests.Backup;
 
 /// <summary>S5: tests backups with a real restic repository in a local folder.</summary>
 [Trait("Length", "Slow")]
-public sealed class BackupCatalogTests : IDisposable
+public sealed partial class BackupCatalogTests : IDisposable
 {
     private const string Cluster = "prod-0a1b2c3d";
 

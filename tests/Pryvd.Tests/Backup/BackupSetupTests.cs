@@ -24,6 +24,15 @@ public sealed class BackupSetupTests : IAsyncLifetime
         _folder.Dispose();
     }
 
+    [Theory]
+    [InlineData("sftp:box:prod", "box")]
+    [InlineData("sftp:u1-sub2@u1.example:/srv/a@b", "-l u1-sub2 u1.example")]
+    [InlineData("sftp://ana@[::1]:23//srv", "-l ana -p 23 ::1")]
+    [InlineData("sftp:-oOption=1:prod", null)]
+    [InlineData("n1:/srv", null)]
+    public void The_server_of_an_sftp_location_is_passed_to_ssh(string location, string? arguments) =>
+        Assert.Equal(arguments?.Split(' '), SftpLocation.Parse(location)?.SshTarget);
+
     [ResticFact]
     public async Task A_setup_that_the_cluster_rejects_creates_nothing()
     {

@@ -21,10 +21,10 @@ internal sealed class BackupConfigurator(Call call, IReadOnlyDictionary<string, 
     /// <returns>Whether the repository was created.</returns>
     /// <exception cref="ResticException">The repository cannot be opened. Nothing was changed.</exception>
     /// <exception cref="CliException">The repository cannot be created. The previous settings are in effect.</exception>
-    public async Task<bool> SetAsync(Repository repository, IReadOnlyList<VarAssignment> settings)
+    public async Task<bool> SetAsync(Repository repository, IReadOnlyList<VarAssignment> settings, SftpKeys? ssh)
     {
         var copies = BackupLocationOptions.CatalogOf(call, repository);
-        var isNew = !await copies.ExistsAsync(call.Stop);
+        var isNew = !await ExistsAsync(copies, settings, ssh);
         if (isNew && repository.Environment[Repository.LocationVariable] is ['/', ..] folder)
         {
             RequireWritable(folder);
@@ -36,7 +36,37 @@ internal sealed class BackupConfigurator(Call call, IReadOnlyDictionary<string, 
             await InitAsync(copies, repository, stored);
         }
 
+        if (ssh is not null)
+        {
+            Remarks = [.. Remarks, ssh.Instruction, $"They accept only the server's host key {ssh.Fingerprint}."];
+        }
+
         return isNew;
+    }
+
+    /// <summary>If the server does not know a new ssh key yet, the cluster stores the key for the next attempt.</summary>
+    private async Task<bool> ExistsAsync(IBackupCatalog copies, IReadOnlyList<VarAssignment> settings, SftpKeys? ssh)
+    {
+        const string keySetting = BackupSettings.EnvironmentPrefix + SftpLocation.KeyVariable;
+        try
+        {
+            return await copies.ExistsAsync(call.Stop);
+        }
+        catch (ResticException failure) when (ssh is not null)
+        {
+            if (!currentSettings.ContainsKey(keySetting))
+            {
+                await VarSet.Send(
+                    call,
+                    new SetVarsRequest { Scope = ScopeText.Default, Vars = { settings.Where(item => item.Key == keySetting) } }
+                );
+            }
+
+            throw CliException.Failed(
+                $"{failure.Message}\n{ssh.Instruction}",
+                "the backup location was not changed; run the command again afterwards"
+            );
+        }
     }
 
     /// <summary>The first setup also turns on weekly restore tests.</summary>
@@ -103,7 +133,10 @@ internal sealed class BackupConfigurator(Call call, IReadOnlyDictionary<string, 
             .Select(item => new VarAssignment
             {
                 Key = item.Key,
-                Json = JsonValue.Create(currentSettings[item.Key]).ToJsonString(),
+                Json =
+                    item.Key == SettingRule.AppendOnly.Key
+                        ? currentSettings[item.Key]
+                        : JsonValue.Create(currentSettings[item.Key]).ToJsonString(),
                 Secret = item.Secret,
             })
             .ToList();

@@ -114,15 +114,18 @@ internal static class BackupForget
                 Report.Note(call.Terminal, $"no backup of {Lines.Names(ended)} remains.");
             }
 
-            call.Output.Print(
-                new JsonObject
-                {
-                    ["deleted"] = JsonText.Array(chosen, copy => new JsonObject { ["id"] = copy.Id, ["subject"] = copy.Subject }),
-                },
-                $"{Count(chosen.Count)} deleted."
-            );
+            PrintDeleted(call, chosen);
         });
     }
+
+    public static void PrintDeleted(Call call, IReadOnlyList<StoredBackup> deleted) =>
+        call.Output.Print(
+            new JsonObject
+            {
+                ["deleted"] = JsonText.Array(deleted, copy => new JsonObject { ["id"] = copy.Id, ["subject"] = copy.Subject }),
+            },
+            $"{Count(deleted.Count)} deleted."
+        );
 
     /// <summary>
     /// Returns the only cluster that has backups in the repository, and fails if there are several. Used when the user gives the

@@ -55,12 +55,18 @@ internal static class BackupSetup
             HelpName = "NAME=VALUE",
             Validators = { result => Flags.CheckPairs(result) },
         };
+        var appendOnly = new Option<bool>("--append-only")
+        {
+            Description = "The server lets the nodes delete nothing, and 'backup prune' cleans up there; --keep turns this off",
+        };
+        var sftp = new SftpSetup();
         return new Verb(
             "setup",
             "Set the location, schedule and retention of backups. Creates the backup key, prints it once and adds it to the recovery file",
             "pryvd backup setup /mnt/backups",
             "pryvd backup setup /mnt/backups --schedule '0 * * * *' --keep 'daily=7 weekly=4 monthly=12'",
             "pryvd backup setup s3:https://s3.example/bucket --env AWS_ACCESS_KEY_ID=@id --env AWS_SECRET_ACCESS_KEY=@secret",
+            "pryvd backup setup sftp:ana@backups.example:prod",
             "pryvd backup setup --rate 20MiB"
         )
         {
@@ -70,6 +76,9 @@ internal static class BackupSetup
             rate,
             keyFile,
             credentials,
+            sftp.KeyFile,
+            sftp.Fingerprint,
+            appendOnly,
         }.WithAction(globals, async call =>
         {
             var current = await BackupLocationOptions.ReadSettings(call, reveal: true);
@@ -79,6 +88,14 @@ internal static class BackupSetup
             if (BackupLocations.Validate(to) is { } error)
             {
                 throw CliException.Usage(error);
+            }
+
+            if (call.Value(appendOnly) && call.Value(keep) is not null)
+            {
+                throw CliException.Usage(
+                    "With --append-only, the cluster deletes nothing.",
+                    "pass --keep to 'pryvd backup prune'"
+                );
             }
 
             call.AffectsRecoveryFile = true;
@@ -100,6 +117,12 @@ internal static class BackupSetup
                 environment[Repository.LocationVariable] = to;
             }
 
+            var ssh = await sftp.PrepareAsync(call, to, isNamed: call.Optional(location) is not null, current);
+            if (ssh is not null)
+            {
+                (environment[SftpLocation.KeyVariable], environment[SftpLocation.HostKeyVariable]) = (ssh.Key, ssh.HostKey);
+            }
+
             var (retention, scheduled) = (RetentionOf(call.Value(keep), current), ScheduleOf(call.Value(schedule), current));
             var settings = Settings(
                     (BackupSettings.ToKey, shown != current.GetValueOrDefault(BackupSettings.ToKey) ? shown : null),
@@ -115,6 +138,13 @@ internal static class BackupSetup
                 .Concat(environment.Select(item => Secret(BackupSettings.EnvironmentPrefix + item.Key, item.Value)))
                 .Append(Secret(BackupSettings.PasswordKey, key))
                 .ToList();
+            var wasAppendOnly = current.GetValueOrDefault(SettingRule.AppendOnly.Key) == "1";
+            var isAppendOnly = call.Value(appendOnly) || (wasAppendOnly && isSame && call.Value(keep) is null);
+            if (isAppendOnly != wasAppendOnly)
+            {
+                settings.Add(new VarAssignment { Key = SettingRule.AppendOnly.Key, Json = isAppendOnly ? "1" : "0" });
+            }
+
             var repository = await OpenAsync(call, shown, key, environment, current);
             var createdFolder =
                 repository.Environment[Repository.LocationVariable] is ['/', ..] folder && !Directory.Exists(folder)
@@ -122,7 +152,7 @@ internal static class BackupSetup
                     : null;
             await RequireServerAsync(call, to);
             var configurator = new BackupConfigurator(call, current);
-            var isNew = await configurator.SetAsync(repository, settings);
+            var isNew = await configurator.SetAsync(repository, settings, ssh);
             var shared =
                 to.StartsWith('/') && SharedFolder.FingerprintOf(to) is { } fingerprint
                     ? await call.Read(options =>
@@ -149,7 +179,16 @@ internal static class BackupSetup
                 );
             }
 
-            Print(call, shown, existingKey is null ? key : null, isNew, shared, retention, scheduled, configurator.Remarks);
+            Print(
+                call,
+                shown,
+                existingKey is null ? key : null,
+                isNew,
+                shared,
+                isAppendOnly ? null : retention,
+                scheduled,
+                configurator.Remarks
+            );
             if (createdFolder is not null)
             {
                 Report.Note(
@@ -160,7 +199,7 @@ internal static class BackupSetup
             }
 
             RequireShared(call, to, shared);
-            await RequireOpenAsync(call, to);
+            await RequireOpenAsync(call, shown);
         });
     }
 
@@ -181,12 +220,12 @@ internal static class BackupSetup
     }
 
     /// <summary>
-    /// If the backup location is a folder on one node, checks that every node can access the folder. Called after the backup key
+    /// Unless the backup location is a shared folder, checks that every node can open it. Called after the backup key
     /// is printed, because the user needs the key even if the check fails.
     /// </summary>
     private static async Task RequireOpenAsync(Call call, string to)
     {
-        if (BackupLocations.NodeOf(to) is null)
+        if (!BackupLocations.IsProbed(to))
         {
             return;
         }
@@ -195,11 +234,14 @@ internal static class BackupSetup
             options => call.Daemon.Backups.FindPlaceAsync(new FindPlaceRequest { Folder = to }, options),
             ProbeTimeout
         );
+
+        // Before 0.8, a node takes a URL for a folder that it lacks.
+        probe.Unknown.Add(probe.Missing);
         if (probe.Unknown.Count > 0)
         {
             Report.Note(
                 call.Terminal,
-                $"{Lines.Names(probe.Unknown)} could not test {to}; run the command again when all nodes are reachable."
+                $"{Lines.Names(probe.Unknown)} could not test {to}; run the command again when all nodes are reachable and upgraded."
             );
         }
 
@@ -319,13 +361,24 @@ internal static class BackupSetup
                 ?? current.GetValueOrDefault(BackupSettings.ScheduleKey)
                 ?? (current.ContainsKey(BackupSettings.ToKey) ? "" : BackupSettings.DefaultSchedule);
 
+    /// <param name="retention">Null for an append-only repository.</param>
+    private static string DescribeRetention(string? retention) =>
+        retention switch
+        {
+            null => "The cluster deletes no backups. Run 'pryvd backup prune' every hour on the backup server.",
+            "" => "All backups are kept forever, including the data of deleted users. --keep sets a retention "
+                + "policy, and 'pryvd backup forget' deletes individual backups.",
+            _ => $"Each instance's backups are retained according to the policy '{retention}'. The data of deleted "
+                + "users remains in backups until the backups expire: 'pryvd user erase' shows the date.",
+        };
+
     private static void Print(
         Call call,
         string to,
         string? newKey,
         bool isNew,
         FindPlaceReply shared,
-        string retention,
+        string? retention,
         string scheduled,
         IReadOnlyList<string> remarks
     )
@@ -347,7 +400,7 @@ internal static class BackupSetup
                 "The cluster stores the key encrypted. Also keep the key in a safe place outside the cluster: if the "
                     + "cluster is lost, the backups cannot be read without the key.",
             ];
-        (json["keep"], json["schedule"]) = (retention.Length > 0 ? retention : null, scheduled.Length > 0 ? scheduled : null);
+        (json["keep"], json["schedule"]) = (retention?.Length > 0 ? retention : null, scheduled.Length > 0 ? scheduled : null);
         var when = scheduled switch
         {
             "" => "There are no automatic backups: run 'pryvd backup create', or set a --schedule.",
@@ -355,18 +408,6 @@ internal static class BackupSetup
                 "All data is backed up each night at 3:00 UTC; --schedule changes the time, and 'pryvd backup create' starts a backup now.",
             _ => $"All data is backed up on the schedule '{scheduled}', in UTC; 'pryvd backup create' saves it now.",
         };
-        call.Output.Print(
-            json,
-            [
-                .. lines,
-                when,
-                .. remarks,
-                retention.Length > 0
-                    ? $"Each instance's backups are retained according to the policy '{retention}'. The data of deleted "
-                        + "users remains in backups until the backups expire: 'pryvd user erase' shows the date."
-                    : "All backups are kept forever, including the data of deleted users. --keep sets a retention "
-                        + "policy, and 'pryvd backup forget' deletes individual backups.",
-            ]
-        );
+        call.Output.Print(json, [.. lines, when, .. remarks, DescribeRetention(retention)]);
     }
 }

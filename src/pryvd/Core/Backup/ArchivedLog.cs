@@ -10,6 +10,7 @@ public sealed record ArchivedLog(string Id, string Series, string Batch, DateTim
 {
     public const string SeriesTag = "pryvd-series:";
     public const string BatchTag = "pryvd-batch:";
+    public const string EndTag = "pryvd-batch-end";
     public const string WalTag = "pryvd-wal:";
     public const string FromTag = "pryvd-wal-from:";
 
@@ -24,6 +25,9 @@ public sealed record ArchivedLog(string Id, string Series, string Batch, DateTim
 
     /// <summary>How long a log is kept for a first backup that may still be running.</summary>
     private static readonly TimeSpan MaxAgeWithoutBackup = TimeSpan.FromDays(1);
+
+    /// <summary>Whether the node deleted the files afterwards, so that no later snapshot has them.</summary>
+    public bool EndsBatch { get; init; }
 
     public DeployedVersion? Version { get; init; }
 

@@ -26,9 +26,6 @@ public sealed partial record BackupTaskSpec
     /// <summary>Deletes the backups that the retention policy <see cref="Keep"/> does not retain.</summary>
     public const string Prune = "tidy";
 
-    /// <summary>Removes the expired frequent backups of <see cref="Cluster"/>. Their data stays until the next prune.</summary>
-    public const string Thin = "thin";
-
     /// <summary>
     /// The task that deletes all backups of the user named in <see cref="Subject"/>. It also reports when the backups of the
     /// instances in <see cref="Paths"/> expire, because they may contain the user's data too.
@@ -85,6 +82,21 @@ public sealed partial record BackupTaskSpec
 
     /// <summary>The retention policy, such as <c>daily=7</c>.</summary>
     public string Keep { get; init; } = "";
+
+    /// <summary>Whether a cleanup may leave a little unused data, because none of it can belong to an erased user.</summary>
+    public bool ToleratesUnused { get; init; }
+
+    /// <inheritdoc cref="Model.BackupSettings.IsAppendOnly"/>
+    public bool IsAppendOnly { get; init; }
+
+    /// <summary>The folder for a copy of the files that is kept until the next backup, or null to keep none.</summary>
+    public string? CacheFolder { get; init; }
+
+    /// <summary>The file that describes the copy in <see cref="CacheFolder"/>.</summary>
+    public string? CacheManifest { get; init; }
+
+    /// <summary>Whether no backup is needed if the files equal the copy in <see cref="CacheFolder"/>.</summary>
+    public bool SkipsUnchanged { get; init; }
 
     /// <summary>How long to wait for a lock on the repository, or null for the default.</summary>
     public TimeSpan? LockTimeout { get; init; }

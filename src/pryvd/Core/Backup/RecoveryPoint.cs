@@ -19,6 +19,7 @@ public sealed record RecoveryPoint(string Backup, long? UntilMs)
     public static StoredBackup RollForward(StoredBackup backup, long? atMs)
     {
         var untilMs = Math.Min(atMs ?? long.MaxValue, backup.LogUntil?.ToUnixTimeMilliseconds() ?? 0);
+        var timeMs = Math.Min(atMs ?? long.MaxValue, backup.IdleUntil?.ToUnixTimeMilliseconds() ?? untilMs);
 
         // The time of a backup is rounded down, and a replay cannot stop before the backup's end.
         return untilMs < backup.Time.AddSeconds(1).ToUnixTimeMilliseconds()
@@ -26,7 +27,7 @@ public sealed record RecoveryPoint(string Backup, long? UntilMs)
             : backup with
             {
                 Id = FormattableString.Invariant($"{backup.Id}@{untilMs}"),
-                Time = DateTimeOffset.FromUnixTimeMilliseconds(untilMs),
+                Time = DateTimeOffset.FromUnixTimeMilliseconds(timeMs),
                 Version = backup
                     .LogVersions.Where(version => version.SinceMs <= untilMs)
                     .Select(version => version.Number)

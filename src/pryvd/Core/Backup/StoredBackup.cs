@@ -75,6 +75,9 @@ public sealed record StoredBackup(
     /// <summary>The latest time to which the archived log can bring this backup, or null.</summary>
     public DateTimeOffset? LogUntil { get; init; }
 
+    /// <summary>Until when nothing was committed after <see cref="LogUntil"/>. Only the database's node knows; see <see cref="IdleLogs"/>.</summary>
+    public DateTimeOffset? IdleUntil { get; init; }
+
     /// <summary>Tag of a backup of the cluster state that a deploy has caused.</summary>
     public const string AfterDeployTag = "after-deploy";
 
@@ -185,9 +188,12 @@ public sealed record StoredBackup(
     }
 
     /// <inheritdoc cref="ReadAll"/>
-    public static IReadOnlyList<ArchivedLog> ReadLogs(string json) =>
-        ReadList(json, item =>
-            Tag(TagsIn(item), ArchivedLog.SeriesTag) is { } series && Tag(TagsIn(item), ArchivedLog.BatchTag) is { } batch
+    public static IReadOnlyList<ArchivedLog> ReadLogs(string json) => ReadList(json, item => Tag(
+                TagsIn(item),
+                ArchivedLog.SeriesTag
+            )
+                is { } series
+            && Tag(TagsIn(item), ArchivedLog.BatchTag) is { } batch
                 ? new ArchivedLog(
                     item.GetProperty("id").GetString()!,
                     series,
@@ -196,10 +202,10 @@ public sealed record StoredBackup(
                 )
                 {
                     Version = DeployedVersion.Parse(Tag(TagsIn(item), DeployedVersion.TagPrefix)),
+                    EndsBatch = TagsIn(item).Contains(ArchivedLog.EndTag),
                     Wal = WalCoverage.Parse(Tag(TagsIn(item), ArchivedLog.WalTag)),
                 }
-                : null
-        );
+                : null);
 
     private static List<string> TagsIn(JsonElement item) =>
         item.TryGetProperty("tags", out var tags) && tags.ValueKind == JsonValueKind.Array

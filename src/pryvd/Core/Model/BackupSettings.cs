@@ -81,6 +81,9 @@ public sealed partial record BackupSettings
     /// <summary>The retention policy, such as <c>daily=7 weekly=4</c>, or empty to keep all backups.</summary>
     public required string Keep { get; init; }
 
+    /// <summary>Whether the server lets the nodes delete nothing, so that 'backup prune' cleans up from another machine.</summary>
+    public bool IsAppendOnly { get; init; }
+
     /// <summary>Bandwidth limit for uploads and downloads in bytes per second, or 0 for no limit.</summary>
     public required long Rate { get; init; }
 
@@ -94,7 +97,8 @@ public sealed partial record BackupSettings
             RepositorySetMs = Find(vars, ToKey)?.TimeMs ?? 0,
             Schedule = Text(vars, ScheduleKey),
             ScheduleSetMs = Find(vars, ScheduleKey)?.TimeMs ?? 0,
-            Keep = Text(vars, KeepKey),
+            Keep = SettingRule.AppendOnly.Read(vars) == 0 ? Text(vars, KeepKey) : "",
+            IsAppendOnly = SettingRule.AppendOnly.Read(vars) != 0,
             Rate = Quantities.TryBytes(Text(vars, RateKey), out var rate) ? rate : 0,
         };
 

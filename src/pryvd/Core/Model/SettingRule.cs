@@ -124,6 +124,9 @@ public sealed record SettingRule(string Key, long Default, long Minimum, long Ma
     /// <summary>How often each component's newest backup is started as an isolated clone. 0 means never.</summary>
     public static readonly SettingRule RestoreTest = new("pryvd.backup.test", 0, 0, 3 * WeekMs) { Since = 6, IsTime = true };
 
+    /// <inheritdoc cref="BackupSettings.IsAppendOnly"/>
+    public static readonly SettingRule AppendOnly = new("pryvd.backup.append_only", 0, 0, 1) { Since = 8 };
+
     /// <summary>How long an alert must last before receivers are notified.</summary>
     public static readonly SettingRule AlertsAfter = new("pryvd.alerts.after", 60_000, 1_000, 600_000)
     {
@@ -162,6 +165,7 @@ public sealed record SettingRule(string Key, long Default, long Minimum, long Ma
         ScrubRateMb,
         RestoreTest,
         AuditMaxAgeDays,
+        AppendOnly,
     ];
 
     /// <summary>The cluster version that introduced this setting.</summary>

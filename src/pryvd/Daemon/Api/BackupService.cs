@@ -142,6 +142,14 @@ internal sealed class BackupService(NodeHost host, LeaderCalls leader, Writes wr
         var session = host.RequireSession();
         BackupRequest.RequireWritable(session.Store.Read().State);
         await Reads.ConfirmPromptlyAsync(session, context);
+        if (BackupSettings.From(session.Store.Read().State.Vars).IsAppendOnly)
+        {
+            throw Errors.Conflict(
+                "The repository is append-only, so the cluster cannot delete backups. Run 'pryvd backup forget' with --place "
+                    + "on the backup server."
+            );
+        }
+
         var stored = await backups.ListAsync(context);
         var deleted = request.Ids.Select(id => FindBackup(stored, id)).Distinct().ToList();
         var subjects = deleted.GroupBy(backup => backup.Subject, backup => backup.ShortId).ToList();
@@ -197,7 +205,7 @@ internal sealed class BackupService(NodeHost host, LeaderCalls leader, Writes wr
     public static async Task<FindPlaceReply> FindHereAsync(NodeHost host, FindPlaceRequest request, CancellationToken cancel)
     {
         var self = host.RequireSession().NodeName;
-        if (BackupLocations.NodeOf(request.Folder) is null)
+        if (!BackupLocations.IsProbed(request.Folder))
         {
             return SharedFolder.FingerprintOf(request.Folder) == request.Mark
                 ? new FindPlaceReply()
@@ -232,7 +240,7 @@ internal sealed class BackupService(NodeHost host, LeaderCalls leader, Writes wr
         ServerCallContext context
     )
     {
-        var opensRepository = BackupLocations.NodeOf(request.Folder) is not null;
+        var opensRepository = BackupLocations.IsProbed(request.Folder);
         try
         {
             if (node.Id.Value == session.NodeId)

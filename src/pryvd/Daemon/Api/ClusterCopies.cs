@@ -25,7 +25,10 @@ internal static class ClusterCopies
             .Select(copy => CopyPolicy.Describe(copy, state, nowMs))
             .OrderByDescending(copy => copy.TimeMs);
         var removed = state.Nodes.Removed.Select(node => new UnlistedNode(node.Id, node.Name, UnlistedReason.Removed));
-        return new CopyList([.. copies], [.. lists.SelectMany(list => list.Unlisted), .. removed]);
+        return new CopyList([.. copies], [.. lists.SelectMany(list => list.Unlisted), .. removed])
+        {
+            IdleLogs = [.. lists.SelectMany(list => list.IdleLogs).DistinctBy(log => log.Key)],
+        };
     }
 
     private static async Task<CopyList> ListNodeAsync(
@@ -39,14 +42,20 @@ internal static class ClusterCopies
         {
             if (node.Id.Value == session.NodeId)
             {
-                return new CopyList(await LocalCopies.ListAsync(session, request.Component, request.Measure, cancel), []);
+                return new CopyList(await LocalCopies.ListAsync(session, request.Component, request.Measure, cancel), [])
+                {
+                    IdleLogs = session.IdleLogs,
+                };
             }
 
             var timeout = request.Measure && !node.IsUnresponsive ? CallTimeout + LocalCopies.MeasureTimeout : CallTimeout;
             var reply = await session
                 .Channels.Client(node.Id.Value, node.Address)
                 .ListCopiesAsync(request, deadline: DateTime.UtcNow + timeout, cancellationToken: cancel);
-            return new CopyList([.. reply.Copies.Select(info => CopyMessages.FromProto(info, node.Id))], []);
+            return new CopyList([.. reply.Copies.Select(info => CopyMessages.FromProto(info, node.Id))], [])
+            {
+                IdleLogs = [.. reply.IdleLogs],
+            };
         }
         catch (RpcException) when (!cancel.IsCancellationRequested)
         {

@@ -83,6 +83,7 @@ internal sealed class DataCopyService(
             BackupMessages.AddTo(reply, request.Component, stored, DateTimeOffset.FromUnixTimeMilliseconds(session.Time.NowMs));
         }
 
+        reply.IdleLogs.Clear();
         return reply;
     }
 
@@ -113,7 +114,7 @@ internal sealed class DataCopyService(
         var list = await ClusterCopies.ListAsync(session, request.Component, request.Measure, cancel);
         var state = session.Store.Read().State;
         var byInstance = list.Copies.ToLookup(copy => copy.Instance?.First);
-        var reply = new ListCopiesReply { Backups = BackupPolicy(state) };
+        var reply = new ListCopiesReply { Backups = BackupPolicy(state), IdleLogs = { list.IdleLogs.ToDictionary() } };
         foreach (var copy in list.Copies)
         {
             var info = CopyMessages.ToProto(copy);

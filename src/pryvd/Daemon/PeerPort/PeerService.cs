@@ -176,7 +176,11 @@ internal sealed class PeerService(NodeHost host, LeaderCalls leader, ArtifactSto
         access.RequireNode(context);
         var session = host.RequireSession();
         var copies = await LocalCopies.ListAsync(session, request.Component, request.Measure, context.CancellationToken);
-        return new Pryv.V1.ListCopiesReply { Copies = { copies.Select(CopyMessages.ToProto) } };
+        return new Pryv.V1.ListCopiesReply
+        {
+            Copies = { copies.Select(CopyMessages.ToProto) },
+            IdleLogs = { session.IdleLogs.ToDictionary() },
+        };
     }
 
     public override async Task<Pryv.V1.DeleteCopyReply> DeleteCopy(Pryv.V1.DeleteCopyRequest request, ServerCallContext context)

@@ -70,6 +70,9 @@ public abstract class ClusterSession : IAsyncDisposable
 
     public LastingProblems Problems { get; }
 
+    /// <summary>Until when this node's idle databases have committed nothing, in Unix milliseconds, by the end of their archive.</summary>
+    public IReadOnlyList<KeyValuePair<string, long>> IdleLogs { get; set; } = [];
+
     public string NodeId => Identity.Cluster.NodeId;
 
     public string NodeName => Identity.Cluster.NodeName;

@@ -72,6 +72,13 @@ public static class BackupLocations
                 + "path of a folder that all nodes mount, NODE:/FOLDER for a folder on one node, or a restic repository "
                 + "such as s3:https://s3.example/bucket.";
 
+    /// <summary>Whether the location is a bucket or a server outside the cluster.</summary>
+    public static bool IsRemote(string to) =>
+        to.Split(':') is [not "local" and var scheme, _, ..] && BackupSettings.Schemes.Contains(scheme);
+
+    /// <summary>Whether nodes test the location by opening it. They recognize a shared folder by its content instead.</summary>
+    public static bool IsProbed(string to) => NodeOf(to) is not null || IsRemote(to);
+
     /// <inheritdoc cref="BackupSettings.NodeOf"/>
     public static string? NodeOf(string to) => BackupSettings.NodeOf(to);
 

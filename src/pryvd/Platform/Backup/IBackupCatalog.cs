@@ -17,7 +17,14 @@ public interface IBackupCatalog
     Task<string> FetchAsync(string id, string folder, Action<string> report, CancellationToken cancel);
 
     Task DeleteAsync(IEnumerable<StoredBackup> copies, Action<string> report, CancellationToken cancel);
+
+    /// <summary>Deletes the expired backups of all clusters in the repository, and returns them.</summary>
+    Task<IReadOnlyList<StoredBackup>> PruneAsync(PrunePolicy policy, Action<string> report, CancellationToken cancel);
 }
+
+/// <param name="Keep">The retention policy.</param>
+/// <param name="IsThorough">Whether all unused data is removed.</param>
+public sealed record PrunePolicy(string Keep, DeletionLimit Limit, bool IsThorough);
 
 /// <param name="timeout">How long the repository may take to respond, or null for the default.</param>
 public delegate IBackupCatalog OpenBackupCatalog(Repository repository, TimeSpan? timeout);

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Runtime.Versioning;
 using System.Text.Json;
 
@@ -101,11 +102,21 @@ public sealed class BackupCatalog(Repository repository) : IBackupCatalog
     {
         await OpenAsync(cancel);
         await ForgetAsync([.. copies.Select(copy => copy.Id)], report, cancel);
-        await new LogArchive(repository).ForgetExpiredAsync(report, cancel);
+        await new LogArchive(repository).ForgetExpiredAsync(DeletionLimit.None, report, cancel);
+        await new PruneRounds(repository, report).RunAsync(isThorough: true, cancel);
+    }
 
-        // By default, restic's prune leaves up to 5% of unused data in the repository. Remove all unused data instead, because it
-        // could belong to a user who was erased.
-        await new Restic(repository) { ReportWaiting = report }.QueryAsync(["prune", "--max-unused", "0"], cancel);
+    public async Task<IReadOnlyList<StoredBackup>> PruneAsync(PrunePolicy policy, Action<string> report, CancellationToken cancel)
+    {
+        var expired = (await ListAsync(cancel))
+            .GroupBy(backup => backup.Cluster)
+            .SelectMany(cluster => Retention.Expired(policy.Keep, [.. cluster], BackupSubjects.Unknown, policy.Limit.Now))
+            .Where(policy.Limit.Allows)
+            .ToList();
+        await ForgetAsync(expired.ConvertAll(backup => backup.Id), report, cancel);
+        await new LogArchive(repository).ForgetExpiredAsync(policy.Limit, report, cancel);
+        await new PruneRounds(repository, report).RunAsync(policy.IsThorough, cancel);
+        return expired;
     }
 
     /// <summary>
@@ -122,7 +133,9 @@ public sealed class BackupCatalog(Repository repository) : IBackupCatalog
         var restic = new Restic(repository) { ReportWaiting = report };
         foreach (var batch in ids.Chunk(MaxIdsPerCall))
         {
+            var started = Stopwatch.GetTimestamp();
             await restic.QueryAsync(["forget", .. batch], cancel);
+            await PruneRounds.YieldAsync(started, cancel);
         }
 
         // Compare by prefix, because restic 0.14 reports only a shortened id for a new backup.
@@ -138,9 +151,14 @@ public sealed class BackupCatalog(Repository repository) : IBackupCatalog
     }
 
     /// <summary>Returns the full ids of all backups in the repository.</summary>
-    internal async Task<string[]> ListIdsAsync(CancellationToken cancel)
+    internal Task<string[]> ListIdsAsync(CancellationToken cancel) => ListFilesAsync("snapshots", cancel);
+
+    /// <summary>Each upload adds an index file, and reads all of them.</summary>
+    internal async Task<int> CountIndexFilesAsync(CancellationToken cancel) => (await ListFilesAsync("index", cancel)).Length;
+
+    private async Task<string[]> ListFilesAsync(string kind, CancellationToken cancel)
     {
-        var answer = await new Restic(repository).QueryAsync(["list", "snapshots", "--no-lock"], cancel);
+        var answer = await new Restic(repository).QueryAsync(["list", kind, "--no-lock"], cancel);
         return answer.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
     }
 

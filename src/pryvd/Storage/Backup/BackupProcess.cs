@@ -28,6 +28,9 @@ public static class BackupProcess
 
     public const int NoSpaceExitCode = 4;
 
+    /// <summary>The exit code if <see cref="BackupTaskSpec.SkipsUnchanged"/> applied.</summary>
+    public const int UnchangedExitCode = 5;
+
     /// <param name="environment">Reads this process's environment, which holds the task, the repository and its key.</param>
     /// <param name="report">Prints a line.</param>
     /// <param name="hooks">The component's hooks, or null if it has none.</param>
@@ -43,10 +46,10 @@ public static class BackupProcess
         try
         {
             var task = BackupTaskSpec.Parse(environment(BackupTaskSpec.Variable) ?? "");
-            var key = new Dictionary<string, string> { [Repository.KeyVariable] = environment(Repository.KeyVariable) ?? "" };
+            string[] needed = [Repository.KeyVariable, SftpLocation.KeyVariable, SftpLocation.HostKeyVariable];
             var repository = new Repository(
                 environment(Repository.NameVariable) ?? environment(Repository.LocationVariable) ?? "",
-                key,
+                needed.ToDictionary(name => name, name => environment(name) ?? ""),
                 task.Options
             )
             {
@@ -56,6 +59,11 @@ public static class BackupProcess
             if (task.Action == BackupTaskSpec.Save)
             {
                 var writer = new BackupWriter(repository, report) { Now = Now };
+                if (await new CachedBackup(writer, task, Environment.CurrentDirectory, hooks).TryRunAsync(cancel) is { } isSaved)
+                {
+                    return isSaved ? 0 : UnchangedExitCode;
+                }
+
                 var (summary, isInconsistent) = await SaveAsync(
                     writer,
                     task,
@@ -75,9 +83,9 @@ public static class BackupProcess
                     BackupTaskSpec.Prune => await new BackupPruner(repository)
                     {
                         Subjects = task.Subjects ?? BackupSubjects.Unknown,
+                        ToleratesUnused = task.ToleratesUnused,
                         ReportWaiting = report,
                     }.RunAsync(task.Subject, task.Keep, Now(), cancel),
-                    BackupTaskSpec.Thin => await new BackupPruner(repository).ThinAsync(task.Cluster, Now(), cancel),
                     BackupTaskSpec.Forget => await new UserBackupEraser(repository, report).RunAsync(task, Now(), cancel),
                     _ => throw new JsonException($"This version does not support the backup action '{task.Action}'."),
                 }

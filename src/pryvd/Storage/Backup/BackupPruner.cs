@@ -9,10 +9,13 @@ internal sealed class BackupPruner(Repository repository)
     /// <summary>The instances that currently exist in the cluster.</summary>
     public BackupSubjects Subjects { get; init; } = BackupSubjects.Unknown;
 
+    /// <inheritdoc cref="BackupTaskSpec.ToleratesUnused"/>
+    public bool ToleratesUnused { get; init; }
+
     public Action<string> ReportWaiting { get; init; } = _ => { };
 
     /// <param name="cluster">The cluster that owns the backups.</param>
-    /// <param name="keep">The retention policy.</param>
+    /// <param name="keep">The retention policy. If empty, only frequent backups and WAL expire.</param>
     /// <param name="now">The cluster's time.</param>
     /// <param name="cancel">Cancels the pruning.</param>
     /// <returns>A summary for the operator.</returns>
@@ -21,8 +24,16 @@ internal sealed class BackupPruner(Repository repository)
     {
         var copies = new BackupCatalog(repository);
         var own = (await copies.ListAsync(cancel)).Where(copy => copy.Cluster == cluster).ToList();
+        if (keep.Length == 0)
+        {
+            await ForgetAsync(FrequentRetention.Expired(own, now), cancel);
+            await new PruneRounds(repository, ReportWaiting).CompactAsync(cancel);
+            return "kept all";
+        }
+
         var expired = Retention.Expired(keep, own, Subjects, now);
-        await copies.DeleteAsync(expired, ReportWaiting, cancel);
+        await ForgetAsync(expired, cancel);
+        await new PruneRounds(repository, ReportWaiting).RunAsync(isThorough: !ToleratesUnused, cancel);
         var remaining = own.Except(expired).Select(copy => copy.Subject);
         var ended = expired.Select(copy => copy.Subject).Except(remaining).ToList();
         return ended.Count == 0
@@ -30,14 +41,9 @@ internal sealed class BackupPruner(Repository repository)
             : $"deleted the last backups of {Model.Clip.To(string.Join(", ", ended), 200)} (no longer in the cluster)";
     }
 
-    /// <summary>Removes the expired frequent backups, without the slow deletion of their data.</summary>
-    /// <exception cref="ResticException">The backups could not be removed.</exception>
-    public async Task<string> ThinAsync(string cluster, DateTimeOffset now, CancellationToken cancel)
+    private async Task ForgetAsync(IEnumerable<StoredBackup> expired, CancellationToken cancel)
     {
-        var copies = new BackupCatalog(repository);
-        var own = (await copies.ListAsync(cancel)).Where(copy => copy.Cluster == cluster);
-        var expired = FrequentRetention.Expired(own, now).Select(copy => copy.Id).ToList();
-        await copies.ForgetAsync(expired, ReportWaiting, cancel);
-        return $"removed {expired.Count} frequent backups";
+        await new BackupCatalog(repository).ForgetAsync([.. expired.Select(copy => copy.Id)], ReportWaiting, cancel);
+        await new LogArchive(repository).ForgetExpiredAsync(DeletionLimit.None, ReportWaiting, cancel);
     }
 }

@@ -41,6 +41,7 @@ internal sealed class BackupWriter(Repository repository, Action<string> report)
             task.Tags.Append(StoredBackup.SizeTagOf(task.Paths.Sum(path => DirectoryTree.Size(Path.Combine(folder, path)))))
         );
         var parentOptions = await ParentOptionsAsync(task, parentId, cancel);
+        var target = Subvolumes.IsSubvolume(folder) ? await WithoutDeviceNumbersAsync(cancel) : repository;
         if (await SaveAsync(host, parentOptions, requireComplete: true) is { Length: > 0 } readErrors)
         {
             // Some files could not be read. Back up the remaining files anyway, because they may be all that a failing disk can
@@ -71,7 +72,7 @@ internal sealed class BackupWriter(Repository repository, Action<string> report)
         return result;
 
         Task<string> SaveAsync(string name, string[] parent, bool requireComplete) =>
-            new Restic(repository)
+            new Restic(target)
             {
                 ReportWaiting = report,
                 Input = string.Concat(task.Paths.Select(path => path + '\0')),
@@ -106,6 +107,27 @@ internal sealed class BackupWriter(Repository repository, Action<string> report)
         }
 
         return copies[false].FirstOrDefault();
+    }
+
+    /// <summary>
+    /// Each Btrfs snapshot has another device number, which makes all folders look changed. Restic can omit it from 0.17 on, but
+    /// fails on a feature that it does not know.
+    /// </summary>
+    private async Task<Repository> WithoutDeviceNumbersAsync(CancellationToken cancel)
+    {
+        const string feature = "device-id-for-hardlinks";
+        const string variable = "RESTIC_FEATURES";
+        var restic = new Restic(repository);
+        var isAvailable =
+            Environment.GetEnvironmentVariable(variable) is null
+            && ResticOutput.ListsFeatures(await restic.QueryAsync(["version"], cancel))
+            && (await restic.QueryAsync(["features"], cancel)).Contains(feature, StringComparison.Ordinal);
+        return isAvailable
+            ? repository with
+            {
+                Environment = new Dictionary<string, string>(repository.Environment) { [variable] = feature },
+            }
+            : repository;
     }
 
     private static string FormatExactTime(DateTimeOffset time) => $"{Restic.FormatTime(time)}.{time.Millisecond:D3}";

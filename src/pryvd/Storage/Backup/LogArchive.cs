@@ -58,14 +58,12 @@ internal sealed class LogArchive(Repository repository)
 
     /// <exception cref="ResticException">Not all files were stored.</exception>
     /// <param name="log">The snapshot to create, with the id of the previous one of its batch, or an empty id.</param>
-    /// <param name="endsBatch">Whether the files are deleted afterwards.</param>
     /// <returns>The id of the new snapshot.</returns>
     public async Task<string> SaveAsync(
         string subject,
         ArchivedLog log,
         string folder,
         IEnumerable<string> files,
-        bool endsBatch,
         CancellationToken cancel
     )
     {
@@ -73,6 +71,7 @@ internal sealed class LogArchive(Repository repository)
         var tags = $"{ArchivedLog.SeriesTag}{log.Series},{ArchivedLog.BatchTag}{log.Batch}";
         tags += log.Version is { } version ? $",{version.Tag}" : "";
         tags += log.Wal is { } wal ? $",{ArchivedLog.WalTag}{wal.Format()}" : "";
+        tags += log.EndsBatch ? $",{ArchivedLog.EndTag}" : "";
         string[] parent = log.Id.Length > 0 ? ["--parent", log.Id] : [];
         var errors = await new Restic(repository)
         {
@@ -83,7 +82,7 @@ internal sealed class LogArchive(Repository repository)
                 "backup",
                 "--json",
                 "--host",
-                $"log:{subject}",
+                HostOf(subject),
                 "--tag",
                 tags,
                 "--time",
@@ -99,7 +98,7 @@ internal sealed class LogArchive(Repository repository)
 
         // Each start of restic spends half a second on deriving the key. Within a batch, the next upload checks this snapshot,
         // because restic fails if its parent is missing.
-        var isCheckedLater = parent.Length > 0 && !endsBatch;
+        var isCheckedLater = parent.Length > 0 && !log.EndsBatch;
         return errors.Length == 0 && saved.Length > 0 && (isCheckedLater || await IsStoredAsync(saved, cancel))
             ? saved
             : throw new ResticException($"{repository.Location} did not store the log. {ResticOutput.Tail(errors)}");
@@ -136,12 +135,22 @@ internal sealed class LogArchive(Repository repository)
     }
 
     /// <summary>Removes the snapshots that no backup needs. Their data stays until the next prune.</summary>
-    public async Task ForgetExpiredAsync(Action<string> report, CancellationToken cancel)
+    public async Task ForgetExpiredAsync(DeletionLimit limit, Action<string> report, CancellationToken cancel)
     {
         var json = await ListAsync(cancel);
         var expired = ArchivedLog.Expired(StoredBackup.ReadLogs(json), StoredBackup.ReadAll(json));
-        await new BackupCatalog(repository).ForgetAsync([.. expired.Select(log => log.Id)], report, cancel);
+        await new BackupCatalog(repository).ForgetAsync([.. expired.Where(limit.Allows).Select(log => log.Id)], report, cancel);
     }
+
+    /// <summary>Whether one of the databases has uploaded its log after the given time.</summary>
+    public async Task<bool> HasGrownAsync(IEnumerable<string> subjects, DateTimeOffset since, CancellationToken cancel)
+    {
+        var hosts = subjects.SelectMany(subject => new[] { "--host", HostOf(subject) });
+        var json = await new Restic(repository).QueryAsync(["snapshots", "--json", "--no-lock", .. hosts], cancel);
+        return StoredBackup.ReadLogs(json).Any(log => log.Time > since);
+    }
+
+    private static string HostOf(string subject) => $"log:{subject}";
 
     private async Task<bool> IsStoredAsync(string shortId, CancellationToken cancel)
     {

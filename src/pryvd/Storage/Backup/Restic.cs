@@ -12,10 +12,16 @@ internal sealed class Restic(Repository repository)
     /// <summary>Exit code for a backup that was stored but lacks unreadable files.</summary>
     private const int IncompleteExitCode = 3;
 
+    /// <summary>An unlock takes as long as an attempt, which could then miss the pause between two rounds of a cleanup.</summary>
+    private const int TriesPerUnlock = 8;
+
     private const int MaxErrorLength = 4_096;
 
-    /// <summary>Time that restic gets to remove its locks after SIGTERM.</summary>
+    /// <summary>Time that restic gets to remove its locks after SIGINT. Before 0.17, it leaves them on SIGTERM.</summary>
     private static readonly TimeSpan StopGracePeriod = TimeSpan.FromSeconds(10);
+
+    /// <summary>With <see cref="StopGracePeriod"/>, this fits into the time that the process of a job has to stop.</summary>
+    private static readonly TimeSpan UnlockTimeout = TimeSpan.FromSeconds(18);
 
     /// <summary>Timeout for opening any kind of repository.</summary>
     public static readonly TimeSpan OpenTimeout = TimeSpan.FromMinutes(1);
@@ -87,11 +93,32 @@ internal sealed class Restic(Repository repository)
 
                 // Retrying is safe, because the command has changed nothing yet. 'restic unlock' removes only the locks of dead
                 // processes.
-                await RunOnceAsync(["unlock"], "/", _ => { }, cancel);
+                if (tries % TriesPerUnlock == 0)
+                {
+                    await RunOnceAsync(["unlock"], "/", _ => { }, cancel);
+                }
+
                 await Task.Delay(LockRetryDelay, TimeProvider.System, cancel);
             }
         }
     }
+
+    /// <summary>Removes the locks of this machine's dead processes. Other machines would wait 30 minutes for them.</summary>
+    public async Task TryUnlockAsync()
+    {
+        try
+        {
+            await new Restic(repository) { RunTimeout = UnlockTimeout }.QueryAsync(["unlock"], CancellationToken.None);
+        }
+        catch (ResticException)
+        {
+            // The repository is unavailable. The locks expire, or go when this machine next has to wait for one.
+        }
+    }
+
+    private bool TakesLock(IReadOnlyList<string> arguments) =>
+        arguments[0] is not ("unlock" or "version" or "features" or "init")
+        && !repository.Options.Concat(arguments).Contains("--no-lock");
 
     private static bool OnlyReads(IReadOnlyList<string> arguments) =>
         arguments[0] is "cat" or "restore" or "snapshots" or "stats" && !arguments.Contains("--no-lock");
@@ -106,9 +133,10 @@ internal sealed class Restic(Repository repository)
         using var abort = CancellationTokenSource.CreateLinkedTokenSource(callerToken);
         abort.CancelAfter(RunTimeout);
         var cancel = abort.Token;
-        using var process = Start([.. repository.Options, .. arguments], folder);
+        using var ssh = SshIdentity.Open(repository);
+        using var process = Start([.. repository.Options, .. ssh?.Options ?? [], .. arguments], folder);
         var (errors, isReadOnly, isUnreadable, timeout) = (new StringBuilder(), false, false, RunTimeout);
-        var isDeletionRefused = false;
+        var (isDeletionRefused, isDisconnected) = (false, false);
         var reading = Output is null
             ? ReadAsync(process.StandardOutput, onOutput)
             : process.StandardOutput.BaseStream.CopyToAsync(Output, callerToken);
@@ -121,7 +149,8 @@ internal sealed class Restic(Repository repository)
                 // for 15 minutes.
                 isReadOnly |= ResticOutput.IsReadOnly(line);
                 isUnreadable |= AbortsOnUnreadable && ResticOutput.IsUnreadableFile(line);
-                if (isReadOnly || isUnreadable)
+                isDisconnected |= ResticOutput.IsDisconnected(line);
+                if (isReadOnly || isUnreadable || isDeletionRefused || isDisconnected)
                 {
                     abort.Cancel();
                 }
@@ -150,8 +179,27 @@ internal sealed class Restic(Repository repository)
         catch (OperationCanceledException)
         {
             await TerminateAsync(process);
+            if (
+                TakesLock(arguments)
+                && (callerToken.IsCancellationRequested || isUnreadable || isDeletionRefused || isDisconnected)
+            )
+            {
+                // Restic cannot clean up if the signal came while it created the lock, or has also ended its ssh.
+                await TryUnlockAsync();
+            }
+
             callerToken.ThrowIfCancellationRequested();
             await listening;
+            if (isDisconnected)
+            {
+                throw new ResticException(ResticOutput.Unreachable(repository.Location, "the connection was lost"));
+            }
+
+            if (isDeletionRefused)
+            {
+                throw DeletionRefused(errors.ToString());
+            }
+
             if (isUnreadable)
             {
                 return errors.ToString();
@@ -169,14 +217,16 @@ internal sealed class Restic(Repository repository)
         }
 
         await listening;
+        var hasFailedMidway = process.ExitCode is not (0 or IncompleteExitCode) && !ResticOutput.IsBeforeLock(errors.ToString());
+        if (TakesLock(arguments) && (hasFailedMidway || ResticOutput.IsLockLeft(errors.ToString())))
+        {
+            await TryUnlockAsync();
+        }
+
         return process.ExitCode switch
         {
             // Detect failed deletions from the error output, because restic does not always report them in its exit code.
-            _ when isDeletionRefused => throw new ResticException(
-                $"Deleting data at {repository.Location} failed, so the data still exists. Check whether the server "
-                    + "permits deletions. restic said: "
-                    + $"{Model.BackupSettings.MaskPasswords(ResticOutput.Tail(errors.ToString()))}"
-            ),
+            _ when isDeletionRefused => throw DeletionRefused(errors.ToString()),
             0 => "",
             IncompleteExitCode when arguments[0] == "backup" => errors.ToString(),
             _ => throw new ResticException(ResticOutput.Explain(errors.ToString(), repository.Location))
@@ -186,6 +236,16 @@ internal sealed class Restic(Repository repository)
             },
         };
     }
+
+    private ResticException DeletionRefused(string errors) =>
+        new(
+            $"Deleting data at {repository.Location} failed, so the data still exists. Check whether the server "
+                + "permits deletions; if it should not, run 'pryvd backup setup --append-only'. restic said: "
+                + Model.BackupSettings.MaskPasswords(ResticOutput.Tail(errors))
+        )
+        {
+            IsReadOnly = true,
+        };
 
     /// <summary>Formats a time for restic's arguments. Restic reads it as local time, and always runs with TZ=UTC.</summary>
     public static string FormatTime(DateTimeOffset time) =>
@@ -285,7 +345,7 @@ internal sealed class Restic(Repository repository)
         {
             if (OperatingSystem.IsLinux())
             {
-                _ = Sys.Kill(process.Id, PosixSignals.Terminate);
+                _ = Sys.Kill(process.Id, PosixSignals.Interrupt);
             }
             else
             {
@@ -297,6 +357,9 @@ internal sealed class Restic(Repository repository)
         catch (OperationCanceledException)
         {
             process.Kill();
+
+            // A lock is stale only once its process is gone.
+            _ = process.WaitForExit(LockRetryDelay);
         }
     }
 }

@@ -49,6 +49,10 @@ internal static partial class ResticOutput
             $"The key does not match the backups at {location}. Use the key that 'pryvd backup setup' printed."
         ),
         (Locked, location => $"Another process is using {location}. Try again later. {LockExpiry}"),
+        ("Host key verification failed", location =>
+            $"The server of {location} does not have the expected host key. If you know that the key was replaced, run "
+            + "'pryvd backup setup --ssh-host-key FINGERPRINT'."
+        ),
         ("no space left on device", location => $"The disk is full. Free some space at {location}, or on this machine."),
         ("Insufficient Storage", location => $"The server of {location} is full. Free space on that server."),
         ("StorageFull", location => $"The server of {location} is full. Free space on that server."),
@@ -87,9 +91,7 @@ internal static partial class ResticOutput
     /// <summary>
     /// Returns whether an error line says that restic cannot write its lock file, meaning that the repository is read-only.
     /// </summary>
-    public static bool IsReadOnly(string line) =>
-        line.Contains("<lock/", StringComparison.Ordinal)
-        && Array.Exists(AccessErrors, pattern => line.Contains(pattern, StringComparison.OrdinalIgnoreCase));
+    public static bool IsReadOnly(string line) => line.Contains("<lock/", StringComparison.Ordinal) && IsDenied(line);
 
     /// <summary>
     /// Whether an output line reports a file that will be missing from the backup. Errors from restic's scan phase are ignored,
@@ -102,7 +104,21 @@ internal static partial class ResticOutput
         && !IsVanished(line);
 
     /// <summary>Whether a line says that a file of the repository could not be deleted.</summary>
-    public static bool IsDeletionRefused(string line) => line.StartsWith("unable to remove ", StringComparison.Ordinal);
+    public static bool IsDeletionRefused(string line) =>
+        line.StartsWith("unable to remove ", StringComparison.Ordinal)
+        || (line.StartsWith("Remove(<", StringComparison.Ordinal) && IsDenied(line) && !IsReadOnly(line));
+
+    private static bool IsDenied(string line) =>
+        Array.Exists(AccessErrors, pattern => line.Contains(pattern, StringComparison.OrdinalIgnoreCase));
+
+    /// <summary>Whether restic failed before it had a lock.</summary>
+    public static bool IsBeforeLock(string errors) => IsLocked(errors) || OpenError(errors) is not null;
+
+    public static bool IsLockLeft(string errors) => errors.Contains("error while unlocking", StringComparison.Ordinal);
+
+    /// <summary>Whether the ssh of an SFTP repository has exited. Restic starts no other, but keeps its lock and retries.</summary>
+    public static bool IsDisconnected(string line) =>
+        line.Contains("retrying after", StringComparison.Ordinal) && line.EndsWith(": connection lost", StringComparison.Ordinal);
 
     public static bool IsLocked(string errors) => errors.Contains(Locked, StringComparison.Ordinal);
 
@@ -221,6 +237,8 @@ internal static partial class ResticOutput
 
     /// <summary>Returns whether this restic version can ignore a file's ctime.</summary>
     public static bool CanIgnoreChanges(string version) => IsAtLeast(IgnoringChanges, version);
+
+    public static bool ListsFeatures(string version) => IsAtLeast(new Version(0, 17), version);
 
     private static bool IsAtLeast(Version first, string version) =>
         version.Split(' ') is [_, var number, ..] && Version.TryParse(number.Split('-', '+')[0], out var known) && known >= first;

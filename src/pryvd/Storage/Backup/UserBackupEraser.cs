@@ -19,7 +19,25 @@ internal sealed class UserBackupEraser(Repository repository, Action<string> rep
         var copies = new BackupCatalog(repository);
         var all = (await copies.ListAsync(cancel)).Where(copy => task.Tags.Contains(StoredBackup.TagOf(copy.Cluster))).ToList();
         var own = all.Where(copy => copy.Subject == task.Subject).ToList();
-        await copies.DeleteAsync(own, report, cancel);
+        var caveats = new List<string>();
+        if (task.IsAppendOnly)
+        {
+            caveats.AddRange(own.Count > 0 ? [$"{Describe(own, end: null)}, which the append-only server keeps"] : []);
+            own.Clear();
+        }
+        else
+        {
+            await copies.DeleteAsync(own, report, cancel);
+        }
+
+        if (BackupLocations.IsRemote(repository.Location))
+        {
+            caveats.Add(
+                "0 any deleted or expired backups that the storage provider keeps as file versions or snapshots. It is "
+                    + "unknown whether it does: check the bucket's lifecycle rules or the server's snapshots"
+            );
+        }
+
         var settings = new BackupSettings
         {
             To = "",
@@ -39,7 +57,7 @@ internal sealed class UserBackupEraser(Repository repository, Action<string> rep
                     backups.TrueForAll(copy => expiry.ContainsKey(copy.Id)) ? backups.Max(copy => expiry[copy.Id]) : null
                 )
             );
-        return string.Join(Separator, lines.Prepend(own.Count.ToString(CultureInfo.InvariantCulture)));
+        return string.Join(Separator, lines.Concat(caveats).Prepend(own.Count.ToString(CultureInfo.InvariantCulture)));
     }
 
     private static string Describe(List<StoredBackup> backups, DateTimeOffset? end)

@@ -108,6 +108,15 @@ internal sealed record SourceState(string ManifestFile, string References)
         DeleteReferences();
     }
 
+    /// <summary>Records that the references still match the source, so that they do not expire.</summary>
+    public void RenewReferences()
+    {
+        if (File.Exists(OwnerFile))
+        {
+            File.SetLastWriteTimeUtc(OwnerFile, DateTime.UtcNow);
+        }
+    }
+
     public bool HasReferencesOf(string? manifestId) => File.Exists(OwnerFile) && File.ReadAllText(OwnerFile) == manifestId;
 
     /// <summary>Opens the previous content of a file. Returns null if none is kept.</summary>

@@ -379,13 +379,18 @@ publish_series() {
 }
 
 # Makes all commits so far appear in the archive folder, and describes the end of the WAL for WalCoverage.cs.
+# With REPLICA_UNLESS_IDLE, nothing happens unless another transaction has ended since the last time.
 archive() {
-    local answer now segment end size file switches='' deadline=$((SECONDS + 30))
+    local answer ended now segment end size file switches='' deadline=$((SECONDS + 30))
     [[ $(sql 'show archive_command') == *' spool '* ]] || fail 'the configuration sets its own archive_mode or archive_command'
     [[ -z ${REPLICA_NEW_SERIES:-} ]] || { begin_series && publish_series; }
-    printf -v now '%(%s)T' -1
-    # Recovery to a time needs a commit after that time.
-    answer=$(sql "select pg_logical_emit_message(true, 'pryvd', '') \\g /dev/null
+    # The WAL position would not do, because it also advances in an idle database.
+    answer=$(sql 'select txid_snapshot_xmax(s) - (select count(*) from txid_snapshot_xip(s)),
+        ceil(extract(epoch from clock_timestamp()))::bigint from txid_current_snapshot() s')
+    IFS='|' read -r ended now <<< "$answer"
+    if [[ -n ${REPLICA_UNLESS_IDLE:-} ]] && has "$run/archived" "$ended"; then return; fi
+    # All counted commits precede the next whole second. Recovery to that time needs a commit after it.
+    answer=$(sql "select pg_sleep_until(to_timestamp($now.001)), pg_logical_emit_message(true, 'pryvd', '') \\g /dev/null
         select file_name, file_offset + 1, setting from pg_walfile_name_offset(pg_current_wal_flush_lsn() - 1), pg_settings
         where name = 'wal_segment_size'")
     IFS='|' read -r segment end size <<< "$answer"
@@ -393,6 +398,7 @@ archive() {
     file=$PGDATA/pg_wal/${segment:0:8}.history
     [[ ! -e $file ]] || switches=$(grep '^[0-9]' "$file" | tail -n 32 | cut -f 1,2)
     record log-end "$now $size $segment $end"$'\n'"$switches"
+    put "$run/archived" $((ended + 1))
     for file in "$PGDATA"/pg_wal/archive_status/*.ready; do
         while [[ -e $file ]]; do
             ((SECONDS < deadline)) || fail "PostgreSQL has not archived $(basename "$file" .ready)"

@@ -94,6 +94,12 @@ public static class BackupJob
     /// </summary>
     public static TimeSpan? PruneLockTimeout(Job job) => job.Get(IsScheduled) ? null : TimeSpan.FromSeconds(20);
 
+    /// <summary>Whether the cluster may delete from its repository, and no backup job is about to.</summary>
+    public static bool AllowsUpkeep(ClusterState state) =>
+        BackupSettings.From(state.Vars) is { To.Length: > 0, IsAppendOnly: false }
+        && state.Cluster is { Restoration: null or { IsDrill: false, IsFinished: true } }
+        && !state.Jobs.Values.Any(job => job.IsOpen && job.Kind == Name);
+
     /// <summary>
     /// Returns the names of all items in a full backup. These are the cluster state and every instance that has data, unless its
     /// component file excludes it. A replicated instance is listed under the id of its first replica.
@@ -155,6 +161,14 @@ public static class BackupJob
         var endMs = state.Backups.GetValueOrDefault($"{instance.First}");
         return Math.Min(endMs, state.Backups.GetValueOrDefault(BackupSettings.DataKeyOf($"{instance.First}"), endMs));
     }
+
+    /// <summary>Returns when the instance was last saved, or when a job last ended that may have deleted old backups.</summary>
+    public static long LastChangeMs(ClusterState state, InstanceId instance) =>
+        state
+            .Jobs.Values.Where(job => job is { Kind: Name, IsOpen: false } && !job.Get(DeployBackups.IsAfterDeploy))
+            .Select(job => job.ChangedMs)
+            .Append(state.Backups.GetValueOrDefault($"{instance.First}"))
+            .Max();
 
     /// <summary>Whether a replica's log goes to the backup repository.</summary>
     public static bool ArchivesLog(ClusterState state, Assignment replica) =>
@@ -341,14 +355,15 @@ public static class BackupJob
                         : 0,
                 },
                 { State: WorkState.Failed or WorkState.Lost } result => Skip(job, at, name, result.Detail),
-                _ when IsDeadOrRemoved(input, work.Node) && input.Waited > DeadNodeTimeout => Skip(
-                    job,
-                    at,
-                    name,
-                    $"{NameOf(input, work.Node)} is dead"
-                ),
+                _ when IsDeadOrRemoved(input, work.Node) && (input.Waited > DeadNodeTimeout || CanFailOver(input.State, name)) =>
+                    Skip(job, at, name, $"{NameOf(input, work.Node)} is dead"),
                 _ => StepResult.Wait($"saving {DisplayName(name)} on {NameOf(input, work.Node)}"),
             };
+
+    /// <summary>The job's lock would delay the failover of such an instance, and its backups on the next node.</summary>
+    private static bool CanFailOver(ClusterState state, string name) =>
+        InstanceId.TryParse(name, out var instance)
+        && SourceAssignment(state, instance) is { Standby: not null } or { Spec.IsReplicated: true };
 
     /// <summary>Deletes old backups. A failure does not fail the job, because leftover backups are harmless.</summary>
     private static StepResult Prune(Job job, StepInput input)
@@ -358,7 +373,8 @@ public static class BackupJob
 
         // Deleting locks the whole repository, so a deploy leaves it to the next scheduled backup.
         if (
-            settings.Keep.Length == 0
+            settings.IsAppendOnly
+            || (settings.Keep.Length == 0 && (settings.To.Length == 0 || job.Get(DeployBackups.IsAfterDeploy)))
             || (job.Get(DeployBackups.IsAfterDeploy) && settings.Schedule.Length > 0)
             || result is { State: not WorkState.Running }
             || (job.Work is { } current && IsDeadOrRemoved(input, current.Node))

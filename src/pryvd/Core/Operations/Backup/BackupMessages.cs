@@ -113,7 +113,7 @@ public static class BackupMessages
                 {
                     Id = backup.Series[..Math.Min(8, backup.Series.Length)],
                     Role = LogRole,
-                    TimeMs = until.ToUnixTimeMilliseconds(),
+                    TimeMs = (IdleLogs.Extend(backup, list.IdleLogs).IdleUntil ?? until).ToUnixTimeMilliseconds(),
                 };
                 log.ClearBytes();
                 copies.Add(log);

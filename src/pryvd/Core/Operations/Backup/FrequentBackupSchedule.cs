@@ -21,11 +21,28 @@ public static class FrequentBackupSchedule
     private static readonly TimeSpan MaxDelay = TimeSpan.FromHours(1);
 
     /// <summary>Whether the component's project has a database whose log goes to the backup repository.</summary>
-    public static bool HasArchivedDatabase(ClusterState state, string component) =>
-        Project.Find(state.Running, component) is { } project
-        && project
-            .Databases.SelectMany(member => state.Running.Assignments.ForComponent(member.Name))
-            .Any(replica => BackupJob.ArchivesLog(state, replica));
+    public static bool HasArchivedDatabase(ClusterState state, string component) => ArchivedDatabases(state, component).Any();
+
+    /// <summary>Returns the names under which the databases of the component's project archive their logs.</summary>
+    public static IEnumerable<string> ArchivedDatabases(ClusterState state, string component) =>
+        (Project.Find(state.Running, component)?.Databases ?? [])
+            .SelectMany(member => state.Running.Assignments.ForComponent(member.Name))
+            .Where(replica => BackupJob.ArchivesLog(state, replica))
+            .Select(replica => $"{replica.Instance.First}")
+            .Distinct();
+
+    /// <summary>Returns the instances whose frequent backups the node makes.</summary>
+    public static IEnumerable<Assignment> On(ClusterState state, NodeId node) =>
+        BackupSettings.From(state.Vars).To.Length == 0
+            ? []
+            : state.Running.Assignments.All.Where(item =>
+                (item.Node == node || item.Standby == node) && NodeOf(state, item) == node
+            );
+
+    /// <summary>Whether the saved data is so old that an operator must be told.</summary>
+    /// <param name="age">The time since the start of the last backup that succeeded, or that found no change.</param>
+    /// <param name="delay">The <see cref="Delay"/> after that backup.</param>
+    public static bool IsOverdue(TimeSpan age, TimeSpan delay) => age > delay + (2 * Interval);
 
     /// <summary>Returns the node that makes the frequent backups of an instance, or null if the instance has none.</summary>
     public static NodeId? NodeOf(ClusterState state, Assignment assignment)
@@ -50,7 +67,7 @@ public static class FrequentBackupSchedule
         var intervalMs = Standbys.IntervalMs(state.Settings, spec);
         if (assignment.Standby is { } standby && intervalMs > 0 && intervalMs <= Interval.TotalMilliseconds)
         {
-            return standby;
+            return IsInSync(state.Nodes.Find(standby), assignment.Instance) ? standby : assignment.Node;
         }
 
         // Only a job resumes the writes if a process is killed between the hooks 'freeze' and 'thaw'.
@@ -70,4 +87,10 @@ public static class FrequentBackupSchedule
 
         return delay < MaxDelay ? delay : MaxDelay;
     }
+
+    private static bool IsInSync(Node? standby, InstanceId instance) =>
+        standby is { IsRemoved: false, State: not NodeState.Dead }
+        && !standby.Warnings.Any(warning =>
+            warning.Kind is NodeWarningKind.StandbyOutdated or NodeWarningKind.StandbyMissing && warning.Subject == $"{instance}"
+        );
 }

@@ -188,7 +188,8 @@ public sealed class RestorePlanner(
         nowMs - AtMs is >= 0 and < MaxArchiveDelayMs
         && backups
             .Where(backup => backup.Subject == instance && backup.Series.Length > 0)
-            .Max(backup => (long?)(backup.LogUntil ?? backup.Time).ToUnixTimeMilliseconds()) < AtMs;
+            .Select(backup => IdleLogs.Extend(backup, onNodes.IdleLogs))
+            .Max(backup => (long?)(backup.IdleUntil ?? backup.LogUntil ?? backup.Time).ToUnixTimeMilliseconds()) < AtMs;
 
     /// <summary>Whether the instance has archived its log both before and after that time.</summary>
     private bool IsInArchive(string instance, long atMs)
@@ -209,7 +210,7 @@ public sealed class RestorePlanner(
 
         foreach (var stored in backups.Where(backup => backup.Subject == instance))
         {
-            var backup = replaysLog ? RecoveryPoint.RollForward(stored, atMs) : stored;
+            var backup = replaysLog ? RecoveryPoint.RollForward(IdleLogs.Extend(stored, onNodes.IdleLogs), atMs) : stored;
             candidates[RestoreCandidate.From(backup, onNodes.Backups?.Cluster)] = new CopyInfo(BackupMessages.ToCopy(backup))
             {
                 Id = backup.Id,

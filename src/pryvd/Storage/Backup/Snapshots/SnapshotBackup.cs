@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Pryvd.Hosting;
 using Pryvd.Snapshots;
 
@@ -19,13 +18,6 @@ internal sealed class SnapshotBackup(
 )
 {
     private const int MaxAttempts = 3;
-    private const int MaxLivePasses = 5;
-
-    /// <summary>
-    /// Changed files are copied repeatedly until one pass takes less than this. The instance is then frozen for a last pass of
-    /// about the same length.
-    /// </summary>
-    private static readonly TimeSpan TargetPassDuration = TimeSpan.FromMilliseconds(200);
 
     /// <returns>A summary of the backup, or the reason why no snapshot could be taken and nothing was stored.</returns>
     /// <exception cref="ResticException">The repository did not accept the backup.</exception>
@@ -116,7 +108,7 @@ internal sealed class SnapshotBackup(
             {
                 SavedIdentities = before?.Files ?? new HashSet<ulong>(),
             };
-            if (await TakeAsync(tree, cancel) is { } why)
+            if (await tree.TakeAsync(freeze, cancel) is { } why)
             {
                 return (null, why);
             }
@@ -146,33 +138,5 @@ internal sealed class SnapshotBackup(
         }
 
         return (saved.Summary, "");
-    }
-
-    /// <summary>Brings the snapshot folder up to date. The last changes are copied while the instance is frozen.</summary>
-    /// <returns>Null if the snapshot is consistent; otherwise the reason why not.</returns>
-    private async Task<string?> TakeAsync(TreeCopy tree, CancellationToken cancel)
-    {
-        string? why = null;
-        for (var attempt = 1; attempt <= MaxAttempts; attempt++)
-        {
-            var started = 0L;
-            for (
-                var round = 1;
-                round == 1 || (round <= MaxLivePasses && Stopwatch.GetElapsedTime(started) > TargetPassDuration);
-                round++
-            )
-            {
-                started = Stopwatch.GetTimestamp();
-                tree.Update(isFrozen: false, cancel);
-            }
-
-            why = await freeze(stop => Task.Run(() => tree.Update(isFrozen: true, stop), stop), cancel);
-            if (why is null)
-            {
-                break;
-            }
-        }
-
-        return why;
     }
 }

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.IO.Hashing;
 using System.Text;
 using Microsoft.Win32.SafeHandles;
@@ -31,6 +32,14 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
     private const int BytesPerEntry = 600;
 
     private const long NanosPerMilli = 1_000_000;
+    private const int MaxFreezes = 3;
+    private const int MaxLivePasses = 5;
+
+    /// <summary>
+    /// Changed files are copied repeatedly until one pass takes less than this. The instance is then frozen for a last pass of
+    /// about the same length.
+    /// </summary>
+    private static readonly TimeSpan TargetPassDuration = TimeSpan.FromMilliseconds(200);
 
     private readonly long _coldBefore = (now - ColdAge).ToUnixTimeMilliseconds() * NanosPerMilli;
     private readonly long _readAt = readAt?.ToUnixTimeMilliseconds() * NanosPerMilli ?? long.MaxValue;
@@ -50,6 +59,54 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
     /// not match any of them, or restic could skip it as unchanged.
     /// </summary>
     public IReadOnlySet<ulong> SavedIdentities { get; init; } = new HashSet<ulong>();
+
+    /// <summary>False for a copy that outlasts the backup. It would otherwise change with the source.</summary>
+    public bool UsesHardLinks { get; init; } = true;
+
+    /// <summary>Whether an update has modified the copy.</summary>
+    public bool HasChanged { get; private set; }
+
+    /// <summary>
+    /// Describes the copy, so that a later process can continue with it. A manifest file cannot record reflinks, so they appear
+    /// as files without data, and such files are replaced when they change.
+    /// </summary>
+    public TreeEntry Manifest
+    {
+        get => Map(_manifest, file => file.IsShared ? file with { Hashes = new ulong[]?[BlockSet.ChunksIn(file.Length)] } : file);
+        init => _manifest = Map(value, file => file with { IsShared = Array.TrueForAll(file.Hashes, chunk => chunk is null) });
+    }
+
+    /// <summary>Brings the copy up to date. The last changes are copied while the instance is frozen.</summary>
+    /// <param name="freeze">Runs an action while writes are blocked. Returns why the freeze ended early, or null.</param>
+    /// <returns>Null if the copy is consistent; otherwise the reason why not.</returns>
+    public async Task<string?> TakeAsync(
+        Func<Func<CancellationToken, Task>, CancellationToken, Task<string?>> freeze,
+        CancellationToken cancel
+    )
+    {
+        string? why = null;
+        for (var attempt = 1; attempt <= MaxFreezes; attempt++)
+        {
+            var started = 0L;
+            for (
+                var round = 1;
+                round == 1 || (round <= MaxLivePasses && Stopwatch.GetElapsedTime(started) > TargetPassDuration);
+                round++
+            )
+            {
+                started = Stopwatch.GetTimestamp();
+                Update(isFrozen: false, cancel);
+            }
+
+            why = await freeze(stop => Task.Run(() => Update(isFrozen: true, stop), stop), cancel);
+            if (why is null)
+            {
+                break;
+            }
+        }
+
+        return why;
+    }
 
     /// <param name="isFrozen">
     /// Whether the instance's writes are blocked. If not, the disk is flushed first. Without a flush, further writes to a
@@ -126,6 +183,14 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
         return shared;
     }
 
+    private static TreeEntry Map(TreeEntry entry, Func<TreeEntry, TreeEntry> mapFile) =>
+        entry.HasContent
+            ? mapFile(entry)
+            : entry with
+            {
+                Children = Array.ConvertAll(entry.Children, child => Map(child, mapFile)),
+            };
+
     private static ulong Identity(string path, ulong inode) => XxHash3.HashToUInt64(Encoding.Latin1.GetBytes(path), (long)inode);
 
     /// <summary>
@@ -139,7 +204,7 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
     {
         var key = (stat.Device, stat.Inode);
         var isUntouched = _linked.TryGetValue(key, out var before) ? before.Changed == stat.Changed : stat.Changed < _readAt;
-        if (stat.Written >= _coldBefore || !isUntouched)
+        if (!UsesHardLinks || stat.Written >= _coldBefore || !isUntouched)
         {
             return null;
         }
@@ -186,6 +251,7 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
 
     private void Apply(TreeChange change)
     {
+        HasChanged = true;
         _touched.Add(change);
         RequireSpace(change.Data.Length);
         _freeBytes -= change.Data.Length;

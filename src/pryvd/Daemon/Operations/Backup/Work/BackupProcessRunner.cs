@@ -9,9 +9,14 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations.Work;
 
 /// <summary>Runs backup requests in separate processes, which get the repository's credentials in their environment.</summary>
-/// <param name="processes">Starts processes that outlive the daemon.</param>
-internal sealed class BackupProcessRunner(AgentContext context, JobProcess processes)
+internal sealed class BackupProcessRunner(AgentContext context)
 {
+    /// <summary>The signal also reaches restic, which before 0.17 removes its lock only on SIGINT.</summary>
+    private readonly JobProcess _processes = new(context.Driver, context.Work, context.Self.Paths, context.Self.Name)
+    {
+        Stop = new("SIGINT", 30_000),
+    };
+
     private ClusterState State => context.Session.Store.Read().State;
 
     /// <summary>
@@ -56,7 +61,7 @@ internal sealed class BackupProcessRunner(AgentContext context, JobProcess proce
 
     /// <summary>Defines a type of job step that runs a backup process.</summary>
     public WorkKind KindOf(string action, Func<WorkRequest, CancellationToken, Task<string>> work) =>
-        new(action, work) { After = processes.ForgetAsync };
+        new(action, work) { After = _processes.ForgetAsync };
 
     /// <summary>Runs a backup request for a job, in a process that outlives this daemon.</summary>
     /// <param name="prepare">Prepares the data for the backup and returns the backup request.</param>
@@ -68,7 +73,7 @@ internal sealed class BackupProcessRunner(AgentContext context, JobProcess proce
         CancellationToken cancel
     )
     {
-        var exit = await processes.RunAsync(
+        var exit = await _processes.RunAsync(
             request,
             async template =>
             {

@@ -14,7 +14,7 @@ using Pryvd.Snapshots;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>Makes the backups that <see cref="FrequentBackupSchedule"/> assigns to this node, and thins them.</summary>
+/// <summary>Makes the backups that <see cref="FrequentBackupSchedule"/> assigns to this node.</summary>
 internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner runner)
 {
     private const int MaxParallel = 2;
@@ -22,17 +22,18 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan WatchInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan MaxRunTime = TimeSpan.FromDays(20);
-    private static readonly TimeSpan ThinInterval = TimeSpan.FromHours(1);
-    private static readonly TimeSpan ThinLockTimeout = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan MaxSyncDelay = TimeSpan.FromMinutes(1);
+
+    /// <summary>A standby is often away only for a reboot, and the first backup of the live data reads all of it.</summary>
+    private static readonly TimeSpan TakeOverDelay = TimeSpan.FromMinutes(1);
 
     /// <summary>Unchanged files are backed up this often, because each frequent backup expires.</summary>
     private static readonly TimeSpan UnchangedInterval = TimeSpan.FromHours(12);
 
     private readonly Dictionary<InstanceId, Series> _series = [];
 
-    /// <summary>Thinning reads the records of all backups, so a node does it once for all instances.</summary>
-    private long _thinnedAt = Stopwatch.GetTimestamp();
+    /// <summary>The guard kills a backup that is cancelled, or whose daemon exits, so restic cannot remove its lock.</summary>
+    private volatile bool _mayHaveLeftLock;
 
     public PeriodicTask Periodic => new("frequent backups", CheckInterval, StartDueAsync) { DelaysFirstRun = true };
 
@@ -41,10 +42,7 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
     private async Task StartDueAsync(CancellationToken cancel)
     {
         var (state, self) = (State, context.Self.Node);
-        var own = state
-            .Running.Assignments.All.Where(item => item.Node == self || item.Standby == self)
-            .Where(item => FrequentBackupSchedule.NodeOf(state, item) == self)
-            .ToDictionary(item => item.Instance);
+        var own = FrequentBackupSchedule.On(state, self).ToDictionary(item => item.Instance);
         foreach (var (instance, series) in _series.Where(item => item.Value.Work.IsCompleted).ToList())
         {
             var finished = series.Work;
@@ -60,7 +58,14 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
 
         foreach (var assignment in own.Values.Where(item => !_series.ContainsKey(item.Instance)))
         {
-            _series[assignment.Instance] = new Series();
+            var takesOver = assignment.Node == self && assignment.Standby is not null && Standbys.IsContinuous(assignment.Spec);
+            _series[assignment.Instance] = new Series { Delay = takesOver ? TakeOverDelay : TimeSpan.Zero };
+            _mayHaveLeftLock = true;
+        }
+
+        foreach (var assignment in own.Values)
+        {
+            WarnIfOverdue(state, assignment, _series[assignment.Instance]);
         }
 
         var due = _series
@@ -73,10 +78,38 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
         {
             series.Work = Task.Run(() => RunAsync(own[instance], series, cancel), cancel);
         }
+
+        if (_mayHaveLeftLock)
+        {
+            _mayHaveLeftLock = false;
+            await UnlockAsync(cancel);
+        }
     }
 
     private bool IsDue(InstanceId instance, Series series) =>
         series.IsDue || (series is { Work.IsCompleted: true, Failures: 0 } && context.Backups.IsRequested(instance));
+
+    /// <summary>Covers the backups that never fail, because they do not start or do not end.</summary>
+    private void WarnIfOverdue(ClusterState state, Assignment assignment, Series series)
+    {
+        var job = JobRules.OpenJobOn(state, assignment.Instance);
+        if (!state.Running.IsServing(assignment) || job?.Work?.Action == Model.Jobs.JobWork.Save)
+        {
+            series.Current = (Stopwatch.GetTimestamp(), series.Current.Delay);
+        }
+        else if (FrequentBackupSchedule.IsOverdue(Stopwatch.GetElapsedTime(series.Current.At), series.Current.Delay))
+        {
+            var cause = job is null ? "no backup has finished since" : $"job {job.Id} ({job.Kind}) is using the data";
+            var minutes = (int)Stopwatch.GetElapsedTime(series.Current.At).TotalMinutes;
+            Warn(assignment.Instance, $"the saved files are more than {minutes} minutes old, and {cause}");
+        }
+    }
+
+    private void Warn(InstanceId instance, string detail) =>
+        context.Session.Problems.Set(
+            TaskOf(instance),
+            new NodeWarning(NodeWarningKind.FrequentBackupFailed, $"{instance}") { Detail = detail }
+        );
 
     private static string TaskOf(InstanceId instance) => $"frequent backup of {instance}";
 
@@ -106,30 +139,40 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
             DurableFile.CreateFolder(Path.GetDirectoryName(place.References)!);
             DurableFile.CreateFolder(place.References);
             var request = runner.CreateSaveRequest(assignment);
-            request = request with { Tags = [.. request.Tags, StoredBackup.FrequentTag] };
+            var cache = SourceStates.CreateBackupCache(context.Self.Paths, instance);
+            using var cacheLock = cache.TryLock() ?? throw new OperationCanceledException();
+            request = request with
+            {
+                Tags = [.. request.Tags, StoredBackup.FrequentTag],
+                CacheFolder = cache.References,
+                CacheManifest = cache.ManifestFile,
+                SkipsUnchanged = await MaySkipAsync(assignment, series, cancel),
+            };
             await (
                 isLive
-                    ? SaveHomeAsync(assignment, request, place, cancel)
+                    ? SaveHomeAsync(assignment, request, place, series, cancel)
                     : SaveStandbyAsync(assignment, request, place, series, cancel)
             );
+            cache.RenewReferences();
             series.Failures = 0;
             context.Backups.Record(instance, dataMs);
+            series.Current = (series.BeganAt, DelayOf(series, isLive));
             context.Session.Problems.Set(TaskOf(instance), null);
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
-            series.Delay = TimeSpan.Zero;
+            (series.Delay, series.SavedMs) = (TimeSpan.Zero, 0);
             return;
         }
-        catch (Exception failure) when (failure is WorkException or IOException or DriverException or RpcException)
+        catch (Exception failure)
+            when (failure is WorkException or ResticException or IOException or DriverException or RpcException)
         {
+            series.SavedMs = 0;
+
             // A single attempt can fail because the instance restarts or the repository is being pruned.
             if (++series.Failures > 1)
             {
-                context.Session.Problems.Set(
-                    TaskOf(instance),
-                    new NodeWarning(NodeWarningKind.FrequentBackupFailed, $"{instance}") { Detail = failure.Message }
-                );
+                Warn(instance, failure.Message);
             }
 
             context.Session.Context.Logger.LogWarning(
@@ -139,21 +182,31 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
             );
         }
 
-        var took = Stopwatch.GetElapsedTime(series.BeganAt);
-        series.Delay = FrequentBackupSchedule.Delay(took, series.Failures, disturbs: isLive || series.DelaysSyncs);
-        var thinnedAt = Interlocked.Read(ref _thinnedAt);
-        if (
-            series.Failures == 0
-            && Stopwatch.GetElapsedTime(thinnedAt) > ThinInterval
-            && Interlocked.CompareExchange(ref _thinnedAt, Stopwatch.GetTimestamp(), thinnedAt) == thinnedAt
-        )
-        {
-            await ThinAsync(cancel);
-        }
+        series.Delay = DelayOf(series, isLive);
     }
 
-    private async Task SaveHomeAsync(Assignment assignment, BackupTaskSpec request, SourceState place, CancellationToken cancel)
+    private static TimeSpan DelayOf(Series series, bool isLive) =>
+        FrequentBackupSchedule.Delay(
+            Stopwatch.GetElapsedTime(series.BeganAt),
+            series.Failures,
+            disturbs: isLive || series.DelaysSyncs
+        );
+
+    private async Task SaveHomeAsync(
+        Assignment assignment,
+        BackupTaskSpec request,
+        SourceState place,
+        Series series,
+        CancellationToken cancel
+    )
     {
+        if (assignment.Spec.Hooks.ContainsKey(HookNames.Freeze))
+        {
+            throw new WorkException(
+                "its standby is not in sync, and with the hook 'freeze' only 'pryvd backup create' reads the live data"
+            );
+        }
+
         var paths = context.Self.Paths;
         var home = paths.Home(assignment.Instance);
         if (HomeFolders.FindDataError(assignment, home) is { } lost)
@@ -166,7 +219,11 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
             PauseLimit = TimeSpan.FromMilliseconds(State.Settings.PauseLimitMs),
         };
         request = request with { Beside = place.Clones, Before = paths.LastBackupInfo(assignment.Instance), IsWritten = true };
-        await SaveWhileReadyAsync(assignment, new PreparedBackup(home, request) { Hooks = hooks }, cancel);
+        var beganMs = context.Session.Time.NowMs;
+        if (await SaveWhileReadyAsync(assignment, new PreparedBackup(home, request) { Hooks = hooks }, cancel))
+        {
+            (series.Saved, series.SavedMs) = (null, beganMs);
+        }
     }
 
     private async Task SaveStandbyAsync(
@@ -183,19 +240,27 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
         using (await context.UserLocks.EnterAsync(assignment.Instance, StandbyScheduler.LockKey, cancel))
         {
             complete = standby.Complete is { Job: 0 } current ? current : throw new OperationCanceledException();
-            if (IsSaved(assignment, complete, series))
+            if (
+                IsRecent(series)
+                && series.Saved is { } saved
+                && (saved.MomentMs == complete.MomentMs || (request.SkipsUnchanged && saved.Content == complete.Content))
+            )
             {
                 return;
             }
 
             var tree = standby.TreeOf(complete.Tree);
-            request = request with { DataTimeMs = complete.MomentMs };
+            request = request with { DataTimeMs = complete.MomentMs, SkipsUnchanged = false };
             isSnapshot = await Task.Run(() => Subvolumes.TrySnapshot(tree, place.CurrentSnapshot), cancel);
             series.DelaysSyncs = !isSnapshot;
             if (!isSnapshot)
             {
                 // The trees have different inodes, so each is compared with its own backup.
-                request = request with { ParentFile = context.Self.Paths.LastBackupId(request.Subject, complete.Tree) };
+                request = request with
+                {
+                    ParentFile = context.Self.Paths.LastBackupId(request.Subject, complete.Tree),
+                    CacheFolder = null,
+                };
                 await SaveWhileSyncsWaitAsync(assignment, new PreparedBackup(tree, request), cancel);
             }
         }
@@ -205,7 +270,7 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
             await RunProcessAsync(new PreparedBackup(place.CurrentSnapshot, request), cancel);
         }
 
-        (series.Saved, series.SavedAt) = (complete, Stopwatch.GetTimestamp());
+        (series.Saved, series.SavedMs) = (complete, context.Session.Time.NowMs);
     }
 
     private async Task SaveWhileSyncsWaitAsync(Assignment assignment, PreparedBackup backup, CancellationToken cancel)
@@ -225,20 +290,26 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
         }
     }
 
-    /// <summary>Beside a database, unchanged files are backed up too, because a restore replays the database to their time.</summary>
-    private bool IsSaved(Assignment assignment, CompleteCopy complete, Series series) =>
-        series.Saved is { } saved
-        && Stopwatch.GetElapsedTime(series.SavedAt) < UnchangedInterval
-        && (
-            saved.MomentMs == complete.MomentMs
-            || (
-                saved.Content == complete.Content
-                && !FrequentBackupSchedule.HasArchivedDatabase(State, assignment.Instance.Component)
-            )
-        );
+    private bool IsRecent(Series series) =>
+        series.SavedMs > BackupSettings.From(State.Vars).RepositorySetMs
+        && Math.Abs(context.Session.Time.NowMs - series.SavedMs) < UnchangedInterval.TotalMilliseconds;
+
+    /// <summary>Beside a busy database, unchanged files are backed up too, because a restore replays the database to their time.</summary>
+    private async Task<bool> MaySkipAsync(Assignment assignment, Series series, CancellationToken cancel)
+    {
+        if (!IsRecent(series) || context.Backups.IsRequested(assignment.Instance))
+        {
+            return false;
+        }
+
+        var databases = FrequentBackupSchedule.ArchivedDatabases(State, assignment.Instance.Component).ToList();
+        var saved = DateTimeOffset.FromUnixTimeMilliseconds(series.Saved?.MomentMs ?? series.SavedMs);
+        return databases.Count == 0
+            || !await new LogArchive(await runner.OpenForDaemonAsync(cancel)).HasGrownAsync(databases, saved, cancel);
+    }
 
     /// <exception cref="OperationCanceledException">A job needs the data.</exception>
-    private async Task SaveWhileReadyAsync(Assignment assignment, PreparedBackup backup, CancellationToken cancel)
+    private async Task<bool> SaveWhileReadyAsync(Assignment assignment, PreparedBackup backup, CancellationToken cancel)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         var saving = RunProcessAsync(backup, stop.Token);
@@ -248,29 +319,29 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
         }
 
         await stop.CancelAsync();
-        await saving;
+        await ((Task)saving).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!saving.IsCompletedSuccessfully)
+        {
+            _mayHaveLeftLock = true;
+        }
+
+        return await saving;
     }
 
-    /// <summary>A failure is harmless, because the cleanup after a scheduled backup removes the same backups and reports failures.</summary>
-    private async Task ThinAsync(CancellationToken cancel)
+    private async Task UnlockAsync(CancellationToken cancel)
     {
-        var request = new BackupTaskSpec
-        {
-            Action = BackupTaskSpec.Thin,
-            Cluster = BackupLocations.NameOf(State.Cluster!),
-            LockTimeout = ThinLockTimeout,
-        };
         try
         {
-            await RunProcessAsync(new PreparedBackup("/", request), cancel);
+            await new Restic(await runner.OpenForDaemonAsync(cancel)).TryUnlockAsync().WaitAsync(cancel);
         }
-        catch (Exception failure) when (failure is WorkException or DriverException or RpcException)
+        catch (Exception failure) when (failure is WorkException or RpcException)
         {
-            context.Session.Context.Logger.LogInformation("The frequent backups were not thinned: {Reason}", failure.Message);
+            context.Session.Context.Logger.LogDebug("Stale backup locks were not removed: {Reason}", failure.Message);
         }
     }
 
-    private async Task RunProcessAsync(PreparedBackup backup, CancellationToken cancel)
+    /// <returns>False if the files were unchanged, and no backup was needed.</returns>
+    private async Task<bool> RunProcessAsync(PreparedBackup backup, CancellationToken cancel)
     {
         var (command, variables) = await runner.BuildCommandAsync(backup.Request, cancel);
         var environment = new Dictionary<string, string>(variables, StringComparer.Ordinal)
@@ -290,10 +361,12 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
             MaxOutput = 1 << 20,
             IncludesStderr = true,
         }.RunAsync(cancel);
-        if (end.ExitCode != 0)
+        return end.ExitCode switch
         {
-            throw new WorkException(end.LastLine.Length > 0 ? end.LastLine : "its process was killed");
-        }
+            0 => true,
+            BackupProcess.UnchangedExitCode => false,
+            _ => throw new WorkException(end.LastLine.Length > 0 ? end.LastLine : "its process was killed"),
+        };
     }
 
     /// <summary>The backups of one instance. Times are timestamps of <see cref="Stopwatch"/>.</summary>
@@ -301,7 +374,10 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
     {
         public Task Work { get; set; } = Task.CompletedTask;
 
-        public long BeganAt { get; set; }
+        public long BeganAt { get; set; } = Stopwatch.GetTimestamp();
+
+        /// <summary>When the repository last had the current files, and the delay that followed.</summary>
+        public (long At, TimeSpan Delay) Current { get; set; } = (Stopwatch.GetTimestamp(), TimeSpan.Zero);
 
         public TimeSpan Delay { get; set; }
 
@@ -311,7 +387,8 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
 
         public CompleteCopy? Saved { get; set; }
 
-        public long SavedAt { get; set; }
+        /// <summary>The cluster time of the last backup, or 0 if an attempt has failed since.</summary>
+        public long SavedMs { get; set; }
 
         public bool IsDue => Work.IsCompleted && Stopwatch.GetElapsedTime(BeganAt) >= Delay;
     }

@@ -25,22 +25,29 @@ internal sealed class LogArchiver(AgentContext context, BackupProcessRunner back
     private const long GapBackupIntervalMs = 300_000;
 
     private static readonly Dictionary<string, string> NewSeries = new(StringComparer.Ordinal) { ["REPLICA_NEW_SERIES"] = "1" };
+    private static readonly Dictionary<string, string> UnlessIdle = new(StringComparer.Ordinal) { ["REPLICA_UNLESS_IDLE"] = "1" };
 
     private static readonly TimeSpan FollowerRetention = TimeSpan.FromMinutes(20);
     private static readonly TimeSpan SlowUpload = TimeSpan.FromMinutes(2);
-    private static readonly TimeSpan ForgetTimeout = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(5);
 
-    /// <summary>Removing expired snapshots reads the records of all databases, so a node does it once for all of them.</summary>
-    private static readonly TimeSpan ForgetInterval = TimeSpan.FromHours(1);
+    /// <summary>Counts from the start of an upload, so that the wait for a lock does not also delay the next one.</summary>
+    private static readonly TimeSpan UploadInterval = TimeSpan.FromSeconds(30);
+
+    /// <summary>An idle database uploads this often, because <see cref="IdleLogs"/> are lost with the node.</summary>
+    private static readonly TimeSpan IdleInterval = TimeSpan.FromMinutes(15);
 
     private readonly Dictionary<InstanceId, (ArchivedLog Log, List<string> Files, long BackupMs)> _batches = [];
+
+    /// <summary>Outlasts a stop of the database, after which it may be restored.</summary>
+    private readonly Dictionary<InstanceId, KeyValuePair<string, long>> _idle = [];
 
     /// <summary>For each primary whose archive has a gap, the cluster time after which it needs a backup.</summary>
     private readonly Dictionary<InstanceId, long> _gaps = [];
     private HashSet<string> _failedBefore = [];
-    private long? _forgotAt;
+    private long? _startedAt;
 
-    public PeriodicTask Periodic => new("archiving database logs", TimeSpan.FromSeconds(30), RunAsync);
+    public PeriodicTask Periodic => new("archiving database logs", CheckInterval, RunAsync);
 
     /// <summary>Returns the tags that link a backup, which is about to start, to the log that follows it.</summary>
     public static IEnumerable<string> BeginBackup(string home, long nowMs)
@@ -68,6 +75,12 @@ internal sealed class LogArchiver(AgentContext context, BackupProcessRunner back
     private async Task RunAsync(CancellationToken cancel)
     {
         var state = context.Session.Store.Read().State;
+        if (!IsDue(state))
+        {
+            return;
+        }
+
+        _startedAt = context.Session.Clock.GetTimestamp();
         var databases = state
             .Running.Assignments.On(context.Self.Node)
             .Where(item => item.Spec.Kind == MemberKind.Database && state.Running.IsServing(item))
@@ -105,11 +118,23 @@ internal sealed class LogArchiver(AgentContext context, BackupProcessRunner back
             }
         }
 
+        foreach (var removed in _idle.Keys.Where(instance => state.Running.Assignments.Find(instance) is null).ToList())
+        {
+            _idle.Remove(removed);
+        }
+
+        context.Session.IdleLogs = [.. _idle.Values.DistinctBy(log => log.Key)];
         _failedBefore = failing;
         context.Session.Problems.RemoveWhere(warning =>
             warning.Kind == NodeWarningKind.ArchiveFailed && warnings.GetValueOrDefault(warning.Subject, -1) != warning.ExpiresMs
         );
     }
+
+    /// <summary>An upload follows a backup job at once. The log must reach past the new backups, and have survived the cleanup.</summary>
+    private bool IsDue(ClusterState state) =>
+        _startedAt is not { } last
+        || context.Session.Clock.GetElapsedTime(last) >= UploadInterval - (CheckInterval / 2)
+        || (_failedBefore.Count == 0 && _batches.Any(batch => batch.Value.BackupMs != BackupJob.LastChangeMs(state, batch.Key)));
 
     private async Task<string?> TryArchiveAsync(ClusterState state, Assignment replica, CancellationToken cancel)
     {
@@ -172,9 +197,13 @@ internal sealed class LogArchiver(AgentContext context, BackupProcessRunner back
         var names = files.ConvertAll(file => file.Name);
         if (names.Exists(WalCoverage.IsPiece) && ReadLogEnd(folder, names) is { } end)
         {
-            var log = new ArchivedLog("", SeriesOf(folder.Parent!.FullName), $"{Guid.NewGuid():N}", end.Time) { Wal = end.Wal };
+            var log = new ArchivedLog("", SeriesOf(folder.Parent!.FullName), $"{Guid.NewGuid():N}", end.Time)
+            {
+                Wal = end.Wal,
+                EndsBatch = true,
+            };
             var archive = new LogArchive(await backups.OpenForDaemonAsync(cancel));
-            await archive.SaveAsync($"{follower.Instance.First}", log, folder.FullName, names, endsBatch: true, cancel);
+            await archive.SaveAsync($"{follower.Instance.First}", log, folder.FullName, names, cancel);
             files.FindAll(file => WalCoverage.IsPiece(file.Name)).ForEach(file => file.Delete());
         }
     }
@@ -188,13 +217,36 @@ internal sealed class LogArchiver(AgentContext context, BackupProcessRunner back
 
         // The database stamps its commits with this machine's clock, so the cluster time would not do.
         var time = context.Session.Clock.GetUtcNow();
-        var variables = isOutdated ? NewSeries : HookRunner.NoVariables;
+        var state = context.Session.Store.Read().State;
+        var backupMs = BackupJob.LastChangeMs(state, primary.Instance);
+        var version = DeployedVersion.Find(state.Running, primary.Instance.Component);
+        var maySkip =
+            hasBatch
+            && (backupMs, version) == (batch.BackupMs, batch.Log.Version)
+            && (time - batch.Log.Time).Duration() < IdleInterval
+            && !_gaps.ContainsKey(primary.Instance)
+            && FilesIn(folder).Count == batch.Files.Count;
+        var variables = (isOutdated, maySkip) switch
+        {
+            (true, _) => NewSeries,
+            (_, true) => UnlessIdle,
+            _ => HookRunner.NoVariables,
+        };
         var error = (await context.Hooks.RunAsync(primary, HookNames.Archive, variables, readsOutput: false, cancel)).Error;
         var files = FilesIn(folder);
         var names = files.ConvertAll(file => file.Name);
         var series = SeriesOf(folder.Parent!.FullName);
-        var wal = ReadLogEnd(folder, names)?.Wal
+        var (endTime, wal) = ReadLogEnd(folder, names)
             ?? throw new WorkException(error ?? "the database has not recorded its position");
+        if (maySkip && error is null && (series, wal.Position) == (batch.Log.Series, batch.Log.Wal!.Position))
+        {
+            _batches[primary.Instance] = batch;
+            _idle[primary.Instance] = new(IdleLogs.KeyOf(series, batch.Log.Time), time.ToUnixTimeMilliseconds());
+            RecordProtection(state, primary, time);
+            return null;
+        }
+
+        time = error is null ? endTime : time;
         error ??= wal.HasEnd ? null : "log files are dropped to keep the disk from filling";
         wal = wal with { HasEnd = error is null };
         var maxBytes = Math.Min(MaxBatchBytes, new DriveInfo(folder.FullName).AvailableFreeSpace / 16);
@@ -211,24 +263,21 @@ internal sealed class LogArchiver(AgentContext context, BackupProcessRunner back
             && batch.Files.TrueForAll(names.Contains)
             && wal.IsReachedFrom(batch.Log.Wal!.Position, wal.Stored);
         var log = continues ? batch.Log with { Time = time } : new ArchivedLog("", series, $"{Guid.NewGuid():N}", time);
-        var state = context.Session.Store.Read().State;
-        log = log with { Version = DeployedVersion.Find(state.Running, primary.Instance.Component), Wal = wal };
-        var id = await archive.SaveAsync($"{primary.Instance.First}", log, folder.FullName, names, endsBatch, cancel);
+        log = log with { Version = version, Wal = wal, EndsBatch = endsBatch };
+        var id = await archive.SaveAsync($"{primary.Instance.First}", log, folder.FullName, names, cancel);
         if (endsBatch)
         {
             files.ForEach(file => file.Delete());
-            await TryForgetAsync(archive, cancel);
         }
 
-        var backupMs = state.Backups.GetValueOrDefault($"{primary.Instance.First}");
         if (error is null && (!continues || backupMs != batch.BackupMs || _gaps.ContainsKey(primary.Instance)))
         {
             await CheckContinuityAsync(archive, primary, series, cancel);
         }
 
-        if (error is null && backupMs > BackupJob.LogStartMsOf(state, primary) && !_gaps.ContainsKey(primary.Instance))
+        if (error is null)
         {
-            context.Backups.Record(primary.Instance, time.ToUnixTimeMilliseconds());
+            RecordProtection(state, primary, time);
         }
 
         if (!endsBatch)
@@ -237,6 +286,16 @@ internal sealed class LogArchiver(AgentContext context, BackupProcessRunner back
         }
 
         return error;
+    }
+
+    /// <summary>The log protects the commits up to that time only if it continues a backup.</summary>
+    private void RecordProtection(ClusterState state, Assignment primary, DateTimeOffset time)
+    {
+        var backupMs = state.Backups.GetValueOrDefault($"{primary.Instance.First}");
+        if (backupMs > BackupJob.LogStartMsOf(state, primary) && !_gaps.ContainsKey(primary.Instance))
+        {
+            context.Backups.Record(primary.Instance, time.ToUnixTimeMilliseconds());
+        }
     }
 
     /// <summary>
@@ -276,25 +335,4 @@ internal sealed class LogArchiver(AgentContext context, BackupProcessRunner back
             ),
             files
         );
-
-    private async Task TryForgetAsync(LogArchive archive, CancellationToken cancel)
-    {
-        if (_forgotAt is { } last && context.Session.Clock.GetElapsedTime(last) < ForgetInterval)
-        {
-            return;
-        }
-
-        _forgotAt = context.Session.Clock.GetTimestamp();
-        using var timeout = new CancellationTokenSource(ForgetTimeout, context.Session.Clock);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancel, timeout.Token);
-        try
-        {
-            await archive.ForgetExpiredAsync(_ => { }, either.Token);
-        }
-        catch (Exception failure)
-            when (failure is ResticException or OperationCanceledException && !cancel.IsCancellationRequested)
-        {
-            // A backup may hold the repository's lock for hours. Its own cleanup removes the snapshots, and reports failures.
-        }
-    }
 }

@@ -23,10 +23,7 @@ internal static class RepositoryProbe
         {
             // Wait for the latest replicated state first, because the backup settings may have just changed.
             _ = await context.Session.ReadIndexAsync().WaitAsync(cancel);
-            var repository = await new BackupProcessRunner(
-                context,
-                new JobProcess(context.Driver, context.Work, context.Self.Paths, context.Self.Name)
-            ).OpenAsync(cancel);
+            var repository = await new BackupProcessRunner(context).OpenForDaemonAsync(cancel);
             return await new BackupCatalog(repository) { OpenTimeout = ProbeTimeout }.ExistsAsync(cancel)
                 ? ""
                 : $"There are no backups at {repository.Location}.";

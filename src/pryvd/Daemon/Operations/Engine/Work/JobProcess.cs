@@ -16,7 +16,6 @@ namespace Pryvd.Operations.Work;
 /// <param name="node">The name of this node.</param>
 internal sealed class JobProcess(IDriver driver, WorkJournal memory, AgentPaths paths, string node)
 {
-    private static readonly StopPolicy Stop = new("SIGTERM", 30_000);
     private static readonly LogPolicy Logs = new(8 << 20, 2);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
 
@@ -24,6 +23,9 @@ internal sealed class JobProcess(IDriver driver, WorkJournal memory, AgentPaths 
     /// How long to keep retrying when pryvd's supervisor (the guard process) does not respond or cannot start the job's process.
     /// </summary>
     private static readonly TimeSpan GuardTimeout = TimeSpan.FromMinutes(2);
+
+    /// <summary>How the process and its children are stopped.</summary>
+    public StopPolicy Stop { get; init; } = new("SIGTERM", 30_000);
 
     /// <summary>
     /// Starts the process for a job task and waits for it to exit. A process that was started before a daemon restart is not

@@ -17,7 +17,7 @@ internal static class NodeOperations
     public static Task RunAsync(AgentContext context, LocalStore local, CancellationToken cancel)
     {
         var processes = new JobProcess(context.Driver, context.Work, context.Self.Paths, context.Self.Name);
-        var backupRunner = new BackupProcessRunner(context, processes);
+        var backupRunner = new BackupProcessRunner(context);
         var backups = new BackupWork(context, backupRunner);
         IReadOnlyList<WorkKind> kinds =
         [
@@ -79,6 +79,12 @@ internal static class NodeOperations
             ),
             faults.RunWithRestartAsync(
                 new LostNodeLocks(context, backupRunner).Periodic,
+                ended,
+                cancel,
+                FailurePolicy.LogAndRetryAll
+            ),
+            faults.RunWithRestartAsync(
+                new RepositoryUpkeep(context, backupRunner).Periodic,
                 ended,
                 cancel,
                 FailurePolicy.LogAndRetryAll

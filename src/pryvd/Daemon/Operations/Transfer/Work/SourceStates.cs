@@ -35,6 +35,10 @@ internal static class SourceStates
     public static SourceState CreateForBackup(AgentPaths paths, InstanceId instance) =>
         Create(paths, ReferencesOf(paths, instance), $"backup:{NameOf(instance)}");
 
+    /// <summary>Returns the place for the copy that is kept from one frequent backup to the next.</summary>
+    public static SourceState CreateBackupCache(AgentPaths paths, InstanceId instance) =>
+        Create(paths, ReferencesOf(paths, instance), NameOfBackupCache(instance));
+
     /// <summary>
     /// Returns the state that is used to find changed files while an instance is moved. A move needs its own state, because the
     /// standby copy is synced at the same time.
@@ -61,7 +65,11 @@ internal static class SourceStates
             var jobs = state.Jobs.Values.Where(job => job.IsOpen);
             var disk = Directory.Exists(paths.SnapshotReferences) ? new DataDisk(paths.SnapshotReferences) : null;
             var isShort = disk is not null && trend.Predict(disk.AvailableFreeSpace) < SourceState.ReserveOf(disk);
-            Prune(paths, sources.Select(assignment => assignment.Instance), jobs.Select(job => job.Id), isShort);
+            var wanted = sources
+                .Select(assignment => NameOf(assignment.Instance))
+                .Concat(jobs.Select(job => NameOfMove(job.Id)))
+                .Concat(FrequentBackupSchedule.On(state, context.Self.Node).Select(item => NameOfBackupCache(item.Instance)));
+            Prune(paths, [.. wanted], isShort);
         });
     }
 
@@ -69,11 +77,8 @@ internal static class SourceStates
     /// Deletes change-tracking data that is no longer needed. The Btrfs snapshots and file clones used for change tracking are
     /// also deleted if they are old or disk space is low.
     /// </summary>
-    /// <param name="sources">The instances on this node that have a standby.</param>
-    /// <param name="jobs">The ids of the unfinished jobs.</param>
-    private static void Prune(AgentPaths paths, IEnumerable<InstanceId> sources, IEnumerable<long> jobs, bool isHomesDiskShort)
+    private static void Prune(AgentPaths paths, HashSet<string> wanted, bool isHomesDiskShort)
     {
-        var wanted = sources.Select(NameOf).Concat(jobs.Select(NameOfMove)).ToHashSet(StringComparer.Ordinal);
         var places = SnapshotStorage
             .All(paths.Homes)
             .Select(storage => $"{storage.Folder}/{AgentPaths.SnapshotReferencesName}")
@@ -112,6 +117,8 @@ internal static class SourceStates
     private static string Folder(AgentPaths paths) => $"{paths.Data}/manifests";
 
     private static string NameOf(InstanceId instance) => instance.ToString().Replace('/', ':');
+
+    private static string NameOfBackupCache(InstanceId instance) => $"backup-cache:{NameOf(instance)}";
 
     private static string NameOfMove(long job) => string.Create(CultureInfo.InvariantCulture, $"job-{job}");
 

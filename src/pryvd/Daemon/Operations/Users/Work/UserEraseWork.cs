@@ -63,6 +63,7 @@ internal sealed class UserEraseWork(AgentContext context, BackupProcessRunner ba
                 StoredBackup.ClusterSubject,
             ],
             Keep = settings.Keep,
+            IsAppendOnly = settings.IsAppendOnly,
             Schedule = settings.Schedule,
             Subjects = BackupSubjects.Create(
                 BackupJob.Scheduled(state).Except(pending),
@@ -120,9 +121,34 @@ internal sealed class UserEraseWork(AgentContext context, BackupProcessRunner ba
             [
                 .. renewed.Select(instance => $"{DeletedPrefix}the data in the standby of {instance} on {context.Self.Name}"),
                 .. remaining.Select(copy => RemainingCopies.Line(copy, context.Self.Paths.Homes, context.Self.Name, nowMs)),
+                .. DeleteBackupCaches(instances),
                 .. DescribeLogs(request),
             ]
         );
+    }
+
+    /// <summary>Deletes the copies that frequent backups keep, and lists those that are in use.</summary>
+    private List<string> DeleteBackupCaches(List<InstanceId> instances)
+    {
+        var remaining = new List<string>();
+        foreach (
+            var assignment in FrequentBackupSchedule.On(State, context.Self.Node).Where(item => instances.Contains(item.Instance))
+        )
+        {
+            var cache = SourceStates.CreateBackupCache(context.Self.Paths, assignment.Instance);
+            using var cacheLock = cache.TryLock();
+            if (cacheLock is null)
+            {
+                remaining.Add(
+                    $"0 the copy of {assignment.Instance} that {context.Self.Name} is backing up, until its next backup"
+                );
+                continue;
+            }
+
+            cache.DeleteReferences();
+        }
+
+        return remaining;
     }
 
     /// <summary>
