@@ -4,6 +4,7 @@ using Pryvd.Agent.Storage;
 using Pryvd.Cli;
 using Pryvd.Guard;
 using Pryvd.Membership;
+using Pryvd.Mirror;
 using Pryvd.Operations.Work;
 
 if (!OperatingSystem.IsLinux())
@@ -21,6 +22,11 @@ if (args is [SnapshotProcess.Verb, .. var arguments])
 if (args is [CopyProcess.Verb, .. var copyArguments])
 {
     return CopyProcess.Run(copyArguments);
+}
+
+if (args is [MirrorProgram.Verb, .. var mirrorArguments])
+{
+    return MirrorProgram.Run(mirrorArguments);
 }
 
 // Snapshot processes do not count as users of a folder, because they notice when it is replaced.

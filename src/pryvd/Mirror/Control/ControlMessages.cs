@@ -1,0 +1,131 @@
+using System.Text.Json.Serialization;
+using Pryvd.Mirror.Wire;
+
+namespace Pryvd.Mirror.Control;
+
+// An upgrade does not restart the mirror's processes, so later releases may only add optional properties and actions.
+
+/// <summary>The cluster's record of whether a standby is in sync.</summary>
+/// <param name="Epoch">Rises with each change. A request names the epoch that it replaces.</param>
+/// <param name="Stream">The id of the sender that asked for the last change.</param>
+internal sealed record SyncRecord(long Epoch, long Stream, bool InSync);
+
+/// <param name="StandbyId">Changes when the cluster chooses another standby, or replaces the data.</param>
+/// <param name="Key">A <see cref="LinkKey"/>.</param>
+/// <param name="MaxRoundTripMs">Flushes do not wait for a standby that is further away.</param>
+internal sealed record StandbyTarget(string StandbyId, string Host, int Port, string Key, double MaxRoundTripMs = 10);
+
+/// <param name="Record">If null, the sender's configuration stays as it is.</param>
+/// <param name="StandbyId">The standby that the record describes. The sender disconnects from any other.</param>
+/// <param name="WaitMs">How long the reply may be delayed while the record needs no change.</param>
+/// <param name="Unmount">Ends the sender. There is no reply; the connection closes when the process has exited.</param>
+internal sealed record SenderRequest(
+    SyncRecord? Record = null,
+    string? StandbyId = null,
+    StandbyTarget? Target = null,
+    int WaitMs = 0,
+    bool Unmount = false
+);
+
+/// <param name="Request">The change that the cluster's record needs, or null.</param>
+/// <param name="Phase">Null while no standby takes changes.</param>
+internal sealed record SenderStatus(long Stream, SyncRecord? Request, ReceiverPhase? Phase, string Error);
+
+internal enum ReceiverAction
+{
+    /// <summary>Accepts a sender with the returned key. It can be repeated to read the status.</summary>
+    Open,
+
+    /// <summary>Applies the journal, and keeps the tree unchanged until the control connection ends.</summary>
+    Hold,
+
+    /// <summary>Fails if the held tree may have changed.</summary>
+    CheckHold,
+
+    /// <summary>Adds the held tree to the history.</summary>
+    AddPoint,
+
+    /// <summary>Writes a point of the held tree's history into an empty folder.</summary>
+    Export,
+
+    /// <summary>Deletes the applied changes from the held tree's journal.</summary>
+    Purge,
+
+    /// <summary>Closes the standby and applies its journal. Its history ends.</summary>
+    Promote,
+    Exit,
+}
+
+/// <summary>The points of the history that are still wanted, out of those up to a given one.</summary>
+internal sealed record KeptPoints(long UpTo, List<long> Points)
+{
+    public bool Excludes(long point) => point <= UpTo && !Points.Contains(point);
+}
+
+/// <param name="Id">Each id is run once.</param>
+internal sealed record ScrubRequest(long Id, long BytesPerSecond);
+
+/// <param name="Differences">The number of ranges and folders that differ.</param>
+/// <param name="Unreadable">The number of ranges that the sender's disk could not read.</param>
+internal sealed record ScrubFindings(long Id, int Differences, int Unreadable);
+
+internal sealed record ReceiverRequest(
+    ReceiverAction Action,
+    string Tree = "",
+    string? StandbyId = null,
+    long ClockOffsetMs = 0,
+    KeptPoints? Keep = null,
+    ScrubRequest? Scrub = null,
+    long Point = 0,
+    string? Target = null
+);
+
+/// <param name="IsComplete">Whether the standby can be promoted.</param>
+/// <param name="Stream">The sender whose changes the standby has, or 0.</param>
+/// <param name="StandbyId">The id under which those changes were received.</param>
+/// <param name="TimeMs">The standby has every change before this time.</param>
+/// <param name="LatestMs">The standby has no change after this time.</param>
+internal sealed record StandbyStatus(bool IsComplete, long Stream, string StandbyId, long Position, long TimeMs, long LatestMs)
+{
+    public bool IsConnected { get; init; }
+
+    /// <summary>For a hold: whether the tree has all changes that were received before the request.</summary>
+    public bool IsUpToDate { get; init; }
+
+    /// <summary>Whether the standby refuses changes because its disk is almost full.</summary>
+    public bool IsFull { get; init; }
+
+    /// <summary>Why the standby refuses changes, or null.</summary>
+    public string? Error { get; init; }
+}
+
+internal sealed record ReceiverReply
+{
+    /// <summary>Why the request failed, or null.</summary>
+    public string? Error { get; init; }
+
+    public StandbyStatus? Status { get; init; }
+
+    public string? Key { get; init; }
+
+    public ScrubFindings? Scrub { get; init; }
+
+    public long Point { get; init; }
+
+    public List<long>? Points { get; init; }
+
+    /// <summary>The id with which the standby is open.</summary>
+    public string? StandbyId { get; init; }
+
+    /// <summary>The address that the receiver was asked to listen on.</summary>
+    public string? Listen { get; init; }
+
+    public int Port { get; init; }
+}
+
+[JsonSourceGenerationOptions(UseStringEnumConverter = true)]
+[JsonSerializable(typeof(SenderRequest))]
+[JsonSerializable(typeof(SenderStatus))]
+[JsonSerializable(typeof(ReceiverRequest))]
+[JsonSerializable(typeof(ReceiverReply))]
+internal sealed partial class ControlJson : JsonSerializerContext;

@@ -1,0 +1,35 @@
+using System.Runtime.InteropServices;
+
+namespace Pryvd.Mirror.Files;
+
+internal enum Errno
+{
+    None = 0,
+    NotPermitted = 1,
+    NoEntry = 2,
+    Interrupted = 4,
+    InputOutput = 5,
+    NoAddress = 6,
+    TooBig = 7,
+    Again = 11,
+    NoDevice = 19,
+    Invalid = 22,
+    NotTerminal = 25,
+    TextBusy = 26,
+    NoSpace = 28,
+    ReadOnly = 30,
+    Range = 34,
+    NotImplemented = 38,
+    NoData = 61,
+    NotSupported = 95,
+    Aborted = 103,
+    NotConnected = 107,
+    Stale = 116,
+}
+
+/// <summary>A system call failed. The message names no file, because file names can be personal data.</summary>
+internal sealed class PosixException(Errno error, string call)
+    : IOException($"{call} failed: {Marshal.GetPInvokeErrorMessage((int)error)}")
+{
+    public Errno Error => error;
+}

@@ -1,0 +1,117 @@
+using System.Runtime.InteropServices;
+using Pryvd.Mirror.Files;
+
+namespace Pryvd.Mirror.Fuse;
+
+/// <summary>A FUSE mount and its connection to the kernel.</summary>
+internal sealed unsafe class FuseMount
+{
+    public const string TypeName = "fuse.pryvd";
+    public const int MaxTransferBytes = 256 << 10;
+    public const int HeaderBytes = 16;
+
+    private const int Detach = 2;
+    private static readonly TimeSpan WritebackInterval = TimeSpan.FromSeconds(1);
+
+    private readonly Descriptor _device = Descriptor.OpenPath("/dev/fuse", Posix.ReadWrite);
+    private readonly ManualResetEventSlim _unmounted = new();
+    private readonly string _folder;
+
+    /// <param name="disk">The file system below, whose restrictions the mount keeps.</param>
+    public FuseMount(string folder, DiskStatus disk)
+    {
+        const long noSuidDevExec = 0b1110;
+        const long noAccessTimes = 1_024;
+        _folder = folder;
+        var options =
+            $"fd={_device.Number},rootmode=40000,user_id=0,group_id=0,allow_other,default_permissions,max_read={MaxTransferBytes}";
+        var flags = (nuint)((disk.Flags & noSuidDevExec) | noAccessTimes);
+        Posix.Check(
+            Posix.mount(Posix.Text("pryvd"), Posix.Text(folder), Posix.Text(TypeName), flags, Posix.Text(options)),
+            "mount"
+        );
+    }
+
+    /// <summary>Unmounts the file system of a sender that has died. A working mount stays.</summary>
+    public static void RemoveDead(string folder)
+    {
+        try
+        {
+            using var root = Descriptor.OpenPath(folder, Posix.PathOnly);
+            root.StatDisk();
+        }
+        catch (PosixException failure) when (failure.Error is Errno.Aborted or Errno.NotConnected)
+        {
+            Posix.Check(Posix.umount2(Posix.Text(folder), Detach), "umount");
+        }
+    }
+
+    /// <summary>Programs that still use the mount get errors once this process has exited.</summary>
+    public void Unmount()
+    {
+        lock (_unmounted)
+        {
+            if (!_unmounted.IsSet)
+            {
+                Posix.Check(Posix.umount2(Posix.Text(_folder), Detach), "umount");
+                _unmounted.Set();
+            }
+        }
+    }
+
+    /// <summary>Waits for the next request, and returns its length. Returns 0 after the file system was unmounted.</summary>
+    public int Receive(byte* buffer, int size)
+    {
+        while (true)
+        {
+            var length = Posix.read(_device.Number, buffer, size);
+            if (length >= 0)
+            {
+                return (int)length;
+            }
+
+            if (Posix.LastError is not (Errno.Interrupted or Errno.Again or Errno.NoEntry))
+            {
+                return Posix.LastError == Errno.NoDevice ? 0 : throw new PosixException(Posix.LastError, "reading /dev/fuse");
+            }
+        }
+    }
+
+    /// <param name="reply">Begins with space for the header.</param>
+    public void Reply(ulong unique, Errno error, Span<byte> reply)
+    {
+        var length = error == Errno.None ? reply.Length : HeaderBytes;
+        MemoryMarshal.Write(reply, new OutHeader(length, -(int)error, unique));
+        fixed (byte* start = reply)
+        {
+            // The request no longer exists if the file system was unmounted meanwhile.
+            if (Posix.write(_device.Number, start, length) < 0 && Posix.LastError is not (Errno.NoEntry or Errno.NoDevice))
+            {
+                MirrorLog.Write($"The kernel rejected a reply: {Posix.LastError}.");
+            }
+        }
+    }
+
+    /// <summary>Writes to mapped files reach the mirror only at writeback, which the kernel would delay for half a minute.</summary>
+    public void StartWriteback()
+    {
+        const int cloneFiles = 0x400;
+        var isSeparate = new ManualResetEventSlim();
+        Threads.Start("writeback", () =>
+        {
+            // If the process is killed while this thread waits for the mount, only closing the device ends that wait.
+            // The thread therefore gets a descriptor table of its own, without the device.
+            Posix.Check(Posix.unshare(cloneFiles), "unshare");
+            _ = Posix.close(_device.Number);
+            isSeparate.Set();
+            var path = Posix.Text(_folder);
+            while (!_unmounted.Wait(WritebackInterval))
+            {
+                // A failed writeback is reported to the program that flushes the file.
+                var root = Posix.openat(Posix.CurrentFolder, path, Posix.Folder, 0);
+                _ = (Posix.syncfs(root), Posix.close(root));
+            }
+        });
+        isSeparate.Wait();
+    }
+}

@@ -1,0 +1,396 @@
+using System.Text;
+using Pryvd.Mirror.Files;
+using Pryvd.Mirror.Sender;
+using Pryvd.Mirror.Wire;
+
+namespace Pryvd.Mirror.Fuse;
+
+/// <summary>
+/// Decodes and answers the requests of one thread. The kernel checks permissions and handles locks. It stops sending the requests
+/// that are not implemented here, which include those for opening a file.
+/// </summary>
+internal sealed class RequestHandler
+{
+    private const uint SetUserId = 0x800;
+    private const uint SetGroupId = 0x400;
+    private const uint GroupExecute = 0x8;
+
+    private readonly FuseServer _server;
+    private readonly FuseMount _mount;
+    private readonly NodeTable _nodes;
+    private readonly Outbox _outbox;
+    private readonly NameOperations _names;
+    private readonly ContentOperations _content;
+    private readonly ByteWriter _reply = new();
+    private InHeader _header;
+
+    public RequestHandler(FuseServer server, FuseMount mount, NodeTable nodes, Outbox outbox)
+    {
+        (_server, _mount, _nodes, _outbox) = (server, mount, nodes, outbox);
+        _names = new NameOperations(nodes, outbox);
+        _content = new ContentOperations(nodes, _names, outbox);
+    }
+
+    private Node Node => _nodes[_header.Node];
+
+    /// <param name="readReply">The buffer for data that is read. It overlaps the request.</param>
+    public void Handle(ReadOnlySpan<byte> request, Span<byte> readReply)
+    {
+        var body = new ByteReader(request);
+        _header = body.Read<InHeader>();
+        _reply.Clear().Extend(FuseMount.HeaderBytes);
+        try
+        {
+            Dispatch(body, readReply);
+        }
+        catch (PosixException failure)
+        {
+            Reply(failure.Error);
+        }
+    }
+
+    private static void ClearSetId(Descriptor file)
+    {
+        var permissions = file.Stat().Permissions;
+        var cleared = permissions & ~((permissions & GroupExecute) == 0 ? SetUserId : SetUserId | SetGroupId);
+        if (cleared != permissions)
+        {
+            file.SetPermissions(cleared);
+        }
+    }
+
+    private void Dispatch(ByteReader body, Span<byte> readReply)
+    {
+        switch (_header.Opcode)
+        {
+            case Opcode.Init:
+                Init(body.Read<InitIn>());
+                break;
+            case Opcode.Lookup:
+                var found = _nodes.Lookup(Node, body.ReadName(), references: 1, out var status);
+                _reply.WriteEntry(found?.Number ?? 0, status);
+                Reply();
+                break;
+            case Opcode.Forget:
+                _names.Forget(Node, body.Read<ulong>());
+                break;
+            case Opcode.BatchForget:
+                for (var count = (uint)body.Read<ulong>(); count > 0; count--)
+                {
+                    _names.Forget(_nodes[body.Read<ulong>()], body.Read<ulong>());
+                }
+
+                break;
+            case Opcode.Read:
+                var read = body.Read<TransferIn>();
+                var length = _content.Read(Node, readReply.Slice(FuseMount.HeaderBytes, read.Size), read.Offset, read.IsDirect);
+                _mount.Reply(_header.Unique, Errno.None, readReply[..(FuseMount.HeaderBytes + length)]);
+                break;
+            case Opcode.Write:
+                Write(body.Read<TransferIn>(), body.Rest);
+                break;
+            case Opcode.Fsync or Opcode.FsyncDir:
+                Flush(body.Read<FsyncIn>().IsDataOnly);
+                break;
+            case Opcode.Flush:
+                ReplyAfter(WaitFor.Receipt, Node.ChangedAt);
+                break;
+            case Opcode.Ioctl:
+                // Many runtimes ask for each file whether it is a terminal, which is too frequent for an exception.
+                Reply(Errno.NotTerminal);
+                break;
+            case Opcode.Release:
+                Reply();
+                break;
+            case Opcode.GetAttr
+            or Opcode.ReadLink
+            or Opcode.ReadDir
+            or Opcode.StatFs
+            or Opcode.Lseek
+            or Opcode.GetXattr
+            or Opcode.ListXattr:
+                Reply(Query(body, readReply));
+                break;
+            case Opcode.Rename or Opcode.Rename2 or Opcode.Link:
+                // Programs publish a finished upload this way, so it is as safe as closing the file.
+                Modify(body);
+                ReplyAfter(WaitFor.Receipt, _outbox.End);
+                break;
+            default:
+                Modify(body);
+                ReplyAfter(WaitFor.Progress, _outbox.End);
+                break;
+        }
+    }
+
+    private void Init(InitIn kernel)
+    {
+        if (!kernel.Flags.HasFlag(InitFlags.NoOpenDirSupport))
+        {
+            MirrorLog.Write("The mirror needs Linux 5.1 or later.");
+            _mount.Unmount();
+            throw new PosixException(Errno.NotSupported, "mount");
+        }
+
+        _server.Features = kernel.Flags & Enum.GetValues<InitFlags>().Aggregate((all, flag) => all | flag);
+        var maxPages = (uint)(FuseMount.MaxTransferBytes / Environment.SystemPageSize);
+        _reply.Write(
+            new InitOut(
+                Major: 7,
+                Minor: 37,
+                kernel.MaxReadAhead,
+                _server.Features,
+                MaxBackground: 64,
+                CongestionThreshold: 48,
+                FuseMount.MaxTransferBytes,
+                TimeGranularity: 1,
+                maxPages
+            )
+        );
+        _reply.Extend(32).Clear();
+        Reply();
+    }
+
+    private Errno Query(ByteReader body, Span<byte> buffer)
+    {
+        using var file = _nodes.Open(Node);
+        switch (_header.Opcode)
+        {
+            case Opcode.GetAttr:
+                _reply.WriteAttributes(file.Stat());
+                break;
+            case Opcode.ReadLink:
+                _reply.WriteRaw(Encoding.Latin1.GetBytes(Node.Kind.Target));
+                break;
+            case Opcode.StatFs:
+                _reply.WriteDisk(file.StatDisk());
+                break;
+            case Opcode.Lseek:
+                var seek = body.Read<LseekIn>();
+                _reply.Write(Posix.Check(Posix.lseek(file.Number, seek.Offset, seek.Whence), "seek"));
+                break;
+            case Opcode.ReadDir:
+                var read = body.Read<TransferIn>();
+                using (var listing = file.Reopen(Posix.Folder))
+                {
+                    Posix.Check(Posix.lseek(listing.Number, read.Offset, whence: 0), "seek");
+                    _reply.WriteFolderEntries(listing.ReadEntries(buffer[..read.Size]), read.Size);
+                }
+
+                break;
+            case Opcode.GetXattr:
+                return WriteValue(body.Read<GetXattrIn>().Size, file.GetAttribute(body.ReadName()));
+            case Opcode.ListXattr:
+                return WriteValue(body.Read<GetXattrIn>().Size, file.ListAttributes());
+        }
+
+        return Errno.None;
+    }
+
+    /// <param name="maxBytes">0 asks only for the length.</param>
+    private Errno WriteValue(int maxBytes, byte[]? value)
+    {
+        if (value is null)
+        {
+            return Errno.NoData;
+        }
+
+        if (maxBytes == 0)
+        {
+            _reply.Write<long>(value.Length);
+            return Errno.None;
+        }
+
+        _reply.WriteRaw(value);
+        return value.Length <= maxBytes ? Errno.None : Errno.Range;
+    }
+
+    private void Modify(ByteReader body)
+    {
+        switch (_header.Opcode)
+        {
+            case Opcode.Create or Opcode.TmpFile:
+                var create = body.Read<CreateIn>();
+                Create(
+                    _header.Opcode == Opcode.Create ? body.ReadName() : null,
+                    new FileKind(FileType.Regular),
+                    create.Mode,
+                    create.Umask
+                );
+                _reply.WriteOpened();
+                break;
+            case Opcode.MkNod:
+                var special = body.Read<MkNodIn>();
+                Create(
+                    body.ReadName(),
+                    new FileKind((FileType)(special.Mode & FileStatus.TypeMask), special.Device),
+                    special.Mode,
+                    special.Umask
+                );
+                break;
+            case Opcode.MkDir:
+                var (mode, umask) = (body.Read<uint>(), body.Read<uint>());
+                Create(body.ReadName(), new FileKind(FileType.Folder), mode, umask);
+                break;
+            case Opcode.Symlink:
+                Create(body.ReadName(), new FileKind(FileType.Symlink, Target: body.ReadName()), mode: 0, umask: 0);
+                break;
+            case Opcode.Link:
+                var linked = _nodes[body.Read<ulong>()];
+                _reply.WriteEntry(linked.Number, _names.Link(linked, Node, body.ReadName()));
+                break;
+            case Opcode.Unlink or Opcode.RmDir:
+                _names.Remove(Node, body.ReadName(), isFolder: _header.Opcode == Opcode.RmDir);
+                break;
+            case Opcode.Rename or Opcode.Rename2:
+                var rename = _header.Opcode == Opcode.Rename2 ? body.Read<Rename2In>() : new Rename2In(body.Read<ulong>(), 0, 0);
+                _names.Rename(Node, body.ReadName(), _nodes[rename.NewParent], body.ReadName(), rename.Flags);
+                break;
+            case Opcode.Fallocate:
+                var range = body.Read<FallocateIn>();
+                _content.Allocate(Node, range.Mode, range.Offset, range.Length);
+                break;
+            case Opcode.SetAttr:
+                SetAttributes(body.Read<SetAttrIn>());
+                break;
+            case Opcode.SetXattr:
+                SetExtendedAttribute(body);
+                break;
+            case Opcode.RemoveXattr:
+                var name = body.ReadName();
+                _content.ChangeMetadata(Node, file => file.RemoveAttribute(name));
+                break;
+            default:
+                throw new PosixException(Errno.NotImplemented, "request");
+        }
+    }
+
+    private void Create(string? name, FileKind kind, uint mode, uint umask)
+    {
+        var node = _names.Create(Node, name, kind, new Creator(_header.User, _header.Group, mode, umask), out var status);
+
+        // The kernel subtracts one link from a new O_TMPFILE.
+        _reply.WriteEntry(node.Number, name is null ? status with { Links = 1 } : status);
+    }
+
+    private void SetAttributes(SetAttrIn request)
+    {
+        const uint unchanged = uint.MaxValue;
+        if (Has(SetAttrFlags.Size))
+        {
+            _content.Resize(Node, request.Size);
+        }
+
+        _reply.WriteAttributes(_content.ChangeMetadata(Node, Apply));
+
+        bool Has(SetAttrFlags flags) => (request.Valid & flags) != 0;
+
+        void Apply(Descriptor file)
+        {
+            // An empty request stands for chown(-1, -1), or precedes a write to a setuid file. Both clear that bit.
+            if (Has(SetAttrFlags.User | SetAttrFlags.Group) || request.Valid == 0)
+            {
+                file.SetOwner(
+                    Has(SetAttrFlags.User) ? request.User : unchanged,
+                    Has(SetAttrFlags.Group) ? request.Group : unchanged
+                );
+            }
+
+            if (Has(SetAttrFlags.Mode))
+            {
+                file.SetPermissions(request.Mode & FileStatus.PermissionMask);
+            }
+
+            if (Has(SetAttrFlags.KillSetId))
+            {
+                ClearSetId(file);
+            }
+
+            if (Has(SetAttrFlags.Accessed | SetAttrFlags.Modified))
+            {
+                file.SetTimes(
+                    Has(SetAttrFlags.Accessed) ? new Timestamp(request.AccessedSeconds, request.AccessedNanoseconds) : null,
+                    Has(SetAttrFlags.Modified) ? new Timestamp(request.ModifiedSeconds, request.ModifiedNanoseconds) : null
+                );
+            }
+        }
+    }
+
+    private void SetExtendedAttribute(ByteReader body)
+    {
+        var (size, flags) = (body.Read<int>(), body.Read<int>());
+        var clearsSetGroupId = _server.Features.HasFlag(InitFlags.SetXattrExt) && (body.Read<ulong>() & 1) != 0;
+        var (name, value) = (body.ReadName(), body.Take(size).ToArray());
+        _content.ChangeMetadata(Node, file =>
+        {
+            file.SetAttribute(name, value, flags);
+            if (clearsSetGroupId)
+            {
+                file.SetPermissions(file.Stat().Permissions & ~SetGroupId);
+            }
+        });
+    }
+
+    private void Write(TransferIn request, ReadOnlySpan<byte> data)
+    {
+        var node = Node;
+        if (request.KillsSetId && HasSetId(node))
+        {
+            _content.ChangeMetadata(node, ClearSetId);
+        }
+
+        _reply.Write<long>(_content.Write(node, data, request.Offset, request.IsDirect));
+
+        // The kernel follows other synchronous writes with an fsync, but not those that were submitted asynchronously.
+        if (request is { IsDirect: true, IsSynchronous: true })
+        {
+            Flush(isDataOnly: true);
+            return;
+        }
+
+        // A killed program waits for the writeback of its mapped pages, so a lagging standby must not delay that.
+        ReplyAfter(request.IsWriteback ? WaitFor.Space : WaitFor.Progress, node.ChangedAt);
+    }
+
+    private bool HasSetId(Node node)
+    {
+        using var file = _nodes.Open(node);
+        return (file.Stat().Permissions & (SetUserId | SetGroupId)) != 0;
+    }
+
+    /// <summary>Both disks flush at the same time.</summary>
+    private void Flush(bool isDataOnly)
+    {
+        var position = _outbox.RequestFlush();
+        using var file = _nodes.Open(Node);
+        if (isDataOnly)
+        {
+            file.FlushData();
+        }
+        else
+        {
+            file.Flush();
+        }
+
+        ReplyAfter(WaitFor.Flush, position);
+    }
+
+    private void Reply(Errno error = Errno.None) => _mount.Reply(_header.Unique, error, _reply.Written);
+
+    private void ReplyAfter(WaitFor condition, long position)
+    {
+        if (_outbox.TryConfirm(condition, position))
+        {
+            Reply();
+            return;
+        }
+
+        // The call has had its effect. An error would leave the kernel's caches wrong, so only a flush fails.
+        var (unique, reply, mayFail) = (_header.Unique, _reply.Written.ToArray(), condition == WaitFor.Flush);
+        _outbox.Wait(
+            new WaitingCall(condition, position, _header.Thread, error =>
+                _mount.Reply(unique, mayFail ? error : Errno.None, reply)
+            )
+        );
+    }
+}

@@ -1,0 +1,45 @@
+using System.Net;
+using System.Net.Sockets;
+using Pryvd.Mirror.Fuse;
+using Pryvd.Mirror.Receiver;
+using Pryvd.Mirror.Sender;
+
+namespace Pryvd.Mirror;
+
+/// <summary>The entry point of the mirror's processes. Only the daemon starts them.</summary>
+internal static class MirrorProgram
+{
+    public const string Verb = "mirror-process";
+    public const string Send = "send";
+    public const string Receive = "receive";
+    public const string Unmount = "unmount";
+
+    public static int Run(string[] arguments)
+    {
+        try
+        {
+            switch (arguments)
+            {
+                case [Send, var folder, var socket]:
+                    SenderProcess.Run(folder, socket);
+                    return 0;
+                case [Receive, var listen, var socket] when IPEndPoint.TryParse(listen, out var address):
+                    ReceiverProcess.Run(address, socket);
+                    return 0;
+                case [Unmount, var folder]:
+                    FuseMount.RemoveDead(folder);
+                    return 0;
+                default:
+                    MirrorLog.Write(
+                        $"Usage: pryvd {Verb} {Send} FOLDER SOCKET | {Receive} ADDRESS:PORT SOCKET | {Unmount} FOLDER"
+                    );
+                    return 2;
+            }
+        }
+        catch (Exception failure) when (failure is IOException or SocketException or UnauthorizedAccessException)
+        {
+            MirrorLog.Write($"The mirror could not start: {failure.Message}");
+            return 1;
+        }
+    }
+}

@@ -1,0 +1,145 @@
+using Pryvd.Mirror.Files;
+
+namespace Pryvd.Mirror.Receiver;
+
+/// <summary>
+/// Moves the tree from one place in the journal to a later one. The tree is untouched until a plan is stored, and a stored plan
+/// is finished after any interruption.
+/// </summary>
+/// <param name="commit">Durably records the place that the tree has reached.</param>
+internal sealed class BatchApplier(Descriptor work, Descriptor tree, Journal journal, History history, Action<Checkpoint> commit)
+{
+    private const int MaxSegments = 8;
+    private const string StagingName = "staging";
+    private const string PlanName = "plan";
+
+    /// <summary>The plan gets this name once the old names are detached. That step must not remove the new ones.</summary>
+    private const string DetachedPlanName = "plan-detached";
+
+    public ScrubChecker Scrub { get; } = new(tree);
+
+    /// <summary>Applies the next segments before a given one.</summary>
+    public void ApplyNext(Checkpoint start, long endSegment)
+    {
+        using var segments = new OpenSegments(journal, start.Segment);
+        var (batch, end) = (new Batch(tree, segments.Get, Scrub), start);
+        for (var source = 0; source < MaxSegments && end.Segment < endSegment; source++)
+        {
+            end = Journal.Read(segments.Get(source), end, (changes, offset) => batch.Add(changes, source, offset));
+        }
+
+        var writer = new ExtentWriter(segments.Get);
+        using (var staging = work.EnsureFolder(StagingName))
+        using (var undo = history.OpenNewest())
+        {
+            var plan = new BatchPreparer(tree, staging, writer, undo, end).Prepare(batch);
+            undo?.Store();
+            work.FlushDisk();
+            CheckedFile.Write(work, PlanName, plan.Encode());
+            Execute(plan, staging, writer);
+        }
+
+        CleanUp();
+        for (var segment = start.Segment; segment < end.Segment; segment++)
+        {
+            journal.Release(segment);
+        }
+    }
+
+    /// <summary>Finishes or discards a batch that was interrupted.</summary>
+    public void Recover(Checkpoint applied)
+    {
+        var plan = CheckedFile.Read(work, PlanName, BatchPlan.Decode)
+            ?? CheckedFile.Read(work, DetachedPlanName, BatchPlan.Decode);
+        if (plan?.End.Segment > applied.Segment)
+        {
+            work.Flush();
+            using var segments = new OpenSegments(journal, applied.Segment);
+            using var staging = work.OpenFolder(StagingName);
+            Execute(plan, staging, new ExtentWriter(segments.Get));
+        }
+
+        CleanUp();
+    }
+
+    public void CleanUp()
+    {
+        work.RemoveAll(PlanName);
+        work.RemoveAll(DetachedPlanName);
+        using var staging = work.EnsureFolder(StagingName);
+        staging.Names().ForEach(staging.RemoveAll);
+    }
+
+    private void Execute(BatchPlan plan, Descriptor staging, ExtentWriter writer)
+    {
+        if (plan.Detached.Count > 0 && work.Has(PlanName))
+        {
+            plan.Detached.ForEach(step => Detach(step.Path, staging, step.Staged));
+            work.FlushDisk();
+            work.Rename(PlanName, work, DetachedPlanName);
+            work.Flush();
+        }
+
+        plan.Attached.ForEach(step => Attach(step.Path, staging, step.Staged));
+        foreach (var (staged, size, metadata, extents) in plan.Patches)
+        {
+            var type = staging.Find(staged)?.Type ?? throw new InvalidDataException("a staged file is missing");
+            using var file = staging.Open(staged, type, Posix.ReadWrite);
+            if (type == FileType.Regular)
+            {
+                writer.Write(file, size, extents);
+            }
+
+            metadata.ApplyTo(file);
+        }
+
+        foreach (var (path, metadata) in plan.Folders)
+        {
+            using var folder = tree.OpenFolder(path);
+            metadata.ApplyTo(folder);
+        }
+
+        history.MoveToTrash(staging, plan.Trashed);
+        work.FlushDisk();
+        commit(plan.End);
+    }
+
+    private void Detach(string path, Descriptor staging, string staged)
+    {
+        if (!staging.Has(staged))
+        {
+            var (parent, name) = TreePath.Split(path);
+            using var folder = tree.OpenFolder(parent);
+            folder.Rename(name, staging, staged);
+        }
+    }
+
+    private void Attach(string path, Descriptor staging, string staged)
+    {
+        var (parent, name) = TreePath.Split(path);
+        using var folder = tree.OpenFolder(parent);
+        if (folder.Has(name))
+        {
+            return;
+        }
+
+        using var file = staging.Open(staged, Posix.PathOnly);
+        if (file.Stat().Type == FileType.Folder)
+        {
+            staging.Rename(staged, folder, name);
+        }
+        else
+        {
+            folder.Link(name, file);
+        }
+    }
+
+    private sealed class OpenSegments(Journal journal, long first) : IDisposable
+    {
+        private readonly Descriptor?[] _files = new Descriptor?[MaxSegments];
+
+        public Descriptor Get(int source) => _files[source] ??= journal.OpenSegment(first + source);
+
+        public void Dispose() => Array.ForEach(_files, file => file?.Dispose());
+    }
+}

@@ -1,0 +1,117 @@
+using Pryvd.Mirror.Files;
+
+namespace Pryvd.Mirror.Receiver;
+
+/// <summary>
+/// Does the part of a batch that leaves the tree unchanged: it writes the new files into the staging folder, links the existing
+/// ones there, and saves their old content for the history.
+/// </summary>
+/// <param name="undo">The newest point of the history, if there is one.</param>
+internal sealed class BatchPreparer(Descriptor tree, Descriptor staging, ExtentWriter writer, UndoRecord? undo, Checkpoint end)
+{
+    private readonly BatchPlan _plan = new(end);
+    private readonly HashSet<BatchFile> _staged = [];
+    private readonly HashSet<BatchFile> _reachable = [];
+
+    public BatchPlan Prepare(Batch batch)
+    {
+        PlanNewNames(batch.Root);
+        foreach (var file in batch.Originals.Where(file => file.IsChanged))
+        {
+            if (file.Kind.IsFolder)
+            {
+                undo?.SaveFolder(file);
+                PlanOldNames(file);
+            }
+            else if (file.Links > 0)
+            {
+                using var original = tree.OpenBelow(file.Original!.Path);
+                undo?.SaveFile(file, original);
+                _plan.Patches.Add((Stage(file), file.Size, file.Metadata, [.. file.Extents.All]));
+            }
+        }
+
+        _plan.Detached.Sort((left, right) => right.Path.Length.CompareTo(left.Path.Length));
+        return _plan;
+    }
+
+    private static string StagedName(BatchFile file) => $"{file.Number}";
+
+    private void PlanNewNames(BatchFile root)
+    {
+        var pending = new Stack<(string Path, BatchFile Folder, bool HasMoved)>([("", root, false)]);
+        while (pending.TryPop(out var item))
+        {
+            if (item.Folder.IsChanged || item.HasMoved)
+            {
+                _plan.Folders.Add((item.Path, item.Folder.Metadata));
+            }
+
+            foreach (var (name, (before, after)) in item.Folder.Entries.Where(entry => entry.Value.After is not null))
+            {
+                var path = TreePath.Join(item.Path, name);
+                _reachable.Add(after!);
+                if (after != before)
+                {
+                    _plan.Attached.Add((path, Stage(after!)));
+                }
+
+                if (after!.Kind.IsFolder)
+                {
+                    pending.Push((path, after, after != before));
+                }
+            }
+        }
+    }
+
+    private void PlanOldNames(BatchFile folder)
+    {
+        foreach (var (name, (before, after)) in folder.Entries)
+        {
+            if (before is null || before == after)
+            {
+                continue;
+            }
+
+            // A file may lose several names, but a folder has only one.
+            var staged = before.Kind.IsFolder ? StagedName(before) : $"old-{_plan.Detached.Count}";
+            _plan.Detached.Add((TreePath.Join(folder.Original!.Path, name), staged));
+            if (!_reachable.Contains(before) && undo?.Includes(before.Original!.Inode) == true)
+            {
+                _plan.Trashed.Add(staged);
+            }
+        }
+    }
+
+    /// <summary>An existing folder cannot be linked. It arrives in the staging folder when it is detached.</summary>
+    private string Stage(BatchFile file)
+    {
+        var name = StagedName(file);
+        if (!_staged.Add(file))
+        {
+            return name;
+        }
+
+        if (file.Original is null)
+        {
+            using var created = staging.Create(name, file.Kind);
+            undo?.Exclude(created.Stat().Inode);
+            if (file.Kind.IsRegular)
+            {
+                writer.Write(created, file.Size, file.Extents.All);
+            }
+
+            if (!file.Kind.IsFolder)
+            {
+                file.Metadata.ApplyTo(created);
+            }
+        }
+        else if (!file.Kind.IsFolder)
+        {
+            using var original = tree.OpenBelow(file.Original.Path);
+            staging.Link(name, original);
+        }
+
+        return name;
+    }
+}

@@ -1,0 +1,246 @@
+using Pryvd.Mirror.Files;
+using Pryvd.Mirror.Wire;
+
+namespace Pryvd.Mirror.Receiver;
+
+/// <summary>One connection from a sender.</summary>
+internal sealed class ReceiverSession(Standby standby, Link link)
+{
+    private const int PingIntervalMs = 1_000;
+    private const int HoldPollIntervalMs = 200;
+    private const int FilesPerMessage = 256;
+
+    /// <summary>The sender keeps changes in memory until they are flushed.</summary>
+    private const long MaxUnflushedBytes = 4 << 20;
+
+    private const long MaxUnflushedMs = 5_000;
+
+    /// <summary>A failover must first apply the backlog, so the sender is slowed down beyond this size.</summary>
+    private const long MaxBacklogBytes = 384 << 20;
+
+    private const long ThrottledBytesPerMs = 50_000;
+    private const int MaxThrottleMs = 100;
+
+    private readonly Journal _journal = standby.Store.Journal;
+    private readonly ByteWriter _message = new();
+    private readonly ManualResetEventSlim _ended = new(false, spinCount: 0);
+
+    /// <summary>Null until the sender has resumed or begun a catch-up.</summary>
+    private ReceiverPhase? _phase;
+
+    private (long Stream, long Start) _catchUp;
+
+    /// <summary>Every change before this time is at or before this position.</summary>
+    private (long TimeMs, long Position)? _pong;
+
+    private long _catchUpTimeMs;
+    private long? _scrubId;
+    private bool _holdsTree;
+    private long _flushedAtMs;
+    private long _spaceCheckedAt;
+    private double _throttleMs;
+
+    private BlockHashes Blocks => field ??= new();
+
+    private long ResumableStream => standby.Store.State.StandbyId == standby.StandbyId ? standby.Store.State.Stream : 0;
+
+    public void Run()
+    {
+        link.Send(Link.Begin(MessageKind.Welcome).Write(ResumableStream).Write(_journal.Received));
+        var pinger = Threads.Start("ping", Ping);
+        try
+        {
+            while (true)
+            {
+                Handle(link.Receive(out var body), body);
+            }
+        }
+        finally
+        {
+            _ended.Set();
+            link.Abort();
+            pinger.Join();
+            ReleaseTree();
+        }
+    }
+
+    private void Handle(MessageKind kind, ByteReader body)
+    {
+        standby.RequireUsable();
+        switch (kind)
+        {
+            case MessageKind.Resume when _phase is null && ResumableStream != 0:
+                _phase = ReceiverPhase.Applying;
+                Acknowledge(flushes: true);
+                break;
+            case MessageKind.ListFiles when _phase is null && !_holdsTree:
+                ListFiles();
+                break;
+            case MessageKind.BeginCatchUp when _phase is null && _holdsTree:
+                (_catchUp, _phase) = ((body.Read<long>(), body.Read<long>()), ReceiverPhase.CatchingUp);
+                standby.Use(() => standby.Store.BeginCatchUp(_catchUp.Start));
+                if (!body.Read<bool>())
+                {
+                    ReleaseTree();
+                }
+
+                Acknowledge(flushes: false);
+                break;
+            case MessageKind.HashRange when _holdsTree:
+                SendHashes(body.ReadText(), body.Read<long>());
+                break;
+            case MessageKind.EndCatchUp when _phase == ReceiverPhase.CatchingUp:
+                standby.Use(() => standby.Store.EndCatchUp(_catchUp.Stream, _catchUp.Start, standby.StandbyId));
+                (_phase, _journal.TimeMs) = (ReceiverPhase.Applying, _catchUpTimeMs);
+                ReleaseTree();
+                Acknowledge(flushes: false);
+                break;
+            case MessageKind.Changes when _phase is not null:
+                Append(position: body.Read<long>(), flushes: body.Read<bool>(), body.ReadBytes());
+                break;
+            case MessageKind.Pong when _phase is not null:
+                _pong ??= (body.Read<long>(), body.Read<long>());
+                Acknowledge(flushes: Environment.TickCount64 - _flushedAtMs >= MaxUnflushedMs);
+                RequestScrub();
+                break;
+            case not MessageKind.Pong when Enum.IsDefined(kind):
+                throw new InvalidDataException($"the sender sent {kind} at the wrong time");
+        }
+    }
+
+    private void Append(long position, bool flushes, ReadOnlySpan<byte> changes)
+    {
+        if (position - _spaceCheckedAt >= MaxUnflushedBytes)
+        {
+            standby.RequireSpace();
+            _spaceCheckedAt = position;
+        }
+
+        _journal.Append(position, changes);
+        Acknowledge(flushes || _journal.Received - _journal.Durable >= MaxUnflushedBytes);
+        if (standby.Store.BacklogBytes is > MaxBacklogBytes and var backlog && !standby.IsHeld)
+        {
+            _throttleMs += (double)changes.Length / ThrottledBytesPerMs * Math.Min(backlog / MaxBacklogBytes, 16);
+            _ended.Wait(Math.Min((int)_throttleMs, MaxThrottleMs));
+            _throttleMs %= 1;
+        }
+    }
+
+    private void Acknowledge(bool flushes)
+    {
+        if (flushes)
+        {
+            _journal.Flush();
+            _flushedAtMs = Environment.TickCount64;
+        }
+
+        if (_pong is { } pong && _journal.Received >= pong.Position)
+        {
+            (_catchUpTimeMs, _pong) = (Math.Max(_catchUpTimeMs, pong.TimeMs), null);
+            _journal.TimeMs = _phase == ReceiverPhase.CatchingUp ? _journal.TimeMs : _catchUpTimeMs;
+        }
+
+        if (_phase == ReceiverPhase.Applying && (standby.Store.BacklogBytes <= 2 * MaxBacklogBytes || standby.IsHeld))
+        {
+            _phase = ReceiverPhase.Ready;
+        }
+
+        link.Send(
+            new Acknowledgement(_journal.Received, _journal.Durable, _phase!.Value).Encode(
+                Link.Begin(MessageKind.Acknowledgement, _message)
+            )
+        );
+    }
+
+    private void RequestScrub()
+    {
+        if (
+            _phase == ReceiverPhase.Ready
+            && standby.Scrub is { } scrub
+            && scrub.Id != _scrubId
+            && scrub.Id != standby.Store.Scrub.Result?.Id
+        )
+        {
+            _scrubId = scrub.Id;
+            link.Send(Link.Begin(MessageKind.Scrub, _message).Write(scrub.Id).Write(scrub.BytesPerSecond));
+        }
+    }
+
+    private void ListFiles()
+    {
+        // The list must include the journal, which cannot be applied while a reader holds the tree.
+        for (HoldTree(); standby.Store.BacklogBytes > 0; HoldTree())
+        {
+            ReleaseTree();
+            if (_ended.Wait(HoldPollIntervalMs))
+            {
+                throw new EndOfStreamException();
+            }
+        }
+
+        var tree = standby.Store.Tree;
+        var root = new ListedFile("", new FileKind(FileType.Folder), tree.Stat().Inode, Size: 0, Metadata.From(tree).Hash());
+        var files = tree.Walk()
+            .Select(entry =>
+            {
+                using var file = entry.Parent.Open(entry.Name, Posix.PathOnly);
+                return new ListedFile(
+                    entry.Path,
+                    entry.Parent.KindOf(entry.Name, entry.Status),
+                    entry.Status.Inode,
+                    entry.Status.Size,
+                    Metadata.From(file).Hash()
+                );
+            });
+        foreach (var group in files.Prepend(root).Chunk(FilesPerMessage))
+        {
+            link.Send(Link.Begin(MessageKind.Files, _message).WriteList(group, file => file.Encode(_message)));
+        }
+
+        _catchUpTimeMs = standby.NowMs;
+        link.Send(Link.Begin(MessageKind.Files, _message));
+    }
+
+    private void SendHashes(string path, long offset)
+    {
+        using var file = standby.Store.Tree.OpenBelow(path);
+        var range = Blocks.Read(file, offset);
+        Link.Begin(MessageKind.Hashes, _message);
+        for (var start = 0; start < range.Length; start += BlockHashes.BlockBytes)
+        {
+            _message.Write(BlockHashes.Hash(BlockHashes.BlockAt(range, start)));
+        }
+
+        link.Send(_message);
+    }
+
+    private void HoldTree()
+    {
+        standby.Hold();
+        _holdsTree = true;
+    }
+
+    private void ReleaseTree()
+    {
+        if (_holdsTree)
+        {
+            _holdsTree = false;
+            standby.Release();
+        }
+    }
+
+    private void Ping()
+    {
+        try
+        {
+            do
+            {
+                link.Send(Link.Begin(MessageKind.Ping).Write(standby.NowMs));
+            } while (!_ended.Wait(PingIntervalMs));
+        }
+        catch (Exception failure) when (Link.IsFailure(failure))
+        {
+            _ended.Set();
+        }
+    }
+}

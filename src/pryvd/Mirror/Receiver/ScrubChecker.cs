@@ -1,0 +1,72 @@
+using Pryvd.Mirror.Control;
+using Pryvd.Mirror.Files;
+using Pryvd.Mirror.Wire;
+
+namespace Pryvd.Mirror.Receiver;
+
+/// <summary>Compares the hashes of a scrub with the files as they are in the middle of a batch.</summary>
+internal sealed class ScrubChecker(Descriptor tree)
+{
+    private ScrubFindings _found = new(0, 0, 0);
+
+    /// <summary>The last scrub that has ended, or null.</summary>
+    public ScrubFindings? Result { get; private set; }
+
+    /// <summary>A promotion must not wait for the reads.</summary>
+    public bool IsStopped { get; set; }
+
+    private byte[] Buffer => field ??= new byte[BlockHashes.RangeBytes];
+
+    public void End(long id) => (Result, _found) = (_found with { Id = id }, new(0, 0, 0));
+
+    /// <param name="file">Null if the standby lacks the file.</param>
+    public void Check(in Change change, BatchFile? file, Func<int, Descriptor> segments)
+    {
+        if (change.Data.IsEmpty)
+        {
+            _found = _found with { Unreadable = _found.Unreadable + 1 };
+        }
+        else if (!IsStopped && (file is null || !change.Data.SequenceEqual(HashOf(file, change.Offset, segments))))
+        {
+            _found = _found with { Differences = _found.Differences + 1 };
+        }
+    }
+
+    private byte[] HashOf(BatchFile file, long offset, Func<int, Descriptor> segments)
+    {
+        try
+        {
+            var content = file.Kind.IsRegular ? HashRange(file, offset, segments) : ScrubHashes.HashNames(file.NamesIn(tree));
+            return ScrubHashes.Combine(file.Kind, file.Metadata, file.Size, content);
+        }
+        catch (PosixException failure) when (failure.Error == Errno.InputOutput)
+        {
+            return [];
+        }
+    }
+
+    private UInt128 HashRange(BatchFile file, long offset, Func<int, Descriptor> segments)
+    {
+        var range = Buffer.AsSpan(0, (int)Math.Clamp(file.Size - offset, 0, Buffer.Length));
+        range.Clear();
+        if (file.Original is { } original)
+        {
+            using var content = tree.OpenBelow(original.Path);
+            content.DropCache(offset, Buffer.Length);
+            content.Read(range, offset);
+            content.DropCache(offset, Buffer.Length);
+        }
+
+        foreach (var extent in file.Extents.Within(offset, offset + range.Length))
+        {
+            var part = range.Slice((int)(extent.Start - offset), (int)extent.Length);
+            part.Clear();
+            if (extent.Source != Extent.Hole)
+            {
+                segments(extent.Source).ReadExactly(part, extent.SourceOffset);
+            }
+        }
+
+        return BlockHashes.Hash(range);
+    }
+}

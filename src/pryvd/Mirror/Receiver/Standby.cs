@@ -1,0 +1,342 @@
+using Pryvd.Mirror.Control;
+using Pryvd.Mirror.Wire;
+
+namespace Pryvd.Mirror.Receiver;
+
+/// <summary>
+/// Runs one standby: it admits one sender at a time, applies the journal in the background, and holds the tree still for
+/// readers. It shares no lock with other standbys.
+/// </summary>
+internal sealed class Standby
+{
+    private const long BatchBytes = 96 << 20;
+    private const long BatchIntervalMs = 30_000;
+
+    /// <summary>Bounds how long overwritten data stays in spare segments.</summary>
+    private const long SpareIntervalMs = 300_000;
+
+    private const long MaxReserveBytes = 2L << 30;
+    private const int TickMs = 1_000;
+    private const string DiskFull = "the standby's disk is almost full";
+
+    /// <summary>Held during calls to the store. Taken after <see cref="_connection"/>.</summary>
+    private readonly Lock _gate = new();
+
+    /// <summary>Held while a sender is served, or while the journal must not be appended to.</summary>
+    private readonly Lock _connection = new();
+
+    private readonly CancellationTokenSource _closed = new();
+    private readonly Thread _maintenance;
+    private Link? _link;
+    private int _holds;
+    private Checkpoint _heldAt;
+
+    /// <summary>The failure after which the store must be recovered, or null.</summary>
+    private Exception? _failure;
+
+    private KeptPoints? _kept;
+    private long _appliedAtMs = Environment.TickCount64;
+    private long _sparesDeletedAtMs = Environment.TickCount64;
+
+    public Standby(string tree, string standbyId, LinkKey key)
+    {
+        (Store, StandbyId, Key) = (new StandbyStore(tree), standbyId, key);
+        try
+        {
+            Store.Recover();
+        }
+        catch (IOException failure)
+        {
+            _failure = failure;
+        }
+
+        _maintenance = Threads.Start("apply", Maintain);
+    }
+
+    public StandbyStore Store { get; }
+
+    public string StandbyId { get; }
+
+    public LinkKey Key { get; }
+
+    /// <summary>The cluster time at which the system's monotonic clock was zero.</summary>
+    public long ClockOffsetMs { get; set; }
+
+    public long NowMs => Environment.TickCount64 + ClockOffsetMs;
+
+    public ScrubRequest? Scrub { get; set; }
+
+    public bool IsHeld => Volatile.Read(ref _holds) > 0;
+
+    public StandbyStatus Status
+    {
+        get
+        {
+            var (state, isFull) = (Store.State, IsShortOfSpace(reserves: 1));
+            return new StandbyStatus(
+                state.IsComplete,
+                state.Stream,
+                state.StandbyId,
+                Store.Journal.Received,
+                Store.Journal.TimeMs,
+                NowMs
+            )
+            {
+                IsConnected = _link is not null,
+                IsFull = isFull,
+                Error = isFull ? DiskFull : _failure?.Message,
+            };
+        }
+    }
+
+    /// <summary>Serves a sender until its connection ends. A new connection replaces the previous one.</summary>
+    public void Serve(Link link)
+    {
+        Interlocked.Exchange(ref _link, link)?.Abort();
+        lock (_connection)
+        {
+            try
+            {
+                RequireUsable();
+                RequireSpace();
+                if (Store.State.IsCatchingUp)
+                {
+                    Use(Store.DiscardCatchUp);
+                }
+
+                new ReceiverSession(this, link).Run();
+            }
+            catch (Exception failure) when (Link.IsFailure(failure))
+            {
+                MirrorLog.Write($"The connection for {Store.Path} has ended: {failure.GetBaseException().Message}");
+                _failure ??= !_closed.IsCancellationRequested && Store.Journal.HasFailed ? failure : null;
+            }
+            finally
+            {
+                Interlocked.CompareExchange(ref _link, null, link);
+            }
+        }
+    }
+
+    /// <summary>Calls the store. After a failure, the standby refuses everything until it has read its files again.</summary>
+    public void Use(Action action)
+    {
+        lock (_gate)
+        {
+            RequireUsable();
+            try
+            {
+                action();
+            }
+            catch (Exception failure) when (failure is IOException or InvalidDataException)
+            {
+                _failure = failure;
+                _link?.Abort();
+                throw;
+            }
+        }
+    }
+
+    /// <summary>Keeps the tree unchanged until <see cref="Release"/>. The journal is applied first, unless the tree is held already.</summary>
+    /// <returns>The status, with the time of the tree.</returns>
+    public StandbyStatus Hold()
+    {
+        StandbyStatus? status = null;
+        Use(() =>
+        {
+            var isUpToDate = !IsHeld || Store.BacklogBytes == 0;
+            var applied = _heldAt = IsHeld ? _heldAt : Apply();
+            status = Status with
+            {
+                IsUpToDate = isUpToDate,
+                Position = applied.Position,
+                TimeMs = applied.TimeMs,
+                IsComplete = applied.Position >= Store.State.CompleteFrom,
+            };
+            Interlocked.Increment(ref _holds);
+        });
+        return status!;
+    }
+
+    public void Release() => Interlocked.Decrement(ref _holds);
+
+    /// <summary>Deletes the other points of the history in the background.</summary>
+    public void Keep(KeptPoints points) => _kept = points;
+
+    /// <summary>The caller holds the tree.</summary>
+    public void Export(long point, string path)
+    {
+        using var target = Files.Descriptor.OpenPath(path, Files.Posix.Folder);
+        using var export = new HistoryExport(Store.Tree, target, _closed.Token);
+        export.Run(Store.History, point);
+    }
+
+    /// <summary>Refuses further changes while those in the journal can still be applied, and the node has space of its own.</summary>
+    public void RequireSpace()
+    {
+        if (IsShortOfSpace(reserves: 1))
+        {
+            throw new IOException(DiskFull);
+        }
+    }
+
+    /// <summary>Ends the connection for good, so that the sender can confirm no further flush.</summary>
+    /// <param name="promotes">Whether to apply the journal, so that the tree can become the data folder.</param>
+    public StandbyStatus Close(bool promotes)
+    {
+        _closed.Cancel();
+        Store.Scrub.IsStopped = true;
+        _link?.Abort();
+        _maintenance.Join();
+        using var connection = _connection.EnterScope();
+        using var gate = _gate.EnterScope();
+        if (!promotes)
+        {
+            return Status;
+        }
+
+        // The history ends with the promotion, so the last batch saves nothing for it.
+        Store.History.Abandon();
+        Recover();
+        Store.DiscardCatchUp();
+        try
+        {
+            Store.Apply();
+        }
+        catch (InvalidDataException damage)
+        {
+            Store.DiscardJournal(damage.Message);
+        }
+
+        var status = Status;
+        Store.ReleaseTree();
+        return status;
+    }
+
+    public void RequireUsable()
+    {
+        if (_closed.IsCancellationRequested || _failure is not null)
+        {
+            throw new IOException(_failure?.Message ?? "the standby was closed");
+        }
+    }
+
+    private Checkpoint Apply()
+    {
+        _appliedAtMs = Environment.TickCount64;
+        var (previous, applied) = (Store.Scrub.Result, Store.Apply());
+
+        // A source with unreadable blocks must not overwrite the standby.
+        if (Store.Scrub.Result is { Differences: > 0, Unreadable: 0 } result && result != previous)
+        {
+            Store.RequireComparison();
+            _link?.Abort();
+        }
+
+        return applied;
+    }
+
+    private bool IsShortOfSpace(int reserves)
+    {
+        var disk = Store.Tree.StatDisk();
+        var reserve = Math.Min(MaxReserveBytes, disk.Blocks * disk.FragmentSize / 20);
+        return disk.AvailableBlocks * disk.FragmentSize < (reserves * reserve) + Math.Min(Store.BacklogBytes, MaxReserveBytes);
+    }
+
+    private void Maintain()
+    {
+        var isBusy = false;
+        while (!_closed.Token.WaitHandle.WaitOne(isBusy ? 1 : TickMs))
+        {
+            isBusy = false;
+            try
+            {
+                RecoverIfIdle();
+                Use(() => isBusy = !IsHeld && RunNextTask());
+            }
+            catch (Exception failure) when (Link.IsFailure(failure))
+            {
+                MirrorLog.Write($"{Store.Path} is not updated: {failure.Message}");
+            }
+        }
+    }
+
+    private void RecoverIfIdle()
+    {
+        if ((_failure is null && !Store.State.IsCatchingUp) || !_connection.TryEnter())
+        {
+            return;
+        }
+
+        try
+        {
+            lock (_gate)
+            {
+                Recover();
+                Store.DiscardCatchUp();
+            }
+        }
+        finally
+        {
+            _connection.Exit();
+        }
+    }
+
+    private void Recover()
+    {
+        if (_failure is null)
+        {
+            return;
+        }
+
+        if (IsShortOfSpace(reserves: 2))
+        {
+            Store.History.Clear();
+        }
+
+        Store.Recover();
+        if (_failure is InvalidDataException damage)
+        {
+            Store.DiscardJournal(damage.Message);
+        }
+
+        _failure = null;
+    }
+
+    /// <returns>Whether there was anything to do.</returns>
+    private bool RunNextTask()
+    {
+        var (nowMs, isShort) = (Environment.TickCount64, IsShortOfSpace(reserves: 2));
+        if (isShort && Store.History.Points is [var oldest, ..])
+        {
+            Store.History.Remove(oldest, _closed.Token);
+            return true;
+        }
+
+        var isDue = Store.BacklogBytes >= BatchBytes || (Store.BacklogBytes > 0 && nowMs - _appliedAtMs >= BatchIntervalMs);
+        if (isDue)
+        {
+            Apply();
+        }
+
+        if (isShort || nowMs - _sparesDeletedAtMs >= SpareIntervalMs)
+        {
+            Store.Journal.DeleteSpares();
+            _sparesDeletedAtMs = nowMs;
+        }
+
+        if (_kept is not { } kept)
+        {
+            return isDue;
+        }
+
+        if (Store.History.Points.FindAll(kept.Excludes) is [var unwanted, ..])
+        {
+            Store.History.Remove(unwanted, _closed.Token);
+            return true;
+        }
+
+        Interlocked.CompareExchange(ref _kept, null, kept);
+        return isDue;
+    }
+}

@@ -1,0 +1,114 @@
+using Pryvd.Mirror.Control;
+using Pryvd.Mirror.Wire;
+
+namespace Pryvd.Mirror.Receiver;
+
+/// <summary>Opens and closes the standby of one tree, and carries out the daemon's requests on it.</summary>
+internal sealed class StandbySlot(string tree)
+{
+    /// <summary>The store is disposed only when no request uses it.</summary>
+    private readonly ReaderWriterLockSlim _inUse = new();
+
+    private readonly Lock _replacing = new();
+
+    public Standby? Standby { get; private set; }
+
+    public ReceiverReply Open(ReceiverRequest request)
+    {
+        lock (_replacing)
+        {
+            if (Standby is { } open && (open.StandbyId != request.StandbyId || !open.Store.IsInPlace()))
+            {
+                Close(promotes: false);
+            }
+
+            Standby ??= new Standby(tree, request.StandbyId ?? "", LinkKey.Generate());
+            Standby.ClockOffsetMs = request.ClockOffsetMs;
+            Standby.Scrub = request.Scrub ?? Standby.Scrub;
+            if (request.Keep is { } kept)
+            {
+                Standby.Keep(kept);
+            }
+
+            return new ReceiverReply
+            {
+                Status = Standby.Status,
+                StandbyId = Standby.StandbyId,
+                Scrub = Standby.Store.Scrub.Result,
+                Key = Standby.Key.Pem,
+                Points = Standby.Store.History.Points,
+            };
+        }
+    }
+
+    /// <summary>Returns the standby for reading. One that is opened only for this has a key that no sender knows.</summary>
+    public Standby OpenExisting()
+    {
+        lock (_replacing)
+        {
+            CloseIfDeleted();
+            return Standby ??= Directory.Exists(tree)
+                ? new Standby(tree, "", LinkKey.Generate())
+                : throw new IOException("the standby no longer exists");
+        }
+    }
+
+    public void CloseIfDeleted()
+    {
+        lock (_replacing)
+        {
+            if (Standby?.Store.IsInPlace() == false)
+            {
+                Close(promotes: false);
+            }
+        }
+    }
+
+    public ReceiverReply Close(bool promotes)
+    {
+        lock (_replacing)
+        {
+            var closing = promotes ? OpenExisting() : Standby;
+            Standby = null;
+            try
+            {
+                return new ReceiverReply { Status = closing?.Close(promotes) };
+            }
+            finally
+            {
+                _inUse.EnterWriteLock();
+                closing?.Store.Dispose();
+                _inUse.ExitWriteLock();
+            }
+        }
+    }
+
+    /// <summary>Carries out a request on a standby whose tree the caller holds.</summary>
+    public ReceiverReply UseHeld(Standby standby, ReceiverRequest request)
+    {
+        _inUse.EnterReadLock();
+        try
+        {
+            standby.RequireUsable();
+            long point = 0;
+            switch (request.Action)
+            {
+                case ReceiverAction.AddPoint:
+                    standby.Use(() => point = standby.Store.History.Add(standby.NowMs));
+                    break;
+                case ReceiverAction.Export:
+                    standby.Export(request.Point, request.Target ?? "");
+                    break;
+                case ReceiverAction.Purge:
+                    standby.Use(standby.Store.Journal.DeleteSpares);
+                    break;
+            }
+
+            return new ReceiverReply { Point = point };
+        }
+        finally
+        {
+            _inUse.ExitReadLock();
+        }
+    }
+}

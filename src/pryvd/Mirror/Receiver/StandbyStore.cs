@@ -1,0 +1,185 @@
+using Pryvd.Mirror.Files;
+using Pryvd.Mirror.Wire;
+
+namespace Pryvd.Mirror.Receiver;
+
+/// <summary>
+/// The files of one standby: the tree, and beside it the journal, the history and the state. The journal may be appended to at
+/// any time; all other calls must come one at a time.
+/// </summary>
+internal sealed class StandbyStore : IDisposable
+{
+    public const string WorkSuffix = ".mirror";
+
+    private const string StateName = "state";
+
+    private readonly Descriptor _work;
+    private readonly BatchApplier _applier;
+
+    /// <param name="path">The tree. It may already contain files, which the first catch-up reuses.</param>
+    public StandbyStore(string path)
+    {
+        using var parent = Descriptor.OpenPath(System.IO.Path.GetDirectoryName(path)!, Posix.Folder);
+        Path = path;
+        var name = System.IO.Path.GetFileName(path);
+        if (!parent.Has(name))
+        {
+            // The tree was promoted or deleted, and the records beside it describe nothing.
+            parent.RemoveAll(name + WorkSuffix);
+        }
+
+        using var tree = parent.EnsureFolder(name);
+        using var work = parent.EnsureFolder(name + WorkSuffix);
+        if (!work.TryLock())
+        {
+            throw new IOException("another process has opened the standby");
+        }
+
+        History = new History(work.EnsureFolder("history"), tree);
+        Journal = new Journal(work.EnsureFolder("journal"));
+        (Tree, _work) = (tree.Share(), work.Share());
+        _applier = new BatchApplier(_work, Tree, Journal, History, applied => Store(State with { Applied = applied }));
+    }
+
+    public string Path { get; }
+
+    public Descriptor Tree { get; }
+
+    public Journal Journal { get; }
+
+    public History History { get; }
+
+    public ScrubChecker Scrub => _applier.Scrub;
+
+    public StandbyState State { get; private set; } = StandbyState.Empty;
+
+    /// <summary>The size of the changes that wait to be applied.</summary>
+    public long BacklogBytes => State.IsCatchingUp ? 0 : Journal.Received - State.Applied.Position;
+
+    /// <summary>Whether the tree has been neither moved nor deleted.</summary>
+    public bool IsInPlace()
+    {
+        using var found = Directory.Exists(Path) ? Descriptor.OpenPath(Path, Posix.Folder) : null;
+        return found?.Stat().Id == Tree.Stat().Id;
+    }
+
+    /// <summary>Reads the files after a start or a failure. Nothing may append to the journal meanwhile.</summary>
+    public void Recover()
+    {
+        try
+        {
+            State = CheckedFile.Read(_work, StateName, StandbyState.Decode) ?? StandbyState.Empty;
+            _applier.Recover(State.Applied);
+        }
+        catch (InvalidDataException damage)
+        {
+            State = State with { CompleteFrom = StandbyState.Never };
+            DiscardJournal(damage.Message);
+        }
+
+        DiscardCatchUp();
+        try
+        {
+            Journal.Recover(State.Applied);
+            if (State.IsComplete && Journal.Received < State.CompleteFrom)
+            {
+                DiscardJournal("the journal is incomplete");
+            }
+        }
+        catch (InvalidDataException damage)
+        {
+            DiscardJournal(damage.Message);
+        }
+    }
+
+    /// <summary>Applies the changes that were received so far, and returns the place that the tree has then.</summary>
+    /// <exception cref="InvalidDataException">They cannot be applied. The caller continues with <see cref="DiscardJournal"/>.</exception>
+    public Checkpoint Apply()
+    {
+        if (State.IsCatchingUp)
+        {
+            return State.Applied;
+        }
+
+        var end = Journal.Seal();
+        while (State.Applied.Segment < end.Segment)
+        {
+            _applier.ApplyNext(State.Applied, end.Segment);
+        }
+
+        return State.Applied.Position == end.Position ? end : throw new InvalidDataException("the journal is damaged");
+    }
+
+    /// <summary>Starts a catch-up on a tree that has all earlier changes.</summary>
+    public void BeginCatchUp(long position)
+    {
+        var applied = Apply();
+        var start = applied with { Position = position };
+        Store(
+            State.IsComplete ? State with { Applied = applied, IsCatchingUp = true } : State with { Applied = start, Stream = 0 }
+        );
+        Journal.Reset(start);
+    }
+
+    /// <param name="start">The position at which the catch-up began.</param>
+    public void EndCatchUp(long stream, long start, string standbyId)
+    {
+        Journal.Flush();
+        var applied = State.IsCatchingUp ? State.Applied with { Position = start } : State.Applied;
+        Store(new StandbyState(applied, stream, CompleteFrom: Journal.Received, IsCatchingUp: false, standbyId));
+    }
+
+    public void DiscardCatchUp()
+    {
+        if (State.IsCatchingUp)
+        {
+            Journal.Reset(State.Applied);
+            Store(State with { IsCatchingUp = false });
+        }
+    }
+
+    /// <summary>Falls back to the tree as it is. The sender then compares all files.</summary>
+    public void DiscardJournal(string reason)
+    {
+        MirrorLog.Write($"{Path} discards its journal and its history: {reason}.");
+        var isComplete = State.Applied.Position >= State.CompleteFrom;
+        Store(
+            State with
+            {
+                Stream = 0,
+                IsCatchingUp = true,
+                CompleteFrom = isComplete ? State.CompleteFrom : StandbyState.Never,
+            }
+        );
+        _applier.CleanUp();
+        History.Clear();
+        DiscardCatchUp();
+    }
+
+    /// <summary>Makes the next connection compare all files.</summary>
+    public void RequireComparison() => Store(State with { StandbyId = "" });
+
+    /// <summary>Lets other programs change the tree.</summary>
+    public void ReleaseTree()
+    {
+        RequireComparison();
+        var metadata = Metadata.From(Tree);
+        Tree.Names().FindAll(TreePath.IsUnnamed).ForEach(name => Tree.Remove(name));
+        metadata.ApplyTo(Tree);
+        Journal.DeleteSpares();
+    }
+
+    public void Dispose()
+    {
+        Journal.Dispose();
+        History.Dispose();
+        Tree.Dispose();
+        _work.Dispose();
+    }
+
+    private void Store(StandbyState state)
+    {
+        CheckedFile.Write(_work, StateName, state.Encode());
+        State = state;
+    }
+}

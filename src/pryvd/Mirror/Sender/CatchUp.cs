@@ -1,0 +1,188 @@
+using System.Collections.Concurrent;
+using System.Runtime.InteropServices;
+using Pryvd.Mirror.Files;
+using Pryvd.Mirror.Wire;
+
+namespace Pryvd.Mirror.Sender;
+
+/// <summary>
+/// Makes the standby equal to the folder while the service writes. Once the names are equal, the service's changes are streamed
+/// as usual, and the differing blocks go between them. One pass is therefore enough under any load.
+/// </summary>
+/// <param name="replies">The bodies of the receiver's replies, in order.</param>
+internal sealed class CatchUp(
+    NodeTable nodes,
+    Outbox outbox,
+    Link link,
+    BlockingCollection<byte[]> replies,
+    CancellationToken cancel
+)
+{
+    /// <summary>How many ranges the receiver hashes in advance.</summary>
+    private const int MaxRequests = 16;
+
+    /// <summary>Leaves most of the queue to the service.</summary>
+    private const long MaxUnreceivedBytes = FlowControl.MaxUnreceivedBytes / 4;
+
+    private const int PollIntervalMs = 2;
+
+    private readonly BlockHashes _blocks = new();
+    private readonly NameOperations _names = new(nodes, outbox);
+
+    /// <param name="position">The standby's position in this stream, or null if it has other data.</param>
+    public void Run(long? position)
+    {
+        link.Send(Link.Begin(MessageKind.ListFiles));
+        nodes.WithAllNames(() => SendDifferences(new NameDiff(ReceiveList()), position), cancel);
+        WaitUntilReceived(outbox.End);
+        link.Send(Link.Begin(MessageKind.EndCatchUp));
+    }
+
+    private static IEnumerable<long> RangesOf(FileToCompare file)
+    {
+        for (long offset = 0; offset < file.StandbyBytes; offset += BlockHashes.RangeBytes)
+        {
+            yield return offset;
+        }
+    }
+
+    private List<ListedFile> ReceiveList()
+    {
+        var files = new List<ListedFile>();
+        while (replies.Take(cancel) is { Length: > 0 } reply)
+        {
+            files.AddRange(new ByteReader(reply).ReadList(ListedFile.Decode));
+        }
+
+        return files;
+    }
+
+    private void SendDifferences(NameDiff diff, long? position)
+    {
+        long start;
+        lock (nodes.Gate)
+        {
+            diff.Compare(nodes.Root, position is { } known ? outbox.ChangedSince(known) : null);
+            start = outbox.Restart(diff.AddChanges);
+        }
+
+        link.Send(
+            Link.Begin(MessageKind.BeginCatchUp)
+                .Write(outbox.Stream)
+                .Write(start)
+                .Write(diff.Files.Exists(file => file.StandbyBytes > 0))
+        );
+        outbox.StartSending(start);
+        using var hashes = RequestHashes(diff.Files).GetEnumerator();
+        foreach (var file in diff.Files)
+        {
+            SendFile(file, hashes);
+        }
+    }
+
+    /// <summary>Yields the standby's hashes for each range of each file.</summary>
+    private IEnumerable<byte[]> RequestHashes(List<FileToCompare> files)
+    {
+        var outstanding = 0;
+        foreach (var file in files)
+        {
+            foreach (var offset in RangesOf(file))
+            {
+                link.Send(Link.Begin(MessageKind.HashRange).WriteText(file.Counterpart!.Path).Write(offset));
+                if (++outstanding == MaxRequests)
+                {
+                    outstanding--;
+                    yield return replies.Take(cancel);
+                }
+            }
+        }
+
+        for (; outstanding > 0; outstanding--)
+        {
+            yield return replies.Take(cancel);
+        }
+    }
+
+    private void SendFile(FileToCompare compared, IEnumerator<byte[]> hashes)
+    {
+        using var file = nodes.TryOpen(compared.Node);
+        var size = file is null ? 0 : SendMetadata(compared, file);
+        long next = 0;
+        foreach (var offset in RangesOf(compared))
+        {
+            hashes.MoveNext();
+            next = offset + BlockHashes.RangeBytes;
+            if (offset < size)
+            {
+                SendRange(compared.Node, file!, offset, MemoryMarshal.Cast<byte, UInt128>(hashes.Current));
+            }
+        }
+
+        // Beyond the end of the standby's file, holes are equal already. Data that is appended from now on is streamed.
+        while (next < size && file!.NextData(next) is var offset && offset < size)
+        {
+            SendRange(compared.Node, file, offset, []);
+            next = offset + BlockHashes.RangeBytes;
+        }
+    }
+
+    /// <returns>The size of a regular file, or else 0.</returns>
+    private long SendMetadata(FileToCompare compared, Descriptor file)
+    {
+        WaitUntilReceived(outbox.End - MaxUnreceivedBytes);
+        using var content = compared.Node.Content.EnterScope();
+
+        // The modification time of a folder changes under the table's lock.
+        using var names = nodes.Gate.EnterScope();
+        var (metadata, size) = (Metadata.From(file), compared.Node.Kind.IsRegular ? file.Stat().Size : 0);
+        if (size != compared.StandbyBytes)
+        {
+            _names.AppendIfNamed(compared.Node, new Change(ChangeKind.Resize) { Offset = size, Modified = metadata.Modified });
+        }
+
+        if (metadata.Hash() != compared.Counterpart?.MetadataHash)
+        {
+            _names.AppendIfNamed(compared.Node, new Change(ChangeKind.SetMetadata) { Data = metadata.Encode() });
+        }
+
+        return size;
+    }
+
+    /// <summary>
+    /// The hashes describe the standby before the catch-up. A block with the same hash needs nothing: each of its bytes was
+    /// either written on both sides since then, or is still the same on both.
+    /// </summary>
+    private void SendRange(Node node, Descriptor file, long offset, ReadOnlySpan<UInt128> standbyHashes)
+    {
+        WaitUntilReceived(outbox.End - MaxUnreceivedBytes);
+        lock (node.Content)
+        {
+            var range = _blocks.Read(file, offset);
+            var modified = file.Stat().Modified;
+            for (var index = 0; index < standbyHashes.Length || index * BlockHashes.BlockBytes < range.Length; index++)
+            {
+                var start = index * BlockHashes.BlockBytes;
+                var block = BlockHashes.BlockAt(range, start);
+                var hash = BlockHashes.Hash(block);
+                if (hash != (index < standbyHashes.Length ? standbyHashes[index] : 0))
+                {
+                    var change =
+                        hash == 0
+                            ? new Change(ChangeKind.Zero) { Length = BlockHashes.BlockBytes }
+                            : new Change(ChangeKind.Write) { Data = block };
+                    _names.AppendIfNamed(node, change with { Offset = offset + start, Modified = modified });
+                }
+            }
+        }
+    }
+
+    private void WaitUntilReceived(long position)
+    {
+        while (outbox.Received < position && !cancel.IsCancellationRequested)
+        {
+            cancel.WaitHandle.WaitOne(PollIntervalMs);
+        }
+
+        cancel.ThrowIfCancellationRequested();
+    }
+}

@@ -1,0 +1,228 @@
+using Pryvd.Mirror.Files;
+using Pryvd.Mirror.Wire;
+
+namespace Pryvd.Mirror.Sender;
+
+/// <summary>The owner and mode that a program has asked for.</summary>
+internal readonly record struct Creator(uint User, uint Group, uint Mode, uint Umask);
+
+/// <summary>Creates, renames and removes files. The disk, the table and the stream change together, under the table's lock.</summary>
+internal sealed class NameOperations(NodeTable nodes, Outbox outbox)
+{
+    private const uint NoReplace = 1;
+    private const uint Exchange = 2;
+
+    /// <param name="name">Null for O_TMPFILE.</param>
+    public Node Create(Node parent, string? name, FileKind kind, Creator creator, out FileStatus status)
+    {
+        lock (nodes.Gate)
+        {
+            RequireUnreserved(parent, name ?? "");
+            using var folder = nodes.Open(parent);
+            var inheritsAcl = parent.HasDefaultAcl ??= folder.GetAttribute(ExtendedAttributes.DefaultAcl) is not null;
+            using var file = CreateAs(inheritsAcl ? creator with { Umask = 0 } : creator, folder, name, kind);
+            status = file.Stat();
+            var node = nodes.AddCreated(status.Id, kind, file);
+            node.IsUnnamed = name is null;
+            nodes.Attach(node.IsUnnamed ? nodes.Root : parent, name ?? $"{TreePath.UnnamedPrefix}{node.Number}", node);
+            var metadata = inheritsAcl ? Metadata.From(file) : Metadata.WithoutAttributes(status);
+            outbox.Append(Change.Create(nodes.PathOf(node)!, kind, metadata), node);
+            Touch(parent, folder);
+            return node;
+        }
+    }
+
+    public FileStatus Link(Node node, Node parent, string name)
+    {
+        using var file = nodes.Open(node);
+        using (EnterWithName(node, file))
+        {
+            RequireUnreserved(parent, name);
+            var path = nodes.PathOf(node) ?? throw new PosixException(Errno.NoEntry, "link");
+            using var folder = nodes.Open(parent);
+            folder.Link(name, file);
+            outbox.Append(new Change(ChangeKind.Link, path) { NewPath = PathOf(parent, name) }, node);
+            nodes.Attach(parent, name, node);
+            node.Lookups++;
+            RemoveUnnamed(node);
+            Touch(parent, folder);
+            return file.Stat();
+        }
+    }
+
+    public void Remove(Node parent, string name, bool isFolder)
+    {
+        lock (nodes.Gate)
+        {
+            var node = Find(parent, name) ?? throw new PosixException(Errno.NoEntry, "unlink");
+            using var folder = nodes.Open(parent);
+            using var staysOpen = nodes.Open(node);
+            folder.Remove(name, isFolder);
+            outbox.Append(new Change(ChangeKind.Remove, PathOf(parent, name)), changed: null);
+            nodes.Detach(parent, name);
+            nodes.DropIfUnused(node);
+            Touch(parent, folder);
+        }
+    }
+
+    public void Rename(Node parent, string name, Node newParent, string newName, uint flags)
+    {
+        if (flags is not (0 or NoReplace or Exchange))
+        {
+            throw new PosixException(Errno.Invalid, "rename");
+        }
+
+        lock (nodes.Gate)
+        {
+            RequireUnreserved(newParent, newName);
+            var node = Find(parent, name) ?? throw new PosixException(Errno.NoEntry, "rename");
+            var other = Find(newParent, newName);
+            using var folder = nodes.Open(parent);
+            using var newFolder = nodes.Open(newParent);
+            using var staysOpen = other is null ? null : nodes.Open(other);
+            folder.Rename(name, newFolder, newName, flags);
+            if (other == node)
+            {
+                return;
+            }
+
+            var kind = flags == Exchange ? ChangeKind.Exchange : ChangeKind.Rename;
+            outbox.Append(new Change(kind, PathOf(parent, name)) { NewPath = PathOf(newParent, newName) }, node);
+            nodes.Detach(parent, name);
+            if (other is not null)
+            {
+                nodes.Detach(newParent, newName);
+                if (flags == Exchange)
+                {
+                    nodes.Attach(parent, name, other);
+                    outbox.MarkChanged(other);
+                }
+
+                nodes.DropIfUnused(other);
+            }
+
+            nodes.Attach(newParent, newName, node);
+            Touch(parent, folder);
+            Touch(newParent, newFolder);
+        }
+    }
+
+    /// <summary>Queues a record that describes a file without changing it, under the file's current path.</summary>
+    public void AppendIfNamed(Node node, Change change)
+    {
+        lock (nodes.Gate)
+        {
+            if (nodes.PathOf(node) is { } path)
+            {
+                outbox.Append(change with { Path = path }, changed: null);
+            }
+        }
+    }
+
+    /// <summary>Releases references of the kernel.</summary>
+    public void Forget(Node node, ulong count)
+    {
+        Descriptor? file;
+        lock (nodes.Gate)
+        {
+            node.Lookups -= Math.Min(count, node.Lookups);
+            if (node.Lookups > 0)
+            {
+                return;
+            }
+
+            file = node.File?.Share();
+            RemoveUnnamed(node);
+            nodes.DropIfUnused(node);
+        }
+
+        // Closing a deleted file frees its blocks, which takes too long to hold the lock.
+        file?.Dispose();
+    }
+
+    /// <summary>
+    /// Takes the table's lock at a moment when the file has a known name, or has none at all. A program can delete the name that
+    /// it opened while a hard link remains, and only a search finds that link.
+    /// </summary>
+    public Lock.Scope EnterWithName(Node node, Descriptor file)
+    {
+        var scope = nodes.Gate.EnterScope();
+        if (node.Names.Count > 0 || node.HasAllNames || node.Kind.IsFolder)
+        {
+            return scope;
+        }
+
+        scope.Dispose();
+        if (file.Stat().Links > 0)
+        {
+            nodes.WithAllNames(() => node.HasAllNames = true, CancellationToken.None);
+        }
+
+        return nodes.Gate.EnterScope();
+    }
+
+    /// <summary>The file has its owner from the start, so that a crash never leaves it owned by root.</summary>
+    private static Descriptor CreateAs(Creator creator, Descriptor folder, string? name, FileKind kind)
+    {
+        var permissions = creator.Mode & ~creator.Umask & FileStatus.PermissionMask;
+        _ = (Posix.setfsgid(creator.Group), Posix.setfsuid(creator.User));
+        try
+        {
+            if (name is null)
+            {
+                return folder.Open(".", Posix.ReadWrite | Posix.Unnamed, permissions);
+            }
+
+            if (kind.IsRegular)
+            {
+                return folder.Open(name, Posix.ReadWrite | Posix.Create | Posix.Exclusive, permissions);
+            }
+
+            folder.Make(name, kind, permissions);
+            try
+            {
+                return folder.Open(name, kind.Type);
+            }
+            catch (PosixException)
+            {
+                folder.Remove(name, kind.IsFolder);
+                throw;
+            }
+        }
+        finally
+        {
+            _ = (Posix.setfsuid(0), Posix.setfsgid(0));
+        }
+    }
+
+    private void RequireUnreserved(Node parent, string name)
+    {
+        if (parent == nodes.Root && TreePath.IsUnnamed(name))
+        {
+            throw new PosixException(Errno.Invalid, "create");
+        }
+    }
+
+    private void RemoveUnnamed(Node node)
+    {
+        if (node.IsUnnamed)
+        {
+            node.IsUnnamed = false;
+            outbox.Append(new Change(ChangeKind.Remove, node.Names[0].Name), changed: null);
+            nodes.Detach(nodes.Root, node.Names[0].Name);
+        }
+    }
+
+    private Node? Find(Node parent, string name) =>
+        parent.Entries!.GetValueOrDefault(name) ?? nodes.Lookup(parent, name, references: 0, out _);
+
+    private string PathOf(Node parent, string name) => TreePath.Join(nodes.PathOf(parent)!, name);
+
+    private void Touch(Node parent, Descriptor folder)
+    {
+        if (nodes.PathOf(parent) is { } path)
+        {
+            outbox.Append(new Change(ChangeKind.Touch, path) { Modified = folder.Stat().Modified }, changed: null);
+        }
+    }
+}

@@ -1,0 +1,49 @@
+using Pryvd.Mirror.Files;
+
+namespace Pryvd.Mirror.Sender;
+
+/// <summary>A file that the kernel or a catch-up refers to. <see cref="NodeTable.Gate"/> guards its properties.</summary>
+internal sealed class Node(ulong number, FileId id, FileKind kind)
+{
+    private Lock? _content;
+
+    /// <summary>The node id of the FUSE protocol. It is never reused.</summary>
+    public ulong Number => number;
+
+    public FileId Id => id;
+
+    public FileKind Kind => kind;
+
+    /// <summary>Held from a change of the file until that change is queued. Taken before the lock of the table.</summary>
+    public Lock Content => LazyInitializer.EnsureInitialized(ref _content, () => new Lock());
+
+    /// <summary>The known names. A file with hard links may have others that nothing has looked up.</summary>
+    public List<(Node Parent, string Name)> Names { get; } = new(1);
+
+    /// <summary>The known entries of a folder. Null for other files.</summary>
+    public Dictionary<string, Node>? Entries { get; } = kind.IsFolder ? new(StringComparer.Ordinal) : null;
+
+    /// <summary>How many references the kernel has.</summary>
+    public ulong Lookups { get; set; }
+
+    public Descriptor? File { get; set; }
+
+    /// <summary>The same file, opened with O_DIRECT.</summary>
+    public Descriptor? DirectFile { get; set; }
+
+    public bool HasAllEntries { get; set; }
+
+    public bool HasAllNames { get; set; }
+
+    /// <summary>Whether the file was opened with O_TMPFILE and has not been linked, so that its name exists only on the standby.</summary>
+    public bool IsUnnamed { get; set; }
+
+    /// <summary>Null until it is needed.</summary>
+    public bool? HasDefaultAcl { get; set; }
+
+    /// <summary>Null until it is needed.</summary>
+    public bool? HasCapabilities { get; set; }
+
+    /// <summary>The position in the stream after the file's last change.</summary>
+    public long ChangedAt { get; set; }
+}

@@ -1,0 +1,291 @@
+using Pryvd.Mirror.Control;
+using Pryvd.Mirror.Files;
+using Pryvd.Mirror.Wire;
+
+namespace Pryvd.Mirror.Sender;
+
+/// <summary>A call whose reply is held back. No thread waits with it.</summary>
+/// <param name="Thread">The id of the calling thread, or 0 for the kernel.</param>
+internal sealed record WaitingCall(WaitFor Condition, long Position, uint Thread, Action<Errno> Reply);
+
+/// <summary>The state that the file system and the link share: the queued changes, and the calls that wait for them.</summary>
+internal sealed class Outbox(long stream)
+{
+    /// <summary>A standby that misses more than this needs a catch-up.</summary>
+    private const long MaxQueuedBytes = 64 << 20;
+
+    private const long SendAtBytes = 128 << 10;
+
+    private readonly Lock _gate = new();
+    private readonly ChangeQueue _queue = new();
+    private readonly ChangedFiles _changed = new();
+    private readonly FlowControl _flow = new(stream);
+    private readonly List<WaitingCall> _waiting = [];
+    private bool _isQueuing;
+
+    /// <summary>The end of a catch-up's first changes. Their size follows the number of files, and does not count as overflow.</summary>
+    private long _catchUpEnd;
+
+    /// <summary>The position up to which changes were sent. Null if no connection takes changes.</summary>
+    private long? _sent;
+
+    private long _flushSent;
+    private long _urgentUpTo;
+
+    public long Stream => stream;
+
+    /// <summary>Set when the link may have something to send.</summary>
+    public AutoResetEvent HasWork { get; } = new(false);
+
+    /// <summary>Set when the cluster's record needs a change.</summary>
+    public AutoResetEvent HasRequest { get; } = new(false);
+
+    public long End => Locked(() => _queue.End);
+
+    /// <summary>The position that the connected standby has received.</summary>
+    public long Received => Locked(() => _flow.Standby?.Received ?? 0);
+
+    public ReceiverPhase? Phase => Locked(() => _flow.Standby?.Phase);
+
+    private static long NowMs => Environment.TickCount64;
+
+    /// <summary>The caller holds the lock of the node table.</summary>
+    /// <param name="changed">The file that a later catch-up must compare.</param>
+    public void Append(in Change change, Node? changed)
+    {
+        bool wakes;
+        lock (_gate)
+        {
+            var unsent = _queue.End - _sent;
+            _isQueuing &= _queue.End - Math.Max(_queue.Start, _catchUpEnd) < MaxQueuedBytes;
+            if (_isQueuing)
+            {
+                _queue.Append(change);
+            }
+            else
+            {
+                _queue.Skip();
+            }
+
+            _flow.OnAppended(_queue.End, NowMs);
+            if (changed is not null)
+            {
+                MarkChanged(changed);
+            }
+
+            wakes = unsent == 0 || (unsent < SendAtBytes && _queue.End - _sent >= SendAtBytes);
+        }
+
+        if (wakes)
+        {
+            HasWork.Set();
+        }
+    }
+
+    public void MarkChanged(Node node)
+    {
+        lock (_gate)
+        {
+            node.ChangedAt = _queue.End;
+            _changed.Add(node.Id, _queue.End);
+        }
+    }
+
+    /// <summary>Asks the standby to flush all changes so far, and returns their position.</summary>
+    public long RequestFlush()
+    {
+        long position;
+        lock (_gate)
+        {
+            position = _queue.End;
+            _flow.RequestFlush(position, NowMs);
+        }
+
+        HasWork.Set();
+        return position;
+    }
+
+    /// <summary>Whether a call may return at once. Otherwise it must be passed to <see cref="Wait"/>.</summary>
+    public bool TryConfirm(WaitFor condition, long position)
+    {
+        lock (_gate)
+        {
+            return _flow.TryConfirm(condition, position, NowMs);
+        }
+    }
+
+    public void Wait(WaitingCall call)
+    {
+        var isUnsent = false;
+        Update(() =>
+        {
+            _waiting.Add(call);
+            _urgentUpTo = Math.Max(_urgentUpTo, call.Position);
+            isUnsent = _sent < call.Position;
+        });
+        if (isUnsent)
+        {
+            HasWork.Set();
+        }
+    }
+
+    /// <summary>Acts on timeouts. A killed program cannot exit before its calls are answered, so those calls fail.</summary>
+    /// <returns>Whether anything is under way.</returns>
+    public bool Tick(Func<uint, bool> isKilled)
+    {
+        Update(() => { });
+        foreach (var call in Locked(_waiting.ToList).Where(call => isKilled(call.Thread)))
+        {
+            if (Locked(() => _waiting.Remove(call)))
+            {
+                call.Reply(Errno.InputOutput);
+            }
+        }
+
+        return Locked(() => _waiting.Count > 0 || _flow.Standby?.Received < _queue.End);
+    }
+
+    public void SetRecord(SyncRecord record) => Update(() => _flow.Record = record);
+
+    public void SetDistant(bool isDistant) => Update(() => _flow.IsDistant = isDistant);
+
+    public SyncRecord? NextRequest() => Locked(() => _flow.NextRequest(NowMs));
+
+    /// <summary>Whether all changes after a position are still queued.</summary>
+    public bool CanResume(long position) => Locked(() => _isQueuing && position >= _queue.Start && position <= _queue.End);
+
+    public HashSet<FileId>? ChangedSince(long position) => Locked(() => _changed.Since(position));
+
+    /// <summary>Replaces the queue with the first changes of a catch-up. The caller holds the lock of the node table.</summary>
+    /// <returns>The position of the first change.</returns>
+    public long Restart(Action<ChangeQueue> addChanges)
+    {
+        lock (_gate)
+        {
+            _queue.Skip();
+            addChanges(_queue);
+            (_isQueuing, _catchUpEnd) = (true, _queue.End);
+            return _queue.Start;
+        }
+    }
+
+    public void StartSending(long position)
+    {
+        lock (_gate)
+        {
+            (_sent, _flushSent) = (position, position);
+        }
+
+        HasWork.Set();
+    }
+
+    public void Disconnect() =>
+        Update(() =>
+        {
+            _sent = null;
+            _flow.OnDisconnected();
+        });
+
+    /// <summary>Builds the next message with changes.</summary>
+    /// <param name="mayDefer">Whether a few changes for which nothing waits are left for a later call.</param>
+    public Outgoing TakeChanges(ByteWriter message, bool mayDefer)
+    {
+        lock (_gate)
+        {
+            if (_sent is not { } sent)
+            {
+                return Outgoing.Nothing;
+            }
+
+            if (!_isQueuing)
+            {
+                throw new IOException($"the standby has fallen more than {MaxQueuedBytes >> 20} MiB behind");
+            }
+
+            // Only one flush is under way at a time, so that the next one covers all calls that have arrived meanwhile.
+            var needsFlush = _flow.FlushPosition > _flushSent && _flow.Standby?.Durable >= _flushSent;
+            var changes = _queue.ReadFrom(sent);
+            if (changes.IsEmpty && !needsFlush)
+            {
+                return Outgoing.Nothing;
+            }
+
+            if (mayDefer && !needsFlush && _urgentUpTo <= sent && _queue.End - sent < SendAtBytes)
+            {
+                return Outgoing.Deferred;
+            }
+
+            var end = sent + changes.Length;
+            var flushes = needsFlush && end >= _flow.FlushPosition;
+            Link.Begin(MessageKind.Changes, message).Write(sent).Write(flushes).WriteBytes(changes);
+            (_sent, _flushSent) = (end, flushes ? end : _flushSent);
+            return Outgoing.Message;
+        }
+    }
+
+    public void Acknowledge(Acknowledgement acknowledgement) =>
+        Update(() =>
+        {
+            if (acknowledgement.Durable > acknowledgement.Received || acknowledgement.Received > (_sent ?? _queue.End))
+            {
+                throw new InvalidDataException("the standby has acknowledged changes that were not sent");
+            }
+
+            _flow.OnAcknowledged(acknowledgement, NowMs);
+            _queue.DropBefore(acknowledgement.Durable);
+            if (acknowledgement.Phase != ReceiverPhase.CatchingUp)
+            {
+                _changed.Prune(acknowledgement.Durable);
+            }
+        });
+
+    /// <summary>Changes the state, and then answers the calls and wakes the threads that have waited for that change.</summary>
+    private void Update(Action change)
+    {
+        List<WaitingCall>? confirmed = null;
+        bool hasRequest,
+            needsFlush;
+        lock (_gate)
+        {
+            change();
+            var nowMs = NowMs;
+            for (var index = _waiting.Count - 1; index >= 0; index--)
+            {
+                if (_flow.TryConfirm(_waiting[index].Condition, _waiting[index].Position, nowMs))
+                {
+                    (confirmed ??= []).Add(_waiting[index]);
+                    _waiting.RemoveAt(index);
+                }
+            }
+
+            hasRequest = _flow.NextRequest(nowMs) is not null;
+            needsFlush = _flow.FlushPosition > _flushSent && _flow.Standby?.Durable >= _flushSent;
+        }
+
+        if (needsFlush)
+        {
+            HasWork.Set();
+        }
+
+        confirmed?.ForEach(call => call.Reply(Errno.None));
+        if (hasRequest)
+        {
+            HasRequest.Set();
+        }
+    }
+
+    private T Locked<T>(Func<T> read)
+    {
+        lock (_gate)
+        {
+            return read();
+        }
+    }
+}
+
+internal enum Outgoing
+{
+    Nothing,
+    Deferred,
+    Message,
+}

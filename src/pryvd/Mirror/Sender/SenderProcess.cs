@@ -1,0 +1,99 @@
+using System.Security.Cryptography;
+using Pryvd.Mirror.Control;
+using Pryvd.Mirror.Files;
+using Pryvd.Mirror.Fuse;
+
+namespace Pryvd.Mirror.Sender;
+
+/// <summary>Mounts a file system over one data folder, and streams its changes until it is unmounted.</summary>
+internal sealed class SenderProcess
+{
+    private const int BusyIntervalMs = 100;
+    private const int IdleIntervalMs = 1_000;
+
+    private readonly Lock _configuring = new();
+    private readonly FuseMount _mount;
+    private readonly Outbox _outbox = new(
+        (BitConverter.ToInt64(RandomNumberGenerator.GetBytes(sizeof(long))) & long.MaxValue) | 1
+    );
+    private readonly StandbyConnector _connector;
+    private readonly FuseServer _server;
+
+    private SenderProcess(string folder)
+    {
+        FuseMount.RemoveDead(folder);
+        var root = Descriptor.OpenPath(folder, Posix.Folder);
+        var nodes = new NodeTable(root);
+        _mount = new FuseMount(folder, root.StatDisk());
+        _server = new FuseServer(_mount, nodes, _outbox);
+        _connector = new StandbyConnector(nodes, _outbox);
+    }
+
+    public static void Run(string folder, string socketPath)
+    {
+        var control = new ControlServer(socketPath);
+        PrepareThreads();
+        var sender = new SenderProcess(folder);
+        sender._server.Start();
+        sender._mount.StartWriteback();
+        Threads.Start("connect", sender._connector.Run);
+        control.Start(sender.Serve);
+        while (!sender._server.Unmounted.Wait(sender._outbox.Tick(CallerState.IsKilled) ? BusyIntervalMs : IdleIntervalMs)) { }
+    }
+
+    /// <summary>Threads that start later inherit these settings.</summary>
+    private static void PrepareThreads()
+    {
+        const int setSecureBits = 28;
+        const int noSetuidFixup = 4;
+        const int setIoFlusher = 57;
+
+        // The kernel has checked the caller's permissions, so a thread keeps root's capabilities while it acts as that user.
+        Posix.Check(Posix.prctl(setSecureBits, noSetuidFixup, 0, 0, 0), "prctl");
+        _ = Posix.umask(0);
+
+        // Under memory pressure, this process must not wait for the writeback of its own mount.
+        if (Posix.prctl(setIoFlusher, 1, 0, 0, 0) != 0)
+        {
+            MirrorLog.Write($"PR_SET_IO_FLUSHER is not available ({Posix.LastError}), so writes may stall when memory is short.");
+        }
+    }
+
+    private void Serve(ControlConnection connection)
+    {
+        while (connection.Read(ControlJson.Default.SenderRequest) is { } request)
+        {
+            if (request.Unmount)
+            {
+                _mount.Unmount();
+                Environment.Exit(0);
+            }
+
+            Configure(request);
+            _outbox.HasRequest.Reset();
+            if (request.WaitMs > 0 && _outbox.NextRequest() is null)
+            {
+                _outbox.HasRequest.WaitOne(request.WaitMs);
+            }
+
+            var status = new SenderStatus(_outbox.Stream, _outbox.NextRequest(), _outbox.Phase, _connector.Error);
+            connection.Write(status, ControlJson.Default.SenderStatus);
+        }
+    }
+
+    /// <summary>A previous standby is disconnected first, so that it never counts as in sync under the record of the next.</summary>
+    private void Configure(SenderRequest request)
+    {
+        lock (_configuring)
+        {
+            if (request.Record is { } record)
+            {
+                var target = request.Target ?? _connector.Target;
+                var next = target?.StandbyId == request.StandbyId ? target : null;
+                _connector.SetTarget(next == _connector.Target ? next : null);
+                _outbox.SetRecord(record);
+                _connector.SetTarget(next);
+            }
+        }
+    }
+}

@@ -1,0 +1,144 @@
+using System.Collections.Concurrent;
+using Pryvd.Mirror.Wire;
+
+namespace Pryvd.Mirror.Sender;
+
+/// <summary>One connection to the receiver, with a thread for each direction and one for a catch-up.</summary>
+internal sealed class SenderSession(NodeTable nodes, Outbox outbox, Link link, TimeSpan maxRoundTrip) : IDisposable
+{
+    /// <summary>How long changes for which nothing waits are collected before they are sent.</summary>
+    private const int SendDelayMs = 2;
+
+    private readonly CancellationTokenSource _ended = new();
+    private readonly BlockingCollection<byte[]> _replies = [];
+    private readonly List<Thread> _threads = [];
+    private readonly Lock _acknowledging = new();
+    private long _pingTime;
+    private string? _failure;
+
+    /// <returns>The reason why the connection ended.</returns>
+    public string Run()
+    {
+        Guard(Receive);
+        _threads.ForEach(thread => thread.Join());
+        outbox.Disconnect();
+        return _failure!;
+    }
+
+    /// <summary>After this call, no acknowledgement of this connection has an effect.</summary>
+    public void End(string reason)
+    {
+        lock (_acknowledging)
+        {
+            _failure ??= reason;
+            _ended.Cancel();
+            outbox.Disconnect();
+        }
+
+        link.Abort();
+        outbox.HasWork.Set();
+    }
+
+    public void Dispose()
+    {
+        _ended.Dispose();
+        _replies.Dispose();
+    }
+
+    private void Receive()
+    {
+        while (true)
+        {
+            switch (link.Receive(out var body))
+            {
+                case MessageKind.Welcome when _threads.Count == 0:
+                    Start(stream: body.Read<long>(), position: body.Read<long>());
+                    break;
+                case MessageKind.Acknowledgement:
+                    lock (_acknowledging)
+                    {
+                        _ended.Token.ThrowIfCancellationRequested();
+                        outbox.Acknowledge(Acknowledgement.Decode(ref body));
+                    }
+
+                    break;
+                case MessageKind.Ping:
+                    Volatile.Write(ref _pingTime, body.Read<long>());
+                    outbox.SetDistant(link.MinRoundTrip > maxRoundTrip);
+                    outbox.HasWork.Set();
+                    break;
+                case MessageKind.Scrub:
+                    var (id, scrub) = (
+                        body.Read<long>(),
+                        new Scrub(nodes, outbox, Math.Max(1 << 20, body.Read<long>()), _ended.Token)
+                    );
+                    _threads.RemoveAll(thread => !thread.IsAlive);
+                    _threads.Add(Threads.Start("scrub", () => Guard(() => scrub.Run(id))));
+                    break;
+                case MessageKind.Files or MessageKind.Hashes:
+                    _replies.Add(body.Rest.ToArray());
+                    break;
+            }
+        }
+    }
+
+    private void Start(long stream, long position)
+    {
+        outbox.SetDistant(link.MinRoundTrip > maxRoundTrip);
+        if (stream == outbox.Stream && outbox.CanResume(position))
+        {
+            link.Send(Link.Begin(MessageKind.Resume));
+            outbox.StartSending(position);
+        }
+        else
+        {
+            _threads.Add(Threads.Start("catch-up", () => Guard(() => RunCatchUp(stream == outbox.Stream ? position : null))));
+        }
+
+        _threads.Add(Threads.Start("send", () => Guard(Send)));
+    }
+
+    private void RunCatchUp(long? position)
+    {
+        MirrorLog.Write($"The standby needs a catch-up. Comparing {(position is null ? "all" : "the changed")} files.");
+        new CatchUp(nodes, outbox, link, _replies, _ended.Token).Run(position);
+        MirrorLog.Write("The catch-up is complete.");
+
+        // The list of all files is garbage now, and an idle process would keep its memory.
+        GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
+    }
+
+    private void Send()
+    {
+        var message = new ByteWriter();
+        for (var last = Outgoing.Nothing; !_ended.IsCancellationRequested; )
+        {
+            if (Interlocked.Exchange(ref _pingTime, 0) is not 0 and var time)
+            {
+                link.Send(Link.Begin(MessageKind.Pong, message).Write(time).Write(outbox.End));
+            }
+
+            last = outbox.TakeChanges(message, mayDefer: last != Outgoing.Deferred);
+            if (last == Outgoing.Message)
+            {
+                link.Send(message);
+            }
+            else
+            {
+                outbox.HasWork.WaitOne(last == Outgoing.Deferred ? SendDelayMs : Timeout.Infinite);
+            }
+        }
+    }
+
+    private void Guard(Action work)
+    {
+        try
+        {
+            work();
+        }
+        catch (Exception failure) when (Link.IsFailure(failure))
+        {
+            End(failure is EndOfStreamException ? "the standby closed the connection" : failure.GetBaseException().Message);
+        }
+    }
+}

@@ -1,0 +1,46 @@
+using Pryvd.Mirror.Control;
+
+namespace Pryvd.Mirror.Sender;
+
+/// <summary>
+/// Decides whether the sender may confirm a flush without its standby. It may only while the cluster says that the standby is
+/// behind, and no request to the contrary can still be accepted. This class has no clock and no I/O.
+/// </summary>
+internal sealed class SyncAgreement(long stream)
+{
+    /// <summary>The highest epoch at which this sender has asked to be in sync. Such a request may arrive at any later time.</summary>
+    private long _claimedEpoch = -1;
+
+    /// <summary>The cluster's record as last seen, which may be outdated.</summary>
+    public SyncRecord? Record { get; set; }
+
+    /// <summary>
+    /// Whether no other standby than that of the record can be in sync. An outdated record may name a previous standby, whose
+    /// acknowledgements must confirm nothing.
+    /// </summary>
+    public bool IsStandbyCertain => Record is { } record && record.Stream == stream && record.Epoch >= _claimedEpoch;
+
+    /// <summary>A record of an earlier sender does not count, because that sender's last request is unknown.</summary>
+    public bool MayContinueAlone => Record is { InSync: false } record && record.Stream == stream && record.Epoch > _claimedEpoch;
+
+    /// <summary>Returns the record to ask for, with the epoch that it replaces. Returns null if the present one is right.</summary>
+    /// <param name="hasAllFlushes">Whether the standby is connected, and has flushed everything that was confirmed without it.</param>
+    /// <param name="mustLeave">Whether the standby must not stay in sync, for example because a write has waited too long.</param>
+    public SyncRecord? NextRequest(bool hasAllFlushes, bool mustLeave)
+    {
+        if (Record is not { } record)
+        {
+            return null;
+        }
+
+        if (hasAllFlushes && !mustLeave && IsStandbyCertain)
+        {
+            _claimedEpoch = record.Epoch;
+            return record.InSync ? null : new SyncRecord(record.Epoch, stream, InSync: true);
+        }
+
+        // An absent standby stays in sync for as long as nothing is written.
+        var needsRelease = record.InSync ? mustLeave : !MayContinueAlone;
+        return needsRelease ? new SyncRecord(record.Epoch, stream, InSync: false) : null;
+    }
+}

@@ -1,0 +1,73 @@
+using Pryvd.Mirror.Files;
+
+namespace Pryvd.Mirror.Wire;
+
+/// <summary>The numbers are stored in journals.</summary>
+internal enum ChangeKind : byte
+{
+    /// <summary>The data is a <see cref="FileKind"/> and the file's <see cref="Metadata"/>.</summary>
+    Create = 1,
+    Link = 2,
+    Remove = 3,
+    Rename = 4,
+    Exchange = 5,
+    Write = 6,
+
+    /// <summary>The offset is the new size.</summary>
+    Resize = 7,
+
+    /// <summary>Replaces a range with a hole, and keeps the size.</summary>
+    Zero = 8,
+    SetMetadata = 9,
+
+    /// <summary>Sets only the modification time.</summary>
+    Touch = 10,
+
+    /// <summary>The data is the sender's hash from <see cref="ScrubHashes"/>, or empty if it could not read the range.</summary>
+    Check = 11,
+
+    /// <summary>The offset is the scrub's id.</summary>
+    EndScrub = 12,
+}
+
+/// <summary>One record of the stream. Its paths are those that are valid after all earlier records.</summary>
+internal readonly ref struct Change(ChangeKind kind, string path = "")
+{
+    public ChangeKind Kind { get; } = kind;
+
+    public string Path { get; init; } = path;
+
+    /// <summary>The second path of a link, a rename or an exchange.</summary>
+    public string NewPath { get; init; } = "";
+
+    public long Offset { get; init; }
+
+    public long Length { get; init; }
+
+    public Timestamp Modified { get; init; }
+
+    /// <summary>Comes last in the encoding.</summary>
+    public ReadOnlySpan<byte> Data { get; init; }
+
+    public static Change Create(string path, FileKind kind, Metadata metadata) =>
+        new(ChangeKind.Create, path) { Data = metadata.Encode(new ByteWriter().WriteKind(kind)).Written };
+
+    public static Change Decode(scoped ref ByteReader reader)
+    {
+        var change = new Change(reader.Read<ChangeKind>(), reader.ReadText())
+        {
+            NewPath = reader.ReadText(),
+            Offset = reader.Read<long>(),
+            Length = reader.Read<long>(),
+            Modified = reader.ReadTime(),
+            Data = reader.ReadBytes(),
+        };
+        return
+            change.Offset < 0 || change.Length < 0 || Math.Max(change.Length, change.Data.Length) > long.MaxValue - change.Offset
+            ? throw new InvalidDataException("a change has an invalid range")
+            : change;
+    }
+
+    public void Encode(ByteWriter writer) =>
+        writer.Write(Kind).WriteText(Path).WriteText(NewPath).Write(Offset).Write(Length).WriteTime(Modified).WriteBytes(Data);
+}

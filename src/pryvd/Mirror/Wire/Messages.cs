@@ -1,0 +1,75 @@
+using Pryvd.Mirror.Files;
+
+namespace Pryvd.Mirror.Wire;
+
+/// <summary>The messages on a link. A later release may append fields, and both ends skip kinds that they do not know.</summary>
+internal enum MessageKind : byte
+{
+    /// <summary>From the receiver: the id of the stream that it has, and its position in that stream.</summary>
+    Welcome = 1,
+
+    /// <summary>From the receiver: an <see cref="Wire.Acknowledgement"/>.</summary>
+    Acknowledgement = 2,
+
+    /// <summary>From the receiver: its time.</summary>
+    Ping = 3,
+
+    /// <summary>From the receiver: <see cref="ListedFile"/>s. An empty message ends the list.</summary>
+    Files = 4,
+
+    /// <summary>From the receiver: the <see cref="BlockHashes"/> of one range.</summary>
+    Hashes = 5,
+
+    /// <summary>From the receiver: the id of a scrub that the sender should run, and its bytes per second.</summary>
+    Scrub = 6,
+
+    /// <summary>From the sender: the stream continues at the position of the welcome.</summary>
+    Resume = 16,
+
+    /// <summary>From the sender: asks for all files, to prepare a catch-up.</summary>
+    ListFiles = 17,
+
+    /// <summary>From the sender: the stream's id, its next position, and whether hashes will be requested.</summary>
+    BeginCatchUp = 18,
+
+    /// <summary>From the sender: a path from the list of files, and an offset.</summary>
+    HashRange = 19,
+
+    /// <summary>From the sender: the changes so far make both folders equal.</summary>
+    EndCatchUp = 20,
+
+    /// <summary>From the sender: a position, whether a flush waits, and whole <see cref="Change"/>s.</summary>
+    Changes = 21,
+
+    /// <summary>From the sender: the time of a ping, and a position that covers all changes before that ping.</summary>
+    Pong = 22,
+}
+
+internal enum ReceiverPhase : byte
+{
+    /// <summary>The received changes would be discarded by a failover.</summary>
+    CatchingUp,
+
+    /// <summary>The changes count, but so many are not applied yet that a failover would be slow.</summary>
+    Applying,
+    Ready,
+}
+
+/// <param name="Received">The position up to which the stream is in the journal.</param>
+/// <param name="Durable">The position up to which the journal is flushed.</param>
+internal readonly record struct Acknowledgement(long Received, long Durable, ReceiverPhase Phase)
+{
+    public static Acknowledgement Decode(ref ByteReader reader) =>
+        new(reader.Read<long>(), reader.Read<long>(), reader.Read<ReceiverPhase>());
+
+    public ByteWriter Encode(ByteWriter writer) => writer.Write(Received).Write(Durable).Write(Phase);
+}
+
+/// <summary>One name in the standby's folder at the start of a catch-up.</summary>
+internal sealed record ListedFile(string Path, FileKind Kind, ulong Inode, long Size, UInt128 MetadataHash)
+{
+    public static ListedFile Decode(ref ByteReader reader) =>
+        new(reader.ReadText(), reader.ReadKind(), reader.Read<ulong>(), reader.Read<long>(), reader.Read<UInt128>());
+
+    public void Encode(ByteWriter writer) => writer.WriteText(Path).WriteKind(Kind).Write(Inode).Write(Size).Write(MetadataHash);
+}

@@ -1,0 +1,157 @@
+#!/usr/bin/env python3
+"""Compares a mirrored folder with a plain one on the same disk, with encryption and history. Requires root, MariaDB and sysbench."""
+
+import argparse
+import contextlib
+import os
+import re
+import sqlite3
+import subprocess
+import sys
+import threading
+import time
+from collections.abc import Callable, Iterator
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "mirror"))
+from pair import Pair, enter, run, until
+
+HISTORY_INTERVAL, HISTORY_POINTS = 10, 6
+ROWS_PER_GIGABYTE = 640_000
+UPDATE = """function thread_init() db = sysbench.sql.driver():connect() end
+function event() db:query("update t set n = n + 1 where id = " .. sysbench.rand.uniform(1, %d)) end"""
+
+
+def cpu_seconds(pair: Pair) -> float:
+    threads = [path for end in (pair.sender, pair.receiver) for path in Path(f"/proc/{end.process.pid}/task").iterdir()]
+    return sum(int((thread / "schedstat").read_text().split()[0]) for thread in threads) / 1e9
+
+
+@contextlib.contextmanager
+def history(pair: Pair) -> Iterator[None]:
+    """Adds points as the daemon does. Old ones are merged into one for each minute."""
+
+    def record() -> None:
+        points: list[int] = []
+        while not ended.wait(HISTORY_INTERVAL):
+            with pair.held() as call:
+                points.append(call("AddPoint")["Point"])
+            pair.open(Keep={"UpTo": points[-1], "Points": points[::HISTORY_POINTS] + points[-HISTORY_POINTS:]})
+
+    with pair.held() as first:
+        first("AddPoint")
+    ended, thread = threading.Event(), threading.Thread(target=record)
+    thread.start()
+    try:
+        yield
+    finally:
+        ended.set()
+        thread.join()
+
+
+def measure_idle(pair: Pair) -> None:
+    before = cpu_seconds(pair)
+    time.sleep(10)
+    memory = [re.findall(r"(?:VmRSS|RssAnon):\s+(\d+)", Path(f"/proc/{end.process.pid}/status").read_text()) for end in (pair.sender, pair.receiver)]
+    sizes = " and ".join(f"{int(own) >> 10} MB private of {int(total) >> 10} MB" for total, own in memory)
+    print(f"idle sender and receiver: {(cpu_seconds(pair) - before) * 10:.2f} % of a core, {sizes}")
+
+
+def measure_files(pair: Pair) -> None:
+    def commit(folder: Path) -> None:
+        with contextlib.closing(sqlite3.connect(folder / "small.db", isolation_level=None)) as db:
+            db.executescript("pragma journal_mode=wal; create table t (body);" + "insert into t values (randomblob(200));" * 2000)
+
+    steps: dict[str, Callable[[Path], object]] = {
+        "2,000 SQLite commits": commit,
+        "creating 10,000 files of 4 kB": lambda folder: [(folder / f"f{n}").write_bytes(b"x" * 4096) for n in range(10_000)],
+        "reading them from the cache": lambda folder: [(folder / f"f{n}").read_bytes() for n in range(10_000)],
+        "writing 500 MB": lambda folder: run("dd", "if=/dev/zero", f"of={folder}/large", "bs=1M", "count=500", "conv=fsync"),
+        "reading it from the cache": lambda folder: run("dd", f"if={folder}/large", "of=/dev/null", "bs=1M"),
+    }
+    for name, step in steps.items():
+        seconds = []
+        for folder in (pair.home_disk.path, pair.home):
+            with pair.held():
+                run("sync", "-f", pair.base)
+            if "cache" in name:
+                step(folder)
+            started = time.monotonic()
+            step(folder)
+            seconds.append(time.monotonic() - started)
+        print(f"{name}: plain {seconds[0]:.2f} s, mirrored {seconds[1]:.2f} s, {seconds[0] / seconds[1]:.2f} ×", flush=True)
+
+
+def measure_mariadb(pair: Pair, options: argparse.Namespace) -> None:
+    socket, script, rows = pair.base / "socket", pair.base / "update.lua", int(options.gigabytes * ROWS_PER_GIGABYTE)
+    script.write_text(UPDATE % rows)
+
+    @contextlib.contextmanager
+    def server() -> Iterator[None]:
+        command = ["mariadbd", "--no-defaults", "--user=root", f"--datadir={pair.home}/db", f"--socket={socket}"]
+        with subprocess.Popen(command, stderr=subprocess.DEVNULL) as process:
+            try:
+                until("MariaDB listens", socket.exists)
+                yield
+            finally:
+                process.terminate()
+
+    def load(what: str, seconds: int, rate: int = 0) -> float:
+        client = ["sysbench", script, f"--mysql-socket={socket}", "--mysql-user=root", "--mysql-db=test", "--threads=4"]
+        epoch = pair.record["Epoch"]
+        text = run(*client, f"--time={seconds}", f"--rate={rate}", "--percentile=99", "run")
+        speed, longest, p99 = re.findall(r"transactions:.*?\(([\d.]+).*max: +(\S+).*percentile: +(\S+)", text, re.S)[0]
+        print(f"MariaDB, {what}: {float(speed):.0f}/s, p99 {p99} ms, longest {longest} ms", flush=True)
+        assert pair.record["Epoch"] == epoch, "the standby fell behind, so the figure does not count"
+        return float(speed)
+
+    pair.unmount()
+    run("mariadb-install-db", "--no-defaults", "--user=root", f"--datadir={pair.home}/db")
+    with server():
+        table = "set unique_checks=0, foreign_key_checks=0; create table t (id int primary key, n int, body text)"
+        run("mariadb", "-S", socket, "test", "-e", f"{table}; insert into t select seq, 0, repeat(md5(seq), 44) from seq_1_to_{rows}")
+        run("sync", "-f", pair.base)
+        plain = load("plain", options.seconds)
+
+    pair.sender.start()
+    started = time.monotonic()
+    pair.sync(seconds=3600)
+    print(f"first copy of {options.gigabytes} GB: {time.monotonic() - started:.0f} s", flush=True)
+    with history(pair), server():
+        pair.sync()
+        before, seconds = cpu_seconds(pair), int(options.minutes * 60)
+        load("mirrored, limited", seconds, rate=200)
+        print(f"  sender and receiver: {(cpu_seconds(pair) - before) / seconds:.0%} of a core")
+        print(f"  {load('mirrored', options.seconds) / plain:.2f} ×")
+
+    started = time.monotonic()
+    pair.sender.kill()
+    pair.remove_mount()
+    pair.swap_roles()
+    pair.sync(seconds=3600)
+    print(f"failover, until the old folder is the standby: {time.monotonic() - started:.0f} s", flush=True)
+    with history(pair), server():
+        pair.sync()
+        print(f"  {load('mirrored, after the failover', options.seconds) / plain:.2f} ×")
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--only", choices=["files", "mariadb"])
+    parser.add_argument("--gigabytes", type=float, default=5)
+    parser.add_argument("--minutes", type=float, default=30, help="at 200 transactions/s, before the run at full speed")
+    parser.add_argument("--seconds", type=int, default=60, help="of each run at full speed")
+    options, base = parser.parse_args(), enter(in_memory=False)
+    print(f"load average {os.getloadavg()[0]:.1f}")
+    if options.only != "mariadb":
+        with Pair(base, size=None) as pair:
+            pair.sync()
+            measure_idle(pair)
+            with history(pair):
+                measure_files(pair)
+    if options.only != "files":
+        with Pair(base, size=None) as pair:
+            measure_mariadb(pair, options)
+
+
+main()

@@ -1,0 +1,50 @@
+#!/usr/bin/env python3
+"""Plants one bug at a time in a copy of the mirror, and fails unless a test finds it. Needs a managed build of pryvd."""
+
+import os
+import shutil
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+from pair import HERE, PRYVD, run
+
+ROOT, PROJECT = HERE.parents[1], "src/pryvd/Mirror"
+# The file, its text, the replacement, and the test.
+BUGS = [
+    ("Receiver/Journal.cs", "_file!.FlushData();", "", "each_kind_of_flush"),
+    ("Fuse/RequestHandler.cs", "WaitFor.Receipt, Node.ChangedAt", "WaitFor.Space, Node.ChangedAt", "flushes_wait"),
+    ("Receiver/Batch.cs", "file.Extents.Put(new Extent(change.Offset, file.Size));", "", "random_operations"),
+    ("Receiver/BatchPreparer.cs", "undo?.SaveFolder(file);", "", "random_operations"),
+    ("Sender/NameDiff.cs", "item.HasMoved ||", "changed is null ||", "reads_only_the_changes"),
+    ("Receiver/BatchApplier.cs", "work.FlushDisk();", "", "survive_a_cut"),
+    ("Receiver/StandbyStore.cs", "Applied = applied, IsCatchingUp = true", "Applied = start", "cut_during_a_catch_up"),
+]
+
+
+def main(copy: Path) -> None:
+    shutil.copytree(ROOT / PROJECT, copy / PROJECT, ignore=shutil.ignore_patterns("bin", "obj"))
+    shutil.copytree(Path(PRYVD).parent, copy / "program")
+    for name in ("Directory.Build.props", "Directory.Packages.props", "src/pryvd/Directory.Build.props"):
+        shutil.copy(ROOT / name, copy / name)
+    missed = 0
+    for name, text, replacement, test in BUGS:
+        file = copy / PROJECT / name
+        original = file.read_text()
+        assert text in original, f"{name} no longer contains '{text}'"
+        file.write_text(original.replace(text, replacement))
+        run("dotnet", "build", copy / PROJECT, "-c", "Release", "-p:RunAnalyzers=false", "-o", copy / "built")
+        file.write_text(original)
+        shutil.copy(copy / "built/Pryvd.Mirror.dll", copy / "program")
+        environment = os.environ | {"PRYVD": str(copy / "program/pryvd"), "CUTS": "60"}
+        output = subprocess.run([HERE / "run.py", test], env=environment, capture_output=True, text=True, check=False).stdout
+        errors = [line for line in output.splitlines() if line.startswith("AssertionError")]
+        print(f"{name}: {errors[0][:100] if errors else 'MISSED'}", flush=True)
+        missed += not errors
+    print(f"{len(BUGS) - missed} passed, {missed} failed, 0 skipped")
+    sys.exit(missed > 0)
+
+
+with tempfile.TemporaryDirectory() as folder:
+    main(Path(folder))

@@ -1,0 +1,227 @@
+"""One test for each rule of src/pryvd/Mirror/DESIGN.md that random operations do not reach."""
+
+import ctypes
+import mmap
+import os
+import random
+import select
+import shutil
+import signal
+import socket
+import ssl
+import subprocess
+import sys
+from pathlib import Path
+
+from model import cut_standby, overflow_queue
+from pair import PORT, Pair, loopback_bytes, run, until
+
+FLUSHES = {
+    "fsync": "os.write(file, b'new'); os.fsync(file)",
+    "fdatasync": "os.write(file, b'new'); os.fdatasync(file)",
+    "O_SYNC": "os.write(os.open(path, os.O_RDWR | os.O_SYNC), b'new')",
+    "O_DIRECT": "page = mmap.mmap(-1, 4096); page[:3] = b'new'; os.write(os.open(path, 2 | os.O_DSYNC | os.O_DIRECT), page)",
+    "msync": "page = mmap.mmap(file, 3); page[:] = b'new'; page.flush()",
+    "close": "os.write(file, b'new'); os.close(file)",
+}
+
+
+def prepare_writer(pair: Pair, kind: str) -> subprocess.Popen[bytes]:
+    """Starts a program that writes when its input ends, and then prints a line."""
+    (pair.home / kind).write_bytes(b"old")
+    setup = "import mmap, os, sys; path = sys.argv[1]; file = os.open(path, os.O_RDWR); print(); sys.stdin.read()"
+    command = [sys.executable, "-Suc", f"{setup}; {FLUSHES[kind]}; print()", str(pair.home / kind)]
+    writer = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0)
+    writer.stdout.readline()
+    return writer
+
+
+def assert_blocked(pair: Pair, writers: list[subprocess.Popen[bytes]]) -> None:
+    for writer in writers:
+        writer.stdin.close()
+    assert not until("the sender asks to continue alone", lambda: pair.configure()["Request"])["InSync"]
+    assert not select.select([writer.stdout for writer in writers], [], [], 0)[0], "a write was confirmed without the standby"
+
+
+def test_flushes_wait_until_the_cluster_records_that_the_standby_is_behind(base: Path, _: int) -> None:
+    with Pair(base) as pair:
+        pair.sync()
+        writers = [prepare_writer(pair, kind) for kind in FLUSHES]
+        pair.sync()
+        pair.has_leader = False
+        pair.receiver.process.send_signal(signal.SIGSTOP)
+        assert_blocked(pair, writers)
+        pair.has_leader = True
+        assert [writer.wait(30) for writer in writers] == [0] * len(writers) and not pair.record["InSync"]
+        pair.receiver.process.send_signal(signal.SIGCONT)
+        pair.assert_mirrored()
+
+
+def test_each_kind_of_flush_survives_the_standbys_power_cut(base: Path, _: int) -> None:
+    with Pair(base) as pair:
+        for kind in FLUSHES.keys() - {"close"}:
+            pair.has_leader = True
+            pair.sync()
+            writer = prepare_writer(pair, kind)
+            pair.sync()
+            pair.has_leader = False
+            writer.communicate(timeout=60)
+            cut_standby(pair)
+            pair.promote()
+            assert (pair.tree / kind).read_bytes()[:3] == b"new", kind
+
+
+def test_a_promotion_fences_the_sender_and_waiting_programs_can_be_killed(base: Path, _: int) -> None:
+    with Pair(base) as pair:
+        pair.sync()
+        writers = [prepare_writer(pair, kind) for kind in FLUSHES]
+        pair.sync()
+        pair.has_leader = False
+        pair.promote()
+        assert_blocked(pair, writers)
+        for writer in writers:
+            writer.kill()
+            writer.wait(30)
+        assert {path.read_bytes() for path in pair.tree.iterdir()} == {b"old"}
+
+
+def test_a_catch_up_sends_and_reads_only_the_changes(base: Path, seed: int) -> None:
+    with Pair(base) as pair:
+        pair.sync()
+        (pair.home / "data").write_bytes(random.Random(seed).randbytes(50 << 20))
+        for name in "ab":
+            (pair.home / name).mkdir()
+            (pair.home / name / "file").write_text(name)
+        pair.assert_mirrored()
+        overflow_queue(pair)
+        for old, new in ("ac", "ba", "cb"):
+            (pair.home / old).rename(pair.home / new)
+        counters = Path(f"/proc/{pair.sender.process.pid}/io")
+        read = int(counters.read_text().split()[1])
+        pair.sync()
+        assert int(counters.read_text().split()[1]) - read < 10 << 20
+        pair.assert_mirrored()
+
+        pair.disconnect()
+        with open(pair.home / "data", "r+b") as file:
+            file.write(b"changed")
+        sent = loopback_bytes()
+        pair.assert_mirrored()
+        assert loopback_bytes() - sent < 1 << 20
+
+
+def test_a_write_reaches_a_hard_link_that_was_never_looked_up(base: Path, _: int) -> None:
+    with Pair(base) as pair:
+        pair.sender.kill()
+        pair.remove_mount()
+        (pair.home / "a").write_text("old")
+        os.link(pair.home / "a", pair.home / "b")
+        pair.sender.start()
+        pair.sync()
+        with open(pair.home / "a", "r+") as file:
+            (pair.home / "a").unlink()
+            file.write("new")
+        pair.assert_mirrored()
+
+
+def test_many_files_need_few_descriptors(base: Path, _: int) -> None:
+    with Pair(base) as pair, open(pair.home_disk.path / "names", "w+") as names:
+        pair.sync()
+        with open(pair.home / "deleted", "w+b", buffering=0) as deleted:
+            (pair.home / "deleted").unlink()
+            names.write("\n".join(map(str, range(3000))))
+            names.seek(0)
+            run("xargs", "touch", stdin=names, cwd=pair.home)
+            deleted.write(b"still open")
+        assert len(os.listdir(pair.home)) == 3000 and len(os.listdir(f"/proc/{pair.sender.process.pid}/fd")) < 1500
+        pair.assert_mirrored()
+
+
+def test_executables_sockets_inotify_holes_and_mapped_pages_work(base: Path, _: int) -> None:
+    with Pair(base) as pair, socket.socket(socket.AF_UNIX) as server, socket.socket(socket.AF_UNIX) as client:
+        pair.sync()
+        libc = ctypes.CDLL(None)
+        with open(libc.inotify_init(), "rb", buffering=0) as events:
+            libc.inotify_add_watch(events.fileno(), bytes(pair.home), 0x100)
+            assert run(shutil.copy("/bin/echo", pair.home), "hello") == "hello\n"
+            assert b"echo" in events.read(1000)
+        server.bind(str(pair.home / "socket"))
+        server.listen()
+        client.connect(str(pair.home / "socket"))
+        assert os.statvfs(pair.home).f_blocks == os.statvfs(pair.home_disk.path).f_blocks
+
+        def has_page() -> bool:
+            with pair.held(), open(pair.tree / "sparse", "rb") as copy:
+                return copy.read(3) == b"new"
+
+        run("truncate", "-s", "1T", pair.home / "sparse")
+        pair.sync()
+        with open(pair.home / "sparse", "r+b") as file, mmap.mmap(file.fileno(), 3) as page:
+            page[:] = b"new"
+            until("the mapped page arrives before the kernel's own writeback", has_page, seconds=20)
+
+
+def test_a_full_standby_falls_behind_and_can_still_be_promoted(base: Path, seed: int) -> None:
+    with Pair(base, standby_size="100M") as pair:
+        pair.sync()
+        (pair.home / "small").write_text("kept")
+        (pair.home / "large").write_bytes(random.Random(seed).randbytes(1 << 20) * 150)
+        until("the standby names the cause", lambda: pair.open()["Status"]["IsFull"])
+        assert not pair.record["InSync"] and pair.promote()["IsComplete"]
+        assert (pair.tree / "small").read_text() == "kept"
+
+
+def test_a_standby_that_was_modified_is_repaired(base: Path, _: int) -> None:
+    with Pair(base) as pair:
+        pair.sync()
+        (pair.home / "file").write_text("old")
+        pair.assert_mirrored()
+        outside = pair.base / "outside"
+        outside.write_text("outside")
+        (pair.tree / "file").unlink()
+        (pair.tree / "file").symlink_to(outside)
+        (pair.home / "file").write_text("new")
+        pair.sync()
+        assert pair.promote()["Stream"] == 0 and outside.read_text() == "outside"
+        pair.receiver.log.write_text("")
+        pair.assert_mirrored()
+
+
+def test_a_scrub_finds_and_repairs_differences(base: Path, seed: int) -> None:
+    with Pair(base) as pair:
+        (pair.home / "file").write_bytes(random.Random(seed).randbytes(3 << 20))
+        for damage in ("echo damaged | dd of=file bs=1 seek=2500000 conv=notrunc", "rm file", "touch other", "chown 5 file"):
+            pair.assert_mirrored()
+            run("sh", "-ec", damage, cwd=pair.tree)
+            assert pair.scrub() > 0, damage
+            until("the standby is compared", lambda: pair.open()["Status"]["StandbyId"])
+        assert pair.scrub() == 0
+
+
+def test_a_distant_standby_is_streamed_to_but_never_in_sync(base: Path, _: int) -> None:
+    with Pair(base) as pair:
+        pair.connect(MaxRoundTripMs=0)
+        (pair.home / "file").write_text("new")
+        written = pair.open()["Status"]["LatestMs"]
+        until("the standby has the write", lambda: pair.open()["Status"]["TimeMs"] > written)
+        assert not pair.record["InSync"] and pair.promote()["IsComplete"] and (pair.tree / "file").read_text() == "new"
+
+
+def test_only_the_standbys_key_opens_the_link(base: Path, _: int) -> None:
+    def is_welcome(key: str | None) -> bool:
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+        if key:
+            (pair.base / "key").write_text(key)
+            context.load_cert_chain(pair.base / "key")
+        try:
+            with context.wrap_socket(socket.create_connection(("127.0.0.1", PORT), 30), server_hostname=name) as link:
+                return bool(link.recv(1))
+        except (ssl.SSLError, ConnectionError):
+            return False
+
+    with Pair(base) as pair:
+        own, other = pair.open()["Key"], pair.receiver.call(Action="Open", Tree=f"{pair.tree}2")["Key"]
+        fingerprint = run("openssl", "x509", "-noout", "-fingerprint", "-sha256", input=own)
+        name = "m" + fingerprint.split("=")[1].replace(":", "").lower()[:32]
+        assert [is_welcome(key) for key in (None, other, own)] == [False, False, True]
