@@ -14,6 +14,7 @@ from .suites import SUITES
 
 PACKAGED = 'export PRYVD_PROGRAM="$PWD/out/machines/new/publish/pryvd"'
 POSTGRES = 'PRYVD="$PWD/out/machines/new/publish/pryvd" tests/postgres/run.py'
+MIRROR = 'PRYVD="$PWD/out/machines/new/publish/pryvd" tests/mirror'
 PROJECT_STEPS = "create_with_files use_service_names clone_project set_up_backups restore_one_moment undo_migration test_restore fail_two_databases"
 ADMINISTRATION_STEPS = (
     "create drop_role override_settings block_replay expire_role raise_limit stall_replication_client set_up_backups "
@@ -164,6 +165,7 @@ def ci_jobs() -> Iterator[Job]:
     yield from slow_jobs(mutation_of_commit(), PACKAGES)
     groups = schedule.select(schedule.list_groups(dotnet.assembly("EndToEnd")), int(os.environ.get("TEST_SECONDS", CI_DAEMON_SECONDS)))
     yield from daemon_jobs(groups, Limit("groups with real daemons", 3))
+    yield Job("mirror", f"CUTS=6 {MIRROR}/run.py rules. model. power_cuts. sqlite", after=(PACKAGES.name,))
     yield machine_job("test_packages", Mode.SHARED)
     yield machine_job("test_power", Mode.SHARED, MACHINES)
     yield machine_job("test_machines.Installing", Mode.SHARED, MACHINES)
@@ -201,6 +203,11 @@ def all_jobs(is_soak: bool = False) -> Iterator[Job]:
         yield Job("postgres-providers", POSTGRES.replace("run.py", "providers.sh"), Mode.ALONE, (PACKAGES.name,))
     on_docker = f'tests/docker.sh out/docker; PATH="$PWD/out/docker:$PATH" ENGINE=docker {POSTGRES}'
     yield Job("postgres-user", f"{on_docker} create_with_own_user cut_primary", Mode.ALONE, (PACKAGES.name,))
+    lengths = "CUTS=0 ROUNDS=20 SEEDS=3" if is_soak else ""
+    yield Job("mirror", f"SEED={schedule.commit_seed()} {lengths} {MIRROR}/run.py", after=(PACKAGES.name,))
+    yield Job("mirror-cluster", f"{MIRROR}/cluster.py", Mode.ALONE, (PACKAGES.name,))
+    if is_soak:
+        yield Job("mirror-planted", "tests/mirror/planted.py", after=(PACKAGES.name,))
     days = 365 if is_soak else 40
     for name in ("years", "crowd"):
         yield Job(name, f'export ARGS="--days {days}" PRYVD="$PWD/out/machines/new/publish/pryvd"\n{SUITES[name].script()}', Mode.ALONE, (PACKAGES.name,))

@@ -25,6 +25,8 @@ public sealed partial class TrustTests
             "19",
             "20",
             "22",
+            "23",
+            "24",
             .. Numbered("M", 14),
             .. Numbered("O", 7),
             .. Numbered("R", 14),

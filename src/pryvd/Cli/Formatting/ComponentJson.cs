@@ -72,6 +72,8 @@ internal static class ComponentJson
                 {
                     ["node"] = standby.Node,
                     ["moment"] = standby.MomentMs == 0 ? null : Times.Rfc3339(standby.MomentMs),
+                    ["mirrored"] = standby.Mirrored,
+                    ["in_sync"] = standby.InSync,
                     ["held_ms"] = standby.HeldMs,
                     ["problem"] = JsonText.OrNull(standby.Problem),
                     ["kept_version"] = standby.KeptVersion == 0 ? null : standby.KeptVersion,

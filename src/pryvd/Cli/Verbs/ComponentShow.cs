@@ -170,10 +170,11 @@ internal static class ComponentShow
         foreach (var instance in withStandby)
         {
             var (standby, now) = (instance.Standby, call.Terminal.Clock.GetUtcNow().ToUnixTimeMilliseconds());
+            var age = standby.MomentMs == 0 ? "" : Age.Format(Math.Max(0, now - standby.MomentMs));
             table.Row(
                 instance.Id,
                 standby.Node,
-                standby.MomentMs == 0 ? "" : Age.Format(Math.Max(0, now - standby.MomentMs)),
+                standby.InSync ? "in sync" : age,
                 standby.HeldMs == 0 ? "" : $"{standby.HeldMs} ms",
                 standby.Problem
             );

@@ -224,6 +224,11 @@ internal static class MachineAlerts
                 $"component/{warning.Subject}",
                 $"{warning.Subject} has no working snapshot storage on {node}{CauseOf(warning)}"
             ),
+            NodeWarningKind.MirrorFailed => new Notice(
+                AlertCode.MirrorFailed,
+                $"instance/{warning.Subject}",
+                $"The writes of {warning.Subject} on {node} are not mirrored{CauseOf(warning)}"
+            ),
             NodeWarningKind.HistoryFailed => new Notice(
                 AlertCode.HistoryFailed,
                 $"instance/{warning.Subject}",

@@ -202,6 +202,7 @@ public sealed class CommandApplier(long replyRetention = Limits.ReplyRetentionEn
             Case.SetTimeBack => ClusterCommands.Apply(transaction, envelope.SetTimeBack),
             Case.PassTime => Reply.Ok(),
             Case.SetNetwork => NetworkCommands.Apply(transaction, envelope.SetNetwork),
+            Case.SetStandbySync => StandbySyncCommand.Apply(transaction, envelope.SetStandbySync),
             Case.SetNetworkKey => NetworkCommands.Apply(transaction, envelope.SetNetworkKey),
             Case.ReplaceKeys => KeyCommands.Apply(transaction, envelope.ReplaceKeys),
             Case.ConfirmKeyStage => KeyCommands.Apply(transaction, envelope.ConfirmKeyStage),

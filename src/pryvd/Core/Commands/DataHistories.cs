@@ -45,6 +45,7 @@ public static class DataHistories
             return history;
         }
 
+        history = history.OutOfSync();
         if (standbyNode is null)
         {
             return history.WithoutStandby();
@@ -74,12 +75,13 @@ public static class DataHistories
     /// </summary>
     internal static DataHistory AfterMove(Assignment old, NodeId target)
     {
+        var history = old.History.OutOfSync();
         if (target == old.Standby)
         {
-            return old.History.WithoutStandby();
+            return history.WithoutStandby();
         }
 
-        return target == old.History.PreviousStandby ? old.History.WithoutPreviousStandby() : old.History;
+        return target == history.PreviousStandby ? history.WithoutPreviousStandby() : history;
     }
 
     /// <summary>
@@ -96,7 +98,7 @@ public static class DataHistories
         // because syncing stops when the instance is removed.
         var previous = old.History.PreviousStandby is { } id ? transaction.State.Nodes.Find(id) : null;
         var standbyNode = previous is { IsRemoved: false } ? previous.Id : old.Standby;
-        var history = AfterStandbyChange(transaction, old, standbyNode).WithoutPreviousStandby() with
+        var history = AfterStandbyChange(transaction, old, standbyNode).WithoutPreviousStandby().OutOfSync() with
         {
             UsedMs = transaction.TimeMs,
         };

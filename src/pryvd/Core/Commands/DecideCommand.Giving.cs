@@ -91,7 +91,7 @@ internal static partial class DecideCommand
 
     private static string? Replace(StateTransaction transaction, Decision decision, Assignment old, long job)
     {
-        var history = old.History with { Lineage = transaction.Index.Value, ReplacedMs = transaction.TimeMs };
+        var history = old.History.OutOfSync() with { Lineage = transaction.Index.Value, ReplacedMs = transaction.TimeMs };
 
         // When an operator replaces or discards the data, cancel any pending rollback of the data, which would overwrite the new
         // data. A restore job updates the pending rollback itself.

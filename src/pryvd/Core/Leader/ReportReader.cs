@@ -104,6 +104,7 @@ internal static class ReportReader
                     {
                         Lineage = item.Lineage,
                         Term = item.Term,
+                        IsFull = item.Full,
                         HistoryMs = item.HistoryMs,
                         PreUpdate = item.KeptVersion > 0 ? new PreUpdateSnapshot(item.KeptVersion, item.KeptMomentMs) : null,
                     }

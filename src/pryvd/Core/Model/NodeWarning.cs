@@ -137,6 +137,9 @@ public enum NodeWarningKind
     /// <summary>A database runs with another collation version than it has recorded. <c>Subject</c> contains the instance id.</summary>
     CollationChanged,
 
+    /// <summary>The writes of an instance are not mirrored. <c>Subject</c> contains the instance id.</summary>
+    MirrorFailed,
+
     /// <summary>The list of warnings was truncated. <c>Subject</c> contains the number of omitted warnings.</summary>
     MoreOmitted,
 }

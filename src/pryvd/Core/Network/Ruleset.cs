@@ -241,6 +241,7 @@ public static class Ruleset
                 ip daddr {{services}} drop
                 ip daddr {{own}} meta l4proto { tcp, udp } th dport {{ProbePort}} accept
                 ip daddr {{own}} udp dport {{PromiseGroup.Port}} accept
+                ip daddr {{own}} tcp dport {{Standbys.MirrorPort}} accept
                 ip saddr @{{Restricted}} drop
               }
 

@@ -116,6 +116,14 @@ public sealed class MachineLoss(ClusterState state, IReadOnlyList<NodeId> voters
             return "the standby is not being synced";
         }
 
+        if (
+            assignment.History.Sync is { IsMirrored: true, InSync: false }
+            || HasWarning(assignment, NodeWarningKind.MirrorFailed)
+        )
+        {
+            return "the standby is not in sync";
+        }
+
         return HasWarning(assignment, NodeWarningKind.SnapshotStorageFailed) ? "the snapshot storage has failed" : null;
     }
 
@@ -168,6 +176,11 @@ public sealed class MachineLoss(ClusterState state, IReadOnlyList<NodeId> voters
         if (!StandIns.WritesData(part))
         {
             return outage;
+        }
+
+        if (hasStandby && Standbys.WantsMirror(state, member) && assignment is null or { History.Sync.InSync: true })
+        {
+            return $"{outage}, and no flushed write is lost";
         }
 
         return hasStandby

@@ -146,6 +146,7 @@ public static class PlanValidator
                 DecisionAction.Standby when decision.Node == assignment.History.PreviousStandby => null,
                 DecisionAction.Standby => ValidateStandby(input, decision, assignment),
                 DecisionAction.StandbyReady => input.StandbyOf(assignment) is { IsComplete: true }
+                || assignment.History.Sync.InSync
                     ? null
                     : "the instance's standby is not complete",
                 DecisionAction.Verify => assignment.RunVersion != component.RunVersion || component.Spec.Update?.Verify is null

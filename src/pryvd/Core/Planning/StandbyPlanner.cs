@@ -25,6 +25,11 @@ internal static class StandbyPlanner
             PlanHandover(builder, item, item.Assignment!);
         }
 
+        if (builder.Instances.Any(item => IsAboutToBeReplaced(input, item.Assignment)))
+        {
+            builder.Watch();
+        }
+
         var due = builder.Instances.Where(item => IsDue(input, item)).Take(MaxPerPlan).ToList();
         if (due.Count == 0)
         {
@@ -110,7 +115,7 @@ internal static class StandbyPlanner
             builder.Pool.Find(assignment.History.PreviousStandby!.Value)
         );
         var copy = input.StandbyOf(assignment);
-        if (successor is not null && copy is { IsComplete: true })
+        if (successor is not null && (copy is { IsComplete: true } || assignment.History.Sync.InSync))
         {
             builder.AssignStandby(
                 item,
@@ -161,6 +166,11 @@ internal static class StandbyPlanner
             : "a standby of the instance will be created shortly";
     }
 
+    private static bool IsAboutToBeReplaced(PlanInput input, Assignment? assignment) =>
+        assignment is { History.Sync.IsMirrored: true, Standby: { } node }
+        && input.State.Nodes.Find(node) is { State: NodeState.Dead }
+        && input.View.SilenceOf(node, input.Now) < Standbys.ReplacementDelay(input.State, assignment);
+
     private static bool IsDue(PlanInput input, ClassifiedInstance item)
     {
         if (
@@ -201,7 +211,10 @@ internal static class StandbyPlanner
             null or { IsRemoved: true } => "was removed from the cluster",
             { State: NodeState.Draining or NodeState.Decommissioning } node => $"is {node.State.Word()}",
             { State: NodeState.Dead }
-                when input.View.SilenceOf(standbyNode, input.Now) >= Standbys.FailoverDelay(input.State, assignment) => "is dead",
+                when input.View.SilenceOf(standbyNode, input.Now) >= Standbys.ReplacementDelay(input.State, assignment) =>
+                "is dead",
+            _ when assignment.History.PreviousStandby is null && input.StandbyOf(assignment) is { IsFull: true } =>
+                "has a full disk",
             { } node
                 when assignment.Spec.StaysIn is { Length: > 0 } key
                     && input.State.Nodes.Find(assignment.Node) is { } home

@@ -123,6 +123,8 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
                 Hooks = new HookRunner(() => session.Store.Read().State, SelfNow, _secrets, driver),
                 Folders = new HomeFolders(self.Paths, session.ClusterId, host.Clock),
                 Storage = new Storage.StorageManager(session, self.Paths, driver),
+                Senders = new Mirroring.MirrorSenders(session, self.Paths, driver, leader),
+                Receiver = new Mirroring.MirrorReceiver(session, self.Paths, driver),
                 Leader = leader,
                 Secrets = _secrets,
                 Files = new RenderedFiles(self.Paths),

@@ -125,6 +125,8 @@ internal static class ComponentMessages
             {
                 Node = state.Nodes.Find(standbyNode)?.Name ?? "",
                 MomentMs = copy?.SnapshotTimeMs ?? 0,
+                Mirrored = assignment.History.Sync.IsMirrored,
+                InSync = assignment.History.Sync.InSync,
                 HeldMs = copy?.PausedMs ?? 0,
                 Problem = copy?.Error ?? "",
                 HistoryMs = copy?.HistoryMs ?? 0,

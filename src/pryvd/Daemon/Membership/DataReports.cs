@@ -18,6 +18,7 @@ internal static class DataReports
 {
     private const string OldDiskMethod = "/pryv.internal.v1.Peer/RecordOldDisk";
     private const string ReplacementMethod = "/pryv.internal.v1.Peer/RecordReplacement";
+    private const string StandbySyncMethod = "/pryv.internal.v1.Peer/RecordStandbySync";
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
     /// <summary>Registers the leader's handlers for these reports.</summary>
@@ -27,6 +28,12 @@ internal static class DataReports
         {
             var envelope = RequestIds.Envelope("", actor, "a standby on another node has newer data than this node's disk");
             envelope.RecordOldDisk = command;
+            return ProposeAsync(host.RequireSession(), envelope, new NodeId(command.NodeId), actor);
+        });
+        calls.Register<SetStandbySync, WriteReply>(StandbySyncMethod, (command, actor, _) =>
+        {
+            var envelope = RequestIds.Envelope("", actor, command.InSync ? "the standby is in sync" : "the standby is behind");
+            envelope.SetStandbySync = command;
             return ProposeAsync(host.RequireSession(), envelope, new NodeId(command.NodeId), actor);
         });
         calls.Register<Decision, WriteReply>(ReplacementMethod, (decision, actor, _) =>
@@ -71,6 +78,14 @@ internal static class DataReports
             await CallAsync(leader, session, ReplacementMethod, DataHistories.Replacement(state, assignment, reason), cancel);
         }
     }
+
+    /// <exception cref="RpcException">No leader accepted the record.</exception>
+    public static Task RecordStandbySyncAsync(
+        LeaderCalls leader,
+        ClusterSession session,
+        SetStandbySync command,
+        CancellationToken cancel
+    ) => CallAsync(leader, session, StandbySyncMethod, command, cancel);
 
     /// <summary>Sends the request and returns once its command has been applied on this node.</summary>
     private static async Task CallAsync(

@@ -159,7 +159,7 @@ internal sealed class MessageLink(NodeHost host, PeerAccess access, ConnectionCo
             .Where(copy => standbys.Contains(copy.Key))
             .OrderByDescending(copy => copy.Value.SnapshotTimeMs)
             .Take(MaxStandbys)
-            .ToDictionary(copy => $"{copy.Key}", copy => copy.Value.SnapshotTimeMs);
+            .ToDictionary(copy => $"{copy.Key}", copy => copy.Value.ConfirmedMs ?? copy.Value.SnapshotTimeMs);
     }
 
     private async Task<LinkOpening> ReadOpeningAsync(CancellationToken closed)

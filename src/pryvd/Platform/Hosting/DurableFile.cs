@@ -60,6 +60,13 @@ public static class DurableFile
         {
             throw new IOException($"The data written to {folder} could not be flushed: {Libc.LastError()}.");
         }
+
+        // FUSE does not pass this call on, so the standby and the disk below a mirror are flushed separately.
+        if (FileSystem.KindOf(handle) == FileSystemKind.Fuse && MountTable.Read().IsMirror(folder))
+        {
+            Flush(folder);
+            FlushAll(FolderOf(folder));
+        }
     }
 
     /// <summary>Flushes a file's content or, for a folder, the creations, renames and deletions in it.</summary>

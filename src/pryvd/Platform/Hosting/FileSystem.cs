@@ -62,6 +62,7 @@ internal static class FileSystem
         {
             0x9123683e => FileSystemKind.Btrfs,
             0x58465342 => FileSystemKind.Xfs,
+            0x65735546 => FileSystemKind.Fuse,
             0x01021994 or 0x858458f6 => FileSystemKind.Memory,
             _ => FileSystemKind.Other,
         };
@@ -128,6 +129,7 @@ internal static class FileSystem
 internal enum FileSystemKind
 {
     Other,
+    Fuse,
     Btrfs,
     Xfs,
 

@@ -17,15 +17,28 @@ internal sealed partial class MountTable
     private const int MaxLinks = 40;
 
     private readonly string[] _points;
+    private readonly HashSet<string> _mirrors;
 
     /// <summary>Caches parent folders, because a scan checks thousands of folders that share a few parents.</summary>
     private readonly Dictionary<string, Parent> _parents = new(StringComparer.Ordinal);
 
     /// <param name="lines">In the format of /proc/self/mountinfo.</param>
-    public MountTable(IEnumerable<string> lines) =>
-        _points = [.. lines.Select(line => Unescape(line.Split(' ')[MountPointField]))];
+    public MountTable(IEnumerable<string> lines)
+    {
+        var mounts = lines.Select(line => (Line: line, Point: Unescape(line.Split(' ')[MountPointField]))).ToList();
+        _points = [.. mounts.Select(mount => mount.Point)];
+        _mirrors =
+        [
+            .. mounts
+                .Where(mount => mount.Line.Contains(" - fuse.pryvd ", StringComparison.Ordinal))
+                .Select(mount => mount.Point),
+        ];
+    }
 
     public IReadOnlyList<string> Points => _points;
+
+    /// <summary>The mount points without those of mirrors, which show the disk below them.</summary>
+    public IEnumerable<string> ForeignPoints => _points.Except(_mirrors);
 
     /// <exception cref="IOException">The table cannot be read.</exception>
     public static MountTable Read() => new(File.ReadLines(MountInfo));
@@ -42,19 +55,28 @@ internal sealed partial class MountTable
     }
 
     /// <summary>A mount point at or below the path, or null. If the path itself is a link, the link is not followed.</summary>
-    public string? FindIn(string path)
-    {
-        var full = Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
-        var parent = ParentOf(full);
-        var real = Path.Join(parent.RealPath, Path.GetFileName(full));
-        return Array.Find(parent.Points, point => point == real || point.StartsWith($"{real}/", StringComparison.Ordinal));
-    }
+    public string? FindIn(string path) => PointsIn(path).FirstOrDefault();
+
+    /// <summary>Like <see cref="FindIn"/>, but ignores a mirror, which pryvd unmounts by itself.</summary>
+    public string? FindForeignIn(string path) => PointsIn(path).FirstOrDefault(point => !_mirrors.Contains(point));
+
+    /// <summary>Whether a mirror is mounted over a data folder. This does not touch the mount, whose process may hang.</summary>
+    public bool IsMirror(string home) =>
+        PointsIn(home).Any(point => _mirrors.Contains(point) && Path.GetFileName(point) == Path.GetFileName(home));
 
     /// <summary>Returns the absolute path without symbolic links.</summary>
     public static string RealPath(string path)
     {
         var linksLeft = MaxLinks;
         return Resolve(Path.GetFullPath(path), ref linksLeft);
+    }
+
+    private IEnumerable<string> PointsIn(string path)
+    {
+        var full = Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
+        var parent = ParentOf(full);
+        var real = Path.Join(parent.RealPath, Path.GetFileName(full));
+        return parent.Points.Where(point => point == real || point.StartsWith($"{real}/", StringComparison.Ordinal));
     }
 
     private Parent ParentOf(string path)

@@ -146,7 +146,7 @@ internal sealed partial class CopyCatalog(AgentPaths paths, string clusterId, No
                 return [];
             }
 
-            copy = copy with { Id = IdOf(folder, stat.Inode), MountPoint = mounts.FindIn(path) ?? "" };
+            copy = copy with { Id = IdOf(folder, stat.Inode), MountPoint = mounts.FindForeignIn(path) ?? "" };
             return copy.Role switch
             {
                 CopyRole.Home => [ReadHome(copy, path)],

@@ -24,6 +24,7 @@ internal static class CopyStore
     {
         lock (RenameLock)
         {
+            MirrorMount.Remove(from);
             MountTable.RequireNoMount(from);
             Directory.Move(from, to);
             File.Delete(RetentionRecord.PathOf(from));
@@ -94,6 +95,7 @@ internal static class CopyStore
     {
         lock (RenameLock)
         {
+            MirrorMount.Remove(home);
             MountTable.RequireNoMount(home);
             WriteTerms(home, to, terms);
             Rename(home, to);

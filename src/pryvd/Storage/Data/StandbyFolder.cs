@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
@@ -15,12 +16,16 @@ namespace Pryvd.Agent.Data;
 /// <param name="Path">Absolute path of the folder.</param>
 internal sealed partial record StandbyFolder(string Path)
 {
+    /// <summary>The name of the tree that a mirror updates in place.</summary>
+    public const string MirroredName = "mirrored";
+
     private const int MaxStateFileBytes = 4_096;
 
     /// <summary>Written to the standby's state file in place of a folder name if there is no such folder.</summary>
     private const string NoTree = "none";
 
     private static readonly string[] _trees = ["a", "b", "c"];
+    private static readonly ConcurrentDictionary<string, Lock> _gates = new(StringComparer.Ordinal);
 
     private string StateFile => $"{Path}/whole";
 
@@ -70,6 +75,8 @@ internal sealed partial record StandbyFolder(string Path)
         return false;
     }
 
+    public string Mirrored => TreeOf(MirroredName);
+
     public string TreeOf(string name) => $"{Path}/{name}";
 
     /// <summary>Path of a flag file that exists while the tree is as its last sync left it.</summary>
@@ -117,18 +124,38 @@ internal sealed partial record StandbyFolder(string Path)
     {
         // Delete any extra folder of the standby copy. One is left over when the snapshot taken before a component update is no
         // longer needed.
-        foreach (var spare in _trees.Where(name => name != tree && name != Complete?.Tree && name != Kept?.Tree))
-        {
-            File.Delete(FilesOf(spare));
-            File.Delete(TouchedOf(spare));
-            File.Delete(ManifestOf(spare));
-            CopyStore.Delete(TreeOf(spare));
-        }
-
+        DeleteSpares(except: tree);
         CopyChecksum.Delete(TreeOf(tree));
         File.Delete(FilesOf(tree));
         File.WriteAllBytes(TouchedOf(tree), []);
         DurableFile.Flush(Path);
+    }
+
+    /// <summary>Deletes the trees of syncs that the mirrored tree has replaced.</summary>
+    public void DeleteSyncedTrees()
+    {
+        if (Complete is { IsMirrored: true })
+        {
+            DeleteSpares(except: MirroredName);
+        }
+    }
+
+    /// <summary>Deletes the mirrored tree with its journal and history. The receiver then closes it.</summary>
+    public void DeleteMirrored()
+    {
+        foreach (var folder in new[] { Mirrored, Mirrored + Mirror.Receiver.StandbyStore.WorkSuffix }.Where(Directory.Exists))
+        {
+            CopyStore.RenameToFree(folder, Path + CopyStore.TrashSuffix);
+        }
+    }
+
+    /// <summary>Records that the receiver has found the mirrored tree to be unusable.</summary>
+    public void MarkMirroredIncomplete()
+    {
+        if (Complete is { IsMirrored: true } complete)
+        {
+            MarkComplete(complete with { Tree = NoTree });
+        }
     }
 
     /// <exception cref="IOException">The folder could not be created.</exception>
@@ -151,7 +178,7 @@ internal sealed partial record StandbyFolder(string Path)
 
         // After a failover, the state file still names a snapshot directory that no longer exists. Clear the name, or a new,
         // incomplete directory with that name would be treated as complete.
-        lock (_gate)
+        lock (Gate)
         {
             if (Complete is null && Noted is { Tree: not NoTree } stale)
             {
@@ -167,7 +194,7 @@ internal sealed partial record StandbyFolder(string Path)
     /// <exception cref="IOException">The write failed, or a failover job has reserved the current snapshot.</exception>
     public void MarkComplete(CompleteCopy complete)
     {
-        lock (_gate)
+        lock (Gate)
         {
             if (Complete is { Job: > 0 } taken)
             {
@@ -184,9 +211,10 @@ internal sealed partial record StandbyFolder(string Path)
     /// Whether the previous component version ran successfully. If not, the snapshot from before the earlier update is kept
     /// instead, if there is one.
     /// </param>
-    public void KeepPreUpdateCopy(long version, bool hasRun)
+    /// <param name="tree">The tree with that snapshot, if the complete one keeps changing.</param>
+    public void KeepPreUpdateCopy(long version, bool hasRun, string? tree = null)
     {
-        lock (_gate)
+        lock (Gate)
         {
             if (Complete is { Job: 0 } complete)
             {
@@ -199,7 +227,7 @@ internal sealed partial record StandbyFolder(string Path)
                                 {
                                     Version = version,
                                 }
-                                : new PreUpdateCopy(complete.Tree, complete.MomentMs, version, complete.Content),
+                                : new PreUpdateCopy(tree ?? complete.Tree, complete.MomentMs, version, complete.Content),
                     }
                 );
             }
@@ -218,7 +246,7 @@ internal sealed partial record StandbyFolder(string Path)
     /// </summary>
     public void ReleasePreUpdateCopy()
     {
-        lock (_gate)
+        lock (Gate)
         {
             if (Noted is { Kept: not null } recorded)
             {
@@ -234,7 +262,7 @@ internal sealed partial record StandbyFolder(string Path)
     /// <exception cref="IOException">There is no complete snapshot.</exception>
     public CompleteCopy Take(long job)
     {
-        lock (_gate)
+        lock (Gate)
         {
             var taken = (Complete ?? throw new IOException("There is no complete copy.")) with { Job = job };
             Write(taken);
@@ -332,14 +360,26 @@ internal sealed partial record StandbyFolder(string Path)
     /// </summary>
     public void Release()
     {
-        lock (_gate)
+        lock (Gate)
         {
             File.Delete(FilesOf(Complete!.Tree));
             Write(Complete with { Job = 0 });
         }
     }
 
-    private static readonly Lock _gate = new();
+    /// <summary>Each standby has a lock of its own, because the lock is held during a flush.</summary>
+    private Lock Gate => _gates.GetOrAdd(Path, _ => new Lock());
+
+    private void DeleteSpares(string except)
+    {
+        foreach (var spare in _trees.Where(name => name != except && name != Complete?.Tree && name != Kept?.Tree))
+        {
+            File.Delete(FilesOf(spare));
+            File.Delete(TouchedOf(spare));
+            File.Delete(ManifestOf(spare));
+            CopyStore.Delete(TreeOf(spare));
+        }
+    }
 
     private void Write(CompleteCopy complete) =>
         DurableFile.Write(
@@ -368,8 +408,15 @@ internal sealed record CompleteCopy(string Tree, long MomentMs, int HeldMs, long
     /// <summary>The Raft log index at which the standby node was chosen, as known when the sync started.</summary>
     public long Term { get; init; }
 
-    /// <summary>Null if release 0.5 wrote the copy.</summary>
+    /// <summary>Null if release 0.5 or a mirror wrote the copy.</summary>
     public CopyContent? Content { get; init; }
+
+    /// <inheritdoc cref="Model.Components.StandbyCopy.ConfirmedMs"/>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public long? ConfirmedMs { get; init; }
+
+    [JsonIgnore]
+    public bool IsMirrored => Tree == StandbyFolder.MirroredName;
 }
 
 /// <summary>A snapshot of the standby copy from before an update, kept for a rollback.</summary>

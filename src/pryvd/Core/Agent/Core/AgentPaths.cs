@@ -34,6 +34,17 @@ public sealed record AgentPaths(string Data)
     /// </summary>
     public string SnapshotReferences => $"{Homes}/{SnapshotReferencesName}";
 
+    /// <summary>Folder with the sockets and logs of the mirror's processes.</summary>
+    public string Mirrors => $"{Data}/mirrors";
+
+    public string MirrorReceiver => $"{Mirrors}/receiver";
+
+    public string MirrorSender(InstanceId instance) => $"{Mirrors}/{instance.ToString().Replace('/', ':')}";
+
+    /// <summary>The reverse of <see cref="MirrorSender"/>. Returns null for other folders.</summary>
+    public static InstanceId? InstanceOfSender(string folder) =>
+        InstanceId.TryParse(folder[(folder.LastIndexOf('/') + 1)..].Replace(':', '/'), out var instance) ? instance : null;
+
     public string Scratches => $"{Data}/scratch";
 
     /// <summary>Staging area for backups and restores of users' data, with one folder per job.</summary>

@@ -505,6 +505,15 @@ public sealed record AlertCode(
         "pryvd data list {component}"
     );
 
+    public static readonly AlertCode MirrorFailed = Register(
+        "mirror_failed",
+        NoticeKind.Standby,
+        AlertSeverity.Warning,
+        "A node cannot mount the mirror over the data of an instance.",
+        "The standby of {name} is synced at an interval, so a failover loses the latest writes.",
+        "pryvd data list {name}"
+    );
+
     public static readonly AlertCode SnapshotStorageFailed = Register(
         "snapshot_storage_failed",
         NoticeKind.Standby,

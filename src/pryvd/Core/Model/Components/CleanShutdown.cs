@@ -23,5 +23,7 @@ public static class CleanShutdown
     /// automatic failover.
     /// </summary>
     public static bool LacksLastWrites(ClusterState state, Assignment assignment, StandbyCopy? copy) =>
-        StoppedAtMs(state, assignment) is { } stoppedAtMs && (copy?.SnapshotTimeMs ?? 0) < stoppedAtMs;
+        !assignment.History.Sync.InSync
+        && StoppedAtMs(state, assignment) is { } stoppedAtMs
+        && (copy?.SnapshotTimeMs ?? 0) < stoppedAtMs;
 }

@@ -25,6 +25,15 @@ public sealed record StandbyCopy(long SnapshotTimeMs, int PausedMs, string Error
     /// <summary>Cluster time of the oldest retained snapshot of the standby copy, or 0 if there is none.</summary>
     public long HistoryMs { get; init; }
 
+    /// <summary>Whether a mirrored standby takes no more writes, because its disk is almost full.</summary>
+    public bool IsFull { get; init; }
+
+    /// <summary>
+    /// For a mirrored standby: the last time that the instance's node is known to have recorded on its disk. A mirror advances
+    /// without that record, so its own time proves nothing about the age of the disk. Only the standby's node knows this value.
+    /// </summary>
+    public long? ConfirmedMs { get; init; }
+
     /// <summary>The data snapshot taken before an update, or null.</summary>
     public PreUpdateSnapshot? PreUpdate { get; init; }
 }

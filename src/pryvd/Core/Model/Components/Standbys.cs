@@ -16,6 +16,12 @@ public static class Standbys
     /// <summary>A continuous standby that is older than this lags.</summary>
     public const int MaxContinuousLagMs = 10_000;
 
+    /// <summary>The TCP port on which a node receives mirrored writes, unless it is in use.</summary>
+    public const int MirrorPort = 7414;
+
+    /// <summary>A mirror protects nothing while its standby is dead, so it soon gets another one.</summary>
+    private static readonly TimeSpan MirrorReplacementDelay = TimeSpan.FromSeconds(15);
+
     /// <summary>The shortest time between the starts of two syncs of a continuous standby.</summary>
     private const int ContinuousIntervalMs = 500;
 
@@ -31,6 +37,15 @@ public static class Standbys
     public static bool AreSupported(ComponentSpec spec) => spec is { KeepsData: true, IsReplicated: false, OnEachNode: false };
 
     public static bool IsContinuous(ComponentSpec spec) => spec.StandbyMs == Continuous;
+
+    public static bool AreMirrored(ClusterState state) => SettingRule.StandbyMirror.Read(state.Vars) == 1;
+
+    public static bool WantsMirror(ClusterState state, ComponentSpec spec) =>
+        IsContinuous(spec) && AreSupported(spec) && AreMirrored(state);
+
+    /// <summary>Returns how long a standby's node may be dead before the standby moves to another node.</summary>
+    public static TimeSpan ReplacementDelay(ClusterState state, Assignment assignment) =>
+        assignment.History.Sync.IsMirrored ? MirrorReplacementDelay : FailoverDelay(state, assignment);
 
     /// <summary>Whether the latest spec of the component asks for a continuous standby.</summary>
     public static bool IsContinuous(ClusterState state, string component) =>

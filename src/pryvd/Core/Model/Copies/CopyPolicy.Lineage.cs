@@ -47,6 +47,11 @@ public static partial class CopyPolicy
             return StandbyVerdict.Replaced;
         }
 
+        if (assignment.History.Sync.InSync)
+        {
+            return StandbyVerdict.Allowed;
+        }
+
         var maxAgeMs = Math.Max(DefaultMaxStandbyAgeMs, MaxMissedRounds * Standbys.IntervalMs(state.Settings, assignment.Spec));
         if (nowMs - copy.SnapshotTimeMs > maxAgeMs)
         {
@@ -78,6 +83,20 @@ public static partial class CopyPolicy
     /// </summary>
     public static bool MayOverwriteStandby(Assignment assignment, NodeId standbyNode, bool isDiskVerified) =>
         isDiskVerified && assignment.Standby == standbyNode;
+
+    /// <summary>
+    /// Returns a copy that a new mirrored standby may overwrite, so that only the differences are sent. This is the data folder
+    /// that a lossless failover left behind, once the instance has been healthy without it.
+    /// </summary>
+    public static DataCopy? FindMirrorSeed(ClusterState state, Assignment assignment, IEnumerable<DataCopy> copies) =>
+        copies.FirstOrDefault(copy =>
+            copy is { Role: CopyRole.Retired, Reason: CopyReason.Moved, MountPoint: "" }
+            && copy.Instance == assignment.Instance
+            && (!copy.AwaitsHealth || HasBeenHealthy(state, copy))
+            && !OpenJobsOn(state, assignment.Instance).Any(job => job.Id != assignment.HomeJob)
+            && !IsBeingCloned(state, assignment.Instance)
+            && state.Jobs.GetValueOrDefault(copy.Job)?.Get(Jobs.Job.Lossless) == true
+        );
 
     /// <summary>
     /// Returns true if the instance has standbys, replicas or backups. These may hold newer data than a node that was restored

@@ -453,13 +453,15 @@ public static partial class CopyPolicy
         state.Running.Components.GetValueOrDefault(instance.Component) is { Update.Stage: not UpdateStage.None };
 
     /// <summary>
-    /// Returns the move job that copied this data folder to another node. Returns null if the instance continued on another node
-    /// without this data.
+    /// Returns the move or lossless failover that took this data to another node. Returns null if the instance continued on
+    /// another node without this data.
     /// </summary>
     private static Job? MoveThatCopied(ClusterState state, DataCopy home, long lastJob) =>
         JobsOn(state, home.Instance!.Value)
             .Where(job =>
-                job.Kind == MoveKind && job.Id > home.HomeJob && state.Nodes.FindActive(job.Get(Job.From))?.Id == home.Node
+                (job.Kind == MoveKind || job.Get(Job.Lossless))
+                && job.Id > home.HomeJob
+                && state.Nodes.FindActive(job.Get(Job.From))?.Id == home.Node
             )
             .Where(job => job.Id == lastJob || job.State == JobState.Done)
             .FirstOrDefault(job => !WasRehomedAfter(state, home.Instance.Value, job.Id));

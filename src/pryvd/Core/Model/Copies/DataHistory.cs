@@ -36,6 +36,10 @@ public sealed record DataHistory
     /// </summary>
     public long UsedMs { get; init; }
 
+    public StandbySync Sync { get; init; }
+
+    public DataHistory OutOfSync() => this with { Sync = Sync.Invalidated() };
+
     public DataHistory WithoutPreviousStandby() => this with { PreviousStandby = null, PreviousStandbyTerm = 0 };
 
     public DataHistory WithoutStandby() => WithoutPreviousStandby() with { StandbyTerm = 0 };

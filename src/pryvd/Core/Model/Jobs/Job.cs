@@ -20,6 +20,9 @@ public sealed record Job
     /// <summary>For a job that copies the data of another component, as for a clone: the name of that component.</summary>
     public static readonly JobField<string> CloneOf = JobField.Text("clone_of");
 
+    /// <summary>Set if a failover has promoted a mirrored standby that was in sync.</summary>
+    public static readonly JobField<bool> Lossless = JobField.Flag("lossless");
+
     /// <summary>The job number, or 0 until the job has been started.</summary>
     public long Id { get; init; }
 

@@ -42,7 +42,10 @@ public static class AutomaticFailovers
 
     /// <summary>Creates the failover job that the leader starts automatically.</summary>
     public static Job CreateJob(Assignment assignment) =>
-        FailoverJob.Create(assignment.Instance, machineOff: false).With(FailoverJob.ByItself, true);
+        FailoverJob
+            .Create(assignment.Instance, machineOff: false)
+            .With(FailoverJob.ByItself, true)
+            .With(FailoverJob.WasInSync, assignment.History.Sync.InSync);
 
     private static bool IsWanted(ClusterState state, Assignment assignment) =>
         state.Running.Components.GetValueOrDefault(assignment.Instance.Component) is { Stopped: false, Deleting: false } component
@@ -67,7 +70,8 @@ public static class AutomaticFailovers
 
         // After a planned stop of the daemon, the instance keeps writing without syncs for the grace period.
         var lastWriteMs = timeMs - (long)silence.TotalMilliseconds + state.Running.Graces.GetValueOrDefault(node.Id);
-        var wasCurrent = lastWriteMs - copy?.SnapshotTimeMs <= Standbys.MaxContinuousLagMs;
+        var sync = assignment.History.Sync;
+        var wasCurrent = sync.IsMirrored ? sync.InSync : lastWriteMs - copy?.SnapshotTimeMs <= Standbys.MaxContinuousLagMs;
         return silence
             >= (wasCurrent ? Standbys.ShortestFailoverDelay(state, assignment) : Standbys.FailoverDelay(state, assignment));
     }

@@ -16,6 +16,9 @@ public static class FailoverJob
     /// <summary>Set if the leader started the failover automatically.</summary>
     public static readonly JobField<bool> ByItself = JobField.Flag("by_itself");
 
+    /// <summary>Set if an automatic failover skipped the usual delay, because its standby was in sync.</summary>
+    public static readonly JobField<bool> WasInSync = JobField.Flag("was_in_sync");
+
     /// <summary>Set if an operator stated that the old machine is off, so that the job need not wait for its lease.</summary>
     public static readonly JobField<bool> IgnoreLease = JobField.Flag("ignore_lease");
 
@@ -190,6 +193,11 @@ public static class FailoverJob
             return StepResult.RollBack($"the data of {assignment.Instance} was replaced after this failover began");
         }
 
+        if (job.Get(WasInSync) && !assignment.History.Sync.InSync)
+        {
+            return StepResult.RollBack($"the standby of {assignment.Instance} fell behind after this failover began");
+        }
+
         if (assignment.Wanted || !job.Get(Lost))
         {
             if (IsHomeAvailable(input.State, assignment))
@@ -259,8 +267,8 @@ public static class FailoverJob
         };
     }
 
-    /// <param name="snapshotTime">The snapshot time of the data, as reported by the standby node.</param>
-    private static StepResult Reassign(Job job, StepInput input, Assignment assignment, Node standbyNode, string snapshotTime)
+    /// <param name="result">The standby node's report: the time of the data and, for a mirror, the stream that it has.</param>
+    private static StepResult Reassign(Job job, StepInput input, Assignment assignment, Node standbyNode, string result)
     {
         var destination = input.DestinationOf(assignment, standbyNode.Id);
         if (destination.Node is null)
@@ -268,7 +276,10 @@ public static class FailoverJob
             return StepResult.Wait(destination.Error);
         }
 
+        var (fields, sync) = (result.Split(' '), assignment.History.Sync);
+        var snapshotTime = fields[0];
         var next = (job with { Work = null })
+            .With(Job.Lossless, sync.InSync && fields is [_, var stream] && Number(stream) == sync.Stream)
             .With(FailedOver, assignment.Instance)
             .With(FencedMs, LeaseEndMs(input, assignment))
             .With(SnapshotMs, Number(snapshotTime))
@@ -351,7 +362,12 @@ public static class FailoverJob
     public static (InstanceId Instance, string To, long AtMs, string Writes)? LossOf(Job job)
     {
         var (snapshotMs, shutdownMs) = (job.Get(SnapshotMs), job.Get(ShutdownMs) ?? 0);
-        if (job.Kind != Name || job.Get(FailedOver) is not { } instance || (shutdownMs > 0 && snapshotMs >= shutdownMs))
+        if (
+            job.Kind != Name
+            || job.Get(FailedOver) is not { } instance
+            || job.Get(Job.Lossless)
+            || (shutdownMs > 0 && snapshotMs >= shutdownMs)
+        )
         {
             return null;
         }
@@ -374,7 +390,9 @@ public static class FailoverJob
         return nowMs - atMs < StartTimeout.TotalMilliseconds ? (instance, job.Get(To), atMs) : null;
     }
 
-    private static string DescribeData(Job job) =>
+    private static string DescribeData(Job job) => job.Get(Job.Lossless) ? "with its mirrored data" : DescribeSnapshot(job);
+
+    private static string DescribeSnapshot(Job job) =>
         string.Create(
             CultureInfo.InvariantCulture,
             $"with its data of {DateTimeOffset.FromUnixTimeMilliseconds(job.Get(SnapshotMs)):yyyy-MM-dd HH:mm:ss} UTC, {Age.Format(job.Get(AgeMs))} old"
@@ -393,6 +411,11 @@ public static class FailoverJob
         if (shutdownMs > 0 && fromMs >= shutdownMs)
         {
             return "No write is lost";
+        }
+
+        if (job.Get(Job.Lossless))
+        {
+            return "No flushed write is lost";
         }
 
         var failoverMs = fromMs + job.Get(AgeMs);

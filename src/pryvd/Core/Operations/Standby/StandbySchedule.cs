@@ -52,6 +52,27 @@ public static class StandbySchedule
         state.Nodes.Find(assignment.Node) is { IsRemoved: false, IsUnresponsive: false }
         && (JobRules.OpenJobOn(state, assignment.Instance) is not { } job || AllowsRounds(job, assignment));
 
+    /// <summary>
+    /// Whether the standby's node may run a round. A mirror follows the data through every job, and its status counts most when the
+    /// instance's node is down. A first sync waits for an instance that is about to start with a mirror.
+    /// </summary>
+    public static bool MayRunRound(ClusterState state, Assignment assignment)
+    {
+        if (assignment.History.Sync.IsMirrored)
+        {
+            return JobRules.OpenJobOn(state, assignment.Instance) is not { Work.Action: JobWork.Take };
+        }
+
+        var isStarting =
+            assignment.Wanted
+            && state.Running.StatusOf(assignment)?.State
+                is null
+                    or InstanceState.Pending
+                    or InstanceState.Fetching
+                    or InstanceState.Preparing;
+        return MayCopy(state, assignment) && !(isStarting && Standbys.WantsMirror(state, assignment.Spec));
+    }
+
     /// <summary>When the instance was recorded as stopped, in cluster time; null if it may be running.</summary>
     public static long? StoppedAtMs(ClusterState state, Assignment assignment) =>
         state.Running.StatusOf(assignment) is { State: InstanceState.Stopped } status ? state.PastMs(status.SinceMs) : null;
@@ -152,7 +173,14 @@ public static class StandbySchedule
 
     /// <summary>Selects the standby refreshes to start now: urgent refreshes first, then the oldest standbys.</summary>
     /// <param name="running">The number of standby syncs in progress.</param>
-    public static IEnumerable<DueRound> Choose(IEnumerable<DueRound> due, int running) =>
+    public static IEnumerable<DueRound> Choose(IEnumerable<DueRound> due, int running)
+    {
+        // The round of a mirror copies nothing, so it never waits.
+        var byKind = due.ToLookup(round => round.Assignment.History.Sync.IsMirrored);
+        return byKind[true].Concat(ChooseSyncs(byKind[false], running));
+    }
+
+    private static IEnumerable<DueRound> ChooseSyncs(IEnumerable<DueRound> due, int running) =>
         due.OrderByDescending(round => round.IsUrgent)
             .ThenByDescending(round => round.IsContinuous)
             .ThenBy(round => round.SnapshotTimeMs)

@@ -85,7 +85,8 @@ internal sealed class DiskUsage(AgentPaths paths, string root)
     private bool IsOnDisk(string folder) =>
         root != paths.Data && SnapshotStorage.Containing(folder) is null
             ? $"{folder}/".StartsWith($"{root}/", StringComparison.Ordinal)
-            : FileStat.FromPath(folder) is { } stat && stat.Device == FileStat.FromPath(paths.Data)?.Device;
+            : FileStat.FromPath(MountTable.Read().IsMirror(folder) ? Path.GetDirectoryName(folder)! : folder) is { } stat
+                && stat.Device == FileStat.FromPath(paths.Data)?.Device;
 
     private static long TrySize(string folder)
     {

@@ -31,7 +31,7 @@ internal sealed class WatchedDisk(AgentPaths paths, string folder)
             FileStat.FromPath(homes) is { } stat && stat.Device != FileStat.FromPath(MountTable.RealPath(paths.Data))?.Device;
         var mounted = MountTable
             .Read()
-            .Points.Where(point => point.StartsWith($"{homes}/", StringComparison.Ordinal))
+            .ForeignPoints.Where(point => point.StartsWith($"{homes}/", StringComparison.Ordinal))
             .Select(point => point[homes.Length..])
             .Where(below => below.Count(character => character == '/') <= 2)
             .Select(below => paths.Homes + below)

@@ -46,6 +46,10 @@ internal sealed record AgentContext
 
     public required Storage.StorageManager Storage { get; init; }
 
+    public required Mirroring.MirrorSenders Senders { get; init; }
+
+    public required Mirroring.MirrorReceiver Receiver { get; init; }
+
     public required LeaderCalls Leader { get; init; }
 
     public required SecretCache Secrets { get; init; }

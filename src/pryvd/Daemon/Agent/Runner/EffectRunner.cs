@@ -570,6 +570,18 @@ internal sealed class EffectRunner : IAsyncDisposable
         var (request, paths) = (start.Request, _context.Self.Paths);
         await _context.ExecSessions.CloseShellAsync(request.Instance.Parent);
         using var storage = await _context.Storage.UseForStartAsync(request.Instance, _stop);
+        IDisposable? usage;
+        try
+        {
+            usage = await _context.Senders.UseForStartAsync(request.Instance.Parent, _stop);
+        }
+        catch (Exception failure) when (failure is DriverException or IOException)
+        {
+            await _post(new AgentEvent.StartFailed(request.Instance, request.Run, failure.Message));
+            return;
+        }
+
+        using var mirror = usage;
         if (start.Releasing is { IsRelease: true } hook && ReleaseStamp.IsCurrent(paths, hook))
         {
             await _post(new AgentEvent.ReleaseSkipped(request.Instance, request.SpecVersion, request.Restart));

@@ -63,6 +63,7 @@ internal sealed class StandbyRegistry
             KeptMomentMs = item.Value.PreUpdate?.SnapshotTimeMs ?? 0,
             Lineage = item.Value.Lineage,
             Term = item.Value.Term,
+            Full = item.Value.IsFull,
             HistoryMs = item.Value.HistoryMs,
         });
 }

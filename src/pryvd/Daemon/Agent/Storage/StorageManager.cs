@@ -127,6 +127,11 @@ internal sealed class StorageManager(ClusterSession session, AgentPaths paths, I
         }
     }
 
+    private static bool NeedsSnapshots(ClusterState state, string component) =>
+        Standbys.IsContinuous(state, component)
+        && !Standbys.AreMirrored(state)
+        && !state.Running.Assignments.ForComponent(component).Any(assignment => assignment.History.Sync.IsMirrored);
+
     private HashSet<string> LocalComponents(ClusterState state) =>
         [
             .. state
@@ -143,7 +148,7 @@ internal sealed class StorageManager(ClusterSession session, AgentPaths paths, I
     /// <summary>Whether the component needs storage and has none. Homes that are on Btrfs already need none.</summary>
     private bool IsMissing(string component)
     {
-        if (!Standbys.IsContinuous(State, component))
+        if (!NeedsSnapshots(State, component))
         {
             return false;
         }

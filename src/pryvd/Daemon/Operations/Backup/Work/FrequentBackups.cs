@@ -235,11 +235,19 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
     )
     {
         var standby = new StandbyFolder(context.Self.Paths.Standby(assignment.Instance));
+        if (standby.Complete is { IsMirrored: true, Job: 0 } mirrored)
+        {
+            await SaveMirroredAsync(assignment, request, mirrored, series, cancel);
+            return;
+        }
+
         CompleteCopy complete;
         bool isSnapshot;
         using (await context.UserLocks.EnterAsync(assignment.Instance, StandbyScheduler.LockKey, cancel))
         {
-            complete = standby.Complete is { Job: 0 } current ? current : throw new OperationCanceledException();
+            complete = standby.Complete is { Job: 0, IsMirrored: false } current
+                ? current
+                : throw new OperationCanceledException();
             if (
                 IsRecent(series)
                 && series.Saved is { } saved
@@ -271,6 +279,39 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
         }
 
         (series.Saved, series.SavedMs) = (complete, context.Session.Time.NowMs);
+    }
+
+    private async Task SaveMirroredAsync(
+        Assignment assignment,
+        BackupTaskSpec request,
+        CompleteCopy complete,
+        Series series,
+        CancellationToken cancel
+    )
+    {
+        using var hold = await context.Receiver.HoldAsync(assignment.Instance, cancel);
+        var position = (hold.Status.Stream, hold.Status.Position);
+        if (!hold.Status.IsUpToDate)
+        {
+            throw new OperationCanceledException();
+        }
+
+        if (request.SkipsUnchanged && series.Saved is { IsMirrored: true } && series.SavedPosition == position)
+        {
+            return;
+        }
+
+        _ = HomeMarker.Read(hold.Tree) ?? throw new WorkException("the data folder has lost its marker file");
+        request = request with
+        {
+            DataTimeMs = hold.Status.TimeMs,
+            SkipsUnchanged = false,
+            ParentFile = context.Self.Paths.LastBackupId(request.Subject, complete.Tree),
+            CacheFolder = null,
+        };
+        await hold.WhileHeldAsync(held => SaveWhileReadyAsync(assignment, new PreparedBackup(hold.Tree, request), held), cancel);
+        (series.Saved, series.SavedMs) = (complete with { MomentMs = hold.Status.TimeMs }, context.Session.Time.NowMs);
+        (series.SavedPosition, series.DelaysSyncs) = (position, false);
     }
 
     private async Task SaveWhileSyncsWaitAsync(Assignment assignment, PreparedBackup backup, CancellationToken cancel)
@@ -386,6 +427,9 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
         public bool DelaysSyncs { get; set; }
 
         public CompleteCopy? Saved { get; set; }
+
+        /// <summary>The position of a mirrored standby at its last backup.</summary>
+        public (long Stream, long Position) SavedPosition { get; set; }
 
         /// <summary>The cluster time of the last backup, or 0 if an attempt has failed since.</summary>
         public long SavedMs { get; set; }

@@ -180,6 +180,7 @@ internal sealed class WorkLoop(AgentContext context, IReadOnlyList<WorkKind> kin
             .. CopyRetention.LeftBehind(remaining),
             .. StandbyScrubber.Warnings(context, remaining),
         ];
+        MirroredHistory.CleanUp(context.Self.Paths, context.Receiver.Exports, remaining);
         CopyStore.DeleteStaleRecords(context.Self.Paths);
         CopyStore.DeleteEmptyFolders(context.Self.Paths, State.Running);
         UserBackups.Prune(context.Self.Paths, State);

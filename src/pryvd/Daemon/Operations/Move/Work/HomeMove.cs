@@ -117,6 +117,7 @@ internal sealed class HomeMove(AgentContext context)
             return size;
         }
 
+        using var hold = complete.IsMirrored ? await context.Receiver.HoldAsync(instance, cancel) : null;
         var tree = standby.TreeOf(complete.Tree);
         if (!await SharedCopy.TrySeedAsync(context.Driver, tree, folder, cancel))
         {

@@ -66,12 +66,15 @@ internal sealed class CopyFetch(AgentContext parts)
     private static IEnumerable<StreamKind> StreamsOf(string prefix, Func<StreamRequest, DataCopy> offer) =>
         new[] { SnapshotRounds.Stream, CopySpaceCheck.StreamName }.Select(name => new StreamKind(
             prefix + name,
-            (request, cancel) => Task.Run(() => CommandOf(request.Context, offer(request), name), cancel)
+            (request, cancel) => Task.Run(() => SendAsync(request.Context, offer(request), name, cancel), cancel)
         ));
 
-    private static BoundedCommand CommandOf(AgentContext parts, DataCopy copy, string stream)
+    private static Task<BoundedCommand> SendAsync(AgentContext parts, DataCopy copy, string stream, CancellationToken cancel) =>
+        OpenCopy.ReadAsync(parts, copy, folder => CommandOf(parts, copy, folder, stream), cancel);
+
+    private static BoundedCommand CommandOf(AgentContext parts, DataCopy copy, string folder, string stream)
     {
-        var (folder, paths) = (PathOf(parts, copy), parts.Self.Paths);
+        var paths = parts.Self.Paths;
         if (CopyChecksum.Read(folder) is { IsDamaged: true } checksum && checksum.Digest == copy.Digest)
         {
             throw Errors.Conflict(
@@ -85,10 +88,13 @@ internal sealed class CopyFetch(AgentContext parts)
             : SnapshotProcess.Own.SendCopy(folder, copy.Digest, new StandbyFolder(paths.Standby(copy.Instance!.Value)));
     }
 
-    private Task<string> CopyLocalAsync(Job job, DataCopy copy, InstanceId instance, CancellationToken cancel)
+    private async Task<string> CopyLocalAsync(Job job, DataCopy copy, InstanceId instance, CancellationToken cancel)
     {
-        var source = new FolderSource(parts.Self.Name, parts.Driver, stream => CommandOf(parts, copy, stream));
-        return TransferAsync(job, source, seed: PathOf(parts, copy), instance, cancel);
+        using var open = await OpenCopy.OpenAsync(parts, copy, cancel);
+        var source = new FolderSource(parts.Self.Name, parts.Driver, stream => CommandOf(parts, copy, open.Folder, stream));
+        var result = await TransferAsync(job, source, seed: open.Folder, instance, cancel);
+        await open.CheckAsync(cancel);
+        return result;
     }
 
     private Task<string> CopyRemoteAsync(Job job, Node from, string prefix, InstanceId instance, CancellationToken cancel)

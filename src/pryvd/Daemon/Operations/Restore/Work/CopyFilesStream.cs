@@ -11,7 +11,9 @@ namespace Pryvd.Operations.Work;
 /// <summary>Sends a path of an older copy on this node as a tar archive, for <c>pryvd cp --from</c>.</summary>
 internal static class CopyFilesStream
 {
-    public static readonly StreamKind Kind = new("copy-files", (request, cancel) => Task.Run(() => BuildCommand(request), cancel))
+    public static readonly StreamKind Kind = new("copy-files", (request, cancel) =>
+        Task.Run(() => OpenAsync(request, cancel), cancel)
+    )
     {
         IsForJobs = false,
     };
@@ -21,7 +23,7 @@ internal static class CopyFilesStream
     /// <summary>No program writes to these copies, so no folder can become a link after it was checked.</summary>
     public static bool CanRead(DataCopy copy) => copy.Role is CopyRole.Retired or CopyRole.History or CopyRole.PreUpdate;
 
-    private static BoundedCommand BuildCommand(StreamRequest request)
+    private static Task<BoundedCommand> OpenAsync(StreamRequest request, CancellationToken cancel)
     {
         if (request.State.Nodes.Find(request.Caller) is { } caller && !caller.MayOperate())
         {
@@ -35,8 +37,13 @@ internal static class CopyFilesStream
             throw Errors.NotFound($"Node {self.Name} no longer has copy {Clip.To(opening.Since, Names.MaxName)}.");
         }
 
+        return OpenCopy.ReadAsync(request.Context, copy, root => BuildCommand(request, copy, root), cancel);
+    }
+
+    private static BoundedCommand BuildCommand(StreamRequest request, DataCopy copy, string root)
+    {
         // Tar follows the links above the path, and a link in a volume may lead anywhere on this node.
-        var (root, names) = ($"{self.Paths.Homes}/{copy.DataFolder}", HomePath.Split(opening.Path));
+        var names = HomePath.Split(request.Opening.Path);
         DataAnonymizer.RequireDone(request.State, copy.Instance!.Value, root);
         for (var depth = 1; depth <= names.Length; depth++)
         {

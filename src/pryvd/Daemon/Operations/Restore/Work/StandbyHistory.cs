@@ -61,7 +61,11 @@ internal sealed class StandbyHistory(AgentContext context)
         {
             if (standby.Complete is { } complete && IsDue(instance, complete.MomentMs))
             {
-                await SnapshotAsync(instance, standby, complete, cancel);
+                await (
+                    complete.IsMirrored
+                        ? AddPointAsync(instance, standby, cancel)
+                        : SnapshotAsync(instance, standby, complete, cancel)
+                );
             }
 
             _lastErrors.TryRemove(instance, out _);
@@ -127,6 +131,24 @@ internal sealed class StandbyHistory(AgentContext context)
         var isCovered =
             _upToDate.TryGetValue(instance, out var last) && timeMs - last.TimeMs < idleMs && Directory.Exists(last.Folder);
         return !isCovered && CopyPolicy.HistoryMs(state) > 0 && !CopyRetention.IsShortForHistory(context.Self.Paths);
+    }
+
+    private async Task AddPointAsync(InstanceId instance, StandbyFolder standby, CancellationToken cancel)
+    {
+        var unfinished = $"{standby.Work}/history";
+        CopyStore.Delete(unfinished);
+        var askedMs = context.Session.Time.NowMs;
+        using var hold = await context.Receiver.HoldAsync(instance, cancel);
+        await MirroredHistory.AddAsync(hold, unfinished, cancel);
+        var (timeMs, latestMs) = (hold.Status.TimeMs, Math.Max(hold.Status.TimeMs, context.Session.Time.MaxNowMs));
+        var folder = context.Self.Paths.History(instance, timeMs, latestMs);
+        CopyStore.Rename(unfinished, folder);
+
+        // A backup may have held the tree at an earlier state.
+        if (hold.Status.IsUpToDate)
+        {
+            _upToDate[instance] = (askedMs, folder);
+        }
     }
 
     /// <summary>

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Diagnostics;
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
@@ -32,6 +33,7 @@ internal sealed class StandbyScheduler(AgentContext context)
     private readonly Dictionary<InstanceId, LatestRound> _rounds = [];
 
     private readonly StandbyHistory _history = new(context);
+    private readonly ConcurrentDictionary<InstanceId, MirroredStandby> _mirrors = new();
 
     private ClusterState State => context.Session.Store.Read().State;
 
@@ -75,6 +77,7 @@ internal sealed class StandbyScheduler(AgentContext context)
             )
             {
                 _rounds.Remove(instance, out var ended);
+                _mirrors.TryRemove(instance, out _);
                 ended!.StopWatch.Dispose();
             }
 
@@ -117,7 +120,7 @@ internal sealed class StandbyScheduler(AgentContext context)
         }
 
         var due = standbys.Where(IsIdle).Select(assignment => DueRoundOf(state, assignment)).OfType<DueRound>();
-        var running = _rounds.Values.Count(latest => !latest.Round.IsCompleted);
+        var running = _rounds.Count(latest => !latest.Value.Round.IsCompleted && !_mirrors.ContainsKey(latest.Key));
         foreach (var round in StandbySchedule.Choose(due, running).ToList())
         {
             Start(round.Assignment, round.IsUrgent, lastRound: null, cancel);
@@ -158,7 +161,7 @@ internal sealed class StandbyScheduler(AgentContext context)
             var latest => Stopwatch.GetElapsedTime(latest.Began) >= interval
                 && Stopwatch.GetElapsedTime(end.Timestamp) >= backoff,
         };
-        return isDue && StandbySchedule.MayCopy(state, assignment)
+        return isDue && StandbySchedule.MayRunRound(state, assignment)
             ? new DueRound(assignment, copy?.SnapshotTimeMs ?? 0, isUrgent)
             : null;
     }
@@ -196,7 +199,10 @@ internal sealed class StandbyScheduler(AgentContext context)
                 return error.Length == 0
                     ? new RoundEnd(Stopwatch.GetTimestamp(), Failures: 0, UrgentFailures: 0)
                     {
-                        IsWatched = result is not null && Standbys.IsContinuous(assignment.Spec),
+                        IsWatched =
+                            result is not null
+                            && Standbys.IsContinuous(assignment.Spec)
+                            && !_mirrors.ContainsKey(assignment.Instance),
                     }
                     : new RoundEnd(Stopwatch.GetTimestamp(), previous.Failures + 1, urgentFailures);
             }
@@ -247,6 +253,7 @@ internal sealed class StandbyScheduler(AgentContext context)
         State.Running.Assignments.Find(synced.Instance) is { } current
         && (current.Node, current.Standby) == (synced.Node, synced.Standby)
         && Standbys.IsContinuous(current.Spec)
+        && !current.History.Sync.IsMirrored
         && CopyPolicy.IsCurrent(current, context.Standbys.Find(synced.Instance));
 
     /// <summary>Records that the standby has all writes up to the given time.</summary>
@@ -283,13 +290,13 @@ internal sealed class StandbyScheduler(AgentContext context)
             if (
                 assignment is null
                 || assignment.Standby != context.Self.Node
-                || (!isLast && !StandbySchedule.MayCopy(state, assignment))
+                || (!isLast && !StandbySchedule.MayRunRound(state, assignment))
             )
             {
                 return null;
             }
 
-            await RoundAsync(state, assignment, cancel);
+            await RoundAsync(state, assignment, isLast, cancel);
         }
         catch (Exception failure)
             when (failure
@@ -321,12 +328,16 @@ internal sealed class StandbyScheduler(AgentContext context)
 
         // After a failover to this node, the standby copy is gone. Only the snapshot taken before the last update is left.
         var preUpdate = folder.Complete is null ? folder.Kept : complete?.Kept;
+        var mirror = _mirrors.GetValueOrDefault(instance)?.Status;
+        var timeMs = complete is { IsMirrored: true } ? Math.Max(complete.MomentMs, mirror?.TimeMs ?? 0) : complete?.MomentMs;
         context.Standbys.Put(
             instance,
-            new StandbyCopy(complete?.MomentMs ?? 0, complete?.HeldMs ?? 0, error)
+            new StandbyCopy(timeMs ?? 0, complete?.HeldMs ?? 0, error)
             {
                 Lineage = complete?.Lineage ?? 0,
                 Term = complete?.Term ?? 0,
+                ConfirmedMs = complete?.ConfirmedMs,
+                IsFull = mirror?.IsFull ?? false,
                 HistoryMs = _history.OldestMs(instance),
                 PreUpdate = preUpdate is { } preUpdateCopy
                     ? new PreUpdateSnapshot(preUpdateCopy.Version, preUpdateCopy.MomentMs)
@@ -335,9 +346,9 @@ internal sealed class StandbyScheduler(AgentContext context)
         );
     }
 
-    private async Task RoundAsync(ClusterState state, Assignment assignment, CancellationToken cancel)
+    private async Task RoundAsync(ClusterState state, Assignment assignment, bool isLast, CancellationToken cancel)
     {
-        var (folder, home) = (new StandbyFolder(Paths.Standby(assignment.Instance)), state.Nodes.Find(assignment.Node)!);
+        var folder = new StandbyFolder(Paths.Standby(assignment.Instance));
         if (folder.Complete is { Job: > 0 and var job } && CopyPolicy.IsJobOver(state, job))
         {
             folder.Release();
@@ -357,11 +368,44 @@ internal sealed class StandbyScheduler(AgentContext context)
             folder.ReleasePreUpdateCopy();
         }
 
+        if (!assignment.History.Sync.IsMirrored)
+        {
+            _mirrors.TryRemove(assignment.Instance, out _);
+            await SyncAsync(state, assignment, folder, cancel);
+            folder.DeleteMirrored();
+            return;
+        }
+
+        var mirror = _mirrors.GetOrAdd(assignment.Instance, instance => new MirroredStandby(context, instance, _history));
+        var error = await mirror.RoundAsync(state, assignment, isLast, cancel);
+        if (mirror.IsUnreachable && !assignment.History.Sync.InSync && (isLast || StandbySchedule.MayCopy(state, assignment)))
+        {
+            await SyncAsync(state, assignment, folder, cancel);
+            error = isLast ? null : $"it is synced at an interval, because {error}";
+        }
+
+        if (error is not null)
+        {
+            throw new WorkException(error);
+        }
+    }
+
+    private async Task SyncAsync(ClusterState state, Assignment assignment, StandbyFolder folder, CancellationToken cancel)
+    {
+        // The first sync after a mirror starts from the mirrored tree.
+        using var hold = folder.Complete is { IsMirrored: true }
+            ? await context.Receiver.HoldAsync(assignment.Instance, cancel)
+            : null;
+        if (hold is not null)
+        {
+            File.Delete(folder.ManifestOf(StandbyFolder.MirroredName));
+        }
+
         // A copy that starts after the instance has stopped contains all of its writes. Its timestamp must therefore not be
         // earlier than the stop, even if this node's clock is slightly behind.
         var stoppedAtMs = StandbySchedule.StoppedAtMs(state, assignment);
         long NowMs() => Math.Max(context.Session.Time.NowMs, stoppedAtMs ?? 0);
-        var source = new HomeSource(context.Session, home, what => new StreamOpening
+        var source = new HomeSource(context.Session, state.Nodes.Find(assignment.Node)!, what => new StreamOpening
         {
             What = what.StartsWith(StandbyStream.Prefix, StringComparison.Ordinal) ? what : StandbyStream.Prefix + what,
             Replica = $"{assignment.Instance}",
@@ -382,7 +426,7 @@ internal sealed class StandbyScheduler(AgentContext context)
         await new StandbyRound(context.Driver, folder, source, NowMs)
         {
             KeepsDeletedData = !isErasing && _history.OldestMs(assignment.Instance) == 0,
-            IsForced = isRequested,
+            IsForced = isRequested || hold is not null,
             History = assignment.History,
             ReportWarning = message =>
                 context.Session.Context.Logger.LogInformation("{Instance}: {Said}", assignment.Instance, message),

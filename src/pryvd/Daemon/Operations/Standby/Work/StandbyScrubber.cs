@@ -115,6 +115,7 @@ internal sealed class StandbyScrubber(AgentContext context)
             || JobRules.OpenJobOn(state, instance) is not null
             || !StandbySchedule.MayCopy(state, assignment)
             || Standbys.IntervalMs(state.Settings, assignment.Spec) == 0
+            || assignment.History.Sync.IsMirrored
             || context.Standbys.IsRoundRequested(instance)
             || folder.Complete is not { Job: 0, Content: not null }
         )

@@ -2,8 +2,10 @@ using System.Diagnostics;
 using System.Globalization;
 using Pryvd.Agent.Data;
 using Pryvd.Agent.Runner;
+using Pryvd.Mirror.Control;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
+using Pryvd.Model.Networking;
 using Pryvd.Rpc;
 
 namespace Pryvd.Operations.Work;
@@ -26,12 +28,16 @@ internal static class StandbyStream
     /// <summary>Name of the stream that scrubs a slice of the home.</summary>
     public const string Scrub = Prefix + "scrub";
 
+    /// <summary>Name of the stream that introduces a mirrored standby to its sender.</summary>
+    public const string Mirror = Prefix + "mirror";
+
     public static readonly IReadOnlyList<StreamKind> All =
     [
         Create(Snapshot, SendSnapshot),
         Create(Scrub, ScrubHome),
         Create(Prefix + CopySpaceCheck.StreamName, request => CopySpaceCheck.SizeCommand(HomeOf(request).Home)),
         LastRounds.Request,
+        new(Mirror, SetMirrorTargetAsync) { IsForJobs = false },
         new(ChangeWatch.StreamName, WatchAsync) { IsForJobs = false },
     ];
 
@@ -55,6 +61,20 @@ internal static class StandbyStream
         }
 
         return new BoundedCommand([isUnchanged ? "/bin/true" : "/bin/false"], new Dictionary<string, string>(), "/")
+        {
+            Timeout = StandbySchedule.ChangeTimeout,
+        };
+    }
+
+    private static async Task<BoundedCommand> SetMirrorTargetAsync(StreamRequest request, CancellationToken cancel)
+    {
+        var (instance, _) = await Task.Run(() => HomeOf(request), cancel);
+        var offered = request.Opening.Mirror ?? throw Errors.Invalid("The request lacks the address of the standby.");
+        var host = request.State.InstanceHostOf(request.State.Nodes.Find(request.Caller)!);
+        var target = new StandbyTarget(offered.StandbyId, host, offered.Port, offered.Key);
+        await request.Context.Senders.SetTargetAsync(request.State.Running.Assignments.Find(instance)!, target, cancel);
+        RecordUse(request, sinceOpeningMs: 0);
+        return new BoundedCommand(["/bin/true"], new Dictionary<string, string>(), "/")
         {
             Timeout = StandbySchedule.ChangeTimeout,
         };

@@ -12,14 +12,15 @@ internal static class MountedHome
     /// Returns an error message if a mounted file system prevents replacing the data folder, otherwise null. The folder must not
     /// be replaced because, after a reboot, the mount would hide the new data.
     /// </summary>
-    public static string? FindError(string home) => MountTable.Read().FindIn(home) is { } point ? Message(home, point) : null;
+    public static string? FindError(string home) =>
+        MountTable.Read().FindForeignIn(home) is { } point ? Message(home, point) : null;
 
     /// <summary>
     /// Returns an error message if the data folder is itself a mount point and cannot be moved, or null. Mounts inside the folder
     /// are allowed, and their contents are copied.
     /// </summary>
     public static string? FindSourceError(string home) =>
-        FileStat.FromPath(home) is { IsMountPoint: true } ? Message(home, home) : null;
+        FileStat.FromPath(home) is { IsMountPoint: true } && !MountTable.Read().IsMirror(home) ? Message(home, home) : null;
 
     private static string Message(string home, string point) =>
         $"a file system is mounted at {point}, so {home} cannot be renamed. Stop the component, unmount the disk, copy "

@@ -1,0 +1,66 @@
+using Pryv.Internal.V1;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+using Pryvd.Model.Copies;
+
+namespace Pryvd.Commands;
+
+/// <summary>Records whether the standby of a mirrored instance is in sync. Only the instance's node asks for this.</summary>
+internal static class StandbySyncCommand
+{
+    /// <summary>Returns why the command would be rejected, or null.</summary>
+    public static string? FindConflict(ClusterState state, SetStandbySync command)
+    {
+        if (Find(state, command) is not { } assignment || assignment.Node.Value != command.NodeId)
+        {
+            return "the instance is not on that node";
+        }
+
+        var sync = assignment.History.Sync;
+        if (sync.Epoch != command.Epoch)
+        {
+            return $"the standby of {assignment.Instance} has changed";
+        }
+
+        if (command.InSync && (assignment.Standby is null || command.Stream == 0 || !sync.IsMirrored))
+        {
+            return $"{assignment.Instance} has no mirrored standby";
+        }
+
+        // The failover relies on the record as it is.
+        var subject = InstanceTransactionExtensions.Subject(assignment.Instance);
+        var isBeingPromoted = state.Jobs.Values.Any(job =>
+            job is { IsOpen: true, Work.Action: Model.Jobs.JobWork.Take } && job.Subjects.Contains(subject)
+        );
+        return isBeingPromoted ? $"{assignment.Instance} is failing over to its standby" : null;
+    }
+
+    public static CommandReply Apply(StateTransaction transaction, SetStandbySync command)
+    {
+        if (FindConflict(transaction.State, command) is { } conflict)
+        {
+            return Reply.Conflict(conflict);
+        }
+
+        var old = Find(transaction.State, command)!;
+        var next = old with
+        {
+            History = old.History with { Sync = new StandbySync(command.Epoch + 1, command.Stream, command.InSync) },
+        };
+        transaction.Put(next);
+        if (command.InSync != old.History.Sync.InSync)
+        {
+            transaction.Emit(
+                "instance.standby",
+                InstanceTransactionExtensions.Subject(old.Instance),
+                transaction.Show(old),
+                transaction.Show(next)
+            );
+        }
+
+        return Reply.Ok();
+    }
+
+    private static Assignment? Find(ClusterState state, SetStandbySync command) =>
+        InstanceId.TryParse(command.Instance, out var instance) ? state.Running.Assignments.Find(instance) : null;
+}

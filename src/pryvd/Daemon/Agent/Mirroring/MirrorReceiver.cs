@@ -1,0 +1,156 @@
+using System.Net;
+using Pryvd.Agent.Core;
+using Pryvd.Agent.Data;
+using Pryvd.Agent.Drivers;
+using Pryvd.Agent.Runner;
+using Pryvd.Mirror;
+using Pryvd.Mirror.Control;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+using Pryvd.Model.Networking;
+using Pryvd.Sessions;
+
+namespace Pryvd.Agent.Mirroring;
+
+/// <summary>
+/// The daemon's access to this node's receiver, which it starts when needed. Failures are <see cref="IOException"/>s and
+/// <see cref="DriverException"/>s.
+/// </summary>
+internal sealed class MirrorReceiver(ClusterSession session, AgentPaths paths, IDriver driver)
+{
+    private readonly MirrorLauncher _launcher = new(paths, driver);
+    private readonly SemaphoreSlim _starting = new(1);
+
+    /// <summary>Keeps a standby from being opened again while it is promoted.</summary>
+    private readonly UserLocks _locks = new();
+
+    public HistoryExports Exports { get; } = new();
+
+    /// <summary>The address of the private network if that is on, so that no further port must be open.</summary>
+    private string ListenAddress
+    {
+        get
+        {
+            var state = session.Store.Read().State;
+            var host = state.Nodes.Find(new NodeId(session.NodeId)) is { } self ? state.InstanceHostOf(self) : "";
+            return $"{new IPEndPoint(IPAddress.TryParse(host, out var address) ? address : IPAddress.IPv6Any, Standbys.MirrorPort)}";
+        }
+    }
+
+    /// <summary>Lets the standby accept its sender, and returns its status.</summary>
+    public async Task<ReceiverReply> OpenAsync(
+        InstanceId instance,
+        CancellationToken cancel,
+        KeptPoints? kept = null,
+        ScrubRequest? scrub = null
+    )
+    {
+        using var gate = await _locks.EnterAsync(instance, "", cancel);
+        var folder = RequireUnpromoted(instance);
+        if (
+            session.Store.Read().State.Running.Assignments.Find(instance) is not { } assignment
+            || assignment.Standby?.Value != session.NodeId
+        )
+        {
+            throw new IOException("the standby has moved to another node");
+        }
+
+        using var receiver = await ConnectAsync(cancel);
+        var clockOffsetMs = session.Time.NowMs - Environment.TickCount64;
+        var request = new ReceiverRequest(
+            ReceiverAction.Open,
+            folder.Mirrored,
+            StandbyId.Format(assignment.History),
+            clockOffsetMs,
+            kept,
+            scrub
+        );
+        var reply = await receiver.CallAsync(request, cancel);
+        if (reply.Listen != ListenAddress)
+        {
+            await receiver.CallAsync(new ReceiverRequest(ReceiverAction.Exit), cancel);
+            throw new IOException("the receiver restarts, because the node's address has changed");
+        }
+
+        return reply;
+    }
+
+    /// <summary>Keeps the standby's tree still, while the receiver continues to confirm flushes.</summary>
+    public async Task<StandbyHold> HoldAsync(InstanceId instance, CancellationToken cancel)
+    {
+        var tree = RequireUnpromoted(instance).Mirrored;
+        var receiver = await ConnectAsync(cancel);
+        try
+        {
+            var status = (await receiver.CallAsync(new ReceiverRequest(ReceiverAction.Hold, tree), cancel)).Status!;
+            return status.IsComplete
+                ? new StandbyHold(receiver, tree, status)
+                : throw new IOException("the standby is incomplete");
+        }
+        catch
+        {
+            receiver.Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>Disconnects the sender for good, applies the journal, and reserves the newest copy for a failover.</summary>
+    /// <returns>The copy, and the stream whose flushed writes it has, or 0.</returns>
+    public async Task<(CompleteCopy Copy, long Stream)> PromoteAsync(InstanceId instance, long job, CancellationToken cancel)
+    {
+        using var gate = await _locks.EnterAsync(instance, "", cancel);
+        using var receiver = await ConnectAsync(cancel);
+        var folder = new StandbyFolder(paths.Standby(instance));
+        var status = (await receiver.CallAsync(new ReceiverRequest(ReceiverAction.Promote, folder.Mirrored), cancel)).Status!;
+        var sync = session.Store.Read().State.Running.Assignments.Find(instance)?.History.Sync;
+        Record(folder, status, isInSync: sync is { InSync: true, Stream: var stream } && stream == status.Stream, confirmedMs: 0);
+        var taken = folder.Take(job);
+        return (taken, taken.IsMirrored ? status.Stream : 0);
+    }
+
+    /// <summary>Stores the status of the mirrored tree, unless a sync has made a newer copy.</summary>
+    public static void Record(StandbyFolder folder, StandbyStatus status, bool isInSync, long confirmedMs)
+    {
+        var previous = folder.Complete;
+        if (!status.IsComplete)
+        {
+            folder.MarkMirroredIncomplete();
+        }
+        else if (
+            StandbyId.Parse(status.StandbyId) is var (lineage, term)
+            && (previous is null or { IsMirrored: true } || isInSync || status.TimeMs >= previous.MomentMs)
+        )
+        {
+            folder.MarkComplete(
+                new CompleteCopy(StandbyFolder.MirroredName, Math.Max(1, status.TimeMs), HeldMs: 0)
+                {
+                    Lineage = lineage,
+                    Term = term,
+                    ConfirmedMs = Math.Max(confirmedMs, previous?.ConfirmedMs ?? 0),
+                }
+            );
+        }
+    }
+
+    private StandbyFolder RequireUnpromoted(InstanceId instance)
+    {
+        var folder = new StandbyFolder(paths.Standby(instance));
+        return folder.Complete is { Job: > 0 and var job }
+            ? throw new IOException($"job {job} is failing over to the standby")
+            : folder;
+    }
+
+    private async Task<ControlConnection> ConnectAsync(CancellationToken cancel)
+    {
+        await _starting.WaitAsync(cancel);
+        try
+        {
+            return ControlConnection.TryOpen(MirrorMount.SocketIn(paths.MirrorReceiver))
+                ?? await _launcher.StartAsync(paths.MirrorReceiver, MirrorProgram.Receive, ListenAddress, cancel);
+        }
+        finally
+        {
+            _starting.Release();
+        }
+    }
+}

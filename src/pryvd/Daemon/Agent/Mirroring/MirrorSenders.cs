@@ -1,0 +1,300 @@
+using System.Collections.Concurrent;
+using Microsoft.Extensions.Logging;
+using Pryvd.Agent.Core;
+using Pryvd.Agent.Data;
+using Pryvd.Agent.Drivers;
+using Pryvd.Hosting;
+using Pryvd.Membership;
+using Pryvd.Mirror;
+using Pryvd.Mirror.Control;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+using Pryvd.Operations;
+using Pryvd.Sessions;
+
+namespace Pryvd.Agent.Mirroring;
+
+/// <summary>
+/// Mounts and unmounts the mirrors over this node's data folders. Both happen only while no process of the instance runs, because
+/// such a process would keep writing behind the mount.
+/// </summary>
+internal sealed class MirrorSenders(ClusterSession session, AgentPaths paths, IDriver driver, LeaderCalls leader)
+{
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
+
+    private readonly ConcurrentDictionary<InstanceId, Entry> _entries = new();
+    private readonly MirrorLauncher _launcher = new(paths, driver);
+
+    public PeriodicTask Periodic => new("supervising mirrors", Interval, SuperviseAsync);
+
+    private ClusterState State => session.Store.Read().State;
+
+    /// <summary>Prepares the data folder for the start of a process. It stays as it is until the result is disposed.</summary>
+    /// <exception cref="IOException">The process must not start.</exception>
+    public async Task<IDisposable?> UseForStartAsync(InstanceId instance, CancellationToken cancel)
+    {
+        if (
+            !IsWanted(instance)
+            && Find(instance) is not { History.Sync.IsMirrored: true }
+            && !Directory.Exists(paths.MirrorSender(instance))
+        )
+        {
+            return null;
+        }
+
+        var entry = _entries.GetOrAdd(instance, _ => new Entry());
+        await entry.Gate.WaitAsync(cancel);
+        try
+        {
+            await ReconcileAsync(instance, entry, mayMount: true, cancel);
+            return entry.BeginStart();
+        }
+        finally
+        {
+            entry.Gate.Release();
+        }
+    }
+
+    /// <summary>Tells the sender where its standby listens.</summary>
+    public async Task<SenderStatus> SetTargetAsync(Assignment assignment, StandbyTarget target, CancellationToken cancel)
+    {
+        using var sender = Connect(assignment.Instance)
+            ?? throw Rpc.Errors.Conflict($"The mirror of {assignment.Instance} is not running on {session.NodeName}.");
+        return await sender.CallAsync(SyncRelay.RequestFor(assignment) with { Target = target }, cancel);
+    }
+
+    private Assignment? Find(InstanceId instance) =>
+        State.Running.Assignments.Find(instance) is { } found && found.Node.Value == session.NodeId ? found : null;
+
+    private ControlConnection? Connect(InstanceId instance) =>
+        ControlConnection.TryOpen(MirrorMount.SocketIn(paths.MirrorSender(instance)));
+
+    /// <summary>Data in an image of snapshot storage stays with snapshots.</summary>
+    private bool IsWanted(InstanceId instance) =>
+        Find(instance) is { } assignment
+        && Standbys.WantsMirror(State, assignment.Spec)
+        && !new SnapshotStorage(paths.HomesOf(instance.Component)).Exists;
+
+    private async Task SuperviseAsync(CancellationToken cancel)
+    {
+        var recorded = State
+            .Running.Assignments.On(new NodeId(session.NodeId))
+            .Where(assignment => assignment.History.Sync.IsMirrored);
+        var folders = Directory.Exists(paths.Mirrors) ? Directory.GetDirectories(paths.Mirrors) : [];
+        var instances = folders
+            .Select(AgentPaths.InstanceOfSender)
+            .OfType<InstanceId>()
+            .Union(recorded.Select(assignment => assignment.Instance));
+        foreach (var instance in instances)
+        {
+            var entry = _entries.GetOrAdd(instance, _ => new Entry());
+            if (entry.Supervision.IsCompleted && (entry.Relay.IsCompleted || Find(instance) is null))
+            {
+                var finished = entry.Supervision;
+                entry.Supervision = Task.Run(() => SuperviseAsync(instance, entry, cancel), cancel);
+                await finished;
+            }
+        }
+
+        foreach (var unused in _entries.Where(item => Find(item.Key) is null && !Directory.Exists(paths.MirrorSender(item.Key))))
+        {
+            _entries.TryRemove(unused);
+        }
+
+        session.Problems.RemoveWhere(warning =>
+            warning.Kind == NodeWarningKind.MirrorFailed
+            && InstanceId.TryParse(warning.Subject, out var instance)
+            && !IsWanted(instance)
+        );
+    }
+
+    /// <summary>A stopped instance is mirrored too, because operators and hooks can change its files.</summary>
+    private async Task SuperviseAsync(InstanceId instance, Entry entry, CancellationToken cancel)
+    {
+        await entry.Gate.WaitAsync(cancel);
+        try
+        {
+            var mayMount =
+                session.Context.Trust.IsVerified
+                && Find(instance) is { History.Sync.IsMirrored: true }
+                && JobRules.OpenJobOn(State, instance) is null;
+            await ReconcileAsync(instance, entry, mayMount, cancel);
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or DriverException)
+        {
+            Warn(instance, failure.Message);
+        }
+        finally
+        {
+            entry.Gate.Release();
+        }
+    }
+
+    private async Task ReconcileAsync(InstanceId instance, Entry entry, bool mayMount, CancellationToken cancel)
+    {
+        var (home, folder) = (paths.Home(instance), paths.MirrorSender(instance));
+        if (MirrorLauncher.IsRunning(folder))
+        {
+            StartRelay(instance, entry, cancel);
+            if (IsWanted(instance) || !await IsIdleAsync(instance, entry, cancel))
+            {
+                return;
+            }
+
+            await Task.Run(() => MirrorMount.Remove(home), cancel);
+        }
+
+        await entry.Relay.WaitAsync(Timeout, cancel).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await RemoveDeadMountAsync(instance, entry, cancel);
+        if (!IsWanted(instance))
+        {
+            DirectoryTree.Delete(folder);
+        }
+
+        // If the data is lost, the record must stay as it is for the failover.
+        if (!mayMount || Find(instance) is not { } assignment || HomeFolders.FindDataError(assignment, home) is not null)
+        {
+            return;
+        }
+
+        if (IsWanted(instance) && await TryMountAsync(instance, entry, cancel))
+        {
+            StartRelay(instance, entry, cancel);
+            return;
+        }
+
+        await RemoveDeadMountAsync(instance, entry, cancel);
+        await RecordNoMirrorAsync(instance, cancel);
+    }
+
+    private async Task<bool> TryMountAsync(InstanceId instance, Entry entry, CancellationToken cancel)
+    {
+        var home = paths.Home(instance);
+        try
+        {
+            if (!await IsIdleAsync(instance, entry, cancel))
+            {
+                Warn(
+                    instance,
+                    entry.MountError
+                        ?? $"its data was in use. Run 'pryvd component stop {instance.Component}', and start it again"
+                );
+                return false;
+            }
+
+            if (MountTable.Read().FindIn(home) is not null || FileStat.FromPath(home) is not { IsFolder: true })
+            {
+                throw new IOException($"{home} is a link, or has a file system mounted in it");
+            }
+
+            (await _launcher.StartAsync(paths.MirrorSender(instance), MirrorProgram.Send, home, cancel)).Dispose();
+            if (!MountTable.Read().IsMirror(home))
+            {
+                await Task.Run(() => MirrorMount.Remove(home), cancel);
+                throw new IOException("the daemon does not see the mounts that the guard makes");
+            }
+
+            entry.MountError = null;
+            return true;
+        }
+        catch (IOException failure)
+        {
+            Warn(instance, entry.MountError = failure.Message);
+            return false;
+        }
+    }
+
+    private void StartRelay(InstanceId instance, Entry entry, CancellationToken cancel)
+    {
+        if (entry.Relay.IsCompleted && Connect(instance) is { } sender)
+        {
+            entry.Relay = Task.Run(
+                () => new SyncRelay(session, leader, instance).RunAsync(sender, cancel),
+                CancellationToken.None
+            );
+            session.Problems.Set($"mirror of {instance}", null);
+        }
+    }
+
+    /// <summary>The instance's open files are useless without their sender, so its processes are killed. The agent restarts them.</summary>
+    private async Task RemoveDeadMountAsync(InstanceId instance, Entry entry, CancellationToken cancel)
+    {
+        var (home, folder) = (paths.Home(instance), paths.MirrorSender(instance));
+        if (!MountTable.Read().IsMirror(home))
+        {
+            return;
+        }
+
+        session.Context.Logger.LogWarning(
+            "The mirror of {Instance} has exited, so the instance restarts. See {Log}.",
+            instance,
+            MirrorLauncher.LogIn(folder)
+        );
+        for (var deadline = Deadline.In(Timeout); !await IsIdleAsync(instance, entry, cancel); )
+        {
+            foreach (var run in await RunsOfAsync(instance, cancel))
+            {
+                await driver.StopAsync(run.Instance, run.Run, new StopPolicy("SIGKILL", GraceMs: 0), cancel);
+            }
+
+            await WaitAsync(deadline, "its mirror has exited, and its processes have not ended yet", cancel);
+        }
+
+        await _launcher.UnmountAsync(folder, home, cancel);
+    }
+
+    /// <summary>Nothing may write to the plain folder while the cluster could take the standby to be in sync.</summary>
+    private async Task RecordNoMirrorAsync(InstanceId instance, CancellationToken cancel)
+    {
+        var relay = new SyncRelay(session, leader, instance);
+        for (var deadline = Deadline.In(Timeout); Find(instance)?.History.Sync is { IsMirrored: true } sync; )
+        {
+            if (!await relay.TryRecordAsync(new SyncRecord(sync.Epoch, Stream: 0, InSync: false), cause: "", cancel))
+            {
+                await WaitAsync(deadline, "no leader has recorded that its writes are not mirrored any more", cancel);
+            }
+        }
+    }
+
+    private static Task WaitAsync(Deadline deadline, string failure, CancellationToken cancel) =>
+        deadline.IsExpired ? throw new IOException(failure) : Task.Delay(PollInterval, TimeProvider.System, cancel);
+
+    private async Task<bool> IsIdleAsync(InstanceId instance, Entry entry, CancellationToken cancel) =>
+        !entry.IsStarting && (await RunsOfAsync(instance, cancel)).Count == 0;
+
+    private async Task<List<DriverInstance>> RunsOfAsync(InstanceId instance, CancellationToken cancel) =>
+        [.. (await driver.ListAsync(cancel)).Where(run => run.Instance.Parent == instance && run.End is null)];
+
+    private void Warn(InstanceId instance, string reason) =>
+        session.Problems.Set(
+            $"mirror of {instance}",
+            new NodeWarning(NodeWarningKind.MirrorFailed, $"{instance}") { Detail = reason }
+        );
+
+    /// <summary>Disposing an entry ends one start.</summary>
+    private sealed class Entry : IDisposable
+    {
+        private int _starts;
+
+        public SemaphoreSlim Gate { get; } = new(1);
+
+        public Task Relay { get; set; } = Task.CompletedTask;
+
+        public Task Supervision { get; set; } = Task.CompletedTask;
+
+        /// <summary>Why the last mount failed, or null.</summary>
+        public string? MountError { get; set; }
+
+        public bool IsStarting => Volatile.Read(ref _starts) > 0;
+
+        public Entry BeginStart()
+        {
+            Interlocked.Increment(ref _starts);
+            return this;
+        }
+
+        public void Dispose() => Interlocked.Decrement(ref _starts);
+    }
+}

@@ -1,0 +1,120 @@
+using Grpc.Core;
+using Microsoft.Extensions.Logging;
+using Pryv.Internal.V1;
+using Pryvd.Commands;
+using Pryvd.Guard.Native;
+using Pryvd.Membership;
+using Pryvd.Mirror.Control;
+using Pryvd.Model.Components;
+using Pryvd.Sessions;
+
+namespace Pryvd.Agent.Mirroring;
+
+/// <summary>Carries the cluster's record to one sender, and the sender's requests to the leader. It decides nothing.</summary>
+internal sealed class SyncRelay(ClusterSession session, LeaderCalls leader, InstanceId instance)
+{
+    private const int PollMs = 2_000;
+
+    /// <summary>Counted in steps, so that a pause of this daemon is not blamed on the sender.</summary>
+    private const int MaxSilentSeconds = 15;
+
+    /// <summary>Writes are waiting, so a call to a leader that has died is soon repeated.</summary>
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromMilliseconds(700);
+
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(100);
+
+    private Assignment? Assignment =>
+        session.Store.Read().State.Running.Assignments.Find(instance) is { } found && found.Node.Value == session.NodeId
+            ? found
+            : null;
+
+    public static SenderRequest RequestFor(Assignment assignment)
+    {
+        var sync = assignment.History.Sync;
+        return new SenderRequest(new SyncRecord(sync.Epoch, sync.Stream, sync.InSync), StandbyId.Format(assignment.History));
+    }
+
+    /// <summary>Runs until the sender exits. A sender that hangs is killed, because every user of its mount hangs with it.</summary>
+    public async Task RunAsync(ControlConnection sender, CancellationToken cancel)
+    {
+        using var connection = sender;
+        try
+        {
+            while (true)
+            {
+                var request = Assignment is { } assignment ? RequestFor(assignment) : new SenderRequest();
+                var status = await CallAsync(sender, request with { WaitMs = PollMs }, cancel);
+                if (status.Request is { } wanted && !await TryRecordAsync(wanted, status.Error, cancel))
+                {
+                    await Task.Delay(RetryDelay, TimeProvider.System, cancel);
+                }
+            }
+        }
+        catch (IOException ended)
+        {
+            session.Context.Logger.LogDebug("The mirror of {Instance} has ended: {Reason}", instance, ended.Message);
+        }
+    }
+
+    /// <summary>Returns whether the cluster has accepted the record, and this node has applied it.</summary>
+    public async Task<bool> TryRecordAsync(SyncRecord wanted, string cause, CancellationToken cancel)
+    {
+        var command = new SetStandbySync
+        {
+            Instance = $"{instance}",
+            NodeId = session.NodeId,
+            Epoch = wanted.Epoch,
+            Stream = wanted.Stream,
+            InSync = wanted.InSync,
+        };
+        if (!session.Context.Trust.IsVerified || StandbySyncCommand.FindConflict(session.Store.Read().State, command) is not null)
+        {
+            return false;
+        }
+
+        var fallsBehind = !wanted.InSync && wanted.Stream != 0 && Assignment?.History.Sync.InSync == true;
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        timeout.CancelAfter(RequestTimeout);
+        try
+        {
+            await DataReports.RecordStandbySyncAsync(leader, session, command, timeout.Token);
+        }
+        catch (Exception failure) when (failure is RpcException or OperationCanceledException)
+        {
+            cancel.ThrowIfCancellationRequested();
+            return false;
+        }
+
+        if (fallsBehind)
+        {
+            session.Context.Logger.LogWarning(
+                "{Instance} continues without its standby: {Reason}",
+                instance,
+                cause.Length > 0 ? cause : "the standby has not confirmed the latest writes"
+            );
+        }
+
+        return true;
+    }
+
+    private async Task<SenderStatus> CallAsync(ControlConnection sender, SenderRequest request, CancellationToken cancel)
+    {
+        var reply = sender.CallAsync(request, cancel);
+        for (var seconds = 0; !reply.IsCompleted && seconds < MaxSilentSeconds; seconds++)
+        {
+            await Task.WhenAny(reply, Task.Delay(TimeSpan.FromSeconds(1), TimeProvider.System, CancellationToken.None));
+        }
+
+        if (!reply.IsCompleted && sender.Pid is > 0 and var pid)
+        {
+            session.Context.Logger.LogWarning(
+                "The mirror of {Instance} has not answered for {Seconds} s, and is killed.",
+                instance,
+                MaxSilentSeconds
+            );
+            _ = Sys.Kill(pid, PosixSignals.Kill);
+        }
+
+        return await reply;
+    }
+}

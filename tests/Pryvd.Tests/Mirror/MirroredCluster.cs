@@ -1,0 +1,63 @@
+using Pryv.Internal.V1;
+using Pryvd.Mirror.Control;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+using Pryvd.Tests.Commands;
+
+namespace Pryvd.Tests.Mirror;
+
+/// <summary>The replicated state of an instance with a continuous standby. Its home is on n1 and its standby on n2.</summary>
+internal sealed class MirroredCluster
+{
+    private readonly MemoryRecords _records = ComponentCommandBuilder.Cluster(3).WithLatestVersion();
+
+    public MirroredCluster()
+    {
+        Apply(
+            ComponentCommandBuilder.Put(
+                ComponentCommandBuilder.Spec("db") with
+                {
+                    Home = HomePolicy.Standby,
+                    StandbyMs = Standbys.Continuous,
+                }
+            )
+        );
+        Decide("place", "n1");
+        Apply(ComponentCommandBuilder.Status("id1", Assignment, "healthy", homeMade: true));
+        Decide("standby", "n2");
+    }
+
+    public ClusterState State => _records.State;
+
+    public Assignment Assignment => State.Running.Assignments.Find(new InstanceId("db", 0))!;
+
+    public SyncRecord Record => Pryvd.Agent.Mirroring.SyncRelay.RequestFor(Assignment).Record!;
+
+    public static SetStandbySync CommandFor(SyncRecord request, string node = "id1") =>
+        new()
+        {
+            Instance = "db/0",
+            NodeId = node,
+            Epoch = request.Epoch,
+            Stream = request.Stream,
+            InSync = request.InSync,
+        };
+
+    public bool TryRecord(SyncRecord request, string node = "id1") =>
+        _records.Apply(Make.Envelope(envelope => envelope.SetStandbySync = CommandFor(request, node))).Code == "ok";
+
+    public void Decide(string action, string node = "") =>
+        Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, action, "db", 0, node)));
+
+    public void KillHome()
+    {
+        Apply(Make.State("n1", "ready", "unreachable"));
+        Apply(Make.State("n1", "unreachable", "dead"));
+    }
+
+    private void Apply(CommandEnvelope command)
+    {
+        var reply = _records.Apply(command);
+        Assert.True(reply is { Code: "ok", Refused.Count: 0 }, reply.ToString());
+    }
+}

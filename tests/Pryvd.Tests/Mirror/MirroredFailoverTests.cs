@@ -1,0 +1,96 @@
+using Pryvd.Commands;
+using Pryvd.Mirror.Control;
+using Pryvd.Model.Components;
+using Pryvd.Model.Jobs;
+using Pryvd.Operations;
+
+namespace Pryvd.Tests.Mirror;
+
+public sealed class MirroredFailoverTests
+{
+    private const long Stream = 7;
+
+    private readonly MirroredCluster _cluster = new();
+
+    public MirroredFailoverTests()
+    {
+        Record(inSync: false);
+        Record(inSync: true);
+    }
+
+    private StandbyCopy Copy => new(_cluster.State.TimeMs, 0, "") { Term = _cluster.Assignment.History.StandbyTerm };
+
+    private StepInput Input =>
+        new()
+        {
+            State = _cluster.State,
+            NowMs = _cluster.State.TimeMs,
+            StandbyOf = _ => Copy,
+            IsFenced = _ => true,
+        };
+
+    [Theory]
+    [InlineData(true, 0, 5)]
+    [InlineData(true, 86_400, 5)]
+    [InlineData(false, 0, 120)]
+    public void Only_a_standby_that_is_in_sync_takes_over_at_once(bool inSync, int ageSeconds, int expectedSeconds)
+    {
+        Record(inSync);
+        _cluster.KillHome();
+
+        Assert.Equal(expectedSeconds, Enumerable.Range(5, 200).First(IsDue));
+
+        bool IsDue(int seconds) =>
+            AutomaticFailovers
+                .Due(
+                    _cluster.State,
+                    _ => TimeSpan.FromSeconds(seconds),
+                    _ => Copy,
+                    Copy.SnapshotTimeMs + ((ageSeconds + seconds) * 1_000L)
+                )
+                .Any();
+    }
+
+    [Fact]
+    public void A_failover_without_a_delay_ends_if_the_standby_falls_behind()
+    {
+        _cluster.KillHome();
+        var job = JobRules.Start(AutomaticFailovers.CreateJob(_cluster.Assignment), Input).Job;
+        Record(inSync: false);
+
+        var change = JobRules.Next(job, Input)!;
+
+        Assert.NotEqual(JobState.Running, change.Job.State);
+        Assert.Empty(change.Instances);
+    }
+
+    [Fact]
+    public void The_record_does_not_change_while_the_standby_is_promoted()
+    {
+        var work = new JobWork { Node = _cluster.Assignment.Standby!.Value, Action = JobWork.Take };
+        var job = AutomaticFailovers.CreateJob(_cluster.Assignment) with { Id = 1, Work = work };
+        var command = MirroredCluster.CommandFor(_cluster.Record with { InSync = false });
+
+        Assert.Null(StandbySyncCommand.FindConflict(_cluster.State, command));
+        Assert.NotNull(StandbySyncCommand.FindConflict(_cluster.State with { Jobs = _cluster.State.Jobs.Add(1, job) }, command));
+    }
+
+    [Theory]
+    [InlineData("standby", "n3")]
+    [InlineData("standby", "")]
+    [InlineData(JobDecision.Replace, "")]
+    public void Another_standby_or_other_data_ends_the_sync_and_voids_earlier_requests(string action, string node)
+    {
+        var request = _cluster.Record;
+        _cluster.Decide(action, node);
+
+        Assert.False(_cluster.TryRecord(request));
+        Assert.False(_cluster.Record.InSync);
+    }
+
+    [Fact]
+    public void Only_the_node_of_the_instance_changes_the_record() =>
+        Assert.False(_cluster.TryRecord(_cluster.Record, node: "id2"));
+
+    private void Record(bool inSync) => Assert.True(_cluster.TryRecord(new SyncRecord(_cluster.Record.Epoch, Stream, inSync)));
+}

@@ -1,0 +1,288 @@
+#!/usr/bin/env python3
+"""Runs a compose project with a mirrored standby on three machines, through faults and operations. Requires root.
+
+Usage: cluster.py [STEP...]     After each step, every acknowledged write must exist, and the standby must be in sync.
+"""
+
+import contextlib
+import http.client
+import itertools
+import json
+import os
+import shutil
+import signal
+import sys
+import threading
+import time
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "postgres"))
+from lab import Machine, attempt, create_cluster, enter, run, say, until
+
+COMPOSE = """name: notes
+x-pryvd: {standby: continuous%s}
+services:
+  web:
+    image: localhost/notes:1
+    command: [httpd, -f, -h, /www]
+    stop_signal: SIGKILL
+    restart: always
+    environment: {RELEASE: "%d"}
+    ports: ["8080:80"]
+    volumes: [rows:/rows, uploads:/uploads]
+volumes: {rows: {}, uploads: {}}
+"""
+# As in most applications, only the row is flushed.
+WRITE = """#!/bin/sh -e
+echo "$QUERY_STRING" >"/uploads/$QUERY_STRING"
+echo " $QUERY_STRING" | dd of=/rows/ledger oflag=append conv=notrunc,fsync status=none
+printf 'Content-Type: text/plain\\r\\n\\r\\nstored'
+"""
+
+
+class Notes:
+    def __init__(self, machines: list[Machine]) -> None:
+        self.machines, self.releases, self.writing = machines, itertools.count(), threading.Lock()
+        self.acknowledged: dict[str, float] = {}
+        create_cluster(machines)
+        run("sh", "-ec", "mkdir -p image/bin image/www/cgi-bin; cp /bin/busybox image/bin; image/bin/busybox --install image/bin")
+        Path("image/www/cgi-bin/write").write_text(WRITE)
+        run("sh", "-ec", "chmod +x image/www/cgi-bin/write; tar -C image -cf image.tar .")
+        for machine in machines:
+            machine.import_image("localhost/notes:1", "image.tar")
+        self.pryvd("var", "set", "pryvd.standby.mirror=1")
+        self.deploy()
+        threading.Thread(target=self.write, daemon=True).start()
+        self.settle()
+
+    @property
+    def any(self) -> Machine:
+        return next(machine for machine in self.machines if machine.pid)
+
+    def pryvd(self, *arguments: object) -> str:
+        return self.any.pryvd(*arguments)
+
+    def deploy(self, more: str = "") -> None:
+        Path("compose.yaml").write_text(COMPOSE % (more, next(self.releases)))
+        engine = f"PRYVD_CONTAINER_ENGINE={self.any.folder}/engine.sock"
+        run("env", engine, *self.any.command("component", "apply", "compose.yaml", "--yes"))
+
+    def write(self) -> None:
+        targets = itertools.cycle(self.machines)
+        target = next(targets)
+        for number in map(str, itertools.count()):
+            with self.writing, contextlib.closing(http.client.HTTPConnection(target.address, 8080, timeout=0.3)) as connection:
+                with contextlib.suppress(OSError, http.client.HTTPException):
+                    connection.request("GET", f"/cgi-bin/write?{number}")
+                    connection.sock.settimeout(3)
+                    if connection.getresponse().read() == b"stored":
+                        self.acknowledged[number] = time.monotonic()
+            target = target if number in self.acknowledged else next(targets)
+            time.sleep(0.1)
+
+    def wait_for_writes(self) -> None:
+        count = len(self.acknowledged)
+        until("writes are acknowledged", lambda: len(self.acknowledged) > count + 5)
+
+    def instance(self, asked: Machine | None = None) -> dict[str, Any]:
+        instances = (asked or self.any).api("Components/GetComponent", name="notes").get("component", {}).get("instances", [{}])
+        return instances[0] | {"standby": instances[0].get("standby") or {}}
+
+    def settle(self) -> None:
+        def protected() -> dict[str, Any] | None:
+            instance = self.instance()
+            is_current = instance["standby"].get("inSync") and int(instance["standby"].get("momentMs", 0)) > since * 1000
+            is_idle = all(job["state"] in ("done", "failed", "cancelled") for job in self.any.api("Jobs/ListJobs").get("jobs", []))
+            return instance if is_current and is_idle and instance["state"] == "healthy" else None
+
+        self.wait_for_writes()
+        since = time.time()
+        for machine in self.machines:
+            until("all nodes are back", lambda: json.dumps(machine.api("Nodes/ListNodes")).count('"state": "ready"') == 3)
+        instance = until("the standby is in sync", protected)
+        order = [instance["node"], instance["standby"]["node"]]
+        self.home, self.standby, self.third = sorted(self.machines, key=lambda machine: [*order, machine.name].index(machine.name))
+        self.assert_has(set(self.acknowledged))
+
+    def assert_has(self, numbers: set[str], project: str = "notes") -> None:
+        for command in ("cat /rows/ledger", "find /uploads -type f | xargs cat"):
+            lost = numbers - set(self.pryvd("exec", f"{project}/web", "--", "sh", "-c", command).split())
+            assert not lost, f"'{command}' lacks {sorted(lost)[:20]}"
+
+
+def send(sign: int, arguments: str, *machines: Machine) -> None:
+    for machine in machines:
+        found = run("pgrep", "--ns", machine.pid, "--nslist", "pid", "-f", f"^[^ ]*pryvd {arguments} ")
+        pid = int(found.split()[0])
+        os.kill(pid, sign)
+        if sign == signal.SIGCONT:
+            # nsenter stops together with its child.
+            os.kill(int(run("ps", "-o", "ppid=", pid)), sign)
+
+
+@contextlib.contextmanager
+def hung(arguments: str, *machines: Machine) -> Iterator[None]:
+    send(signal.SIGSTOP, arguments, *machines)
+    yield
+    send(signal.SIGCONT, arguments, *machines)
+
+
+def machine_dies(notes: Notes) -> None:
+    notes.home.cut_power()
+    notes.wait_for_writes()
+    until("the failover reports no loss", lambda: "No flushed write is lost" in json.dumps(notes.any.api("Jobs/ListJobs")))
+    notes.home.power_on()
+
+
+def standby_dies(notes: Notes) -> None:
+    notes.standby.cut_power()
+    died = time.monotonic()
+    until("another standby is chosen", lambda: notes.instance()["standby"].get("node") == notes.third.name)
+    say(f"  replaced after {time.monotonic() - died:.1f} s")
+    notes.standby.power_on()
+
+
+def all_machines_die(notes: Notes) -> None:
+    for machine in (notes.home, notes.standby, notes.third):
+        machine.cut_power()
+    notes.standby.power_on()
+    notes.third.power_on()
+    notes.wait_for_writes()
+    notes.home.power_on()
+
+
+def daemon_hangs(notes: Notes) -> None:
+    with hung("run", notes.home):
+        until("the project fails over", lambda: notes.instance(notes.third).get("node") == notes.standby.name)
+
+
+def all_daemons_hang(notes: Notes) -> None:
+    with hung("run", *notes.machines):
+        notes.home.shell("ss -K dport = 7414")
+        notes.wait_for_writes()
+
+
+def sender_crashes(notes: Notes) -> None:
+    send(signal.SIGKILL, "mirror-process send", notes.home)
+
+
+def sender_hangs(notes: Notes) -> None:
+    send(signal.SIGSTOP, "mirror-process send", notes.home)
+
+
+def receiver_crashes(notes: Notes) -> None:
+    send(signal.SIGKILL, "mirror-process receive", notes.standby)
+
+
+def port_is_closed(notes: Notes) -> None:
+    notes.standby.shell("nft 'table inet closed { chain input { type filter hook input priority -300; tcp dport 7414 drop; }; }'")
+    until("the cause is named", lambda: "TCP port 7414" in notes.instance()["standby"].get("problem", ""))
+    since = time.time() * 1000
+    until("the standby is synced instead", lambda: int(notes.instance()["standby"].get("momentMs", 0)) > since)
+    notes.standby.shell("nft delete table inet closed")
+
+
+def standby_is_full(notes: Notes) -> None:
+    notes.standby.shell(f"cd {notes.standby.data}; fallocate -l $(($(df -m --output=avail . | tail -1) - 300))M filler")
+    until("the standby moves", lambda: notes.instance()["standby"].get("node") == notes.third.name)
+    notes.standby.shell(f"rm {notes.standby.data}/filler")
+
+
+def move(notes: Notes) -> None:
+    notes.pryvd("component", "move", "notes/0", "--to", notes.standby.name)
+
+
+def history(notes: Notes) -> None:
+    with notes.writing:
+        written, names = time.time() * 1000, f"ls {notes.standby.data}/pryvd/homes/notes | sed -n 's/.*history-\\([0-9]*\\)-[0-9]*$/\\1/p'"
+        touch = ["exec", "notes/web", "--", "sh", "-c", "touch /rows/ledger; echo touched"]
+        until("a snapshot has the writes", lambda: notes.pryvd(*touch) and max(map(int, notes.standby.shell(names).split() or [0])) > written)
+        before = int(time.time()) + 3
+        until("that time has passed", lambda: time.time() > before + 1)
+        notes.pryvd("exec", "notes/web", "--", "sh", "-c", "rm /uploads/*; echo mistake >/rows/ledger")
+        at = time.strftime("%FT%TZ", time.gmtime(before))
+        notes.pryvd("component", "clone", "notes", "old", "--at", at, "--yes")
+        notes.assert_has(set(notes.acknowledged), project="old")
+        notes.pryvd("component", "delete", "old", "--purge", "--yes")
+        notes.pryvd("component", "restore", "notes", "--at", at, "--yes")
+
+
+def backup(notes: Notes) -> None:
+    with notes.writing:
+        notes.pryvd("backup", "setup", Path("repository").resolve(), "--schedule", "none")
+        until("the standby's node has made a backup", lambda: notes.standby.name in notes.pryvd("backup", "list", "notes"))
+        notes.pryvd("exec", "notes/web", "rm", "/rows/ledger")
+        notes.pryvd("backup", "restore", "notes/0", "--yes")
+
+
+def scrub(notes: Notes) -> None:
+    stray = f"{notes.standby.data}/pryvd/homes/notes/0.standby/mirrored/stray"
+    notes.standby.shell(f"touch {stray}")
+    notes.pryvd("var", "set", "pryvd.standby.scrub=1s")
+    until("the alert is raised", lambda: "copy_damaged" in notes.pryvd("alert", "list", "-o", "json"))
+    until("the standby is repaired", lambda: notes.standby.shell(f"test -e {stray} || echo gone"))
+    notes.pryvd("var", "set", "pryvd.standby.scrub=0s")
+
+
+def rollback_with_data(notes: Notes) -> None:
+    notes.deploy(", update: {rollback: data}")
+    with notes.writing:
+        notes.deploy(", update: {rollback: data}")
+        notes.pryvd("exec", "notes/web", "rm", "/rows/ledger")
+        notes.pryvd("component", "rollback", "notes", "--data", "--yes")
+    notes.deploy()
+
+
+def without_fuse(notes: Notes) -> None:
+    notes.home.shell("mount --bind /dev/null /dev/fuse")
+    sender_crashes(notes)
+    until("the alert is raised", lambda: "mirror_failed" in notes.pryvd("alert", "list", "-o", "json"))
+    notes.wait_for_writes()
+    since = time.time() * 1000
+    until("the standby is synced instead", lambda: int(notes.instance()["standby"].get("momentMs", 0)) > since)
+    assert not notes.instance()["standby"].get("inSync")
+    notes.home.shell("umount /dev/fuse")
+    notes.pryvd("component", "stop", "notes", "--yes")
+    notes.pryvd("component", "start", "notes")
+
+
+def purge(notes: Notes) -> None:
+    notes.pryvd("component", "delete", "notes", "--purge", "--yes")
+    for machine in notes.machines:
+        until("nothing is left", lambda: "notes" not in machine.shell(f"ls {machine.data}/pryvd/homes {machine.data}/pryvd/mirrors || true"))
+
+
+FAULTS = [machine_dies, standby_dies, all_machines_die, daemon_hangs, all_daemons_hang, sender_crashes, sender_hangs, receiver_crashes]
+STEPS = {step.__name__: step for step in [*FAULTS, port_is_closed, standby_is_full, move, history, backup, scrub, rollback_with_data, without_fuse]}
+
+
+def main() -> None:
+    steps, folder = [STEPS[name] for name in sys.argv[1:] or STEPS], Path(f"/tmp/pryvd-mirror-{int(time.time())}")
+    enter(folder)
+    say(f"logs in {folder}")
+    machines = [Machine(number, disk_gb=8) for number in (1, 2, 3)]
+    try:
+        notes = Notes(machines)
+        for step in steps:
+            say(step.__name__)
+            started = time.monotonic()
+            step(notes)
+            notes.settle()
+            times = [started, *(at for at in list(notes.acknowledged.values()) if at > started)]
+            say(f"  all {len(notes.acknowledged)} writes exist; longest pause {max(b - a for a, b in itertools.pairwise(times)):.1f} s")
+        purge(notes)
+    except AssertionError:
+        for machine in [machine for machine in machines if machine.pid]:
+            print(attempt(*machine.inside, "sh", "-c", f"tail {machine.data}/pryvd/mirrors/*/log").stdout)
+        print(attempt(*machines[0].command("component", "show", "notes", seconds=5)).stdout)
+        raise
+    finally:
+        for machine in machines:
+            machine.keep_logs()
+    shutil.rmtree(folder)
+    print(f"{len(steps)} passed, 0 failed, 0 skipped")
+
+
+main()
