@@ -39,7 +39,8 @@ internal static class CopyCommand
         string[] start = [.. OwnProgram.Command, CopyProcess.Verb, files.Action, files.Name];
         if (command.Inside is not { } inside)
         {
-            return own with { Command = [.. start, files.Folder] };
+            // The command of a clone must keep its environment, which puts it into the clone's sandbox.
+            return CloneIsolation.AppliesTo(command.Environment) ? command : own with { Command = [.. start, files.Folder] };
         }
 
         var pid = (await context.Driver.ListAsync(cancel)).FirstOrDefault(run => (run.Instance, run.Run) == inside)?.Pid ?? 0;
