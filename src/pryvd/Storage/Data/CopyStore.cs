@@ -159,6 +159,7 @@ internal static class CopyStore
 
             try
             {
+                RecordFile.Stale(folder.FullName, DamageRecord.Kind).ToList().ForEach(File.Delete);
                 if (!folder.EnumerateFileSystemInfos().Any())
                 {
                     folder.Delete();

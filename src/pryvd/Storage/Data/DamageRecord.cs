@@ -7,6 +7,8 @@ namespace Pryvd.Agent.Data;
 /// <param name="Finding">A description for operators.</param>
 internal sealed partial record DamageRecord(string Finding, long TimeMs)
 {
+    public const string Kind = "damage";
+
     /// <summary>Returns the record if it is from the last day. An older one is deleted.</summary>
     public static DamageRecord? ReadRecent(StandbyFolder folder, long nowMs)
     {
@@ -22,7 +24,7 @@ internal sealed partial record DamageRecord(string Finding, long TimeMs)
 
     public void Write(StandbyFolder folder) => RecordFile.Write(PathOf(folder), this, DamageFormat.Default.DamageRecord);
 
-    private static string PathOf(StandbyFolder folder) => RecordFile.Beside(folder.Path, "damage");
+    private static string PathOf(StandbyFolder folder) => RecordFile.Beside(folder.Path, Kind);
 
     [JsonSerializable(typeof(DamageRecord))]
     private sealed partial class DamageFormat : JsonSerializerContext;
