@@ -24,6 +24,7 @@ public sealed class AlertCoverageTests
         var sources = Repository
             .Sources("tests/EndToEnd")
             .Concat(Directory.GetFiles($"{Repository.Root}/tests/postgres", "*.py"))
+            .Concat(Directory.GetFiles($"{Repository.Root}/tests/mirror", "*.py"))
             .Select(File.ReadAllText)
             .ToList();
         var untested = AlertCode.All.Where(code =>
