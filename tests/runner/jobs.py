@@ -10,6 +10,7 @@ from collections.abc import Iterable, Iterator
 
 from . import dotnet, schedule
 from .job_runner import CPUS, Job, Limit, Mode
+from .schedule import PREVIOUS_RELEASE
 from .suites import SUITES
 
 PACKAGED = 'export PRYVD_PROGRAM="$PWD/out/machines/new/publish/pryvd"'
@@ -26,7 +27,6 @@ POSTGRES_CASES = {
     "cases": "create_with_bad_init use_pooler exceed_memory change_collation set_up_backups damage_page keep_logical_slot own_access_rules",
     "images": "create_with_wrapper upgrade",
 }
-PREVIOUS_RELEASE = "30206804"
 # This many seeds kill every participant of a standby sync at every step.
 ALL_STANDBY_FAULTS = 28
 STANDBY_FAULTS = "EndToEnd.Components.StandbyFaultTests"

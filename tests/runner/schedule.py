@@ -23,6 +23,7 @@ from .job_runner import Mode
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 TABLE = ROOT / "tests/EndToEnd/schedule.txt"
 RECENT_SECONDS = 12 * 3600
+PREVIOUS_RELEASE = "30206804"
 DEFAULT_SECONDS = 90
 LONG_SECONDS = 300
 MODES = {"timed": Mode.TIMED, "alone": Mode.ALONE}
@@ -69,7 +70,8 @@ def changed_files():
         commits = f"{base}..HEAD"
     else:
         commits = f"--since=@{int(git('log', '-1', '--format=%ct') or RECENT_SECONDS) - RECENT_SECONDS}"
-    return set(git("log", commits, "--name-only", "--format=").splitlines())
+    unreleased = [f"{PREVIOUS_RELEASE}..HEAD"] if git("cat-file", "-t", PREVIOUS_RELEASE) else []
+    return set(git("log", commits, *unreleased, "--name-only", "--format=").splitlines())
 
 
 def find_folders(name: str) -> list[str]:
