@@ -1,7 +1,9 @@
+using System.Text;
 using Pryvd.Commands;
 using Pryvd.Mirror.Control;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
+using Pryvd.Model.Rows;
 using Pryvd.Operations;
 
 namespace Pryvd.Tests.Mirror;
@@ -91,6 +93,19 @@ public sealed class MirroredFailoverTests
     [Fact]
     public void Only_the_node_of_the_instance_changes_the_record() =>
         Assert.False(_cluster.TryRecord(_cluster.Record, node: "id2"));
+
+    [Theory]
+    [InlineData(true, false)]
+    [InlineData(false, true)]
+    public void The_stored_row_tells_a_standby_in_sync_from_a_follower_in_sync(bool standby, bool follower)
+    {
+        Record(standby);
+        var written = _cluster.Assignment with { InSync = follower };
+
+        var read = AssignmentRow.Read("db/0", Encoding.UTF8.GetString(AssignmentRow.Write(written)), (_, _) => written.Spec);
+
+        Assert.Equal((written.History, follower), (read.History, read.InSync));
+    }
 
     private void Record(bool inSync) => Assert.True(_cluster.TryRecord(new SyncRecord(_cluster.Record.Epoch, Stream, inSync)));
 }

@@ -14,7 +14,7 @@ internal static class DataHistoryRow
             .OptionalNumber("used_ms", history.UsedMs)
             .OptionalNumber("sync_epoch", history.Sync.Epoch)
             .OptionalNumber("sync_stream", history.Sync.Stream)
-            .OptionalNumber("in_sync", history.Sync.InSync ? 1 : 0);
+            .OptionalNumber("standby_in_sync", history.Sync.InSync ? 1 : 0);
 
     public static DataHistory Read(RowReader row) =>
         new()
@@ -25,6 +25,10 @@ internal static class DataHistoryRow
             PreviousStandby = row.Has("former_standby") ? new NodeId(row.Text("former_standby")) : null,
             PreviousStandbyTerm = row.OptionalNumber("former_standby_term"),
             UsedMs = row.OptionalNumber("used_ms"),
-            Sync = new StandbySync(row.OptionalNumber("sync_epoch"), row.OptionalNumber("sync_stream"), row.Has("in_sync")),
+            Sync = new StandbySync(
+                row.OptionalNumber("sync_epoch"),
+                row.OptionalNumber("sync_stream"),
+                row.Has("standby_in_sync")
+            ),
         };
 }
