@@ -67,7 +67,7 @@ def test_each_kind_of_flush_survives_the_standbys_power_cut(base: Path, _: int) 
             pair.has_leader = False
             writer.communicate(timeout=60)
             cut_standby(pair)
-            pair.promote()
+            assert pair.promote()["IsComplete"] and (pair.tree / kind).exists(), kind
             assert (pair.tree / kind).read_bytes()[:3] == b"new", kind
 
 
