@@ -11,7 +11,6 @@ namespace Pryvd.Tests.Specs;
 public sealed class SchemaTests
 {
     private static readonly string Published = Path.Combine(Repository.Root, "docs/component.schema.json");
-    private static readonly string Manual = Path.Combine(Repository.Root, "docs/reference/components.md");
 
     /// <summary>After changing the field table, run with PRYVD_WRITE_SCHEMA=1 to regenerate the file.</summary>
     [Fact]
@@ -29,20 +28,16 @@ public sealed class SchemaTests
     [Fact]
     public void The_manual_has_the_tables_of_keys()
     {
-        string[] expected = [Rows(KeyScope.Component), Rows(KeyScope.Part)];
-        if (Environment.GetEnvironmentVariable("PRYVD_WRITE_SCHEMA") == "1")
+        foreach (var (page, scope) in new[] { ("components", KeyScope.Component), ("parts", KeyScope.Part) })
         {
-            File.WriteAllText(
-                Manual,
-                expected
-                    .Zip(Tables())
-                    .Aggregate(File.ReadAllText(Manual), (text, table) =>
-                        text.Replace(table.Second, table.First, StringComparison.Ordinal)
-                    )
-            );
-        }
+            var path = Path.Combine(Repository.Root, $"docs/reference/{page}.md");
+            if (Environment.GetEnvironmentVariable("PRYVD_WRITE_SCHEMA") == "1")
+            {
+                File.WriteAllText(path, File.ReadAllText(path).Replace(TableIn(path), Rows(scope), StringComparison.Ordinal));
+            }
 
-        Assert.Equal(expected, Tables());
+            Assert.Equal(Rows(scope), TableIn(path));
+        }
     }
 
     [Fact]
@@ -87,13 +82,8 @@ public sealed class SchemaTests
         Assert.NotEmpty(TinySchema.Validate(Schema, Assert.Single(Documents(yaml))));
     }
 
-    private static string[] Tables() =>
-        [
-            .. Regex
-                .Matches(File.ReadAllText(Manual), @"(?<=\| key \| meaning \| default \|\n\|---\|---\|---\|\n)(\| `.*\n)+")
-                .Take(2)
-                .Select(table => table.Value),
-        ];
+    private static string TableIn(string path) =>
+        Regex.Match(File.ReadAllText(path), @"(?<=\| key \| meaning \| default \|\n\|---\|---\|---\|\n)(\| `.*\n)+").Value;
 
     /// <summary>Renders the table rows. For parts, only the keys that are specific to parts are listed.</summary>
     private static string Rows(KeyScope kind) =>
@@ -111,7 +101,8 @@ public sealed class SchemaTests
     private static IEnumerable<(string Name, string Yaml)> Examples()
     {
         yield return ("full", Files.Full);
-        foreach (var page in (string[])["components", "updates", "homes", "standbys", "moves", "hooks", "replicas", "import"])
+        string[] keyPages = ["components", "drivers", "parts", "schedules", "environment"];
+        foreach (var page in (string[])[.. keyPages, "updates", "homes", "standbys", "moves", "hooks", "replicas", "import"])
         {
             var text = File.ReadAllText(Path.Combine(Repository.Root, $"docs/reference/{page}.md"));
             foreach (var (block, number) in text.Split("```yaml\n").Skip(1).Select((block, number) => (block, number)))

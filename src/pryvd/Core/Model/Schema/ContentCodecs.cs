@@ -163,7 +163,7 @@ internal static class ContentCodecs
             Codecs.Flag,
             f => f.IsWritten,
             (f, isWritten) => f with { IsWritten = isWritten },
-            "container [parts](#parts) only: whether the container writes to the file. A writable file is created once "
+            "container [parts](parts.md) only: whether the container writes to the file. A writable file is created once "
                 + "and is then part of the instance's data. `path` must name an entry of `data`",
             since: 4
         );

@@ -143,7 +143,7 @@ internal static class SpecFields
                 Codecs.Choice<Driver>("process systemd", "container"),
                 s => s.Driver,
                 (s, driver) => s with { Driver = driver },
-                "how instances are started and supervised: `process`, `systemd` or `container`, [see below](#drivers)",
+                "how instances are started and supervised: `process`, `systemd` or `container`, [see drivers.md](drivers.md#drivers)",
                 "`process`, or `container` with an `image`",
                 always: 1
             )
@@ -175,7 +175,7 @@ internal static class SpecFields
                             ("sha256", YamlNodes.From(s.Artifact?.Sha256 ?? ""))
                         )
                         : null,
-                "runs as a [container](#containers): `redis:7`, or an archive from `docker save` next to the file, such as `./core.tar`"
+                "runs as a [container](drivers.md#containers): `redis:7`, or an archive from `docker save` next to the file, such as `./core.tar`"
             )
             .AddStored(
                 "image",
@@ -189,7 +189,7 @@ internal static class SpecFields
                 ContentCodecs.DataSchema,
                 ContentCodecs.WithData,
                 ContentCodecs.Data,
-                "with `image`: container paths that are stored in the instance's data folder; for a [part](#parts): "
+                "with `image`: container paths that are stored in the instance's data folder; for a [part](parts.md): "
                     + "named subfolders of the data folder",
                 "`/data`"
             )
@@ -213,7 +213,7 @@ internal static class SpecFields
                         : s,
                 (s, _) =>
                     s.Container.TryGetValue(ContainerSettings.Entrypoint, out var arguments) ? YamlNodes.From(arguments) : null,
-                "with `image`: replaces the image's entry point, which gets `command` as its arguments, [see below](#containers)",
+                "with `image`: replaces the image's entry point, which gets `command` as its arguments, [see drivers.md](drivers.md#containers)",
                 "the image's entry point"
             )
             .AddKey(
@@ -227,7 +227,7 @@ internal static class SpecFields
                 ]),
                 (s, file) => file.Find("container") is YamlMap settings ? With(s, ContainerSettingsCodec.Read(settings)) : s,
                 (s, _) => ContainerSettingsCodec.Write(s.Container).OrNull(),
-                "with `image`: additional options for the container engine, [see below](#containers)"
+                "with `image`: additional options for the container engine, [see drivers.md](drivers.md#containers)"
             )
             .Add(
                 "prepare",
@@ -246,7 +246,7 @@ internal static class SpecFields
                 ),
                 s => s.Environment,
                 (s, environment) => s with { Environment = environment },
-                "environment variables, in addition to those that [the cluster sets](#variables-of-an-instance)",
+                "environment variables, in addition to those that [the cluster sets](environment.md#variables-of-an-instance)",
                 always: 1
             )
             .Add(
@@ -254,7 +254,7 @@ internal static class SpecFields
                 new ListCodec<FileSpec>(ContentCodecs.File, "a list of files"),
                 s => s.Files,
                 (s, files) => s with { Files = files },
-                "files that are rendered from templates, and rendered again when their inputs change, [see below](#files)",
+                "files that are rendered from templates, and rendered again when their inputs change, [see environment.md](environment.md#files)",
                 since: 2
             )
             .Add(
@@ -263,7 +263,7 @@ internal static class SpecFields
                 s => s.Bundles,
                 (s, bundles) => s with { Bundles = bundles },
                 "with `image`: local folders and files that are sent to the nodes and mounted in the container, [see "
-                    + "below](#bundles)",
+                    + "environment.md](environment.md#bundles)",
                 since: 5
             )
             .Add(
@@ -281,7 +281,7 @@ internal static class SpecFields
                 HealthChecks.Schema,
                 (s, file) => file.Find("checks") is { } checks ? s with { Checks = HealthChecks.Read(checks) } : s,
                 (s, _) => HealthChecks.Write([.. s.Checks.Where(check => check != RunOnce.Check)], []),
-                "health checks, [see below](#checks)",
+                "health checks, [see checks.md](checks.md)",
                 "healthy while its process is running"
             )
             .AddKey(
@@ -300,7 +300,7 @@ internal static class SpecFields
                 (s, _) => WriteRun(s),
                 "`always` restarts an instance whenever it exits. With `once` an instance that exits with code 0 is "
                     + "`done`. With `each_boot` it runs again after each boot of its machine, [see "
-                    + "below](#components-that-run-once)",
+                    + "schedules.md](schedules.md#components-that-run-once)",
                 "`always`"
             )
             .AddStored(
@@ -432,7 +432,7 @@ internal static class SpecFields
                 PlacementCodecs.Routes,
                 s => s.Routes,
                 (s, routes) => s with { Routes = routes },
-                "[host names](#routes), each with the name of a port, or `{ port, role: follower }` to read from [replicas](replicas.md)",
+                "[host names](routes.md), each with the name of a port, or `{ port, role: follower }` to read from [replicas](replicas.md)",
                 always: 1,
                 isHotReloadable: true,
                 scope: KeyScope.Component
@@ -515,7 +515,7 @@ internal static class SpecFields
                 (s, _) => s,
                 (s, _) =>
                     YamlNodes.Map(s.Parts.Select(part => (part.Name, (YamlNode?)SpecYamlWriter.PartToYaml(s, part)))).OrNull(),
-                "the programs that make up an instance, if there are several, [see below](#parts). They run on one "
+                "the programs that make up an instance, if there are several, [see parts.md](parts.md). They run on one "
                     + "node and are moved, backed up and updated together",
                 scope: KeyScope.Component
             )
@@ -607,7 +607,7 @@ internal static class SpecFields
                 s => s.Schedule,
                 (s, schedule) => s with { Schedule = schedule },
                 "when the component runs, in cron syntax: `\"0 3 * * *\"`, or "
-                    + "`{ at: \"0 3 * * *\", zone: Europe/Paris }`, [see below](#components-that-run-at-set-times)",
+                    + "`{ at: \"0 3 * * *\", zone: Europe/Paris }`, [see schedules.md](schedules.md#components-that-run-at-set-times)",
                 "the component runs continuously",
                 since: 3,
                 isHotReloadable: true,
@@ -650,7 +650,7 @@ internal static class SpecFields
                 ),
                 s => s.Unit,
                 (s, unit) => s with { Unit = unit },
-                "with `driver: systemd`: additional settings for its unit, under systemd's own names, [see below](#settings-of-units)",
+                "with `driver: systemd`: additional settings for its unit, under systemd's own names, [see drivers.md](drivers.md#settings-of-units)",
                 scope: KeyScope.Component,
                 since: 4
             )
@@ -759,7 +759,7 @@ internal static class SpecFields
                 PolicyCodecs.Schedule.Schema,
                 (s, _) => s,
                 (s, _) => s.Schedule is { } schedule ? PolicyCodecs.Schedule.Write(schedule) : null,
-                "when this part runs, while the others keep running, [see below](#a-service-that-runs-at-set-times)",
+                "when this part runs, while the others keep running, [see schedules.md](schedules.md#a-service-that-runs-at-set-times)",
                 "the part runs with its instance",
                 KeyScope.Part
             )
