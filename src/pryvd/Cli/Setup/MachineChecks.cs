@@ -78,7 +78,8 @@ internal static partial class MachineChecks
         var kind = machine.PackageManager == "apt-get" ? "deb" : "rpm";
         var runtime = machine.Architecture == "aarch64" ? "linux-arm64" : "linux-x64";
         return $"there is no {kind} package of pryvd for {machine.Architecture}. "
-            + $"Build one with 'make {kind} RUNTIME={runtime}', and pass it with --package.";
+            + $"Download one or build it with 'make {kind} RUNTIME={runtime}', and pass it with --package. "
+            + "The client of a release has all packages in the folder 'packages', which must stay beside the program.";
     }
 
     /// <summary>Reads the first two numbers of a version.</summary>

@@ -21,11 +21,11 @@ internal sealed class MachineSetup(Call call, SetupOptions options) : IDisposabl
 
     private readonly IReadOnlyList<ContextAddress> _addresses = options.Addresses(call);
     private readonly IReadOnlyDictionary<ContextAddress, HostAndPort> _advertised = options.Advertised(call);
-    private readonly List<PackageFile> _packages = [.. PackageFile.Find(call.Value(options.Packages) ?? [])];
     private readonly List<RemoteMachine> _machines = [];
     private readonly List<NewNode> _nodes = [];
     private readonly List<string> _problems = [];
     private readonly Lock _printing = new();
+    private IReadOnlyList<PackageFile> _packages = PackageFile.Find(call.Value(options.Packages) ?? []);
     private string? _sudoPassword;
     private SavedPackages? _saved;
 
@@ -38,10 +38,7 @@ internal sealed class MachineSetup(Call call, SetupOptions options) : IDisposabl
     public void UsePackagesOf(string context)
     {
         _saved = new SavedPackages(ContextFile.Read(call.Terminal), context);
-        if (call.Value(options.Packages) is null or [])
-        {
-            _packages.AddRange(_saved.List());
-        }
+        _packages = PackageFile.Find(call.Value(options.Packages) ?? [], _saved);
     }
 
     /// <summary>Logs in to the machines on the command line, and checks that they can become nodes.</summary>

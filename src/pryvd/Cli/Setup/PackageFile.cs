@@ -23,11 +23,12 @@ internal sealed partial record PackageFile(string Path)
         };
 
     /// <summary>
-    /// Returns the given package files. If none are given, returns the packages built by make, newest first. Built packages are
-    /// searched for in the current folder, its 'out' subfolder, and the 'out' folder of this program's source tree.
+    /// Returns the given package files. If none are given, returns in order of preference: those in the current folder or built
+    /// by make, the saved ones, and those that came with this client. The saved ones have the version of the cluster, which can
+    /// be older than the client.
     /// </summary>
     /// <exception cref="CliException">A given file does not exist or is not a package.</exception>
-    public static IReadOnlyList<PackageFile> Find(IReadOnlyList<string> named)
+    public static IReadOnlyList<PackageFile> Find(IReadOnlyList<string> named, SavedPackages? saved = null)
     {
         foreach (var path in named)
         {
@@ -42,7 +43,8 @@ internal sealed partial record PackageFile(string Path)
             return [.. named.Select(path => new PackageFile(path))];
         }
 
-        return In(".", BuildFolder, OwnBuildFolder());
+        var bundled = In(System.IO.Path.Combine(AppContext.BaseDirectory, "packages"));
+        return [.. In(".", BuildFolder, OwnBuildFolder()), .. saved?.List() ?? [], .. bundled];
     }
 
     /// <summary>Returns the packages in those of the folders that exist, newest first.</summary>

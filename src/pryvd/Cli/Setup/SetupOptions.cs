@@ -22,7 +22,7 @@ internal sealed class SetupOptions
         {
             Description =
                 "The pryvd package (.deb or .rpm); may be repeated [default: the newest in the current folder or in ./out, "
-                + "or else the one last installed through this context]",
+                + "or else the one last installed through this context, or else the one that came with this client]",
             HelpName = "FILE",
         };
 

@@ -14,7 +14,8 @@ internal static class ClusterUpgrade
         options.Machines.Arity = ArgumentArity.ZeroOrMore;
         options.Machines.Description += " [default: all nodes]";
         options.Packages.Description =
-            "The new package (.deb or .rpm); may be repeated [default: the newest in the current folder or in ./out]";
+            "The new package (.deb or .rpm); may be repeated [default: the newest in the current folder or in ./out, "
+            + "or else the one that came with this client]";
         var ignore = new Option<string[]>("--ignore")
         {
             Description = "Continue even if this component is not healthy; may be repeated",
