@@ -18,7 +18,7 @@ WITHOUT_ANALYZERS = $(if $(CI),,-p:RunAnalyzers=false)
 # The compilers run too briefly to gain from instrumented code, and collect garbage less often with a larger first generation.
 COMPILER = DOTNET_TieredPGO=0 DOTNET_gcServer=0 DOTNET_gcConcurrent=0 DOTNET_GCgen0size=10000000 dotnet
 
-.PHONY: build format lint dev dev-parts install publish client docs picture deb rpm dpkg-deb rpmbuild packages new-packages old-package packages-test e2e-machines e2e-disks e2e-setup e2e-mesh e2e-systems e2e-copies e2e-story e2e-apps e2e-restore e2e-defaults e2e-kernel reproducible test test-rest test-all soak sim sim-long e2e observers chaos fuzz bench clean needs
+.PHONY: build format lint dev dev-parts install publish client docs picture deb rpm release linux dpkg-deb rpmbuild packages new-packages old-package packages-test e2e-machines e2e-disks e2e-setup e2e-mesh e2e-systems e2e-copies e2e-story e2e-apps e2e-restore e2e-defaults e2e-release e2e-kernel reproducible test test-rest test-all soak sim sim-long e2e observers chaos fuzz bench clean needs
 
 .DEFAULT_GOAL := build
 
@@ -60,7 +60,7 @@ picture: dev-parts
 	dotnet run tests/picture.cs -- src/pryvd/bin/$(CONFIGURATION)/net10.0/pryvd docs/dashboard.png
 
 # Installs without a package: make install PREFIX=/usr DESTDIR=/tmp/tree
-install: publish
+install: linux publish
 	packaging/install.sh $(OUT)/publish/pryvd $(or $(PREFIX),/usr/local) $(DESTDIR)
 
 # Builds $(OUT)/publish/pryvd, the native program that the packages ship and the benchmark measures, and its symbols in pryvd.dbg.
@@ -92,11 +92,20 @@ deb: dpkg-deb publish
 rpm: rpmbuild publish
 	packaging/rpm/build.sh $(OUT)/publish/pryvd $(OUT)
 
-# The packaging tools are checked first, because publishing takes minutes.
-dpkg-deb:
+# Builds all packages and clients, and signed apt and dnf repositories, in $(OUT)/release. See docs/contributing/releasing.md.
+# make release RELEASE_KEY=FINGERPRINT RELEASE_URL=ADDRESS
+release: linux
+	@packaging/release/build.sh $(OUT)/release-build $(OUT)/release
+
+# The system and the packaging tools are checked first, because publishing takes minutes.
+linux:
+	@[ -z "$(filter-out linux-%,$(HOST_RUNTIME) $(RUNTIME))" ] || { echo "The daemon can be built only on Linux and for Linux." \
+	  "Use a Debian machine or container. 'make client' builds the command line for macOS or Windows." >&2; exit 1; }
+
+dpkg-deb: linux
 	@command -v $@ >/dev/null || { echo "$@ is missing: 'dnf install dpkg' or 'apt-get install dpkg'" >&2; exit 1; }
 
-rpmbuild:
+rpmbuild: linux
 	@command -v $@ >/dev/null || { echo "$@ is missing: 'apt-get install rpm' or 'dnf install rpm-build'" >&2; exit 1; }
 
 # Builds the packages for the tests below. MADE=1 reuses existing packages.
@@ -129,6 +138,11 @@ packages-test: new-packages
 e2e-story e2e-apps e2e-restore e2e-defaults: new-packages
 	$(PREPARE) bare images released $(if $(filter e2e-apps,$@),apps)
 	$(ON_MACHINES) test_$(@:e2e-%=%)$(addprefix .,$(ONLY))
+
+# Installs and upgrades a booted machine from the signed repository and with the client of a release. Requires root.
+e2e-release: new-packages
+	$(PREPARE) bare released
+	$(ON_MACHINES) test_release
 
 # Tests a node on Debian's own kernel, in QEMU. Requires root and a free core.
 e2e-kernel: packages
@@ -211,7 +225,7 @@ sim: build
 ifeq ($(ONLY),)
 e2e: build
 	$(TEST) tests/EndToEnd --filter "Category!=Observers30&Length!=Long" --logger "console;verbosity=normal"
-else ifneq ($(filter machines disks setup mesh systems copies story apps restore defaults kernel,$(ONLY)),)
+else ifneq ($(filter machines disks setup mesh systems copies story apps restore defaults release kernel,$(ONLY)),)
 e2e:
 	@$(MAKE) --no-print-directory e2e-$(ONLY) ONLY=$(CLASS)
 else

@@ -6,9 +6,9 @@ binary=$1 stage=$2
 here=$(cd "$(dirname "$0")" && pwd)
 common=$here/common
 
-# A program for another architecture cannot run here, so a development build of the same sources stands in for it.
-generator=$binary
-if [ "$("$here/requires.sh" "$binary" rpm-arch)" != "$(uname -m)" ]; then
+# A program for another architecture cannot run here, so PRYVD_GENERATOR or a development build stands in for it.
+generator=${PRYVD_GENERATOR:-$binary}
+if [ -z "${PRYVD_GENERATOR:-}" ] && [ "$("$here/requires.sh" "$binary" rpm-arch)" != "$(uname -m)" ]; then
   dotnet build "$here/../src/pryvd" --nologo -v quiet -c Release -p:RunAnalyzers=false -p:ContinuousIntegrationBuild=true
   generator=$here/../src/pryvd/bin/Release/net10.0/pryvd
 fi

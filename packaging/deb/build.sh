@@ -9,6 +9,7 @@ SOURCE_DATE_EPOCH=$("$here/../version.sh" epoch)
 export SOURCE_DATE_EPOCH
 arch=$("$here/../requires.sh" "$binary" deb-arch)
 glibc=$("$here/../requires.sh" "$binary" glibc)
+maintainer=$(printf %s "${PRYVD_MAINTAINER:-The pryvd authors <maintainers@pryvd.invalid>}" | sed 's|[\\/&]|\\&|g')
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 root=$work/root
@@ -19,13 +20,15 @@ doc=$root/usr/share/doc/pryvd
 mkdir -p "$root/DEBIAN" "$doc" "$root/usr/share/lintian/overrides"
 install -m 644 "$here/copyright" "$doc/copyright"
 install -m 644 "$here/lintian-overrides" "$root/usr/share/lintian/overrides/pryvd"
-sed -e "s/@VERSION@/$version/" -e "s/@DATE@/$(LC_ALL=C date -u -R -d "@$SOURCE_DATE_EPOCH")/" "$common/changelog" >"$doc/changelog.Debian"
+sed -e "s/@VERSION@/$version/" -e "s/@MAINTAINER@/$maintainer/" \
+  -e "s/@DATE@/$(LC_ALL=C date -u -R -d "@$SOURCE_DATE_EPOCH")/" "$common/changelog" >"$doc/changelog.Debian"
 gzip -9n "$doc/changelog.Debian"
 # The package contains no runtime directories: postinst creates them, and packages must not ship files in /run.
 install -m 755 "$here/postinst" "$here/prerm" "$here/postrm" "$root/DEBIAN/"
 printf '%s\n' /etc/needrestart/conf.d/pryvd.conf /etc/pryvd/pryvd.yaml >"$root/DEBIAN/conffiles"
 size=$(du -sk --apparent-size --exclude=DEBIAN "$root" | cut -f1)
-sed -e "s/@VERSION@/$version/" -e "s/@ARCH@/$arch/" -e "s/@GLIBC@/$glibc/" -e "s/@SIZE@/$size/" "$here/control" >"$root/DEBIAN/control"
+sed -e "s/@VERSION@/$version/" -e "s/@MAINTAINER@/$maintainer/" \
+  -e "s/@ARCH@/$arch/" -e "s/@GLIBC@/$glibc/" -e "s/@SIZE@/$size/" "$here/control" >"$root/DEBIAN/control"
 (cd "$root" && find usr -type f -print0 | LC_ALL=C sort -z | xargs -0 md5sum) >"$root/DEBIAN/md5sums"
 chmod 644 "$root/DEBIAN/control" "$root/DEBIAN/conffiles" "$root/DEBIAN/md5sums"
 find "$root" -exec touch -h -d "@$SOURCE_DATE_EPOCH" {} +

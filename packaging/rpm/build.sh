@@ -16,6 +16,7 @@ umask 022
 rpmbuild -bb --quiet --target "$arch" "$here/pryvd.spec" \
   --define "_topdir $work/rpm" --define "_rpmdir $work/out" --define "pryvd_glibc $glibc" \
   --define "pryvd_version $version" --define "pryvd_stage $work/stage" --define "pryvd_common $here/../common" --define "pryvd_license $here/../../LICENSE" \
+  --define "pryvd_maintainer ${PRYVD_MAINTAINER:-The pryvd authors <maintainers@pryvd.invalid>}" \
   --define "pryvd_date $(LC_ALL=C date -u -d "@$SOURCE_DATE_EPOCH" '+%a %b %d %Y')"
 mkdir -p "$out"
 mv "$work"/out/*/*.rpm "$out/"

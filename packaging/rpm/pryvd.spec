@@ -1,4 +1,4 @@
-# Built by build.sh, which defines pryvd_version, pryvd_glibc, pryvd_stage and pryvd_date.
+# Built by build.sh, which defines pryvd_version, pryvd_glibc, pryvd_stage, pryvd_maintainer and pryvd_date.
 
 # The native program is already stripped. In a managed build, strip would remove the assemblies after the ELF image.
 %global debug_package %{nil}
@@ -32,7 +32,7 @@ Recommends: iproute
 Recommends: nftables
 Recommends: wireguard-tools
 Recommends: libsystemd.so.0()(64bit)
-Packager: The pryvd authors <maintainers@pryvd.invalid>
+Packager: %{pryvd_maintainer}
 AutoReq: no
 
 %description
@@ -127,5 +127,5 @@ if [ $1 -eq 0 ] && [ -d /run/systemd/system ]; then
 fi
 
 %changelog
-* %{pryvd_date} The pryvd authors <maintainers@pryvd.invalid> - %{pryvd_version}-1
+* %{pryvd_date} %{pryvd_maintainer} - %{pryvd_version}-1
 - See the project's releases for the changes in this version.

@@ -107,9 +107,9 @@ def as_prose(text: str) -> str:
 
 
 def check_links(site: pathlib.Path) -> None:
-    """MkDocs 1.4 checks neither anchors nor the READMEs that link into the manual."""
+    """MkDocs 1.4 checks neither anchors nor the other files that link into the manual."""
     anchors = {page: set(re.findall(r' id="([^"]+)"', page.read_text())) for page in site.rglob("*.html")}
-    for source in [ROOT / "README.md", *ROOT.glob("examples/*/README.md"), *DOCS.rglob("*.md")]:
+    for source in [*ROOT.glob("*.md"), *ROOT.glob("examples/*/README.md"), *DOCS.rglob("*.md")]:
         for _, link in LINK.findall(re.sub(r"^```.*?^```", "", source.read_text(), flags=re.M | re.S)):
             url = urllib.parse.urlsplit(link)
             if url.scheme:

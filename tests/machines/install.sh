@@ -10,6 +10,12 @@ need systemd-analyze systemd
 need lintian lintian
 need rpmbuild rpm
 need rpmlint rpmlint
+need gpg gpg
+need gpg-agent gpg-agent
+need gpgv gpgv
+need apt-ftparchive apt-utils
+need createrepo_c createrepo-c
+need dnf dnf
 need man man-db
 need shellcheck shellcheck
 need ip iproute2

@@ -146,6 +146,13 @@ class Packages(unittest.TestCase):
                 self.assertNotEqual(0, done.returncode)
                 self.assertIn(package, done.stderr)
 
+    def test_make_refuses_packages_on_macos(self) -> None:
+        for target in ("deb", "rpm", "release"):
+            command = ["make", target, "HOST_RUNTIME=osx-arm64", "RUNTIME=linux-x64"]
+            done = subprocess.run(command, cwd=lab.REPO, capture_output=True, text=True, timeout=60)
+            self.assertEqual(2, done.returncode)
+            self.assertIn("only on Linux", done.stderr)
+
 
 class Recipes(unittest.TestCase):
     """G4: each deployment example is validated by its own tool, if Debian packages that tool."""
