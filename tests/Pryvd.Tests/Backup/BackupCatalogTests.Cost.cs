@@ -6,6 +6,19 @@ namespace Pryvd.Tests.Backup;
 /// <summary>What backups and cleanups transfer, and what they leave in the repository.</summary>
 public sealed partial class BackupCatalogTests
 {
+    [Fact]
+    public void An_error_is_reported_once_however_often_restic_retries()
+    {
+        string[] lines =
+        [
+            "Load(<config/0>, 0, 0) returned error, retrying after 2.34s: unexpected EOF",
+            "Load(<config/0>, 0, 0) returned error, retrying after 4.5s: unexpected EOF",
+            "\e[2Ksignal interrupt received, cleaning up",
+        ];
+
+        Assert.Equal(lines[0], ResticOutput.Tail(string.Join('\n', lines.Select(ResticOutput.ErrorText))));
+    }
+
     [ResticFact]
     public async Task A_routine_cleanup_rewrites_little_and_a_thorough_one_continues_in_rounds()
     {

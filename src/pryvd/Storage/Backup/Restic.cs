@@ -150,7 +150,7 @@ internal sealed class Restic(Repository repository)
                 isReadOnly |= ResticOutput.IsReadOnly(line);
                 isUnreadable |= AbortsOnUnreadable && ResticOutput.IsUnreadableFile(line);
                 isDisconnected |= ResticOutput.IsDisconnected(line);
-                if (isReadOnly || isUnreadable || isDeletionRefused || isDisconnected)
+                if (isReadOnly || isUnreadable || isDeletionRefused || isDisconnected || ResticOutput.IsBucketMissing(line))
                 {
                     abort.Cancel();
                 }
@@ -190,6 +190,11 @@ internal sealed class Restic(Repository repository)
 
             callerToken.ThrowIfCancellationRequested();
             await listening;
+            if (ResticOutput.IsBucketMissing(errors.ToString()))
+            {
+                throw Failure(errors.ToString());
+            }
+
             if (isDisconnected)
             {
                 throw new ResticException(ResticOutput.Unreachable(repository.Location, "the connection was lost"));
@@ -229,13 +234,16 @@ internal sealed class Restic(Repository repository)
             _ when isDeletionRefused => throw DeletionRefused(errors.ToString()),
             0 => "",
             IncompleteExitCode when arguments[0] == "backup" => errors.ToString(),
-            _ => throw new ResticException(ResticOutput.Explain(errors.ToString(), repository.Location))
-            {
-                IsMissing = ResticOutput.IsMissing(errors.ToString()),
-                IsLocked = ResticOutput.IsLocked(errors.ToString()),
-            },
+            _ => throw Failure(errors.ToString()),
         };
     }
+
+    private ResticException Failure(string errors) =>
+        new(ResticOutput.Explain(errors, repository.Location))
+        {
+            IsMissing = ResticOutput.IsMissing(errors),
+            IsLocked = ResticOutput.IsLocked(errors),
+        };
 
     private ResticException DeletionRefused(string errors) =>
         new(

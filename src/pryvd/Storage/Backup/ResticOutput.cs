@@ -33,6 +33,8 @@ internal static partial class ResticOutput
     /// <summary>Prefix of the line that restic prints when a signal stops it.</summary>
     private const string SignalPrefix = "signal ";
 
+    private const string ClearLine = "\e[2K";
+
     private const string SomeUnreadable = "at least one source file could not be read";
 
     /// <summary>The errno value ENOENT.</summary>
@@ -123,7 +125,12 @@ internal static partial class ResticOutput
     public static bool IsLocked(string errors) => errors.Contains(Locked, StringComparison.Ordinal);
 
     /// <summary>Returns whether the location responds but contains no repository.</summary>
-    public static bool IsMissing(string errors) => After(NoConfig, errors) is { } reason && NotFoundPattern().IsMatch(reason);
+    public static bool IsMissing(string errors) =>
+        (After(NoConfig, errors) is { } reason && NotFoundPattern().IsMatch(reason)) || IsBucketMissing(errors);
+
+    /// <summary>Restic 0.18 takes a missing bucket for a temporary error, and retries for 15 minutes.</summary>
+    public static bool IsBucketMissing(string errors) =>
+        After("Stat(<config/", errors)?.Contains("bucket does not exist", StringComparison.Ordinal) == true;
 
     /// <summary>Returns the message for an unreachable repository, whose backups may still be intact.</summary>
     public static string Unreachable(string location, string reason) =>
@@ -154,6 +161,9 @@ internal static partial class ResticOutput
     )]
     private static partial Regex NotFoundPattern();
 
+    [GeneratedRegex(@"retrying after \S+")]
+    private static partial Regex RetryDelayPattern();
+
     /// <summary>Returns the end of the error output as one line.</summary>
     public static string Tail(string errors)
     {
@@ -161,7 +171,7 @@ internal static partial class ResticOutput
             " | ",
             errors
                 .Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
-                .Distinct(StringComparer.Ordinal)
+                .DistinctBy(error => RetryDelayPattern().Replace(error, ""), StringComparer.Ordinal)
         );
         return line[Math.Max(0, line.Length - MaxTailLength)..];
     }
@@ -169,6 +179,7 @@ internal static partial class ResticOutput
     /// <summary>Extracts the readable message from a line of error output. Returns null if the line should be ignored.</summary>
     public static string? ErrorText(string line)
     {
+        line = line.Replace(ClearLine, "", StringComparison.Ordinal);
         if (
             line.Contains(SomeUnreadable, StringComparison.Ordinal)
             || line.StartsWith(SignalPrefix, StringComparison.Ordinal)

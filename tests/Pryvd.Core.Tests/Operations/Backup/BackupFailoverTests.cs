@@ -58,13 +58,29 @@ public sealed class BackupFailoverTests
         Assert.Empty(_records.State.Jobs[1].Subjects);
     }
 
-    private static JobChange Next(ClusterState state) =>
+    [Fact]
+    public void Another_backup_waits_half_a_minute_from_the_death_of_its_node()
+    {
+        Store(new(BackupJob.Create(_records.State, [BackupJob.Cluster]), []));
+        Store(Next(_records.State));
+
+        Store(Next(WithDeadNode(), waitedSeconds: 3_600));
+        Assert.NotNull(_records.State.Jobs[1].Work);
+        Assert.Null(Next(WithDeadNode(), waitedSeconds: 29));
+
+        Store(Next(WithDeadNode(), waitedSeconds: 31));
+        Assert.Equal([(BackupJob.Cluster, "n2 is dead")], BackupJob.FailedBackups(_records.State));
+
+        ClusterState WithDeadNode() => With(Standby, node => node with { State = NodeState.Dead });
+    }
+
+    private static JobChange Next(ClusterState state, int waitedSeconds = 0) =>
         JobRules.Next(
             state.Jobs[1],
             new StepInput
             {
                 State = state,
-                Waited = TimeSpan.Zero,
+                Waited = TimeSpan.FromSeconds(waitedSeconds),
                 Leader = Standby,
                 IsResponsive = _ => true,
                 HasStopped = _ => false,

@@ -27,6 +27,7 @@ public static class BackupJob
     private static readonly JobField<long> BeganMs = JobField.Integer("began_ms");
     private static readonly JobField<string> Failures = JobField.Text("failed");
     private static readonly JobField<string> Inconsistent = JobField.Text("torn");
+    private static readonly JobField<bool> AwaitsNode = JobField.Flag("awaits_node");
     private static readonly JobField<bool> IsScheduled = JobField.Flag("scheduled");
 
     /// <summary>
@@ -49,12 +50,6 @@ public static class BackupJob
 
     /// <summary>How long to wait for an unresponsive node. After that, its data is skipped until the next backup.</summary>
     private static readonly TimeSpan UnresponsiveTimeout = TimeSpan.FromSeconds(30);
-
-    /// <summary>
-    /// How long to wait for a dead node that has already started a backup. The timeout is longer because the backup continues if
-    /// the node returns.
-    /// </summary>
-    private static readonly TimeSpan DeadNodeTimeout = TimeSpan.FromMinutes(2);
 
     /// <summary>How long to wait when other jobs have locked all items that remain to be backed up.</summary>
     private static readonly TimeSpan BusyTimeout = TimeSpan.FromMinutes(10);
@@ -355,9 +350,20 @@ public static class BackupJob
                         : 0,
                 },
                 { State: WorkState.Failed or WorkState.Lost } result => Skip(job, at, name, result.Detail),
-                _ when IsDeadOrRemoved(input, work.Node) && (input.Waited > DeadNodeTimeout || CanFailOver(input.State, name)) =>
-                    Skip(job, at, name, $"{NameOf(input, work.Node)} is dead"),
-                _ => StepResult.Wait($"saving {DisplayName(name)} on {NameOf(input, work.Node)}"),
+                _ when IsDeadOrRemoved(input, work.Node) => AwaitNode(job, input, at, name, NameOf(input, work.Node)),
+                _ => StepResult.Wait($"saving {DisplayName(name)} on {NameOf(input, work.Node)}") with
+                {
+                    Job = job.Get(AwaitsNode) ? job.With(AwaitsNode, false) : null,
+                },
+            };
+
+    /// <summary>A backup outlives a restart of its daemon. Setting the flag changes the job, so the wait counts from the node's death.</summary>
+    private static StepResult AwaitNode(Job job, StepInput input, int at, string name, string node) =>
+        CanFailOver(input.State, name) || (job.Get(AwaitsNode) && input.Waited > UnresponsiveTimeout)
+            ? Skip(job, at, name, $"{node} is dead")
+            : StepResult.Wait($"waiting for {node}, which stopped responding while it saved {DisplayName(name)}") with
+            {
+                Job = job.Get(AwaitsNode) ? null : job.With(AwaitsNode, true),
             };
 
     /// <summary>The job's lock would delay the failover of such an instance, and its backups on the next node.</summary>
