@@ -8,9 +8,11 @@ import signal
 import subprocess
 import tempfile
 import time
+from typing import Any
 
 import engine
 import lab
+from alerts import find_alerts
 
 ADDRESS = "10.77.0.100"
 SITES = ["notes.example.com", "blog.example.com", "refused.example.com"]
@@ -89,6 +91,14 @@ class Laptop:
 
     def json(self, *command):
         return json.loads(self.pryvd(*command, "-o", "json"))
+
+    def alerts(self, code: str = "") -> list[Any]:
+        def attempt(*words: str) -> subprocess.CompletedProcess[str]:
+            process = self.start("pryvd", *words, stderr=subprocess.PIPE)
+            output, errors = process.communicate(timeout=600)
+            return subprocess.CompletedProcess(words, process.returncode, output, errors)
+
+        return find_alerts(attempt, code)
 
     def interrupt(self, command, line, condition=lambda: True):
         """Kills a command of pryvd and its ssh clients when it has printed the line and the condition holds."""

@@ -3,6 +3,7 @@
 import time
 
 import lab
+from alerts import find_alerts
 from on_machines import OnMachines, seconds_since
 from writers import Writers
 
@@ -45,6 +46,7 @@ constraints: [{{ tag: node, is: {full.name} }}]
         others = [i for i in range(len(writers.acknowledged)) if site.machines[i % len(site.machines)] is not full]
         before = list(writers.acknowledged)
         lab.until("clients of the other nodes continue to write", lambda: all(writers.acknowledged[i] > before[i] + 20 for i in others))
+        self.assertTrue(find_alerts(lambda *words: asked.pryvd(*words, check=False)))
         self.assertNotRegex(asked.pryvd("status").stdout, r"\bdead\b|decommission|raft recover")
 
         full.sh(end)

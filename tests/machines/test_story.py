@@ -86,6 +86,7 @@ class Story(Scenario):
         allowed = step()
         outcome = self.stage.finish_step()
         self.team.check_audit()
+        self.laptop.alerts()
         self.measured(step.__name__, f"{seconds_since(start):.0f} s, {len(outcome.orders)} requests, {len(outcome.failed)} failed, "
                                      f"longest outage {longest_outage(outcome.orders):.1f} s, {len(outcome.lost)} orders lost")
         crashes = [line for machine in self.stage.machines if machine.is_on for line in machine.fatal_lines("pryvd*")]

@@ -139,7 +139,7 @@ def close_gap(shop: Shop) -> None:
         shop.history.await_commits()
         lost = pass_second() + 2
         until("that second has passed", lambda: time.time() > lost)
-    until("the alert", lambda: "has a gap" in attempt(*shop.any.command("status")).stdout, 120)
+    until("the alert", lambda: any("has a gap" in alert["text"] for alert in shop.alerts()), 120)
     until("a new backup", lambda: newest(shop, "backup") > backup)
     until("the end of the alert", lambda: not shop.has_alert("backup_failed"))
     plan = attempt(*shop.any.command("component", "restore", "shop/db", "--at", utc(lost)))

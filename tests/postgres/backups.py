@@ -80,7 +80,7 @@ def rehearse(shop: Shop) -> None:
 def lose_repository(shop: Shop) -> None:
     def has_alert() -> bool:
         shop.history.await_commits()
-        return "is not being archived" in attempt(*shop.any.command("status")).stdout
+        return any("is not being archived" in alert["text"] for alert in shop.alerts())
 
     Path("repository").rename("away")
     until("the alert", has_alert)

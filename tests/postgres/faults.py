@@ -34,7 +34,7 @@ def dropping(machine: Machine, hook: str, match: str) -> Iterator[None]:
 
 
 def has_no_follower(shop: Shop) -> bool:
-    return "has no working follower" in attempt(*shop.any.command("status")).stdout
+    return any("has no working follower" in alert["text"] for alert in shop.alerts())
 
 
 def cut_primary(shop: Shop) -> None:

@@ -48,11 +48,11 @@ def run(*command: object, text: str = "") -> str:
     return result.stdout
 
 
-def until(what: str, test: Callable[[], T | None], seconds: float = 90) -> T:
+def until(what: str, test: Callable[[], T | None], seconds: float = 90, interval: float = 0.2) -> T:
     deadline = time.monotonic() + seconds
     while not (result := test()):
         assert time.monotonic() < deadline, f"not within {seconds} s: {what}"
-        time.sleep(0.2)
+        time.sleep(interval)
     return result
 
 

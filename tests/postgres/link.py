@@ -20,6 +20,8 @@ class Link:
         self.requests: list[tuple[float, str, str]] = []
         self.bytes = {"up": 0, "down": 0}
         self.free_at, self.lock = 0.0, threading.Lock()
+        self.flowing = threading.Event()
+        self.flowing.set()
         threading.Thread(target=self.accept, args=[socket.create_server((OUTSIDE, port))], daemon=True).start()
 
     def accept(self, listener: socket.socket) -> None:
@@ -51,6 +53,7 @@ class Link:
                 end.shutdown(socket.SHUT_RDWR)
 
     def transmit(self, size: int, direction: str) -> None:
+        self.flowing.wait()
         with self.lock:
             self.bytes[direction] += size
             self.free_at = end = max(self.free_at, time.monotonic()) + self.is_slow * size / BYTES_PER_SECOND

@@ -7,18 +7,19 @@ import socket
 import subprocess
 import time
 from collections import Counter
+from collections.abc import Callable
 from datetime import datetime
 from pathlib import Path
-from typing import Any
 
 from archive import clone_at, pass_second
 from backups import newest
 from lab import PRYVD, TIMEOUT, attempt, run, say, until
 from link import OUTSIDE, Link
+from remote import on_laptop, start_sshd
 from shop import Shop
 
 FILES_MB = int(os.environ.get("FILES_MB", "2000"))
-COST_SECONDS = int(os.environ.get("COST_SECONDS", "70"))
+MONTH = 30 * 86_400
 S3_KEYS = ["AWS_ACCESS_KEY_ID=shop", "AWS_SECRET_ACCESS_KEY=secret"]
 REST = f"http://shop:secret@{OUTSIDE}:8000"
 
@@ -51,17 +52,16 @@ def restic(location: str, *arguments: str) -> str:
 
 def await_jobs(shop: Shop) -> None:
     def have_ended() -> bool:
-        time.sleep(2)  # Each probe starts the command line.
         return all(job["state"] in ("done", "failed", "cancelled") for job in json.loads(shop.any.pryvd("job", "list", "-o", "json"))["jobs"])
 
-    until("the jobs end", have_ended, TIMEOUT)
+    until("the jobs end", have_ended, TIMEOUT, interval=5)
 
 
 def set_up(shop: Shop, *arguments: str) -> None:
     Path("key").write_text(json.loads(shop.any.pryvd("backup", "setup", *arguments, "-o", "json"))["key"])
     shop.others = shop.others.replace("cache: true", "cache: false")
     shop.apply(line="archive: true")
-    until("the archive begins", lambda: newest(shop, "archive"), TIMEOUT)
+    until("the archive begins", lambda: newest(shop, "archive"), TIMEOUT, interval=10)
     await_jobs(shop)
 
 
@@ -69,7 +69,9 @@ def use_s3(shop: Shop) -> None:
     identity = {"name": "shop", "credentials": [{"accessKey": "shop", "secretKey": "secret"}], "actions": ["Admin"]}
     Path("s3.json").write_text(json.dumps({"identities": [identity]}))
     options = "-dir=repository -ip=127.0.0.1 -ip.bind=127.0.0.1 -master.telemetry=false -volume.max=30 -s3 -s3.config=s3.json"
-    serve(8333, "s3:http://127.0.0.1:8333/bucket", "weed", "server", *options.split())
+    # SeaweedFS has sockets with fixed names in /tmp, through which two labs would mix their data.
+    script = f'cp "$(command -v weed)" .; mount --bind . /tmp; cd /tmp; exec ./weed server {options}'
+    serve(8333, "s3:http://127.0.0.1:8333/bucket", "unshare", "--mount", "sh", "-ec", script)
     set_up(shop, f"s3:http://{OUTSIDE}:8333/bucket", "--keep", "last=1", *(f"--env={pair}" for pair in S3_KEYS))
 
 
@@ -142,7 +144,7 @@ def clean_up_under_writes(shop: Shop) -> None:
     shop.any.pryvd("component", "stop", "uploads", "--yes")
     shop.any.shell(f"cd {home}; head -c {FILES_MB}MB /dev/urandom | split -a4 -b 200kB")
     link.is_slow = False
-    shop.any.pryvd("backup", "create", "uploads")
+    run(*shop.any.command("backup", "create", "uploads", seconds=4 * TIMEOUT))
     await_jobs(shop)
     shop.any.shell(f"cd {home}; ls x* | sed -n '0~14p' | xargs rm")
     link.is_slow = link.drops_next = True
@@ -150,7 +152,7 @@ def clean_up_under_writes(shop: Shop) -> None:
     output = run(*shop.any.command("backup", "create", "uploads", seconds=4 * TIMEOUT))
     ended = time.time()
     assert "not deleted" not in output and not link.drops_next, output
-    until("the next upload", lambda: newest(shop, "archive") > ended)
+    until("the next upload", lambda: newest(shop, "archive") > ended, interval=5)
 
     arrivals = {path.split("/")[-1]: at for at, verb, path in link.requests if verb == "PUT"}
     arrivals |= {path.name: path.stat().st_mtime for path in Path("repository/snapshots").glob("*")}
@@ -165,66 +167,96 @@ def clean_up_under_writes(shop: Shop) -> None:
     shop.any.pryvd("backup", "create", "cluster")
 
 
-def measure(name: str) -> None:
-    link = provider.link
+def measure(seconds: int, work: Callable[[], None] = lambda: None) -> float:
+    """Returns the requests of a month at this rate. The work is repeated every ten seconds."""
+    link, scale = provider.link, MONTH / seconds
     began, before = time.time(), dict(link.bytes)
-    time.sleep(COST_SECONDS)
+    while time.time() < began + seconds:
+        work()
+        time.sleep(10)
     requests = [(verb, path) for at, verb, path in link.requests if at > began]
-    verbs = Counter(verb for verb, _ in requests)
+    verbs = {verb: round(count * scale) for verb, count in Counter(verb for verb, _ in requests).items()}
     saved = sum(verb == "PUT" and "/snapshots/" in path for verb, path in requests)
-    moved = {direction: link.bytes[direction] - before[direction] for direction in before}
-    say(f"  {name} for {COST_SECONDS} s: {saved} uploads, {dict(verbs)}, {moved} bytes")
+    moved = {direction: round((link.bytes[direction] - before[direction]) * scale / 1e9, 2) for direction in before}
+    say(f"  {saved} uploads in {seconds} s; a month has {verbs} and {moved} GB")
+    return len(requests) * scale
 
 
-def measure_cost(shop: Shop) -> None:
-    """An idle database stops uploading, and can still be restored to a second of that time."""
-    def last_upload() -> str:
-        return str(json.loads(restic(provider.direct, "snapshots", "--json", "--no-lock", "--host", "log:shop.db/0"))[-1]["time"])
+def add_file(shop: Shop) -> None:
+    shop.any.shell(f"head -c 10kB /dev/urandom >{shop.any.data}/pryvd/homes/shop/0/{time.time()}")
 
-    measure("busy")
+
+def measure_busy_cost(shop: Shop) -> None:
+    assert measure(480, lambda: add_file(shop)) < 2_500_000
+
+
+def measure_idle_cost(shop: Shop) -> None:
+    """An idle project uploads once in 15 minutes, and can still be restored to any second."""
     shop.history.writing.clear()
     pass_second()
     # Otherwise autovacuum would commit statistics later.
     shop.query("vacuum analyze")
     [(count,)], second = shop.query("select count(*) from orders"), pass_second()
-    until("the archive has the last commit", lambda: newest(shop, "archive") > second)
-    upload = last_upload()
-    measure("idle")
-    assert COST_SECONDS > 800 or last_upload() == upload
+    until("the archive has the last commit", lambda: newest(shop, "archive") > second, interval=5)
+    until("the files are saved after it", lambda: last_upload("shop/0") > last_upload("log:shop.db/0"), 2 * TIMEOUT, interval=20)
+    assert measure(930) < 250_000
     with clone_at(shop, int(time.time()) - 35) as ask:
         assert ask("select count(*) from orders") == [str(count)]
     shop.history.writing.set()
 
 
-def restore_cluster(shop: Shop) -> None:
-    """Makes the calls of 'cluster restore' on an erased machine. The command itself would install packages over ssh."""
-    def call(method: str, **body: object) -> Any:
-        url = f"http://localhost/v1/{method}"
-        reply = run("curl", "-s", "--fail-with-body", "--unix-socket", machine.socket, "--json", json.dumps(body), url)
-        return json.loads(reply.splitlines()[-1])
+def last_upload(subject: str) -> datetime:
+    backups = json.loads(restic(provider.direct, "snapshots", "--json", "--no-lock"))
+    return max(datetime.fromisoformat(backup["time"]) for backup in backups if backup["hostname"].endswith(subject))
 
+
+def merge_index(shop: Shop) -> None:
+    """The leader merges the index files of many uploads without a backup job, and also with '--keep all'."""
+    def count() -> int:
+        return len(restic(provider.direct, "list", "index", "--no-lock").split())
+
+    shop.any.pryvd("backup", "setup", "--keep", "all")
+    for number in range(count(), 125):
+        Path("upload").write_text(str(number))
+        restic(provider.direct, "backup", "upload")
+    assert count() >= 125
+    until("the index files are merged", lambda: count() < 10, 1200 + TIMEOUT, interval=20)
+
+
+def stall_uploads(shop: Shop) -> None:
+    """A backup that hangs never fails, so only the age of the saved files can raise the alert."""
+    def is_overdue() -> bool:
+        return any("minutes old" in alert["text"] for alert in shop.alerts("backup_failed"))
+
+    provider.link.flowing.clear()
+    add_file(shop)
+    until("the alert", is_overdue, 800, interval=30)
+    say(shop.any.pryvd("alert", "list"))
+    provider.link.flowing.set()
+    until("the end of the alert", lambda: not shop.alerts("backup_failed"), TIMEOUT, interval=10)
+
+
+def restore_cluster(shop: Shop) -> None:
+    """Erases the machine, and runs 'cluster restore' with nothing but the recovery file."""
     [machine] = shop.machines
     shop.history.writing.clear()
     second = pass_second() + 1
-    until("the archive has the last commit", lambda: newest(shop, "archive") > second)
+    until("the archive has the last commit", lambda: newest(shop, "archive") > second, interval=3)
     await_jobs(shop)
-    variables = call("Vars/ListVars", scope="cluster", prefix="pryvd.backup.", reveal=True)["vars"]
-    settings = {item["key"]: str(json.loads(item["json"])) for item in variables}
-    key = machine.shell(f"cat {machine.data}/pryvd/recovery.key")
-    [cluster_id] = re.findall(r"cluster lab \((\S+)\)", key)
+    Path("recovery.key").write_text(machine.shell(f"cat {machine.data}/pryvd/recovery.key"))
+    on_laptop("--socket", machine.socket, "cluster", "recovery-file", "--recovery-key", "recovery.key")
     machine.cut_power()
     until("the disk is released", lambda: not run("losetup", "-j", machine.disk))
     run("mkfs.ext4", "-qF", "-m0", machine.disk)
     run("rm", "-r", machine.folder / "engine", machine.folder / "networks")
     machine.power_on()
     until("the daemon listens", machine.socket.exists)
-    say(f"  {call('ClusterRestores/RestoreCluster', cluster='lab', cluster_id=cluster_id, recovery_key=key, repository=settings)}")
-    for item in call("ClusterRestores/GetRestore")["instances"]:
-        if item["state"] == "pending":
-            call("Backups/RestoreBackup", instance=item["instance"], copy=item["backup"], cause="cluster restore")
-    await_jobs(shop)
-    call("ClusterRestores/FinishRestore")
+    say(on_laptop("cluster", "restore", "lab", start_sshd(machine), "--yes", "--timeout", f"{TIMEOUT}s"))
     shop.history.writing.set()
+    shop.settle()
+    second = pass_second()
+    until("the archive has new commits", lambda: newest(shop, "archive") > second, TIMEOUT, interval=5)
 
 
-ALL = [use_s3, use_sftp, use_append_only, try_to_destroy, clean_up_under_writes, measure_cost, restore_cluster]
+ALL = [use_s3, use_sftp, use_append_only, try_to_destroy, clean_up_under_writes, restore_cluster]
+ALL += [measure_busy_cost, measure_idle_cost, merge_index, stall_uploads]

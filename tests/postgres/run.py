@@ -47,6 +47,7 @@ def main() -> None:
             say(step.__name__)
             step(shop)
             shop.settle()
+            shop.alerts()
             say(f"  all {shop.history.check(shop.query)} commits exist; longest pause {shop.history.longest_gap(started):.1f} s")
     finally:
         for machine in [machine for machine in machines if machine.pid][:1]:

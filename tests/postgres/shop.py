@@ -6,6 +6,7 @@ from contextlib import closing
 from pathlib import Path
 from typing import Any
 
+from alerts import find_alerts
 from history import SCHEMA, History, connect
 from lab import TIMEOUT, Machine, attempt, create_cluster, until
 
@@ -92,8 +93,11 @@ class Shop:
     def primary(self) -> Machine:
         return self.holding("primary")[0]
 
+    def alerts(self, code: str = "") -> list[Any]:
+        return find_alerts(lambda *words: attempt(*self.any.command(*words, seconds=30)), code)
+
     def has_alert(self, code: str) -> bool:
-        return f'"{code}"' in attempt(*self.any.command("alert", "list", "-o", "json")).stdout
+        return bool(self.alerts(code))
 
     def retired_copies(self) -> set[str]:
         copies = json.loads(self.any.pryvd("data", "list", "shop.db", "-o", "json"))["copies"]

@@ -1,0 +1,35 @@
+"""Makes a machine of the lab reachable for the commands that log in with ssh."""
+
+import os
+import shutil
+from pathlib import Path
+
+from lab import PRYVD, Machine, attempt, run, until
+
+
+def write_program(path: Path, script: str) -> None:
+    path.parent.mkdir(exist_ok=True)
+    path.write_text(f"#!/bin/sh\n{script}\n")
+    path.chmod(0o755)
+
+
+def on_laptop(*arguments: object) -> str:
+    laptop = Path("laptop").resolve()
+    return run("env", f"PATH={laptop}:{os.environ['PATH']}", f"XDG_CONFIG_HOME={laptop}", PRYVD, *arguments)
+
+
+def start_sshd(machine: Machine) -> str:
+    """Returns the machine's address. The lab has no systemd and starts the daemon itself, so systemctl does nothing."""
+    own, ssh = machine.folder, Path("laptop/ssh")
+    run("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", own / "key")
+    (own / "known").write_text(f"{machine.address} {(own / 'key.pub').read_text()}")
+    write_program(ssh, f'exec {shutil.which("ssh")} -F none -i {own}/key -o UserKnownHostsFile={own}/known "$@"')
+    write_program(own / "bin/systemctl", "echo systemd 252")
+    write_program(own / "bin/pryvd", f'DOTNET_ROOT={os.environ.get("DOTNET_ROOT", "")} exec {PRYVD} "$@"')
+    (own / "sshd.conf").write_text(
+        f"HostKey {own}/key\nAuthorizedKeysFile {own}/key.pub\nStrictModes no\nSetEnv PATH={own}/bin:{os.environ['PATH']}\n"
+    )
+    mounts = "mount -t tmpfs own /run; mount -t tmpfs own /var/log; mkdir -p /run/sshd /run/systemd/system"
+    machine.spawn("sshd", "unshare", "--mount", "sh", "-ec", f"{mounts}; exec /usr/sbin/sshd -Def {own}/sshd.conf")
+    until("sshd answers", lambda: attempt(ssh, machine.address, "true").returncode == 0)
+    return f"ssh://root@{machine.address}{machine.socket}"
