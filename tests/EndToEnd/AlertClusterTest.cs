@@ -73,14 +73,14 @@ public abstract class AlertClusterTest(ITestOutputHelper output) : ClusterTest(o
     }
 
     /// <summary>The command may fail for the reason of the alert, but not for its usage. One that changes something is only parsed.</summary>
-    private static async Task RequireAcceptedAsync(string command, Node node)
+    public static async Task RequireAcceptedAsync(string command, Node node)
     {
         if (command.Split(' ') is not ["pryvd", .. var words])
         {
             return;
         }
 
-        string[] reading = ["list", "show", "explain", "history", "logs", "lost", "peers", "render", "get", "traffic"];
+        string[] reading = ["status", "list", "show", "explain", "history", "logs", "lost", "peers", "render", "get", "traffic"];
         var result = await node.Cli(
             words.Take(2).Intersect(reading).Any() ? [.. words, "--timeout", "3s"] : [.. words, "--help"]
         );

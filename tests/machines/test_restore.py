@@ -101,7 +101,7 @@ class Restoring(FromLaptop):
         for line in ("fetching the cluster state", "joining the cluster", "restores the backup"):
             laptop.interrupt(["cluster", "restore", "prod", *options, "--no-engine", "--yes"], line)
         self.assertIn("is not restored", self.restore(*options, code=1))
-        self.assertIn("restore_unfinished", laptop.pryvd("alert", "list"))
+        self.assertTrue(laptop.alerts("restore_unfinished"))
         self.site[1].run("rm", "/etc/refuse-restore")
         self.restore(*options)
 
@@ -110,7 +110,7 @@ class Restoring(FromLaptop):
         for machine in self.site[1:3]:
             self.assertEqual("hidden 1\nhidden 1\n", machine.sh("cat /var/lib/pryvd/homes/notes/?/starts").stdout)
         status = laptop.pryvd("status")
-        self.assertIn("in n3:/srv/saved, the last one", status)
+        self.assertIn("in n3:/srv/saved, the last job", status)
         self.assertNotIn("none yet", status)
         file, = laptop.home.glob(".config/pryvd/prod-*.recovery.key")
         self.assertIn('\npryvd.backup.to="n3:/srv/saved"', file.read_text())
@@ -187,4 +187,4 @@ class RestoringTheShop(OnMachines):
         stage.laptop.pryvd("cluster", "restore", "prod", "root@n2", "--yes")
         answer, = stage.wait_until_served()
         self.assertEqual(["saved"], [row["item"] for row in answer["orders"]])
-        self.assertRegex(stage.laptop.pryvd("status"), r"the last one [-\d: ]+ UTC\n")
+        self.assertRegex(stage.laptop.pryvd("status"), r"the last job [-\d: ]+ UTC\n")

@@ -127,6 +127,10 @@ public sealed class ContinuousStandbyTests(ITestOutputHelper output) : StandbyDa
                 && alerts.Contains("Free space there", StringComparison.Ordinal),
             Timeout
         );
+        foreach (var alert in (await Any.StatusAsync()).Needs)
+        {
+            await AlertClusterTest.RequireAcceptedAsync(alert.Command, Any);
+        }
     }
 
     /// <summary>STORAGE_SEEDS sets the number of faults of each kind.</summary>

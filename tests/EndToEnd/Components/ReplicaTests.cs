@@ -287,7 +287,7 @@ public sealed class ReplicaTests(ITestOutputHelper output) : ClusterTest(output)
         Assert.DoesNotContain(writer.Acknowledged, number => !stored.Contains(number));
         Output.WriteLine($"{database.Component}: {writer.Acknowledged.Count} writes were acknowledged, and all are there");
         Assert.Contains(
-            "it is the most up-to-date copy, at position",
+            "the new primary is the most up-to-date copy, at position",
             (await Nodes.Running.First().CliJson("event", "list")).Ok().Out,
             StringComparison.Ordinal
         );

@@ -33,12 +33,12 @@ public sealed class UndoDeployTests(ITestOutputHelper output) : StandbyDatabaseT
         await Nodes.FormAsync(OnExt4(), OnExt4(), OnExt4());
         (await RunAsync(["var", "set", .. AlertClusterTest.PatientSettings])).Ok();
         await File.WriteAllTextAsync(Script, Notes);
-        (await ApplyAsync("list")).Ok();
+        (await DeployAsync("list")).Ok();
         await RequireNewerAsync(await PairAsync("notes"), Now);
         await NotesAsync("notes", "add", "a");
         await NotesAsync("notes", "add", "b");
 
-        var failure = (await ApplyAsync("damage, '1'")).Exits(1).Error;
+        var failure = (await DeployAsync("damage, '1'")).Exits(1).Error;
         Assert.Contains("was started on the data of notes", failure, StringComparison.Ordinal);
         Assert.Equal("damaged damaged", await NotesAsync("notes", "list"));
         Assert.Contains("version 3 repeats version 1", (await RunAsync("status")).Out, StringComparison.Ordinal);
@@ -56,11 +56,56 @@ public sealed class UndoDeployTests(ITestOutputHelper output) : StandbyDatabaseT
 
         // This version looks healthy, so the code must return too.
         await NotesAsync("notes", "add", "c");
-        (await ApplyAsync("damage, '0'")).Ok();
+        (await DeployAsync("damage, '0'")).Ok();
         Assert.Equal("damaged damaged damaged", await NotesAsync("notes", "list"));
         (await RunAsync([.. undo, "--yes"])).Ok();
         Assert.Equal("a b c a.txt b.txt c.txt", await NotesAsync("notes", "list"));
         Assert.DoesNotContain("damage", (await RunAsync("component", "export", "notes")).Ok().Out, StringComparison.Ordinal);
+    }
+
+    [LabFact("restic")]
+    public async Task A_halted_update_offers_the_last_backup()
+    {
+        await Nodes.FormOneAsync();
+        await File.WriteAllTextAsync(Script, Notes);
+        const string Keys = "update: { healthy_for: 0s, rollback: false }";
+        (await DeployAsync("list", Keys)).Ok();
+        await NotesAsync("notes", "add", "a");
+        (await RunAsync("backup", "setup", Nodes[0].PathOf("backups"))).Ok();
+        (await RunAsync("backup", "create", "notes")).Ok();
+
+        var failure = (await DeployAsync("damage, '1'", Keys)).Exits(1).Error;
+        Assert.Contains("was started on the data of notes", failure, StringComparison.Ordinal);
+        Assert.Equal("damaged", await NotesAsync("notes", "list"));
+        (await RunAsync([.. Regex.Match(failure, "'pryvd ([^']* --data)'").Groups[1].Value.Split(' '), "--yes"])).Ok();
+        Assert.Equal("a b a.txt b.txt", await NotesAsync("notes", "add", "b"));
+
+        var backup = (await Nodes[0].CliJson("backup", "list", "notes/0")).Ok().Json.GetProperty("backups")[0];
+        (await RunAsync("component", "clone", "notes", "old", "--from", backup.GetProperty("id").GetString()!, "--yes")).Ok();
+        Assert.Equal("a a.txt", await NotesAsync("old", "list"));
+    }
+
+    [LabFact]
+    public async Task The_rows_that_a_failover_left_behind_can_be_read_in_a_clone()
+    {
+        await Nodes.FormThreeAsync();
+        (await RunAsync(["var", "set", .. AlertClusterTest.PatientSettings])).Ok();
+        await File.WriteAllTextAsync(Script, Notes);
+        (await DeployAsync("list", "standby: 1h\nconstraints: [{ tag: node, not: n1 }]\nupdate: { healthy_for: 0s }")).Ok();
+        var pair = await PairAsync("notes");
+        await RequireNewerAsync(pair, 1);
+        await NotesAsync("notes", "add", "lost");
+        NodeProcesses.KillAll(pair.Home);
+        await SucceedAsync("component", "failover", "notes/0", "--machine-off", "--yes");
+        await NotesAsync("notes", "add", "new");
+        await pair.Home.StartAsync();
+
+        var advice = (await SucceedAsync("data", "lost", "notes/0")).Error;
+        var clone = Regex.Match(advice, "'pryvd (component clone [^']*)'").Groups[1].Value;
+        (await RunAsync([.. clone.Replace("NAME", "old", StringComparison.Ordinal).Split(' '), "--yes"])).Ok();
+
+        Assert.Equal("lost lost.txt", await NotesAsync("old", "list"));
+        Assert.Equal("new new.txt", await NotesAsync("notes", "list"));
     }
 
     [Fact]
@@ -96,7 +141,22 @@ public sealed class UndoDeployTests(ITestOutputHelper output) : StandbyDatabaseT
         return new Habitat { Disk = disk.Shared, CommandPrefix = disk.Enter };
     }
 
-    private async Task<CommandResult> ApplyAsync(string migration)
+    private async Task<CommandResult> SucceedAsync(params string[] arguments)
+    {
+        CommandResult? result = null;
+        await Until.Holds(
+            $"'{string.Join(' ', arguments)}' succeeds",
+            async () => (result = await RunAsync(arguments)).ExitCode == 0,
+            Timeout,
+            TimeSpan.FromSeconds(3)
+        );
+        return result!;
+    }
+
+    private async Task<CommandResult> DeployAsync(
+        string migration,
+        string keys = "standby: continuous\nupdate: { healthy_for: 0s }"
+    )
     {
         var file = Nodes[0].PathOf("notes.yaml");
         await File.WriteAllTextAsync(
@@ -105,8 +165,7 @@ public sealed class UndoDeployTests(ITestOutputHelper output) : StandbyDatabaseT
             component: notes
             command: [sleep, infinity]
             environment: { RELEASE: "{{migration}}" }
-            standby: continuous
-            update: { healthy_for: 0s }
+            {{keys}}
             hooks: { release: [/usr/bin/python3, {{Script}}, {{migration}}] }
             """
         );

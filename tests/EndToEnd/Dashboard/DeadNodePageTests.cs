@@ -92,6 +92,7 @@ public sealed class DeadNodePageTests(ITestOutputHelper output) : AlertClusterTe
         await DashboardSite.ClickAsync(page, "dialog .go");
         await EndsAsync("writes_lost");
         await ShowsAsync(page, "the loss is gone", "!document.getElementById('list').innerText.includes('failed over to')");
+        await LookAsync(page, "risk", "components/db", @"At risk\s+no failover, because no voter is spare");
         Assert.Empty(errors);
     }
 

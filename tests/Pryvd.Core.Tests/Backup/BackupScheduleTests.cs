@@ -94,10 +94,10 @@ public sealed class BackupScheduleTests
             TimeMs = Ms("2026-05-03T03:00"),
         };
         Assert.Equal(
-            "in /backups, the last one 2026-05-02 03:01 UTC, none yet of core/0",
+            "in /backups, the last job 2026-05-02 03:01 UTC, none yet of core/0",
             BackupSchedule.Summary(saved, ["cluster", "core/0"])
         );
-        Assert.Equal("in /backups, the last one 2026-05-02 03:01 UTC", BackupSchedule.Summary(saved, ["cluster"]));
+        Assert.Equal("in /backups, the last job 2026-05-02 03:01 UTC", BackupSchedule.Summary(saved, ["cluster"]));
     }
 
     [Theory]

@@ -85,7 +85,7 @@ public sealed class RestoreCommandTests
     {
         Restore();
 
-        Assert.Equal("in /moved, the last one 2027-01-15 08:01 UTC", BackupSchedule.Summary(State, ["cluster", "db/0"]));
+        Assert.Equal("in /moved, the last job 2027-01-15 08:01 UTC", BackupSchedule.Summary(State, ["cluster", "db/0"]));
         Assert.False(BackupSchedule.IsDue(State, RestoreMs));
     }
 

@@ -4,6 +4,7 @@ using Pryvd.Health;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Operations;
+using Pryvd.Planning;
 using Pryvd.Tests.Planning;
 using GetRestartsReply = Pryv.V1.GetRestartsReply;
 using Standby = Pryv.V1.Standby;
@@ -59,13 +60,17 @@ public sealed class DataSafetyTests
         Assert.Equal("standby 40 s", Summary());
 
         _world.SetState("n2", NodeState.Dead);
-        Assert.Equal("NO COPY", Summary());
+        Assert.Equal("NO COPY; the standby's node does not answer", Summary());
     }
 
     private string Summary(string component = "db")
     {
         var state = _world.State with { Backups = _world.State.Backups.SetItems(_backups) };
-        var safety = DataSafetyMessages.Create(state, component, _reported);
+        var safety = DataSafetyMessages.Create(
+            state,
+            component,
+            new MachineLoss(state, [_world.Node("n2").Id]) { Reported = _reported }
+        );
         return DataSafetyText.Summary(safety, DateTimeOffset.FromUnixTimeMilliseconds(NowMs));
     }
 }

@@ -55,14 +55,12 @@ public sealed class WrittenCommandTests
     public void A_command_is_split_as_a_shell_would_split_it(string line, string? arguments) =>
         Assert.Equal(arguments, WrittenCommands.In(line).Select(found => string.Join('|', found)).FirstOrDefault());
 
-    private static string? FindError(string location, string[] arguments)
-    {
-        // Prose may mention a command without its arguments.
-        if (_paths.Contains(string.Join(' ', arguments)))
-        {
-            return null;
-        }
+    /// <summary>Prose may mention a command without its arguments.</summary>
+    internal static string? FindError(string location, string[] arguments) =>
+        _paths.Contains(string.Join(' ', arguments)) ? null : FindUsageError(location, arguments);
 
+    internal static string? FindUsageError(string location, string[] arguments)
+    {
         var line = Synonyms.Translate(arguments);
         return UsageError.In(Tree.Root().Parse(line, _parser), line) is { } error
             ? $"{location}: pryvd {string.Join(' ', arguments)}: {error.Message}"

@@ -4,7 +4,9 @@ using Pryvd.Model.Alerts;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
 using Pryvd.Operations;
+using Pryvd.Tests.Cli;
 using Pryvd.Tests.Commands;
+using Pryvd.Tests.House;
 using static Pryvd.Tests.Notify.AlertSituations;
 
 namespace Pryvd.Tests.Notify;
@@ -83,6 +85,10 @@ public sealed class AlertLifecycleTests
         var shown = Assert.Single(rig.Active, alert => alert.Code == code);
         Assert.InRange(shown.SinceMs, 1, rig.NowMs);
         Assert.DoesNotContain('{', shown.Effect + shown.Command);
+        Assert.All(WrittenCommands.In($"`{shown.Command}`"), words =>
+            Assert.Null(WrittenCommandTests.FindUsageError("next", words))
+        );
+        Assert.All(WrittenCommands.In(shown.Text), words => Assert.Null(WrittenCommandTests.FindError("text", words)));
         var sent = Assert.Single(rig.Sent, message => message.Firing.Any(alert => alert.Code == code));
         Assert.All([shown.Text[..20], shown.Effect, shown.Command, ClusterTimeText.Format(shown.SinceMs)], part =>
             Assert.Contains(part, sent.Text, StringComparison.Ordinal)

@@ -106,8 +106,8 @@ public sealed class ProjectChangeTests
         input = input with { State = cluster.State, ResultOf = work => new WorkResult(work.Id, WorkState.Done, "") };
         Put(cluster, JobRules.Next(cluster.State.Jobs.Values.Single(), input)!);
 
-        Assert.Equal(beganMs, DataSafetyMessages.Create(cluster.State, "shop.db", new GetRestartsReply())!.BackupMs);
-        Assert.Equal(["shop/0"], DataSafetyMessages.Create(cluster.State, "shop", new GetRestartsReply())!.NotBackedUp);
+        Assert.Equal(beganMs, DataSafetyMessages.Create(cluster.State, "shop.db", new(cluster.State, []))!.BackupMs);
+        Assert.Equal(["shop/0"], DataSafetyMessages.Create(cluster.State, "shop", new(cluster.State, []))!.NotBackedUp);
     }
 
     private static void Put(ShopCluster cluster, JobChange change) =>

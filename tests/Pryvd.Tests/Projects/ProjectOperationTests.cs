@@ -151,7 +151,7 @@ public sealed class ProjectOperationTests
             {
                 var backups = DataOf(shape).Where(other => other != missing).ToDictionary(other => other, _ => Make.StartMs);
                 var state = cluster.State with { Backups = cluster.State.Backups.SetItems(backups) };
-                var safety = DataSafetyMessages.Create(state, shape.Project, new GetRestartsReply())!;
+                var safety = DataSafetyMessages.Create(state, shape.Project, new(state, []))!;
                 return safety.BackupMs == 0 && safety.NotBackedUp.Count == Math.Min(1, backups.Count);
             });
 

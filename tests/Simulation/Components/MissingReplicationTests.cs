@@ -47,7 +47,7 @@ public sealed class MissingReplicationTests
     public void A_critical_alert_lasts_until_the_project_has_a_standby_instead()
     {
         Assert.Contains(Alerts, alert => alert.Code == AlertCode.ReplicaMissing && alert.IsCritical);
-        Assert.Equal("none", DataSafetyMessages.Create(State, Shop.Name, new())!.Copy);
+        Assert.Equal("none", DataSafetyMessages.Create(State, Shop.Name, new(State, []))!.Copy);
         var home = _run.Running(First).Single();
 
         _run.Put(Shop with { Replicas = 1, Home = HomePolicy.Standby });

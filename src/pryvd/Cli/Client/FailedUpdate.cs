@@ -42,12 +42,6 @@ internal sealed class FailedUpdate(Call call, IReadOnlyDictionary<string, long> 
         var unfinished = rolledBack.Find(component => component.Update.State != "rolled_back");
         var others = rolledBack.Select(component => component.Name).Where(name => name != cause.Name).ToList();
         var kept = components.Where(item => item.Version == versions[item.Name]).Select(item => item.Name).ToList();
-        var data = new List<string>();
-        foreach (var component in rolledBack)
-        {
-            data.Add(await DescribeDataAsync(component.Name));
-        }
-
         string[] sentences =
         [
             $"Version {versions[cause.Name]} of {cause.Name} failed and {(unfinished is null ? "was" : "is being")} rolled back "
@@ -55,7 +49,7 @@ internal sealed class FailedUpdate(Call call, IReadOnlyDictionary<string, long> 
             others.Count > 0 ? $"Also rolled back: {string.Join(", ", others)}." : "",
             kept.Count > 0 ? $"Not rolled back: {string.Join(", ", kept)}." : "",
             unfinished is null ? "" : $"The rollback of {unfinished.Name} has not finished.",
-            .. data,
+            .. await DescribeDataAsync(rolledBack),
         ];
         return CliException.Failed(
             string.Join(' ', sentences.Where(sentence => sentence.Length > 0)),
@@ -64,16 +58,28 @@ internal sealed class FailedUpdate(Call call, IReadOnlyDictionary<string, long> 
         );
     }
 
+    /// <summary>Says for each project with data whether its new version has run on that data.</summary>
+    public async Task<IEnumerable<string>> DescribeDataAsync(IEnumerable<Component> components)
+    {
+        var sentences = new List<string>();
+        foreach (var component in components.Where(item => item.Update is not null))
+        {
+            sentences.Add(await DescribeDataAsync(component.Name));
+        }
+
+        return sentences.Where(sentence => sentence.Length > 0);
+    }
+
     private async Task<string> DescribeDataAsync(string name)
     {
-        var current = await ProjectReport.ReadAsync(call, name, withParts: true);
+        var current = await ProjectReport.ReadAsync(call, new GetComponentRequest { Name = name, WithEffectOnData = true });
         var remedy =
             $"any changes that it made remain. To undo them and all later writes, run 'pryvd component rollback {name} --data'.";
         return current?.Component.Update?.Data switch
         {
             "used" => $"The new version was started on the data of {name}, and {remedy}",
             "unknown" => $"The new version may have run on the data of {name}, and {remedy}",
-            "untouched" => $"The new version never started, so it has not changed the data of {name}.",
+            "untouched" => $"The new version has not started, so it has not changed the data of {name}.",
             _ => "",
         };
     }

@@ -88,7 +88,8 @@ internal sealed class HealthyWait(Call call)
         {
             _lines.Leave();
             await ShowFailure(found, failure.Message);
-            throw;
+            var data = await rollback.DescribeDataAsync(found);
+            throw CliException.Failed(string.Join(' ', data.Prepend(failure.Message)), failure.Hint).WithCode(failure.Code);
         }
 
         if (failed is not null)
@@ -219,7 +220,7 @@ internal sealed class HealthyWait(Call call)
         _halted = halted is null ? null : _halted ?? Deadline.In(HaltGracePeriod);
         return _halted is { IsExpired: true }
             ? throw CliException.Failed(
-                $"The change was applied, but its update is halted: {Sentence.WithPeriod(halted!)} The other instances keep running unchanged.",
+                $"The change was applied, but its update is halted: {Sentence.WithPeriod(halted!)} Instances that were not replaced keep running.",
                 $"'pryvd component explain {stuck}' shows the reason and the instance's last output; "
                     + "then apply a corrected file"
             )

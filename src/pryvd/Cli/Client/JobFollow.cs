@@ -69,6 +69,7 @@ internal sealed class JobFollow(Call call, long id, bool isQuiet = false)
                 $"Job {job.Id} has halted: {job.Message}",
                 $"'pryvd job approve {job.Id}' retries the step, 'pryvd job cancel {job.Id}' rolls back as far as possible"
             ),
+            "failed" => throw CliException.Failed($"Job {job.Id} failed: {job.Message}"),
             _ => throw CliException.Failed($"Job {job.Id} is {job.State}: {job.Message}"),
         };
     }

@@ -59,11 +59,13 @@ internal sealed class ProjectReport(Call call, string name, AppliedProject proje
     }
 
     /// <summary>Returns null after a failure, because these reads only add to the output of a change that has succeeded.</summary>
-    public static async Task<GetComponentReply?> ReadAsync(Call call, string name, bool withParts)
+    public static Task<GetComponentReply?> ReadAsync(Call call, string name, bool withParts) =>
+        ReadAsync(call, new GetComponentRequest { Name = name, Parts = withParts });
+
+    public static async Task<GetComponentReply?> ReadAsync(Call call, GetComponentRequest request)
     {
         try
         {
-            var request = new GetComponentRequest { Name = name, Parts = withParts };
             var reply = await call.Once(options => call.Daemon.Components.GetComponentAsync(request, options));
             return reply.Component is null ? null : reply;
         }

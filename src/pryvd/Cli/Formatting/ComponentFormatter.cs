@@ -140,7 +140,7 @@ internal static class ComponentFormatter
     /// <summary>Formats the instance's state, with its role if it is replicated.</summary>
     public static string StateOf(Instance instance)
     {
-        var lag = instance.Behind > 0 ? $", {instance.Behind} behind" : "";
+        var lag = instance is { Behind: > 0, State: not "unknown" } ? $", {instance.Behind} behind" : "";
         var sync = instance is { HasInSync: true, InSync: false, State: "healthy" } ? ", not in sync" : "";
         return instance.Role == "" ? instance.State : $"{instance.State} {instance.Role}{lag}{sync}";
     }

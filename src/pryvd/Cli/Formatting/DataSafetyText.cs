@@ -26,9 +26,10 @@ internal static class DataSafetyText
                 "none" => "NO COPY",
                 "replica" => "replica",
                 "unknown" => "standby of unknown age",
+                _ when safety.InSync => "standby in sync",
                 _ => null,
             },
-            safety.StandbyMs > 0 ? $"standby {AgeOf(safety.StandbyMs)}" : null,
+            safety.StandbyMs > 0 && !safety.InSync ? $"standby {AgeOf(safety.StandbyMs)}" : null,
             safety.HistoryMs > 0 ? $"history {AgeOf(safety.HistoryMs)}" : null,
             safety.BackupMs > 0 ? $"backup {AgeOf(safety.BackupMs)} ({backup})" : null,
             safety.NotBackedUp.Count > 0 && safety.Copy != "none" ? $"{problem} {Lines.Names([.. safety.NotBackedUp])}" : null,
@@ -48,7 +49,8 @@ internal static class DataSafetyText
             : new JsonObject
             {
                 ["newest_copy"] = safety.Copy,
-                ["at_risk_since"] = Times.Rfc3339(safety.CopyMs),
+                ["at_risk_since"] = safety.InSync ? null : Times.Rfc3339(safety.CopyMs),
+                ["standby_in_sync"] = safety.InSync,
                 ["standby"] = Times.Rfc3339(safety.StandbyMs),
                 ["history_since"] = Times.Rfc3339(safety.HistoryMs),
                 ["backup"] = Times.Rfc3339(safety.BackupMs),

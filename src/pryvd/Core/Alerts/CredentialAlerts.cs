@@ -20,7 +20,7 @@ internal static class CredentialAlerts
             AlertCode.CredentialExpiring,
             $"credential/{grant.Name}",
             $"The credential {grant.Name} expires on {DateTimeOffset.FromUnixTimeMilliseconds(grant.ExpiresMs):yyyy-MM-dd}. Replace it "
-                + "with 'pryvd access grant --replace', or revoke it if it is no longer needed."
+                + "by repeating its 'pryvd access grant' with --replace, or revoke it if it is no longer needed."
         )
         {
             SinceMs = grant.ExpiresMs - WarningPeriodMs,

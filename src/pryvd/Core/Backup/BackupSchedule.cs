@@ -48,7 +48,7 @@ public static class BackupSchedule
         var settings = BackupSettings.From(state.Vars);
         var made = subjects.ToLookup(subject => state.Backups.GetValueOrDefault(subject) > settings.RepositorySetMs);
         var newest = made[true].Any()
-            ? "the last one "
+            ? "the last job "
                 + $"{DateTimeOffset.FromUnixTimeMilliseconds(made[true].Max(subject => state.PastMs(state.Backups[subject]))):yyyy-MM-dd HH:mm} "
                 + "UTC"
             : "none yet";

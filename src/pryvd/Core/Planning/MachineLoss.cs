@@ -2,6 +2,8 @@ using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Postgres;
 using Pryvd.Model.Projects;
+using Pryvd.Operations;
+using GetRestartsReply = Pryv.V1.GetRestartsReply;
 
 namespace Pryvd.Planning;
 
@@ -30,7 +32,44 @@ public sealed class MachineLoss(ClusterState state, IReadOnlyList<NodeId> voters
         "/etc/timezone",
     ];
 
+    /// <summary>The ages of standbys and frequent backups, which only the leader knows.</summary>
+    public GetRestartsReply Reported { get; init; } = new();
+
     private string Detection => $"after {state.Settings.DeadTimeoutMs / 1_000} s";
+
+    public Protection Assess(Assignment assignment) => Assess(SpecOf(assignment), assignment, assignment.Node);
+
+    /// <summary>Decides what is protected. Plans, 'status', 'component show' and the dashboard only put the result into words.</summary>
+    /// <param name="member">The current spec, or a planned one. Copies that a plan adds count if a node can take them.</param>
+    private Protection Assess(ComponentSpec member, Assignment? assignment, NodeId? node)
+    {
+        var repository = BackupSettings.From(state.Vars).To;
+        var hostsRepository = BackupSettings.NodeOf(repository) is { } name && state.Nodes.FindActive(name)?.Id == node;
+        var backupMs = assignment is null ? 0 : BackupMsOf(assignment.Instance);
+        var hasBackup = assignment is { HomeMade: true } ? backupMs > 0 : repository.Length > 0 && member.Backup;
+        var hasStandby = HasStandby(member, assignment, node);
+        var standby = hasStandby ? Reported.Standbys.GetValueOrDefault($"{assignment?.Instance}") : null;
+        var standbyMs = !hasStandby || standby is { Replaced: true } ? 0 : standby?.MomentMs;
+        return new Protection
+        {
+            Copy = member switch
+            {
+                { IsReplicated: true } when HasFollower(member, assignment, node) => SurvivingCopy.Replica,
+                _ when hasStandby && IsMirrored(member, assignment) => SurvivingCopy.Mirror,
+                _ when standbyMs != 0 => SurvivingCopy.Standby,
+                _ when !hasBackup || hostsRepository => SurvivingCopy.None,
+                { HasLog: true, Backup: true } when repository.Length > 0 && !IsArchiveBehind(assignment) =>
+                    SurvivingCopy.Archive,
+                _ => SurvivingCopy.Backup,
+            },
+            StandbyMs = standbyMs,
+            HistoryMs = standby?.HistoryMs ?? 0,
+            BackupMs = backupMs,
+            HostsRepository = hostsRepository,
+            KeepsQuorum = KeepsQuorum(node),
+            StandbyFault = assignment?.Standby is { } other ? FindStandbyFault(assignment, other) : null,
+        };
+    }
 
     public IEnumerable<string> Describe(ComponentSpec spec)
     {
@@ -74,20 +113,22 @@ public sealed class MachineLoss(ClusterState state, IReadOnlyList<NodeId> voters
     {
         var risks = project.WithAllParts().ProcessSpecs.SelectMany(HostDataOf).ToList();
         var assignments = Target.Resolve(state.Running, project.Name)?.Assignments ?? [];
-        foreach (
-            var assignment in assignments.Where(item =>
-                item is { IsLeased: true, Spec.KeepsData: true, Role: not InstanceRole.Follower }
-            )
-        )
+        foreach (var assignment in assignments.Where(item => item is { Spec.KeepsData: true, Role: not InstanceRole.Follower }))
         {
-            if (!KeepsQuorum(assignment.Node))
+            var protection = Assess(assignment);
+            if (assignment.IsLeased && !protection.KeepsQuorum)
             {
                 risks.Add("no failover, because no voter is spare");
             }
 
-            if (assignment.Standby is not null && FindStandbyFault(assignment) is { } fault)
+            if (protection.StandbyFault is { } fault)
             {
                 risks.Add(fault);
+            }
+
+            if (protection is { Copy: SurvivingCopy.None, HostsRepository: true, BackupMs: > 0 })
+            {
+                risks.Add("the backups are on the same machine");
             }
         }
 
@@ -104,8 +145,13 @@ public sealed class MachineLoss(ClusterState state, IReadOnlyList<NodeId> voters
             && !SystemPaths.Any(path => $"{fields[0]}/".StartsWith($"{path}/", StringComparison.Ordinal))
         select $"all of {fields[0]} is lost with the machine";
 
-    private string? FindStandbyFault(Assignment assignment)
+    private string? FindStandbyFault(Assignment assignment, NodeId standby)
     {
+        if (!IsResponsive(standby))
+        {
+            return "the standby's node does not answer";
+        }
+
         if (HasWarning(assignment, NodeWarningKind.StandbyNotReady))
         {
             return "the standby's node cannot run it";
@@ -144,7 +190,7 @@ public sealed class MachineLoss(ClusterState state, IReadOnlyList<NodeId> voters
         var node = (assignment ?? Find(project.Name))?.Node;
         if (part.IsReplicated)
         {
-            return CostOfPrimary(member, assignment, node);
+            return CostOfPrimary(member, Assess(member, assignment, node));
         }
 
         if (part.Nodes > 1 && HasOtherNode(member, node))
@@ -158,72 +204,91 @@ public sealed class MachineLoss(ClusterState state, IReadOnlyList<NodeId> voters
             return FindBlocker(member, node) ?? $"restart on another node {Detection}{volumes}";
         }
 
-        var hasStandby = HasStandby(member, assignment, node);
-        if (hasStandby && assignment is not null && FindStandbyFault(assignment) is { } fault)
-        {
-            return $"a restart is not certain and the writes since the last sync are lost, because {fault}";
-        }
-
-        var outage = NoRestart;
-        if (hasStandby && member.Home == HomePolicy.Standby)
-        {
-            var defaultMs = Standbys.IsContinuous(member) ? state.Settings.DeadTimeoutMs : state.Settings.StandbyAfterMs;
-            outage = KeepsQuorum(node)
-                ? $"restart on another node after {(member.StandbyAfterMs ?? defaultMs) / 1_000} s"
-                : NoQuorum;
-        }
-
-        if (!StandIns.WritesData(part))
-        {
-            return outage;
-        }
-
-        if (hasStandby && Standbys.WantsMirror(state, member) && assignment is null or { History.Sync.InSync: true })
-        {
-            return $"{outage}, and no flushed write is lost";
-        }
-
-        return hasStandby
-            ? $"{outage}, and the writes of about the last {Math.Max(1, Standbys.IntervalMs(state.Settings, member) / 1_000)} s are lost"
-            : $"{outage}, and {LossWithoutCopy(member, assignment, node)}";
+        var protection = Assess(member, assignment, node);
+        var outage = DescribeOutage(member, protection);
+        return StandIns.WritesData(part) ? $"{outage}, and {DescribeLoss(member, protection)}" : outage;
     }
 
-    private string CostOfPrimary(ComponentSpec member, Assignment? primary, NodeId? node)
+    private string CostOfPrimary(ComponentSpec member, Protection protection) =>
+        protection switch
+        {
+            { Copy: not SurvivingCopy.Replica } =>
+                $"{NoRestart}, because no follower is in sync, and {DescribeLoss(member, protection)}",
+            { KeepsQuorum: false } => $"{NoQuorum}, but a follower has every commit",
+            _ => $"a follower is promoted {Detection}, and {DescribeLoss(member, protection)}",
+        };
+
+    private string DescribeOutage(ComponentSpec member, Protection protection)
     {
-        var hasFollower = HasOtherNode(member, node);
-        if (primary is { Spec.IsSynchronous: true })
+        if (protection.Copy is not (SurvivingCopy.Standby or SurvivingCopy.Mirror) || member.Home != HomePolicy.Standby)
+        {
+            return NoRestart;
+        }
+
+        var defaultMs = Standbys.IsContinuous(member) ? state.Settings.DeadTimeoutMs : state.Settings.StandbyAfterMs;
+        return protection switch
+        {
+            { KeepsQuorum: false } => NoQuorum,
+            { StandbyFault: { } fault } => $"a restart is not certain, because {fault}",
+            _ => $"restart on another node after {(member.StandbyAfterMs ?? defaultMs) / 1_000} s",
+        };
+    }
+
+    private string DescribeLoss(ComponentSpec member, Protection protection) =>
+        protection.Copy switch
+        {
+            SurvivingCopy.Replica => "no commit is lost",
+            SurvivingCopy.Mirror => "no flushed write is lost",
+            SurvivingCopy.Standby when protection.StandbyFault is not null => "the writes since the last sync are lost",
+            SurvivingCopy.Standby =>
+                $"the writes of about the last {Math.Max(1, Standbys.IntervalMs(state.Settings, member) / 1_000)} s are lost",
+            SurvivingCopy.Archive => "the commits of about the last 30 s are lost",
+            SurvivingCopy.Backup => "the writes since the last backup are lost",
+            _ => "all data is lost, for lack of a backup elsewhere",
+        };
+
+    private bool HasFollower(ComponentSpec member, Assignment? primary, NodeId? node)
+    {
+        if (primary is not { Spec.IsReplicated: true })
+        {
+            return HasOtherNode(member, node);
+        }
+
+        if (primary.Spec.IsSynchronous)
         {
             var holders = CommitQuorum.HoldersOf(state.Running, primary);
-            hasFollower = holders.Count > 0 && holders.TrueForAll(holder => Succession.IsAvailable(state, holder));
+            return holders.Count > 0 && holders.TrueForAll(holder => Succession.IsAvailable(state, holder));
         }
 
-        if (!hasFollower)
-        {
-            return $"{NoRestart}, because no follower is in sync, and {LossWithoutCopy(member, primary, node)}";
-        }
-
-        return KeepsQuorum(node)
-            ? $"a follower is promoted {Detection}, and no commit is lost"
-            : $"{NoQuorum}, but a follower has every commit";
+        // Without a 'position' hook, a follower's health is all that is known about it.
+        return state
+            .Running.Assignments.CopiesOf(primary.Instance)
+            .Any(copy =>
+                copy.Role == InstanceRole.Follower
+                && Succession.IsAvailable(state, copy)
+                && (copy.InSync || !copy.Spec.Hooks.ContainsKey(HookNames.Position))
+            );
     }
 
-    private string LossWithoutCopy(ComponentSpec member, Assignment? assignment, NodeId? node)
+    private bool IsMirrored(ComponentSpec member, Assignment? assignment)
     {
-        var repository = BackupSettings.From(state.Vars).To;
-        var isStoredThere = BackupSettings.NodeOf(repository) is { } name && state.Nodes.FindActive(name)?.Id == node;
-        var awaitsFirst = assignment is { HomeMade: true } && !state.Backups.ContainsKey($"{assignment.Instance.First}");
-        if (repository.Length == 0 || !member.Backup || isStoredThere || awaitsFirst)
+        if (assignment is not { HomeMade: true } || !Standbys.IsContinuous(SpecOf(assignment)))
         {
-            return "all data is lost, for lack of a backup elsewhere";
+            return Standbys.WantsMirror(state, member);
         }
 
-        var isArchiveBehind = state
+        return Standbys.IsContinuous(member)
+            && assignment.History.Sync.InSync
+            && !HasWarning(assignment, NodeWarningKind.MirrorFailed);
+    }
+
+    private long BackupMsOf(InstanceId instance) =>
+        Math.Max(BackupJob.DataMsOf(state, instance), Reported.BackupMs.GetValueOrDefault($"{instance}"));
+
+    private bool IsArchiveBehind(Assignment? assignment) =>
+        state
             .Nodes.Active.SelectMany(item => item.Warnings)
             .Any(warning => warning.Kind == NodeWarningKind.ArchiveFailed && warning.Subject == $"{assignment?.Instance.First}");
-        return member.HasLog && !isArchiveBehind
-            ? "the commits of about the last 30 s are lost"
-            : "the writes since the last backup are lost";
-    }
 
     private string? FindBlocker(ComponentSpec member, NodeId? node)
     {
@@ -235,13 +300,21 @@ public sealed class MachineLoss(ClusterState state, IReadOnlyList<NodeId> voters
         return KeepsQuorum(node) ? null : NoQuorum;
     }
 
-    private bool HasStandby(ComponentSpec member, Assignment? assignment, NodeId? node) =>
-        Standbys.IntervalMs(state.Settings, member) > 0
-        && (
-            assignment?.Standby is { } standby
-                ? IsResponsive(standby) && !HasWarning(assignment, NodeWarningKind.StandbyMissing)
-                : HasOtherNode(member, node)
-        );
+    private bool HasStandby(ComponentSpec member, Assignment? assignment, NodeId? node)
+    {
+        var isWanted = Standbys.IntervalMs(state.Settings, member) > 0;
+        if (assignment is not { HomeMade: true } || isWanted != (Standbys.IntervalMs(state.Settings, SpecOf(assignment)) > 0))
+        {
+            return isWanted && HasOtherNode(member, node);
+        }
+
+        return assignment.Standby is { } standby
+            && IsResponsive(standby)
+            && !HasWarning(assignment, NodeWarningKind.StandbyMissing);
+    }
+
+    private ComponentSpec SpecOf(Assignment assignment) =>
+        state.Running.Components.GetValueOrDefault(assignment.Instance.Component)?.Spec ?? assignment.Spec;
 
     private bool KeepsQuorum(NodeId? lost) => CountWithout([.. voters.Where(IsResponsive)], lost) > voters.Count / 2;
 

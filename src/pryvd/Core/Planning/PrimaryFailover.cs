@@ -198,7 +198,10 @@ internal static class PrimaryFailover
                     $", but {primary.Instance} last reported position {last}, so the writes between these positions are lost"
                 )
                 : "";
-        return string.Create(CultureInfo.InvariantCulture, $"it is the most up-to-date copy, at position {position}{lost}");
+        return string.Create(
+            CultureInfo.InvariantCulture,
+            $"the new primary is the most up-to-date copy, at position {position}{lost}"
+        );
     }
 
     /// <summary>Returns the reason why the primary cannot continue on its node, or null if it can.</summary>

@@ -144,8 +144,8 @@ internal static class NodeAlerts
                 AlertCode.NoSpareVoter,
                 "voters",
                 $"The cluster has no voter to spare: {string.Join(", ", dead.Select(node => node!.Name))} "
-                    + $"{(dead.Count == 1 ? "is" : "are")} dead, and no other node can become a voter. If one more voter is "
-                    + $"lost, nothing can be written. Start {(dead.Count == 1 ? "it" : "them")} again, or add a node."
+                    + $"{(dead.Count == 1 ? "is" : "are")} dead, and no other node can become a voter. "
+                    + $"Start {(dead.Count == 1 ? "it" : "them")} again, or add a node."
             );
         }
 
@@ -204,7 +204,7 @@ internal static class NodeAlerts
             waits ? AlertCode.JobWaiting : AlertCode.JobRunning,
             $"job/{job.Id}",
             Sentence.WithPeriod(
-                $"Job {job.Id} ({job.Kind}) is {job.State.Word()} at {job.Step}{(job.Message.Length > 0 ? $": {job.Message}" : "")}{needs}"
+                $"Job {job.Id} ({job.Kind}) is {job.State.Word()} at the step '{job.Step}'{(job.Message.Length > 0 ? $": {job.Message}" : "")}{needs}"
             )
         )
         {

@@ -34,11 +34,6 @@ internal sealed class ComponentParts(NodeHost host)
     /// </summary>
     public async Task AddAsync(ClusterState state, Pryv.V1.Component component, bool isStale, CancellationToken cancel)
     {
-        if (component.Update is { Failed: > 0 } update && !isStale)
-        {
-            update.Data = await FindEffectOnDataAsync(state, component.Name, update.Failed, cancel);
-        }
-
         var assignments = Target
             .ComponentsOf(state.Running, state.Running.Components[component.Name])
             .SelectMany(item => state.Running.Assignments.ForComponent(item.Name))
@@ -95,9 +90,10 @@ internal sealed class ComponentParts(NodeHost host)
     }
 
     /// <summary>Returns the value of <see cref="ComponentUpdate.Data"/>.</summary>
-    private async Task<string> FindEffectOnDataAsync(ClusterState state, string project, long failed, CancellationToken cancel)
+    public async Task<string> FindEffectOnDataAsync(ClusterState state, string project, CancellationToken cancel)
     {
-        if (state.Running.Versions.Find(project, failed) is not { } version || !RestorePoints.AppliesTo(version.Spec))
+        var version = RestorePoints.UnsuccessfulDeploy(state.Running, state.Running.Components[project]);
+        if (version is null || !RestorePoints.AppliesTo(version.Spec))
         {
             return "";
         }

@@ -160,7 +160,11 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop, NodeHost host
         }
 
         reply.Notes.AddRange(specs.SelectMany(spec => Model.Components.UpdateOrders.FindGaps(input.Running, spec)));
-        reply.Notes.AddRange(specs.SelectMany(new MachineLoss(input.State, host.RequireSession().Voters).Describe));
+        var loss = new MachineLoss(input.State, host.RequireSession().Voters)
+        {
+            Reported = { Standbys = { StandbysIn(input) }, BackupMs = { BackupsIn(input) } },
+        };
+        reply.Notes.AddRange(specs.SelectMany(loss.Describe));
         reply.Notes.AddRange(specs.SelectMany(spec => Model.Postgres.PostgresNotes.For(input.State, spec)));
         reply.Notes.AddRange(SharedHosts.FindWarnings(desired.Running, specs));
         reply.Notes.AddRange(OmittedRoutes.FindWarnings(desired.State, space));
@@ -207,7 +211,8 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop, NodeHost host
     /// </summary>
     private static bool NeedsNoLease(Model.Components.ComponentTables running, Model.Components.ComponentSpec spec) =>
         spec is { IsLeased: true, IsReplicated: false, Routes.Count: > 0 } or { IsLeased: true, Traffic.Length: > 0 }
-        && !spec.KeepsData
+        && spec is { KeepsData: false, HasDatabases: false }
+        && !spec.Parts.Any(Model.Components.StandIns.WritesData)
         && running.Components.GetValueOrDefault(spec.Name) is not { Spec.IsLeased: true };
 
     /// <summary>Returns a warning if an identical spec has failed before. The warning does not block the apply request.</summary>

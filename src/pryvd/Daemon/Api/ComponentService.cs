@@ -151,6 +151,12 @@ internal sealed class ComponentService(
         var restarts = await _restarts.ReadAsync(info, context);
         var shown = _restarts.Add(view.State, ComponentMessages.ToProto(view.State, component), restarts);
         await (request.Parts ? _parts.AddAsync(view.State, shown, info.Stale, context.CancellationToken) : Task.CompletedTask);
+        if (request.WithEffectOnData && shown.Update is { } update)
+        {
+            update.Data = await _parts.FindEffectOnDataAsync(view.State, name, context.CancellationToken);
+        }
+
+        var loss = new Planning.MachineLoss(view.State, host.RequireSession().Voters) { Reported = restarts };
         return new GetComponentReply
         {
             Component = shown,
@@ -158,7 +164,7 @@ internal sealed class ComponentService(
             SingleServices = PartStops.AreSupported(view.State),
             File = request.WithFile ? SpecYaml.Format(component.Spec) : "",
             AfterDelete = VersionMessages.AfterDelete(view.State, new DeleteComponent { Name = name }),
-            MachineLoss = { new Planning.MachineLoss(view.State, host.RequireSession().Voters).Describe(component.Spec) },
+            MachineLoss = { loss.Describe(component.Spec) },
         };
     }
 

@@ -5,7 +5,6 @@ using Pryvd.Model.Projects;
 using Pryvd.Operations;
 using Pryvd.Planning;
 using DataSafety = Pryv.V1.DataSafety;
-using GetRestartsReply = Pryv.V1.GetRestartsReply;
 
 namespace Pryvd.Api;
 
@@ -28,27 +27,26 @@ internal static class DataSafetyMessages
     private static readonly ConditionalWeakTable<ClusterState, HashSet<string>> _failedBackups = [];
 
     /// <summary>Returns null if the component keeps no data that needs protection.</summary>
-    /// <param name="reported">
-    /// The status of the standby copies, as reported to the leader. Empty for a read that does not contact the leader.
-    /// </param>
-    public static DataSafety? Create(ClusterState state, string component, GetRestartsReply reported)
+    public static DataSafety? Create(ClusterState state, string component, MachineLoss loss)
     {
         var target = Target.Resolve(state.Running, component);
         var assignments = (target?.Assignments ?? [])
             .Where(assignment => assignment is { HomeMade: true, Spec.KeepsData: true, Role: not InstanceRole.Follower })
             .Where(assignment => assignment.Spec.Backup || assignment.Spec.IsReplicated || assignment.Standby is not null)
             .ToList();
-        var instances = assignments.ConvertAll(assignment => ForInstance(state, assignment, reported));
+        var instances = assignments.ConvertAll(assignment => ToProto(loss.Assess(assignment), state.TimeMs));
         if (instances.Count == 0)
         {
             return null;
         }
 
-        var worst = instances.MinBy(instance => (Ranks[instance.Copy], instance.CopyMs))!;
+        var worst = instances.MinBy(instance => (Ranks[instance.Copy], instance.InSync, instance.CopyMs))!;
         return new DataSafety
         {
             Copy = worst.Copy,
             CopyMs = worst.CopyMs,
+            InSync = worst.InSync,
+            Risks = { loss.RisksOf(state.Running.Components[component].Spec) },
             StandbyMs = instances.Min(instance => instance.StandbyMs),
             BackupMs = instances.Min(instance => instance.BackupMs),
             TestedMs = TestedRestores.LastMs(state, assignments.Select(assignment => assignment.Instance)),
@@ -68,40 +66,26 @@ internal static class DataSafetyMessages
         );
     }
 
-    private static DataSafety ForInstance(ClusterState state, Assignment assignment, GetRestartsReply reported)
+    private static DataSafety ToProto(Protection protection, long stateMs)
     {
-        var hasStandby = LostHome.StandbyNodeOf(state, assignment) is { State: not NodeState.Dead };
-        var standby = reported.Standbys.GetValueOrDefault($"{assignment.Instance}");
-        var safety = new DataSafety
+        var standbyMs = protection.StandbyMs ?? 0;
+        var (copy, copyMs) = protection.Copy switch
         {
-            StandbyMs = hasStandby && standby is { Replaced: false } ? standby.MomentMs : 0,
-            HistoryMs = hasStandby ? standby?.HistoryMs ?? 0 : 0,
-            BackupMs = Math.Max(
-                BackupJob.DataMsOf(state, assignment.Instance),
-                reported.BackupMs.GetValueOrDefault($"{assignment.Instance}")
-            ),
+            SurvivingCopy.None => ("none", 0),
+            SurvivingCopy.Replica => ("replica", 0),
+            SurvivingCopy.Mirror => ("standby", Math.Max(standbyMs, stateMs)),
+            SurvivingCopy.Standby when protection.StandbyMs is null => ("unknown", 0),
+            SurvivingCopy.Standby when standbyMs >= protection.BackupMs || protection.HostsRepository => ("standby", standbyMs),
+            _ => ("backup", protection.BackupMs),
         };
-        (safety.Copy, safety.CopyMs) = safety switch
+        return new DataSafety
         {
-            _ when HasCurrentReplica(state, assignment) => ("replica", 0),
-            _ when hasStandby && standby is null => ("unknown", 0),
-            { StandbyMs: > 0 } when safety.StandbyMs >= safety.BackupMs => ("standby", safety.StandbyMs),
-            { BackupMs: > 0 } => ("backup", safety.BackupMs),
-            _ => ("none", 0),
+            Copy = copy,
+            CopyMs = copyMs,
+            InSync = protection.Copy == SurvivingCopy.Mirror,
+            StandbyMs = standbyMs,
+            HistoryMs = protection.HistoryMs,
+            BackupMs = protection.BackupMs,
         };
-        return safety;
     }
-
-    /// <summary>
-    /// Whether a replica is known to be in sync with the primary. This requires a 'position' hook, because a healthy follower may
-    /// still lag.
-    /// </summary>
-    private static bool HasCurrentReplica(ClusterState state, Assignment primary) =>
-        state
-            .Running.Assignments.CopiesOf(primary.Instance)
-            .Any(copy =>
-                copy.Role == InstanceRole.Follower
-                && Succession.IsAvailable(state, copy)
-                && (copy.InSync || !copy.Spec.Hooks.ContainsKey(HookNames.Position))
-            );
 }

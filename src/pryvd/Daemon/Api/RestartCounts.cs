@@ -45,10 +45,8 @@ internal sealed class RestartCounts(NodeHost host, LeaderCalls leader)
 
     public Component Add(Model.ClusterState state, Component component, GetRestartsReply reported)
     {
-        component.Safety = DataSafetyMessages.Create(state, component.Name, reported);
-        component.Safety?.Risks.Add(
-            new Planning.MachineLoss(state, host.RequireSession().Voters).RisksOf(state.Running.Components[component.Name].Spec)
-        );
+        var loss = new Planning.MachineLoss(state, host.RequireSession().Voters) { Reported = reported };
+        component.Safety = DataSafetyMessages.Create(state, component.Name, loss);
         foreach (var instance in component.Instances)
         {
             instance.Restarts = reported.Instances.TryGetValue(instance.Id, out var restarts) ? restarts : null;

@@ -29,6 +29,14 @@ public static class RestorePoints
             .Select(pair => pair.Second)
             .FirstOrDefault();
 
+    /// <summary>Returns the last deploy of a project if it was rolled back automatically or has not finished, and otherwise null.</summary>
+    public static ComponentVersion? UnsuccessfulDeploy(ComponentTables running, Component project) =>
+        Target.ComponentsOf(running, project).Any(member => member.Update is { Failed: > 0 } or { IsTrial: true })
+        && LastDeploy(running.Versions.ForComponent(project.Name)) is { } deploy
+        && (project.Update.Failed > 0 || deploy.Version == project.Version)
+            ? deploy
+            : null;
+
     /// <summary>Returns the time until which the data belonged to a version, or 0 if it has no restore point.</summary>
     public static long TimeOf(IReadOnlyList<ComponentVersion> versions, ComponentVersion target)
     {

@@ -213,7 +213,7 @@ public sealed record UpdateProgress(UpdatePhase Phase, string Detail)
             )
             .Select(status =>
                 status.State == InstanceState.Healthy
-                    ? $"on {status.Instance}, {status.Detail}"
+                    ? $"on {status.Instance}, {StatusReasons.WithoutVersions(status.Detail)}"
                     : $"{status.Instance} is {status.State.Word()}{(status.Detail.Length > 0 ? $": {status.Detail}" : "")}"
             )
             .FirstOrDefault();

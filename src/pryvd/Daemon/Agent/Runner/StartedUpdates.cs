@@ -29,12 +29,12 @@ internal sealed class StartedUpdates
         }
     }
 
-    /// <summary>Whether a project's failed deploy has started a process. Null if none has failed, or the daemon started after it.</summary>
+    /// <summary>Whether a failed or unfinished deploy has started a process. Null without one, or if the daemon started after it.</summary>
     public bool? HasFailedDeployStarted(ComponentTables running, string name, long nowMs)
     {
         if (
-            running.Components.GetValueOrDefault(name) is not { Update.Failed: > 0 } project
-            || RestorePoints.LastDeploy(running.Versions.ForComponent(name)) is not { } deploy
+            running.Components.GetValueOrDefault(name) is not { } project
+            || RestorePoints.UnsuccessfulDeploy(running, project) is not { } deploy
         )
         {
             return null;

@@ -45,20 +45,20 @@ export function downtimeOf(cluster, instance) {
 }
 
 // Returns the facts that tell whether a component's data is safe, by their labels.
-export function safetyOf({ copy, copyMs, standbyMs, backupMs, testedMs, notBackedUp = [], risks = [] }, snapshots, { isDown, hasFollower }) {
+export function safetyOf({ copy, copyMs, inSync, standbyMs, backupMs, testedMs, notBackedUp = [], risks = [] }, snapshots, { isDown, hasFollower }) {
   const ago = (ms, none) => (Number(ms) ? `${since(ms)} ago, at ${clock(ms)}` : none);
   const atRisk = isDown ? `The writes after ${clock(copyMs)} would be lost.` : `The writes of the last ${since(copyMs)} would be lost.`;
   const [kind, loss] = {
-    none: ['bad', hasFollower ? 'No follower is in sync at the moment, and there is no backup.' : 'All its data would be lost: there is no copy.'],
+    none: ['bad', hasFollower ? 'No follower is in sync at the moment, and there is no backup.' : 'All its data would be lost: there is no copy on another machine.'],
     unknown: ['unknown', 'Only the leader knows the age of the standby.'],
     replica: ['good', risks.length > 0 ? 'A replica has all writes that have reached it.' : 'A replica takes over, with all writes that have reached it.'],
-    standby: [isDown ? 'unknown' : 'good', atRisk],
+    standby: [isDown ? 'unknown' : 'good', inSync ? 'The standby has every flushed write.' : atRisk],
     backup: [Number(standbyMs) && !isDown ? 'good' : 'unknown', atRisk],
   }[copy];
   return {
     'If its machine is lost': h('span', {}, mark(kind === 'good' && risks.length > 0 ? 'unknown' : kind), loss),
     'At risk': risks.length > 0 ? h('span', {}, mark('unknown'), risks.join('; ')) : undefined,
-    Standby: ago(standbyMs, copy === 'unknown' ? 'unknown' : 'none'),
+    Standby: inSync ? 'in sync' : ago(standbyMs, copy === 'unknown' ? 'unknown' : 'none'),
     'Last backup': ago(backupMs, 'none'),
     'Not backed up': notBackedUp.length > 0 ? h('span', {}, mark('bad'), notBackedUp.join(', ')) : undefined,
     'Last tested restore': ago(testedMs, 'never'),

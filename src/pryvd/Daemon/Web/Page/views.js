@@ -153,7 +153,7 @@ function lostNodeRow(cluster, node, alerts) {
     kind: effects.some(effect => effect.kind === 'bad') ? 'bad' : 'unknown',
     name: node.name,
     state: nodeWord(node),
-    text: `${node.name} has not answered${start}.${stranded.length === 0 ? ' No project depends on it.' : ''}`,
+    text: `${node.name} has not answered${start}.${stranded.length === 0 ? ' No project was running on it.' : ''}`,
     details: [
       ...lines.slice(0, MAX_DOWN),
       ...(lines.length > MAX_DOWN ? [`${lines.length - MAX_DOWN} more are affected.`] : []),

@@ -1,0 +1,75 @@
+using Pryvd.Api;
+using Pryvd.Cli.Formatting;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+using Pryvd.Planning;
+using Pryvd.Tests.Commands;
+using Pryvd.Tests.Postgres;
+
+namespace Pryvd.Tests.Api;
+
+/// <summary>The plan and the status say the same about a project in each situation.</summary>
+public sealed class ProtectionTests
+{
+    private const long NowMs = Make.StartMs + 600_000;
+
+    private readonly ShopCluster _cluster = new();
+    private readonly Pryv.V1.GetRestartsReply _reported = new();
+    private Assignment _blog;
+
+    public ProtectionTests()
+    {
+        _cluster.Deploy("component: blog\nstandby: continuous\nparts: { web: { image: web, data: { uploads: /uploads } } }");
+        var placed = _cluster.State.Running.Assignments.Find(new InstanceId("blog", 0))!;
+        _blog = placed with { HomeMade = true, Standby = _cluster.State.Nodes.Active.First(node => node.Id != placed.Node).Id };
+        _reported.Standbys["blog/0"] = new() { MomentMs = NowMs - 40_000 };
+    }
+
+    [Fact]
+    public void A_mirror_loses_nothing_only_while_it_is_in_sync_and_its_node_answers()
+    {
+        _blog = _blog with { History = _blog.History with { Sync = new(1, 1, InSync: false) } };
+        Require("the writes since the last sync are lost", "standby 40 s; the standby is not in sync");
+
+        _blog = _blog with { History = _blog.History with { Sync = new(2, 1, InSync: true) } };
+        Require("after 5 s, and no flushed write is lost", "standby in sync");
+
+        _cluster.Apply(Make.State(NameOf(_blog.Standby!.Value), "ready", "unreachable"));
+        Require("all data is lost", "NO COPY; no failover, because no voter is spare; the standby's node does not answer");
+    }
+
+    [Fact]
+    public void A_standby_counts_only_if_it_has_the_current_data()
+    {
+        _reported.Standbys["blog/0"].Replaced = true;
+        Require("all data is lost", "NO COPY");
+
+        _reported.Standbys["blog/0"] = new();
+        Require("all data is lost", "NO COPY");
+    }
+
+    [Fact]
+    public void A_frequent_backup_counts_unless_it_is_on_the_same_machine()
+    {
+        _blog = _blog with { Standby = null };
+        _reported.BackupMs["blog/0"] = NowMs - 30_000;
+        _cluster.Apply(Make.Set("cluster", BackupSettings.ToKey, "\"s3:example/bucket\""));
+        Require("the writes since the last backup are lost", "backup 30 s (untested)");
+
+        _cluster.Apply(Make.Set("cluster", BackupSettings.ToKey, $"\"{NameOf(_blog.Node)}:/backups\""));
+        Require("all data is lost", "NO COPY, backup 30 s (untested); the backups are on the same machine");
+    }
+
+    private string NameOf(NodeId node) => _cluster.State.Nodes.Find(node)!.Name;
+
+    private void Require(string inPlan, string status)
+    {
+        var running = _cluster.State.Running;
+        var state = _cluster.State with { Running = running with { Assignments = running.Assignments.Put(_blog) } };
+        var loss = new MachineLoss(state, [.. state.Nodes.Active.Select(node => node.Id)]) { Reported = _reported };
+        var safety = DataSafetyMessages.Create(state, "blog", loss);
+
+        Assert.Contains(inPlan, Assert.Single(loss.Describe(running.Components["blog"].Spec)), StringComparison.Ordinal);
+        Assert.Equal(status, DataSafetyText.Summary(safety, DateTimeOffset.FromUnixTimeMilliseconds(NowMs)));
+    }
+}
