@@ -68,7 +68,7 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
             ByService = report is not null,
             MinHealthyTime = reply.Components.Any(IsReportedLater) ? ReportDelay : TimeSpan.Zero,
             New = reply
-                .Components.Where(diff => diff.Change == "new")
+                .Components.Where(diff => diff.Change == "new" && Start is not { StartsNothing: true })
                 .Select(diff => diff.Name)
                 .ToHashSet(StringComparer.Ordinal),
         };

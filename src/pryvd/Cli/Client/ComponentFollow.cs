@@ -89,8 +89,10 @@ internal sealed class ComponentFollow(Call call, params IReadOnlyCollection<stri
             new WatchComponentsRequest { Names = { names } },
             call.StreamOptions(timeout: null)
         );
-        for (var next = stream.ResponseStream.MoveNext(call.Stop); ; )
+        for (Task<bool>? next = null; ; )
         {
+            // The read starts as late as possible. Cancelling it captures a stack trace, which costs the native program 60 ms.
+            next ??= stream.ResponseStream.MoveNext(call.Stop);
             if (await Task.WhenAny(next, Task.Delay(PollInterval, call.Terminal.Clock, call.Stop)) == next)
             {
                 if (!await next)
@@ -99,7 +101,7 @@ internal sealed class ComponentFollow(Call call, params IReadOnlyCollection<stri
                 }
 
                 Apply(components, stream.ResponseStream.Current);
-                next = stream.ResponseStream.MoveNext(call.Stop);
+                next = null;
             }
 
             call.Stop.ThrowIfCancellationRequested();

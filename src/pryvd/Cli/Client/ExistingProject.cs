@@ -53,6 +53,11 @@ internal sealed record ExistingProject(IReadOnlyList<Var> Vars, IReadOnlyList<Co
     )
     {
         var masked = await LoadAsync(call, component);
+        if (!masked.Vars.Any(item => item.Secret))
+        {
+            return masked;
+        }
+
         var values = import(masked).Secrets.Values.Distinct().ToDictionary(ReplacedSecrets.HashOf);
         var request = new CompareSecretsRequest { Component = component, Hashes = { values.Keys } };
         try

@@ -10,7 +10,9 @@ namespace Pryvd.Cli.Client;
 /// <summary>Stops and starts services of a deployed project, and waits for their containers.</summary>
 internal sealed class ProjectServices(Call call, string project)
 {
-    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
+    /// <summary>Each poll lengthens the interval by this much, so that a short wait ends promptly and a long one is cheap.</summary>
+    private const int PollStepMs = 5;
+    private const int MaxPollIntervalMs = 200;
 
     /// <summary>How long a node may fail to start a container before the command gives up.</summary>
     private static readonly TimeSpan FailureGracePeriod = TimeSpan.FromSeconds(15);
@@ -150,7 +152,7 @@ internal sealed class ProjectServices(Call call, string project)
     private async Task<Component> WaitAsync(Func<Component, Task<string?>> findAwaited)
     {
         var deadline = Deadline.In(call.LongTimeout);
-        while (true)
+        for (var delayMs = PollStepMs; ; delayMs = Math.Min(delayMs + PollStepMs, MaxPollIntervalMs))
         {
             var component = (await ReadAsync()).Component;
             if (await findAwaited(component) is not { } awaited)
@@ -166,7 +168,7 @@ internal sealed class ProjectServices(Call call, string project)
                 );
             }
 
-            await Task.Delay(PollInterval, call.Terminal.Clock, call.Stop);
+            await Task.Delay(TimeSpan.FromMilliseconds(delayMs), call.Terminal.Clock, call.Stop);
         }
     }
 }

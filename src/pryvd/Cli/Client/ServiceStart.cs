@@ -20,6 +20,8 @@ internal sealed class ServiceStart(Call call, string project, Component? before,
     /// <summary>Whether the project has other services, which stay as they are.</summary>
     public bool IsPartial { get; init; }
 
+    public bool StartsNothing => services.Count == 0;
+
     public IEnumerable<string> Lines => Stopped.Union(Idle.Select(item => item.Service)).Select(service => $"+ start {service}");
 
     /// <summary>Null if nothing changes, or if the whole project starts, which older nodes also support.</summary>

@@ -48,6 +48,35 @@ public sealed class DrainingTests
         Assert.Null(world.Run(Core0));
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public void A_service_without_routes_restarts_right_after_the_confirmation_if_it_has_no_other_instance(int count)
+    {
+        var web = Core0 with { Part = "web" };
+        var spec = Make.Spec("core") with
+        {
+            Count = count,
+            Ports = [new PortSpec("http", null) { Part = "web" }],
+            Parts = [new PartSpec { Name = "web", Command = ["web"] }],
+        };
+        var world = new World { HasPrivateNetwork = true };
+        world.RestartDaemon();
+        var ports = new Dictionary<string, int> { ["http"] = 20_000 };
+        world.Assign(Core0, (_, index) => Make.Assignment(Core0, index, spec) with { Ports = ports });
+        world.RunFor(5_000);
+        var run = world.Run(web)!.Run;
+        world.RoutingLag = new RoutingLag { Node = "n2", Index = world.Applied };
+
+        RequestStop(world, restarts: true);
+        world.RunFor(300);
+        Assert.Equal(run, world.Run(web)!.Run);
+
+        world.RoutingLag = null;
+        world.RunFor(300);
+        Assert.Equal(count > 1, world.Run(web)?.Run == run);
+    }
+
     [Fact]
     public void A_node_that_has_seen_the_restart_request_but_not_the_new_status_has_not_confirmed()
     {

@@ -175,6 +175,9 @@ internal sealed partial class World
 
     public AgentCore Core => _core;
 
+    /// <summary>Takes effect when the daemon restarts.</summary>
+    public bool HasPrivateNetwork { get; init; }
+
     public IReadOnlyDictionary<InstanceId, Assignment> Assignments => _assignments;
 
     public IEnumerable<DriverInstance> Alive => _runs.Where(r => r.End is null);
@@ -354,7 +357,13 @@ internal sealed partial class World
     }
 
     private AgentCore NewCore() =>
-        new(new AgentSelf(Self, "run", "n1", "dc1", "10.0.0.1", "/run/pryvd/pryvd.sock", new AgentPaths("/data")), _memory);
+        new(
+            new AgentSelf(Self, "run", "n1", "dc1", "10.0.0.1", "/run/pryvd/pryvd.sock", new AgentPaths("/data"))
+            {
+                HasPrivateNetwork = HasPrivateNetwork,
+            },
+            _memory
+        );
 
     /// <summary>Simulates a change of the instances' configuration.</summary>
     public void ConfigureAll() => _configured.Values.ToList().ForEach(Configure);

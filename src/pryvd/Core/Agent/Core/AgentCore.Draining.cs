@@ -88,8 +88,18 @@ public sealed partial class AgentCore
             _instances[runtime.Instance] = runtime with { Draining = new Drain(run, _nowMs) };
         }
 
-        return !HasRoutingSettled(RuntimeOf(runtime.Instance), MinDrainMs);
+        var hasSettled = HasRoutingSettled(RuntimeOf(runtime.Instance), MinDrainMs);
+        return MustClientsWait(runtime.Assignment) ? RuntimeOf(runtime.Instance).Draining!.ConfirmedAtMs is null : !hasSettled;
     }
+
+    /// <summary>
+    /// Whether a service is replaced in place, with no proxy to reload and no other copy to which clients could switch. Once the
+    /// private network holds back their connections, a longer drain would only lengthen the outage.
+    /// </summary>
+    private static bool MustClientsWait(Assignment assignment) =>
+        assignment
+            is { Wanted: true, Parent.Spec: { Kind: MemberKind.Main, Count: 1, Routes.Count: 0, IsReplicated: false } spec }
+        && spec.Parts.All(part => part is { Nodes: <= 1, Count: <= 1 });
 
     /// <summary>
     /// Whether a job has already stopped the instance's writes with the 'freeze' or 'demote' hook. There is then no need to drain

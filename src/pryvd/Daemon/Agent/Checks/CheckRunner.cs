@@ -102,12 +102,8 @@ internal sealed class CheckRunner(
                 while (!_stop.IsCancellationRequested)
                 {
                     await ProbeAsync(number);
-                    var startupInterval =
-                        check.Kind == CheckKind.Command && target.Container is not null
-                            ? ContainerStartupIntervalMs
-                            : StartupIntervalMs;
                     var delay = _results[number].Tally.IsHealthy is null
-                        ? Math.Min(startupInterval, check.IntervalMs)
+                        ? Math.Min(StartupDelayMs(check), check.IntervalMs)
                         : check.IntervalMs;
                     await Task.Delay(TimeSpan.FromMilliseconds(delay), TimeProvider.System, _stop.Token);
                 }
@@ -116,6 +112,21 @@ internal sealed class CheckRunner(
             {
                 // The instance's process has exited or is being stopped, so the health check result is no longer needed.
             }
+        }
+
+        /// <summary>
+        /// The delay of a command in a container grows with the container's age. It is short only while failures do not count.
+        /// </summary>
+        private long StartupDelayMs(CheckSpec check)
+        {
+            if (check.Kind != CheckKind.Command || target.Container is null)
+            {
+                return StartupIntervalMs;
+            }
+
+            return runner.IsStarting(run, check)
+                ? Math.Clamp((runner.BootMs() - run.StartedBootMs) / 4, StartupIntervalMs, ContainerStartupIntervalMs)
+                : ContainerStartupIntervalMs;
         }
 
         private async Task ProbeAsync(int number)
