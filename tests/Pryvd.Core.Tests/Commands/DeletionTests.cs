@@ -80,6 +80,32 @@ public sealed class DeletionTests
         RequireSameOnDisk();
     }
 
+    [Fact]
+    public void A_purge_that_keeps_copies_spares_only_what_no_other_purge_has_deleted()
+    {
+        var sparing = Command("purged");
+        sparing.DeleteComponent.KeepsCopies = true;
+        Put(1);
+        Assert.Equal("conflict", _records.Apply(sparing).Code);
+        Delete("purged");
+        var purgedAt = Running.EmptyFrom("core");
+
+        for (var round = 0; round < 2; round++)
+        {
+            Put(1);
+            RequireSameOnDisk();
+            Delete("expires");
+            sparing = Command("purged");
+            sparing.DeleteComponent.KeepsCopies = true;
+            Assert.Equal("ok", _records.Apply(sparing).Code);
+            Assert.Equal(purgedAt, Running.SparedFrom("core"));
+            RequireSameOnDisk();
+        }
+
+        Delete("purged");
+        Assert.Equal(0, Running.SparedFrom("core"));
+    }
+
     /// <summary>Clients of version 0.3 were promised that no data is deleted.</summary>
     [Fact]
     public void A_delete_without_a_data_option_keeps_the_data_permanently()

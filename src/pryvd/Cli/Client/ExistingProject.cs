@@ -140,7 +140,7 @@ internal sealed record ExistingProject(IReadOnlyList<Var> Vars, IReadOnlyList<Co
                 StringComparer.Ordinal
             ),
             Versions = Versions,
-            Record = IsDeleted ? Record.AfterRemoval(Version) : Record,
+            Record = Record.AfterRollback(Versions.FirstOrDefault()).AfterRemoval(IsDeleted ? Version : 0),
         };
 
     /// <summary>Returns whether the cluster already stores this value as a secret.</summary>

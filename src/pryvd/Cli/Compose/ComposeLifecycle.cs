@@ -78,7 +78,7 @@ internal static class ComposeLifecycle
     public static Verb Down(ComposeNoun noun)
     {
         var (services, yes) = (Services(), Flags.Yes());
-        var volumes = Flag("--volumes", "Delete the project with its volumes. This can be undone until the next deploy", "-v");
+        var volumes = Flag("--volumes", "Delete the project with its volumes. This can be undone", "-v");
         var orphans = Flag("--remove-orphans", "Also stop the services that are no longer in the file, which is the default");
         var verb = new Verb("down", "Stop the project. Its data, standby and backups stay", "pryvd compose down")
         {
@@ -109,6 +109,11 @@ internal static class ComposeLifecycle
 
             if (await FindAsync(project) is { } current)
             {
+                if (!current.SingleServices)
+                {
+                    throw ProjectServices.NeedsUpgrade();
+                }
+
                 await new VolumeRemover(project).RemoveAsync(current.Component, call.Value(yes));
             }
 

@@ -7,7 +7,7 @@ namespace Pryvd.Cli.Compose;
 
 /// <summary>
 /// Carries out 'down -v' in two steps, so that it can be undone. The command deletes the project and notes its volumes. Only
-/// the next deploy discards them. As under docker compose, mounted folders and external volumes keep their data.
+/// the next deploy sets them aside. As under docker compose, mounted folders and external volumes keep their data.
 /// </summary>
 internal sealed class VolumeRemover(LocalProject project)
 {
@@ -46,7 +46,7 @@ internal sealed class VolumeRemover(LocalProject project)
         Verbs.VarSet.PrintNotes(project.Call, reply.Notes);
     }
 
-    /// <summary>Purges a deleted project that has no data except for removed volumes. Returns whether it did.</summary>
+    /// <summary>Starts afresh if a deleted project has no data except for removed volumes. Returns whether it did.</summary>
     public async Task<bool> FinishAsync(ExistingProject existing)
     {
         if (existing.Record.Removal?.Version != existing.Version || Surviving(existing.Record).Count > 0)
@@ -54,7 +54,19 @@ internal sealed class VolumeRemover(LocalProject project)
             return false;
         }
 
-        await DeleteAsync(new DeleteComponentRequest { Data = "purged", IfVersion = existing.Version });
+        await DeleteAsync(
+            new DeleteComponentRequest
+            {
+                Data = "purged",
+                KeepsCopies = true,
+                IfVersion = existing.Version,
+            }
+        );
+        Report.Note(
+            project.Call.Terminal,
+            $"{project.Name} starts with empty volumes. 'pryvd data list {project.Name}' shows how long the removed ones are kept, "
+                + "and 'pryvd data restore ID' brings them back."
+        );
         return true;
     }
 

@@ -123,6 +123,11 @@ internal static class ComponentCommands
             return Deletions.Purge(transaction, command) ?? rejection;
         }
 
+        if (command.KeepsCopies)
+        {
+            return Reply.Conflict($"the deletion of {component.Name} must finish before its data can be set aside");
+        }
+
         if (command.HasIfVersion && command.IfVersion != component.Version)
         {
             return WrongVersion(component.Name, component.Version, command.IfVersion);
@@ -322,6 +327,7 @@ internal static class ComponentCommands
             RestartFrom = old?.RestartFrom ?? 0,
             Created = old?.Created ?? (recordsCreation ? transaction.Index.Value : 0),
             EmptyFrom = transaction.State.Running.EmptyFrom(spec.Name),
+            SparedFrom = transaction.State.Running.SparedFrom(spec.Name),
             Changed = transaction.Index,
         };
         var keepsRunning = old is not null && old.RunVersion == item.RunVersion && !old.Spec.Hooks.ContainsKey(HookNames.Release);

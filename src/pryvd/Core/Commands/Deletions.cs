@@ -60,6 +60,7 @@ internal static class Deletions
                             ? transaction.TimeMs + (transaction.State.Settings.DeletedHours * MsPerHour)
                             : 0,
                     EmptyFrom = component.EmptyFrom,
+                    SparedFrom = component.SparedFrom,
                 }
         );
         transaction.Emit("component.removed", ComponentCommands.Subject(component.Name), ComponentRow.Show(component), "");
@@ -144,22 +145,32 @@ internal static class Deletions
             return ComponentCommands.WrongVersion(deleted.Name, deleted.Version, command.IfVersion);
         }
 
-        if (deleted.DataRetention != DataRetention.Purged)
+        if (deleted.DataRetention != DataRetention.Purged || (deleted.SparedFrom > 0 && !command.KeepsCopies))
         {
-            Purge(transaction, deleted);
+            Purge(transaction, deleted, command.KeepsCopies);
         }
 
         return Reply.Ok([deleted.Version]);
     }
 
-    private static void Purge(StateTransaction transaction, DeletedComponent deleted)
+    private static void Purge(StateTransaction transaction, DeletedComponent deleted, bool keepsCopies = false)
     {
-        transaction.Put(Tables.DeletedComponents, deleted with { ExpiresMs = 0, EmptyFrom = transaction.Index.Value });
+        // Data that an earlier purge has deleted must not return from a node that was offline.
+        var oldestKept = deleted.SparedFrom > 0 ? deleted.SparedFrom : Math.Max(1, deleted.EmptyFrom);
+        transaction.Put(
+            Tables.DeletedComponents,
+            deleted with
+            {
+                ExpiresMs = 0,
+                EmptyFrom = transaction.Index.Value,
+                SparedFrom = keepsCopies ? oldestKept : 0,
+            }
+        );
         var original = transaction.State.Running.Versions.ForComponent(deleted.Name).LastOrDefault()?.Spec.Cloned?.Of;
         transaction.RemoveVersions(deleted.Name);
         foreach (var part in SeparateParts.StoredOf(transaction.State.Running, deleted.Name).ToList())
         {
-            Purge(transaction, transaction.State.Running.Deleted[part.Name]);
+            Purge(transaction, transaction.State.Running.Deleted[part.Name], keepsCopies);
         }
 
         ForgetBackups(transaction, deleted.Name);

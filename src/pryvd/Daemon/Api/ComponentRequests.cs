@@ -217,7 +217,12 @@ internal static class ComponentRequests
 
     public static DeleteComponent Delete(DeleteComponentRequest request)
     {
-        var command = new DeleteComponent { Name = RequestNames.Component(request.Name), Data = request.Data };
+        var command = new DeleteComponent
+        {
+            Name = RequestNames.Component(request.Name),
+            Data = request.Data,
+            KeepsCopies = request.KeepsCopies,
+        };
         if (
             request.Data.Length > 0
             && (!ComponentEnumNames.TryParse<DataRetention>(request.Data, out var data) || data == DataRetention.Stays)

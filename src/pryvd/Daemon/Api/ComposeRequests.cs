@@ -52,7 +52,9 @@ internal sealed class ComposeRequests(ProjectWrites projects, ArtifactService ar
             Folder = record.Folder,
             Machine = record.Machine,
             Architecture = NodeImages.Architecture,
-            Record = record.AfterRemoval(state.Running.Deleted.GetValueOrDefault(name)?.Version ?? 0),
+            Record = record
+                .AfterRollback(state.Running.Versions.ForComponent(name).LastOrDefault()?.Spec)
+                .AfterRemoval(state.Running.Deleted.GetValueOrDefault(name)?.Version ?? 0),
             StoredVariables = stored,
             Versions = [.. state.Running.Versions.ForComponent(name).Reverse().Select(version => version.Spec)],
         };

@@ -61,7 +61,9 @@ internal static class VersionMessages
     {
         if (command.Data == DataRetention.Purged.Word())
         {
-            return "its data is deleted; offline nodes delete their copies as soon as they are back.";
+            return command.KeepsCopies
+                ? $"its data stays as a copy; 'pryvd data list {command.Name}' shows until when."
+                : "its data is deleted; offline nodes delete their copies as soon as they are back.";
         }
 
         return string.Create(

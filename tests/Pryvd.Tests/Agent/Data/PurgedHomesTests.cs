@@ -30,6 +30,24 @@ public sealed class PurgedHomesTests : IDisposable
         );
     }
 
+    [Fact]
+    public void A_spared_home_stays_as_a_retired_copy_for_a_week()
+    {
+        Home("core", 0, 7);
+        Home("core", 1, 3);
+        var purged = State(emptyFrom: 10);
+        var deleted = purged.Running.Deleted.SetItem("core", purged.Running.Deleted["core"] with { SparedFrom = 5 });
+        var state = purged with { Running = purged.Running with { Deleted = deleted } };
+        var retention = new CopyRetention(new CopyCatalog(Paths, "cluster-1", new NodeId("n1")));
+
+        retention.Run(state, DateTimeOffset.UtcNow);
+        retention.Run(state, DateTimeOffset.UtcNow.AddDays(6));
+        Assert.Equal([$"{Paths.Homes}/core/0.former-10"], Directory.GetDirectories($"{Paths.Homes}/core"));
+
+        retention.Run(state, DateTimeOffset.UtcNow.AddDays(8));
+        Assert.Empty(Directory.GetDirectories($"{Paths.Homes}/core"));
+    }
+
     /// <summary>The component is created again before its node has deleted the old data.</summary>
     [Fact]
     public void An_instance_that_starts_before_the_purge_has_finished_gets_a_new_home()

@@ -16,7 +16,7 @@ public sealed record AgentPaths(string Data)
     public const string NewSubvolumeSuffix = ".subvolume";
 
     /// <summary>Name suffix of an old data folder that was replaced.</summary>
-    public const string RetiredSuffix = ".former-";
+    public const string RetiredSuffix = CopyPolicy.FormerSuffix;
 
     /// <summary>The content-addressed artifact store.</summary>
     public string Artifacts => $"{Data}/artifacts";

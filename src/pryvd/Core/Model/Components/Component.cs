@@ -36,6 +36,11 @@ public sealed record Component
     /// <summary>Log index of the command that deleted all of the component's earlier data, or 0.</summary>
     public long EmptyFrom { get; init; }
 
+    /// <summary>
+    /// Unless this is 0, the data folders from this log index up to <see cref="EmptyFrom"/> are retired instead of deleted.
+    /// </summary>
+    public long SparedFrom { get; init; }
+
     public UpdateState Update { get; init; } = UpdateState.None;
 
     /// <summary>Log index of the command that last requested a rolling restart, or 0.</summary>

@@ -26,6 +26,10 @@ public sealed record ComponentTables
     public long EmptyFrom(string component) =>
         Components.GetValueOrDefault(component)?.EmptyFrom ?? Deleted.GetValueOrDefault(component)?.EmptyFrom ?? 0;
 
+    /// <inheritdoc cref="Component.SparedFrom"/>
+    public long SparedFrom(string component) =>
+        Components.GetValueOrDefault(component)?.SparedFrom ?? Deleted.GetValueOrDefault(component)?.SparedFrom ?? 0;
+
     /// <summary>The current and retained previous versions of components.</summary>
     public VersionTable Versions { get; init; } = VersionTable.Empty;
 

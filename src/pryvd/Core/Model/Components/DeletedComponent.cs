@@ -21,6 +21,9 @@ public sealed record DeletedComponent(string Name, long Version, LogIndex Delete
     /// <summary>Log index at which the component's data was purged, or 0. See <see cref="Component.EmptyFrom"/>.</summary>
     public long EmptyFrom { get; init; }
 
+    /// <inheritdoc cref="Component.SparedFrom"/>
+    public long SparedFrom { get; init; }
+
     public DataRetention DataRetention
     {
         get

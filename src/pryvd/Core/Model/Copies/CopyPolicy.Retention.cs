@@ -14,6 +14,9 @@ public static partial class CopyPolicy
     /// <summary>The separator in the name of an old data folder: INSTANCE.moved-JOB.</summary>
     public const string RetiredSuffix = ".moved-";
 
+    /// <summary>The separator in the name of a data folder that no job has retired: INSTANCE.former-N.</summary>
+    public const string FormerSuffix = ".former-";
+
     /// <summary>Minimum time for which a data copy is retained after it was last needed.</summary>
     private const long MinRemainingMs = DefaultRetentionMs / 2;
 
@@ -79,6 +82,26 @@ public static partial class CopyPolicy
     /// </summary>
     public static bool IsPurged(ClusterState state, string component, long generation) =>
         generation < state.Running.EmptyFrom(component);
+
+    /// <summary>Whether the copy is of a purged component, but stays for a while because the purge may be regretted.</summary>
+    public static bool IsSpared(ClusterState state, DataCopy copy) =>
+        copy is { HasMarker: true, Role: CopyRole.Home or CopyRole.Retired }
+        && IsPurged(state, copy.Component, copy.Generation)
+        && state.Running.SparedFrom(copy.Component) > 0
+        && copy.Generation >= state.Running.SparedFrom(copy.Component);
+
+    /// <summary>Returns the retired copy that a spared home becomes.</summary>
+    public static DataCopy RetireSpared(ClusterState state, DataCopy home, long nowMs) =>
+        home with
+        {
+            Role = CopyRole.Retired,
+            Folder = string.Create(
+                CultureInfo.InvariantCulture,
+                $"{home.Instance}{FormerSuffix}{state.Running.EmptyFrom(home.Component)}"
+            ),
+            Reason = CopyReason.Replaced,
+            ExpiresMs = nowMs + (state.Settings.DeletedHours * MsPerHour),
+        };
 
     /// <summary>Returns the id of the job that moved the instance from this node to another node, or null.</summary>
     /// <param name="homeJob">
@@ -245,6 +268,13 @@ public static partial class CopyPolicy
 
     private static RetentionDecision? DecideRetention(DataCopy copy, RetentionContext context)
     {
+        if (IsSpared(context.State, copy))
+        {
+            return copy.Role == CopyRole.Home
+                ? new RetentionDecision(copy, RetentionAction.Retire, RetireSpared(context.State, copy, context.NowMs))
+                : DecideRetired(copy, context);
+        }
+
         if (copy.Role == CopyRole.Trash || IsCopyPurged(context.State, copy))
         {
             return Deletion(copy);

@@ -29,6 +29,7 @@ public static class ComponentRow
             Created = row.OptionalNumber("created"),
             DataRetention = row.Has("left_data") ? row.Choice<DataRetention>("left_data") : DataRetention.Stays,
             EmptyFrom = row.OptionalNumber("empty_from"),
+            SparedFrom = row.OptionalNumber("spared_from"),
             Update = row.Has("update") ? ReadUpdate(row.Object("update")) : UpdateState.None,
             Changed = row.Index("changed"),
         });
@@ -49,6 +50,7 @@ public static class ComponentRow
             .OptionalNumber("created", component.Created)
             .OptionalText("left_data", component.DataRetention == DataRetention.Stays ? "" : component.DataRetention.Word())
             .OptionalNumber("empty_from", component.EmptyFrom)
+            .OptionalNumber("spared_from", component.SparedFrom)
             .OptionalTexts("stopped_parts", component.StoppedParts)
             .Json("spec", component.SpecJson);
     }

@@ -13,6 +13,7 @@ public static class DeletedComponentRow
             .OptionalNumber("stopped", item.Stopped ? 1 : 0)
             .OptionalNumber("ends", item.ExpiresMs)
             .OptionalNumber("empty_from", item.EmptyFrom)
+            .OptionalNumber("spared_from", item.SparedFrom)
             .End();
 
     public static DeletedComponent Read(string key, string json) => RowReader.Read(key, json, row => new DeletedComponent(
@@ -24,5 +25,6 @@ public static class DeletedComponentRow
             Stopped = row.OptionalNumber("stopped") == 1,
             ExpiresMs = row.OptionalNumber("ends"),
             EmptyFrom = row.OptionalNumber("empty_from"),
+            SparedFrom = row.OptionalNumber("spared_from"),
         });
 }

@@ -17,6 +17,8 @@ public sealed partial record ProjectRecord(string Machine, string Folder, IReadO
     /// <summary>The variable in the scope of the project that stores the record.</summary>
     public const string Key = "compose.project";
 
+    private const string RemovedPrefix = "removed-";
+
     public static readonly ProjectRecord None = new("", "", new Dictionary<string, RecordedFolder>());
 
     /// <summary>
@@ -45,8 +47,37 @@ public sealed partial record ProjectRecord(string Machine, string Folder, IReadO
             return this;
         }
 
-        string Retire(string source) => Removal.Volumes.Contains(source.Split('/')[0]) ? $"removed-{version}:{source}" : source;
+        string Retire(string source) =>
+            Removal.Volumes.Contains(source.Split('/')[0]) ? $"{RemovedPrefix}{version}:{source}" : source;
         return this with { Sources = Sources.ToDictionary(item => Retire(item.Key), item => item.Value), Removal = null };
+    }
+
+    /// <summary>
+    /// Gives volumes the removed folders that a rollback has mounted again. The next deploy would otherwise take them away.
+    /// </summary>
+    /// <param name="current">The project's last version, or null.</param>
+    public ProjectRecord AfterRollback(Model.Components.ComponentSpec? current)
+    {
+        var mounted = (current?.Parts ?? []).SelectMany(part => part.Folders.Values).ToHashSet(StringComparer.Ordinal);
+        var sources = Sources.ToDictionary();
+        foreach (var (key, folder) in Sources)
+        {
+            if (
+                key.StartsWith(RemovedPrefix, StringComparison.Ordinal)
+                && key.Split(':', 2) is [_, var source]
+                && mounted.Contains(folder.Name)
+                && sources.TryGetValue(source, out var successor)
+                && !mounted.Contains(successor.Name)
+            )
+            {
+                (sources[source], sources[key]) = (folder, successor);
+            }
+        }
+
+        return this with
+        {
+            Sources = sources,
+        };
     }
 
     /// <exception cref="JsonException">The text is not a record.</exception>

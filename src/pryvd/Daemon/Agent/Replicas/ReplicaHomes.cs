@@ -167,7 +167,7 @@ internal sealed class ReplicaHomes(AgentContext context)
     private bool HasData(InstanceId owner)
     {
         var (state, home) = (State, Paths.Home(owner));
-        CopyStore.TrashIfPurged(Paths, owner, context.Session.ClusterId, state);
+        PurgedHome.Clear(context, owner);
         var exists = HomeMarker.Read(home) is { FilledBy: null } marker && marker.ClusterId == context.Session.ClusterId;
         var error = state.Running.Assignments.Find(owner) switch
         {

@@ -435,12 +435,7 @@ internal sealed class EffectRunner : IAsyncDisposable
     {
         try
         {
-            CopyStore.TrashIfPurged(
-                _context.Self.Paths,
-                assignment.Instance,
-                _context.Session.ClusterId,
-                _context.Session.Store.Read().State
-            );
+            PurgedHome.Clear(_context, assignment.Instance);
             DeletePurgedOutput(assignment.Instance.Component);
             var mustExist = assignment.HomeMade && !new ReplicaHomes(_context).MayStartEmpty(assignment);
             if (_context.Folders.Ensure(assignment with { HomeMade = mustExist }) is { } warning)
