@@ -1,5 +1,6 @@
 """A registry that every machine reaches on its own loopback address, with small images that stand in for applications."""
 
+import base64
 import gzip
 import hashlib
 import io
@@ -9,6 +10,7 @@ import tarfile
 from http.server import BaseHTTPRequestHandler
 
 HOST = "127.0.0.1:5000"
+LOGIN = "ann:correct-horse"
 MEDIA = "application/vnd.oci.image"
 # A server records each release and setting with which it starts, and serves its data over HTTP.
 SCRIPTS = {
@@ -18,11 +20,11 @@ SCRIPTS = {
 }
 
 
-def layer() -> bytes:
+def layer(programs: str) -> bytes:
     content = io.BytesIO()
     with tarfile.open(fileobj=content, mode="w", dereference=True) as archive:
         archive.add("/bin/busybox", "bin/busybox")
-        for name in "sh sleep cat httpd wget tar id kill rm true ls".split():
+        for name in programs.split():
             link = tarfile.TarInfo(f"bin/{name}")
             link.type, link.linkname = tarfile.SYMTYPE, "busybox"
             archive.addfile(link)
@@ -37,6 +39,7 @@ def layer() -> bytes:
 class Registry(BaseHTTPRequestHandler):
     contents: dict[str, bytes] = {"": b"{}"}
     is_down = False
+    needs_login = False
 
     @classmethod
     def add(cls, kind: str, content: bytes) -> dict[str, object]:
@@ -45,9 +48,9 @@ class Registry(BaseHTTPRequestHandler):
         return {"mediaType": f"{MEDIA}.{kind}", "digest": digest, "size": len(content)}
 
     @classmethod
-    def publish(cls, tag: str, release: str) -> None:
+    def publish(cls, tag: str, release: str, programs: str = "sh sleep cat httpd wget tar id kill rm true ls") -> None:
         """All repositories have the same tags."""
-        files = layer()
+        files = layer(programs)
         config = {
             "architecture": subprocess.check_output(["dpkg", "--print-architecture"], text=True).strip(),
             "os": "linux",
@@ -70,7 +73,12 @@ class Registry(BaseHTTPRequestHandler):
 
     def do_GET(self) -> None:
         content = b"" if self.is_down else self.contents.get(self.path.split("/")[-1], b"")
-        self.send_response(200 if content else 404)
+        if self.needs_login and self.headers["Authorization"] != f"Basic {base64.b64encode(LOGIN.encode()).decode()}":
+            content = b'{"errors": [{"code": "UNAUTHORIZED", "message": "authentication required"}]}'
+            self.send_response(401)
+            self.send_header("WWW-Authenticate", 'Basic realm="registry"')
+        else:
+            self.send_response(200 if content else 404)
         self.send_header("Content-Type", f"{MEDIA}.manifest.v1+json")
         self.send_header("Content-Length", str(len(content)))
         self.end_headers()

@@ -1,10 +1,11 @@
 """Command sequences in the style of applications' manuals, on stand-in projects."""
 
+import json
 import random
 from typing import Any
 
-from registry import HOST, Registry
-from sides import Pair, lab
+from registry import HOST, LOGIN, Registry
+from sides import Pair, docker, lab
 
 Project = dict[str, Any]
 
@@ -165,7 +166,7 @@ def failover(pair: Pair) -> None:
     Registry.publish("failover", "second")
     for _ in range(2):
         pair.pryvd.machines.append(pair.pryvd.machines.pop(0))
-        lab.run(*pair.pryvd.running[0].engine, "pull", f"{HOST}/app:failover")
+        lab.run(*docker(pair.pryvd.running[0]), "pull", f"{HOST}/app:failover")
         pair.run("compose up -d")
     pair.run("compose stop worker && compose run --rm web sh -c 'migrate before && busybox sync'")
     pair.pryvd.cut_home()
@@ -214,4 +215,103 @@ def safeguards(pair: Pair) -> None:
     pair.only_pryvd("compose -p album run --rm --no-deps web cat /photos/first", says="wedding")
 
 
-ALL = (files, mastodon, synapse, zulip, ghost, plausible, immich, shuffled, safeguards, failover)
+def regret(pair: Pair) -> None:
+    """'down -v' can be undone after the next deploy, and later deploys keep the data that came back."""
+    install(pair)
+    wipe = "compose up -d && compose exec -T db sh -c 'echo order >/data/table' && compose down -v --yes && compose up -d"
+    check = "DB=changed compose up -d && compose exec -T db cat /data/table"
+    pair.only_pryvd(f"{wipe} && compose exec -T db cat /data/table", code=1, says="pryvd data restore")
+    copies = json.loads(pair.pryvd.shell("pryvd data list regret -o json").stdout)["copies"]
+    (retired,) = (copy["id"] for copy in copies if copy["role"] == "retired")
+    pair.only_pryvd(f"pryvd data restore {retired} --yes && {check}", says="order\n")
+
+    install(pair, files="./files")
+    pair.write(".env", "COMPOSE_PROJECT_NAME=mixed\n")
+    pair.only_pryvd(f"{wipe} && compose exec -T db cat /data/table", code=1, says="No such file")
+    pair.only_pryvd(f"pryvd component rollback mixed --yes && {check}", says="order\n")
+
+
+def streams(pair: Pair) -> None:
+    """Terminals, large pipes and lost connections."""
+    install(pair)
+    pair.run("compose up -d")
+    pair.write("prompt", "until [ \"$(busybox stty size)\" = '31 97' ]; do sleep 0.1; done; read name; echo \"hello $name\"; exit 3")
+    for command in ("run --rm", "exec"):
+        typist = "echo ann; until [ -e ended ]; do sleep 0.1; done; rm ended"
+        results = pair.run(f"""({typist}) | terminal 'compose {command} web sh -c "$(cat prompt)"; code=$?; touch ended; exit $code'""", code=3)
+        assert all("hello ann" in result.stdout for result in results), results
+        pair.prints(f"seq -s, 500000 | compose {command} -T web cat | cksum")
+    pair.prints("compose run --rm -T -w /data -e 'A=${B}' web sh -c 'echo ${A} $PWD; echo hidden >&2'")
+
+    session = "compose run --rm -T web sh -c 'echo started; sleep 1000' >output &"
+    pair.only_pryvd(f"{session} until grep -q started output; do sleep 0.1; done; kill -9 $(pgrep -P $!) $!")
+    pair.compare()
+
+
+def scaled(pair: Pair) -> None:
+    """The two programs name copies differently, so only their number is compared."""
+    install(pair)
+    for option, count in (("--scale web=3", 3), ("--scale web=2", 2), ("", 1)):
+        for side in (pair.docker, pair.pryvd):
+            result = side.shell(f"compose up -d {option} && compose exec -T --index {count} web true")
+            assert result.returncode == 0, result
+            lab.until(f"{count} copies run", lambda: side.count("web") == count)
+    pair.compare()
+
+
+def built(pair: Pair) -> None:
+    """An image is built when it is missing or when the user asks. Each build has its own id, so only its content is compared."""
+    pair.use_laptop_engine()
+    pair.write("app/Dockerfile", f"FROM {HOST}/app:1\nARG EDITION=plain\nENV EDITION=$EDITION\nCOPY source /\n")
+    web = service("web", "1", "./files", build="app")
+    del web["image"]
+    pair.write("compose.yaml", {"services": {"web": web}, "x-pryvd": {"update": {"healthy_for": "0s"}}})
+    for side in (pair.docker, pair.pryvd):
+        for line, expected in (
+            ("echo 1 >app/source; compose up -d; compose exec", "1 plain"),
+            ("echo 2 >app/source; compose up -d; compose exec", "1 plain"),
+            ("compose build --build-arg EDITION=gold; compose exec", "1 plain"),
+            ("compose run --rm", "2 gold"),
+            ("compose up -d; compose exec", "2 gold"),
+            ("echo 3 >app/source; compose up -d --build; compose exec", "3 plain"),
+            ("rm app/source; compose up -d --build && exit 1; compose exec", "3 plain"),
+        ):
+            result = side.shell(f"set -e; {line} -T web sh -c 'echo $(cat /source) $EDITION'")
+            assert result.stdout.endswith(f"{expected}\n"), result
+
+
+def login(pair: Pair) -> None:
+    """Only the laptop has a login for the registry."""
+    install(pair, tag="login")
+    Registry.publish("login", "private")
+    pair.use_laptop_engine()
+    Registry.needs_login = True
+    pair.only_pryvd("compose up -d", code=1, says="registry_login")
+    user, password = LOGIN.split(":")
+    lab.run(*docker(pair.docker.machines[0]), "login", "-u", user, "--password-stdin", HOST, text=password)
+    pair.only_pryvd("compose up -d")
+    pair.run("compose up -d")
+    Registry.publish("login", "private again")
+    pair.only_pryvd("compose pull && compose up -d && compose exec -T web sh -c 'echo $RELEASE'", says="private again")
+    Registry.needs_login = False
+
+
+def roles(pair: Pair) -> None:
+    """A one-off container needs the rights of a deploy, and is audited."""
+    install(pair, tool=service("tool", "1", "files", profiles=["tools"], privileged=True))
+    pair.use_laptop_engine()
+    pair.only_pryvd("pryvd namespace create staging")
+    for role in ("deploy", "view"):
+        pair.only_pryvd(f"pryvd access grant {role}er --role {role} --namespace staging >{role}.key")
+        pair.only_pryvd(f"TO=; pryvd context add {role} {pair.pryvd.running[0].address} --credential-file {role}.key")
+    deployer, viewer = "TO='--context deploy'; compose", "TO='--context view'; compose"
+    pair.only_pryvd(f"{deployer} run --rm -e SETTING=hush web migrate audited && compose up -d && compose stop web && compose start web")
+    pair.only_pryvd(f"{deployer} run --rm tool true || echo refused", says="privileged")
+    pair.only_pryvd(f"{viewer} ps", says="web")
+    for command in ("run --rm --no-deps web true", "exec web true", "stop web", "pull", "down -v --yes"):
+        pair.only_pryvd(f"{viewer} {command}", code=1, says="role")
+    lab.until("the run is audited", lambda: "migrate audited" in pair.pryvd.shell("pryvd audit --who deployer -o json").stdout)
+    assert "hush" not in pair.pryvd.shell("pryvd audit -o json").stdout
+
+
+ALL = (files, mastodon, synapse, zulip, ghost, plausible, immich, shuffled, regret, streams, scaled, built, login, roles, safeguards, failover)

@@ -1,5 +1,6 @@
 """Runs each command under docker compose and under pryvd, and compares what the two engines and disks have afterwards."""
 
+import contextlib
 import itertools
 import json
 import os
@@ -7,18 +8,27 @@ import subprocess
 import sys
 import threading
 import time
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from http.server import ThreadingHTTPServer
 from pathlib import Path
 from typing import Any
 
-from registry import Registry
+from registry import HOST, Registry
 
 sys.path.append(str(Path(__file__).resolve().parent.parent / "postgres"))
+os.environ.setdefault("ENGINE", "docker")
 import lab
 
 COMPOSE = os.path.abspath(os.environ.get("DOCKER_COMPOSE", "out/compose/bin/docker-compose"))
+# pryvd and podman add these variables to a container.
+OWN_VARIABLES = ("PRYVD_", "container=", "HOME=", "HOSTNAME=", "TERM=")
 Result = subprocess.CompletedProcess[str]
+
+
+def docker(machine: lab.Machine) -> list[str]:
+    """The client for the machine's engine, which may also be podman."""
+    return ["docker", "-H", f"unix://{machine.folder}/engine.sock"]
 
 
 def serve_registry(machine: lab.Machine) -> None:
@@ -27,6 +37,30 @@ def serve_registry(machine: lab.Machine) -> None:
         ThreadingHTTPServer(("127.0.0.1", 5000), Registry).serve_forever()
 
     threading.Thread(target=serve, daemon=True).start()
+
+
+@contextlib.contextmanager
+def machines(folder: Path, count: int) -> Iterator[tuple[lab.Machine, list[lab.Machine]]]:
+    """Starts a machine for docker compose and a cluster, in namespaces of their own."""
+    lab.enter(folder)
+    for name in ("DOCKER_HOST", "DOCKER_CONTEXT", "CONTAINER_HOST"):
+        os.environ.pop(name, None)
+    os.environ["XDG_CONFIG_HOME"] = f"{folder}/config"
+    Path("registries.conf").write_text(f'[[registry]]\nlocation = "{HOST}"\ninsecure = true\n')
+    os.environ.update(DOCKER_CONFIG=f"{folder}/docker", CONTAINERS_REGISTRIES_CONF=f"{folder}/registries.conf", DOCKER_BUILDKIT="0")
+    reference = lab.Machine(9, disk_gb=1)
+    nodes = [lab.Machine(number + 1, disk_gb=8) for number in range(count)]
+    try:
+        reference.spawn("engine", "dockerd", f"--data-root={reference.folder}/engine", *docker(reference)[1:])
+        lab.create_cluster(nodes)
+        for machine in (reference, *nodes):
+            serve_registry(machine)
+        for tag in "12":
+            Registry.publish(tag, tag)
+        yield reference, nodes
+    finally:
+        for machine in (reference, *nodes):
+            machine.keep_logs()
 
 
 class Side:
@@ -47,16 +81,21 @@ class Side:
         raise NotImplementedError
 
     def shell(self, line: str) -> Result:
-        return lab.attempt("timeout", lab.TIMEOUT, "env", "-C", self.folder, "sh", "-c", f"{self.functions()}\n{line}")
+        """In the line, 'terminal LINE' runs another line on a terminal."""
+        start = f'{self.functions()}\nterminal() {{ SHELL=sh script -qec "$START; stty rows 31 cols 97; $1" /dev/null; }}'
+        return lab.attempt("timeout", lab.TIMEOUT, "env", "-C", self.folder, f"START={start}", "sh", "-c", f"{start}\n{line}")
+
+    def count(self, service: str) -> int:
+        return sum(len(lab.run(*docker(machine), "ps", "-q", f"--filter=name={self.project}-.*{service}").split()) for machine in self.running)
 
     def containers(self) -> dict[str, dict[str, object]]:
         """Returns the image, the environment and the files in /data of each running service."""
         found = {}
         for machine in self.running:
-            ids = lab.run(*machine.engine, "ps", "-q").split()
-            for container in json.loads(lab.attempt(*machine.engine, "inspect", *ids).stdout or "[]"):
+            ids = lab.run(*docker(machine), "ps", "-q").split()
+            for container in json.loads(lab.attempt(*docker(machine), "inspect", *ids).stdout or "[]"):
                 if service := self.service_of(container["Config"]["Labels"]):
-                    variables = sorted(line for line in container["Config"]["Env"] if not line.startswith("PRYVD_"))
+                    variables = sorted(line for line in container["Config"]["Env"] if not line.startswith(OWN_VARIABLES))
                     data = next(mount["Source"] for mount in container["Mounts"] if mount["Destination"] == "/data")
                     files = Path(f"/proc/{machine.pid}/root{data}").glob("*")
                     found[service] = {"image": container["Image"], "variables": variables, "files": {file.name: read(file) for file in files}}
@@ -71,15 +110,19 @@ def read(file: Path) -> list[str]:
 
 class Docker(Side):
     def functions(self) -> str:
-        return f'export DOCKER_HOST={self.machines[0].engine[-1]}; compose() {{ {COMPOSE} "$@"; }}'
+        return f'export DOCKER_HOST={docker(self.machines[0])[-1]}; compose() {{ {COMPOSE} "$@"; }}'
 
     def service_of(self, labels: dict[str, str]) -> str | None:
         return labels["com.docker.compose.service"] if labels.get("com.docker.compose.project") == self.project else None
 
 
 class Pryvd(Side):
+    # Shell commands that come before each line.
+    profile = ":"
+
     def functions(self) -> str:
-        return f'YES=--yes; pryvd() {{ {lab.PRYVD} --socket {self.running[0].socket} --timeout 100s "$@"; }}; compose() {{ pryvd compose "$@"; }}'
+        start = f'YES=--yes; TO="--socket {self.running[0].socket}"; {self.profile}'
+        return f'{start}; pryvd() {{ {lab.PRYVD} $TO --timeout 100s "$@"; }}; compose() {{ pryvd compose "$@"; }}'
 
     def service_of(self, labels: dict[str, str]) -> str | None:
         instance = labels.get("pryvd.instance", "").split("/")
@@ -100,6 +143,10 @@ class Pryvd(Side):
 class Pair:
     def __init__(self, project: str, reference: lab.Machine, nodes: list[lab.Machine]) -> None:
         self.docker, self.pryvd = Docker(project, [reference]), Pryvd(project, list(nodes))
+
+    def use_laptop_engine(self) -> None:
+        """Gives pryvd's command line an engine that is not that of a node."""
+        self.pryvd.profile = f"export DOCKER_HOST={docker(self.docker.machines[0])[-1]}"
 
     def write(self, path: str, content: object) -> None:
         for side in (self.docker, self.pryvd):

@@ -201,6 +201,7 @@ def all_jobs(is_soak: bool = False) -> Iterator[Job]:
         yield Job(f"postgres-{name}", f"{POSTGRES} {steps}", Mode.ALONE, (PACKAGES.name,))
     if shutil.which("micromamba"):
         yield Job("postgres-providers", POSTGRES.replace("run.py", "providers.sh"), Mode.ALONE, (PACKAGES.name,))
+        yield Job("compose", f'export PRYVD="$PWD/out/machines/new/publish/pryvd"\n{SUITES["compose"].script()}', Mode.ALONE, (PACKAGES.name,))
     on_docker = f'tests/docker.sh out/docker; PATH="$PWD/out/docker:$PATH" ENGINE=docker {POSTGRES}'
     yield Job("postgres-user", f"{on_docker} create_with_own_user cut_primary", Mode.ALONE, (PACKAGES.name,))
     lengths = "CUTS=0 ROUNDS=20 SEEDS=3" if is_soak else ""

@@ -13,6 +13,8 @@ SEED = os.environ.get("SEED")
 SEEDS = os.environ.get("SEEDS")
 # Debian's docker packages are unpacked, not installed.
 DOCKER = 'tests/docker.sh out/docker; export PRYVD_DOCKER="$PWD/out/docker"'
+COMPOSE = f"""{DOCKER}; export PATH="$PRYVD_DOCKER:$PATH"
+[ -d out/compose ] || micromamba create -q -y -p "$PWD/out/compose" -c conda-forge docker-compose"""
 PRYV = """if [ ! -f "${PRYV_CORE:-}" ]; then
   echo "Build Pryv.io as examples/pryv.io/README.md describes, then run: make e2e ONLY=pryv PRYV_CORE=core.tar.gz" >&2
   exit 1
@@ -67,11 +69,8 @@ SUITES = {
     "update": Suite(classes("UpdateUnderLoadTests")),
     "upgrade": Suite(classes("Components.UpgradeTests", "CommandUpgradeTests"), setup=f"tests/releases.sh out/releases; {seeds('UPGRADE', 1, 1)}"),
     "users": Suite(classes("UserMoveTests")),
-    "compose": Suite(
-        setup=f"""{DOCKER}
-        [ -d out/compose ] || micromamba create -q -y -p "$PWD/out/compose" -c conda-forge docker-compose
-        PATH="$PRYVD_DOCKER:$PATH" tests/compose/run.py ${{ARGS:-}}"""
-    ),
+    "compose": Suite(setup=f"{COMPOSE}; tests/compose/run.py ${{ARGS:-}}"),
+    "compose-speed": Suite(setup=f"{COMPOSE}; tests/compose/speed.py ${{ARGS:-}}"),
     "years": Suite(setup="tests/years/run.py years ${ARGS:-}; tests/years/run.py outage"),
     "crowd": Suite(setup=f'{DOCKER}; tests/years/run.py projects; PATH="$PRYVD_DOCKER:$PATH" ENGINE=docker tests/years/run.py projects'),
 }
