@@ -154,9 +154,9 @@ def clean_up_under_writes(shop: Shop) -> None:
     assert "not deleted" not in output and not link.drops_next, output
     until("the next upload", lambda: newest(shop, "archive") > ended, interval=5)
 
+    logs = json.loads(restic(provider.direct, "snapshots", "--json", "--no-lock", "--host", "log:shop.db/0"))
     arrivals = {path.split("/")[-1]: at for at, verb, path in link.requests if verb == "PUT"}
     arrivals |= {path.name: path.stat().st_mtime for path in Path("repository/snapshots").glob("*")}
-    logs = json.loads(restic(provider.direct, "snapshots", "--json", "--no-lock", "--host", "log:shop.db/0"))
     # The cleanup has removed the predecessors of the earlier uploads.
     pairs = [(earlier, log) for earlier, log in zip(logs, logs[1:], strict=False) if log.get("parent", earlier["id"]) == earlier["id"]]
     delay = max(arrivals[log["id"]] - datetime.fromisoformat(earlier["time"]).timestamp() for earlier, log in pairs if arrivals[log["id"]] > began)
@@ -224,16 +224,15 @@ def merge_index(shop: Shop) -> None:
 
 
 def stall_uploads(shop: Shop) -> None:
-    """A backup that hangs never fails, so only the age of the saved files can raise the alert."""
+    """Depending on the server, the uploads fail or hang. Both the files and the database must get an alert."""
     def is_overdue() -> bool:
-        return any("minutes old" in alert["text"] for alert in shop.alerts("backup_failed"))
+        return {"instance/shop/0", "instance/shop.db/0"} <= {alert["subject"] for alert in shop.alerts("backup_failed")}
 
     provider.link.flowing.clear()
     add_file(shop)
-    until("the alert", is_overdue, 800, interval=30)
-    say(shop.any.pryvd("alert", "list"))
+    until("the alert", is_overdue, 900, interval=30)
     provider.link.flowing.set()
-    until("the end of the alert", lambda: not shop.alerts("backup_failed"), TIMEOUT, interval=10)
+    until("the end of the alert", lambda: not shop.alerts("backup_failed"), 900, interval=10)
 
 
 def restore_cluster(shop: Shop) -> None:
