@@ -79,6 +79,7 @@ public sealed class ProjectVerbTests(ITestOutputHelper output) : NetworkTest(out
         ("data lost shop", 4, "at a failover"),
         ("data delete {retired} --yes", 0, "Deleted"),
         ("backup forget shop --from {backup} --yes", 0, "1 backup deleted"),
+        ("backup prune --yes", 2, "--place"),
         ("component apply {v2} --rehearse --yes", 0, "done"),
         ("up {v2} --yes", 0, "(?s)~ service web.*all services are healthy"),
         ("logs shop.web/0", 0, "web v2"),
