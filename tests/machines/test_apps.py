@@ -2,14 +2,13 @@
 
 No setting of pryvd is changed, and both users write throughout. story/exceptions.py lists what differs from a real installation.
 STEPS="pulled_plug reboots" runs only these steps after the first day. With "upgrade", both start on the previous release.
-TIME_LIMITS=1 also checks how long a failover takes and how much it loses.
+TIME_LIMITS=1 also checks how long a failover takes.
 """
 
 import concurrent.futures
 import contextlib
 import dataclasses
 import datetime
-import re
 import time
 from collections.abc import Callable
 
@@ -25,7 +24,6 @@ STEPS = ["upgrade", "reboots", "restart", "pulled_plug", "pulled_plug", "pulled_
 
 # All times are in seconds.
 FAILOVER = 10
-LOST_AT_FAILOVER = 1
 LOST_WITH_ALL_MACHINES = 300
 # How much earlier than requested a restore may end without asking.
 RESTORE_TOLERANCE = 60
@@ -85,10 +83,6 @@ class Apps(Scenario):
             found.append(f"{len(lost)} writes are lost that should be safe; the first was {start - lost[0].answered:.1f} s too early: {lost[0]}")
         if outcome.broken and app not in allowed.broken:
             found.append(f"these files do not open: {outcome.broken}")
-        if allowed.outage == FAILOVER and outcome.lost:
-            first, last = self.reported_loss(app)
-            if unreported := [write for write in outcome.lost if write.answered < first or write.sent > last]:
-                found.append(f"the reported interval from {first} to {last} does not cover {unreported[0]}")
         return found
 
     def first_day(self) -> Allowed:
@@ -110,7 +104,7 @@ class Apps(Scenario):
         self.laptop.pryvd(*manual.UPGRADE, "--yes")
         for app in APPS:
             self.apply(app)
-        self.wait_for_standbys()
+        self.wait_for_standbys(mirrored=False)
         return Allowed()
 
     def restart(self) -> Allowed:
@@ -121,10 +115,6 @@ class Apps(Scenario):
 
     def pulled_plug(self) -> Allowed:
         """Switches off the next machine, beginning with one that has files, and switches it on when both users write again."""
-        if CHECKS_TIME_LIMITS:
-            # The first backup compresses all images, which takes the CPUs from the syncs on the other machines too.
-            self.wait_for_backups()
-        confirmed = time.time()
         self.wait_for_standbys()
         homes = [self.site.instance(app)["node"] for app in APPS]
         machine = min(self.site.machines, key=lambda item: (self.unplugged.count(item.name), -homes.count(item.name)))
@@ -138,14 +128,10 @@ class Apps(Scenario):
                 self.start_delays.append(self.site.containers_started(app) - self.started)
                 self.measured(f"failover, {app}", f"the containers run after {self.start_delays[-1]:.1f} s")
         self.site.provider.power_on(machine)
-        if homes[APPS.index("gitea")] == machine.name:
-            self.recover_lost_attachments()
-        # On any host, the writes that the standby had confirmed are safe, and the reported interval covers all lost writes.
-        safe_until = self.started - LOST_AT_FAILOVER if CHECKS_TIME_LIMITS else confirmed
-        return Allowed(lost_between=(safe_until, unplugged), broken=("gitea",), outage=FAILOVER)
+        return Allowed(outage=FAILOVER)
 
     def reboots(self) -> Allowed:
-        self.wait_for_standbys()
+        self.wait_for_standbys(mirrored=False)
         with concurrent.futures.ThreadPoolExecutor() as pool:
             roll = pool.submit(self.laptop.pryvd, *manual.REBOOT, "--yes")
             while concurrent.futures.wait([roll], timeout=0.2).not_done:
@@ -221,27 +207,13 @@ class Apps(Scenario):
         for service in ("blog/wordpress", "gitea/server"):
             self.assertEqual(self.release, self.laptop.pryvd("exec", service, "--", "sh", "-c", "echo $RELEASE").strip())
 
-    def recover_lost_attachments(self) -> None:
-        listing = until("the old machine has set its data aside", lambda: self.laptop.json("data", "lost", "gitea"))
-        for file in listing["files"]:
-            if file["missing"] and "/attachments/" in file["path"]:
-                self.laptop.pryvd("data", "lost", "gitea", "--recover", file["path"])
-
-    def reported_loss(self, app: str) -> tuple[float, float]:
-        events = [event for event in self.laptop.json("event", "list", "--limit", "1000")["events"] if f"{app}/0" in event["subject"]]
-        first, last = max(re.findall(r"Writes between (.+?) UTC and (.+?) UTC", str(events)))
-        return timestamp(f"{first}+00:00"), timestamp(f"{last}+00:00")
-
-    def wait_for_standbys(self) -> None:
-        """Waits until both standbys are on snapshot storage and current, and the database has its followers."""
+    def wait_for_standbys(self, mirrored: bool = True) -> None:
+        """Waits until both standbys are current, and the database has its followers."""
         since = time.time()
 
         def is_ready(app: str) -> bool:
-            instance = self.site.instance(app)
-            standby = instance["standby"]
-            nodes = [machine for machine in self.site.machines if standby and machine.name in (instance["node"], standby["node"])]
-            has_storage = all(machine.has(f"/var/lib/pryvd/homes/.storage/{app}/image") for machine in nodes)
-            return bool(standby and standby["moment"] and timestamp(standby["moment"]) > since and has_storage)
+            standby = self.site.instance(app)["standby"]
+            return bool(standby and standby["moment"] and timestamp(standby["moment"]) > since and (standby["in_sync"] or not mirrored))
 
         until("both standbys are current", lambda: all(map(is_ready, APPS)), patience=300)
         replicas = lambda: self.laptop.json("component", "show", "gitea")["component"]["instances"]

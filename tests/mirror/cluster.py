@@ -2,6 +2,7 @@
 """Runs a compose project with a mirrored standby on three machines, through faults and operations. Requires root.
 
 Usage: cluster.py [STEP...]     After each step, every acknowledged write must exist, and the standby must be in sync.
+The step "upgrade" must come first. It starts on release 0.7, whose program is named by RELEASED.
 """
 
 import contextlib
@@ -19,7 +20,7 @@ from pathlib import Path
 from typing import Any
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "postgres"))
-from lab import Machine, attempt, create_cluster, enter, run, say, until
+from lab import PRYVD, Machine, attempt, create_cluster, enter, run, say, until
 
 COMPOSE = """name: notes
 x-pryvd: {standby: continuous%s}
@@ -32,6 +33,12 @@ services:
     environment: {RELEASE: "%d"}
     ports: ["8080:80"]
     volumes: [rows:/rows, uploads:/uploads]
+  worker:
+    image: localhost/notes:1
+    command: [sleep, "99999"]
+    stop_signal: SIGKILL
+    restart: always
+    volumes: [uploads:/uploads]
 volumes: {rows: {}, uploads: {}}
 """
 # As in most applications, only the row is flushed.
@@ -46,13 +53,13 @@ class Notes:
     def __init__(self, machines: list[Machine]) -> None:
         self.machines, self.releases, self.writing = machines, itertools.count(), threading.Lock()
         self.acknowledged: dict[str, float] = {}
+        self.is_mirrored = machines[0].program == PRYVD
         create_cluster(machines)
         run("sh", "-ec", "mkdir -p image/bin image/www/cgi-bin; cp /bin/busybox image/bin; image/bin/busybox --install image/bin")
         Path("image/www/cgi-bin/write").write_text(WRITE)
         run("sh", "-ec", "chmod +x image/www/cgi-bin/write; tar -C image -cf image.tar .")
         for machine in machines:
             machine.import_image("localhost/notes:1", "image.tar")
-        self.pryvd("var", "set", "pryvd.standby.mirror=1")
         self.deploy()
         threading.Thread(target=self.write, daemon=True).start()
         self.settle()
@@ -93,7 +100,7 @@ class Notes:
     def settle(self) -> None:
         def protected() -> dict[str, Any] | None:
             instance = self.instance()
-            is_current = instance["standby"].get("inSync") and int(instance["standby"].get("momentMs", 0)) > since * 1000
+            is_current = bool(instance["standby"].get("inSync")) == self.is_mirrored and int(instance["standby"].get("momentMs", 0)) > since * 1000
             is_idle = all(job["state"] in ("done", "failed", "cancelled") for job in self.any.api("Jobs/ListJobs").get("jobs", []))
             return instance if is_current and is_idle and instance["state"] == "healthy" else None
 
@@ -112,10 +119,13 @@ class Notes:
             assert not lost, f"'{command}' lacks {sorted(lost)[:20]}"
 
 
+def find(arguments: str, machine: Machine) -> list[int]:
+    return [int(pid) for pid in attempt("pgrep", "--ns", machine.pid, "--nslist", "pid", "-f", f"^[^ ]*pryvd(-guard)? {arguments} ").stdout.split()]
+
+
 def send(sign: int, arguments: str, *machines: Machine) -> None:
     for machine in machines:
-        found = run("pgrep", "--ns", machine.pid, "--nslist", "pid", "-f", f"^[^ ]*pryvd {arguments} ")
-        pid = int(found.split()[0])
+        pid = find(arguments, machine)[0]
         os.kill(pid, sign)
         if sign == signal.SIGCONT:
             # nsenter stops together with its child.
@@ -194,19 +204,85 @@ def move(notes: Notes) -> None:
     notes.pryvd("component", "move", "notes/0", "--to", notes.standby.name)
 
 
-def history(notes: Notes) -> None:
+def wait_for_history(notes: Notes) -> str:
+    """Returns a time whose snapshot has all writes. The caller keeps the client from writing."""
+    written, names = time.time() * 1000, f"ls {notes.standby.data}/pryvd/homes/notes | sed -n 's/.*history-\\([0-9]*\\)-[0-9]*$/\\1/p'"
+    touch = ["exec", "notes/web", "--", "sh", "-c", "touch /rows/ledger; echo touched"]
+    until("a snapshot has the writes", lambda: notes.pryvd(*touch) and max(map(int, notes.standby.shell(names).split() or [0])) > written)
+    before = int(time.time()) + 3
+    until("that time has passed", lambda: time.time() > before + 1)
+    return time.strftime("%FT%TZ", time.gmtime(before))
+
+
+def check_clone(notes: Notes, at: str, numbers: set[str]) -> None:
+    notes.pryvd("component", "clone", "notes", "old", "--at", at, "--yes")
+    notes.assert_has(numbers, project="old")
+    notes.pryvd("component", "delete", "old", "--purge", "--yes")
+
+
+@contextlib.contextmanager
+def undone_mistake(notes: Notes) -> Iterator[str]:
     with notes.writing:
-        written, names = time.time() * 1000, f"ls {notes.standby.data}/pryvd/homes/notes | sed -n 's/.*history-\\([0-9]*\\)-[0-9]*$/\\1/p'"
-        touch = ["exec", "notes/web", "--", "sh", "-c", "touch /rows/ledger; echo touched"]
-        until("a snapshot has the writes", lambda: notes.pryvd(*touch) and max(map(int, notes.standby.shell(names).split() or [0])) > written)
-        before = int(time.time()) + 3
-        until("that time has passed", lambda: time.time() > before + 1)
+        at = wait_for_history(notes)
         notes.pryvd("exec", "notes/web", "--", "sh", "-c", "rm /uploads/*; echo mistake >/rows/ledger")
-        at = time.strftime("%FT%TZ", time.gmtime(before))
-        notes.pryvd("component", "clone", "notes", "old", "--at", at, "--yes")
-        notes.assert_has(set(notes.acknowledged), project="old")
-        notes.pryvd("component", "delete", "old", "--purge", "--yes")
+        yield at
         notes.pryvd("component", "restore", "notes", "--at", at, "--yes")
+
+
+def history(notes: Notes) -> None:
+    with undone_mistake(notes) as at:
+        check_clone(notes, at, set(notes.acknowledged))
+
+
+def wait_until_standby_is_gone(notes: Notes) -> None:
+    until("the standby is gone", lambda: "0.standby" not in notes.standby.shell(f"ls {notes.standby.data}/pryvd/homes/notes").split())
+
+
+def history_after_failover(notes: Notes) -> None:
+    with undone_mistake(notes):
+        notes.home.cut_power()
+        wait_until_standby_is_gone(notes)
+    notes.home.power_on()
+
+
+def history_after_move(notes: Notes) -> None:
+    with undone_mistake(notes):
+        move(notes)
+        wait_until_standby_is_gone(notes)
+
+
+def replace_daemons(notes: Notes) -> None:
+    started = ["exec", "notes/web", "--", "cut", "-d", " ", "-f22", "/proc/1/stat"]
+    before = notes.pryvd(*started)
+    for machine in notes.machines:
+        send(signal.SIGTERM, "run", machine)
+        until("the daemon has stopped", lambda: not find("run", machine))
+        machine.program = PRYVD
+        machine.start_daemon()
+        notes.settle()
+    assert notes.pryvd(*started) == before, "the project was restarted"
+
+
+def upgrade(notes: Notes) -> None:
+    def images(pattern: str) -> str:
+        return "".join(machine.shell(f"ls -d {machine.data}/pryvd/homes/.storage/{pattern} || true") for machine in notes.machines)
+
+    with notes.writing:
+        at, numbers = wait_for_history(notes), set(notes.acknowledged)
+    assert len(images("notes/image").split()) == 2
+    replace_daemons(notes)
+    until("the data is copied in the background", lambda: images("notes/source.manifest"))
+    notes.pryvd("component", "restart", "notes", "--yes")
+    notes.is_mirrored = True
+    notes.settle()
+    until("the data has left the images", lambda: not images("notes/image"))
+    notes.standby.cut_power()
+    notes.standby.power_on()
+    notes.settle()
+    check_clone(notes, at, numbers)
+    notes.pryvd("var", "set", "pryvd.standby.history_hours=0")
+    until("the images are deleted with their history", lambda: not images("*"))
+    notes.pryvd("var", "set", "pryvd.standby.history_hours=24")
 
 
 def backup(notes: Notes) -> None:
@@ -255,14 +331,17 @@ def purge(notes: Notes) -> None:
 
 
 FAULTS = [machine_dies, standby_dies, all_machines_die, daemon_hangs, all_daemons_hang, sender_crashes, sender_hangs, receiver_crashes]
-STEPS = {step.__name__: step for step in [*FAULTS, port_is_closed, standby_is_full, move, history, backup, scrub, rollback_with_data, without_fuse]}
+OPERATIONS = [replace_daemons, history, history_after_failover, history_after_move, backup, scrub, rollback_with_data]
+STEPS = {step.__name__: step for step in [upgrade, *FAULTS, port_is_closed, standby_is_full, *OPERATIONS, without_fuse]}
 
 
 def main() -> None:
-    steps, folder = [STEPS[name] for name in sys.argv[1:] or STEPS], Path(f"/tmp/pryvd-mirror-{int(time.time())}")
+    steps, folder = [STEPS[name] for name in sys.argv[1:] or list(STEPS)[1:]], Path(f"/tmp/pryvd-mirror-{time.time_ns() // 1000}")
     enter(folder)
     say(f"logs in {folder}")
     machines = [Machine(number, disk_gb=8) for number in (1, 2, 3)]
+    for machine in machines if upgrade in steps else []:
+        machine.program = os.environ["RELEASED"]
     try:
         notes = Notes(machines)
         for step in steps:

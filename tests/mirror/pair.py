@@ -119,11 +119,11 @@ class Process:
         self.command = [PRYVD, "mirror-process", *map(str, arguments), str(self.socket)]
         self.start()
 
-    def start(self, prefix: Sequence[str] = ()) -> None:
+    def start(self, prefix: Sequence[str] = (), more: Sequence[str] = ()) -> None:
         self.socket.unlink(missing_ok=True)
         with self.log.open("ab") as log:
             environment = os.environ | {"DOTNET_EnableDiagnostics": "0", "SSL_CERT_FILE": "/dev/null", "SSL_CERT_DIR": "/dev/null"}
-            self.process = subprocess.Popen([*prefix, *self.command], stderr=log, env=environment, start_new_session=True)
+            self.process = subprocess.Popen([*prefix, *self.command, *more], stderr=log, env=environment, start_new_session=True)
         until("the process listens", lambda: self.listens() or self.process.poll() is not None)
         assert self.process.poll() is None, self.log.read_text()
 
@@ -172,6 +172,7 @@ class Pair:
         run("sync", "-f", self.home)
         self.record: dict[str, Any] = {"Epoch": 0, "Stream": 0, "InSync": False}
         self.standby_id, self.has_leader, self.is_open = 1, True, True
+        self.formers: list[Path] = []
         self.configuring = threading.RLock()
         self.sender = Process(self.base / "sender", "send", self.home)
         self.receiver = Process(self.base / "receiver", "receive", f"127.0.0.1:{PORT}")
@@ -246,6 +247,11 @@ class Pair:
             call("Export", Point=point, Target=target)
             return describe(Path(target))
 
+    def export_former(self, tree: Path, point: int, **more: object) -> Tree:
+        with tempfile.TemporaryDirectory(dir=tree.parent) as target:
+            self.receiver.call(Action="UseFormer", Tree=str(tree), Point=point, Target=target, **more)
+            return describe(Path(target))
+
     def scrub(self) -> int:
         """Returns the number of differences."""
 
@@ -271,10 +277,13 @@ class Pair:
     def swap_roles(self) -> None:
         """Makes the standby the home. The previous home is the start of the next standby."""
         assert self.record["InSync"] and self.promote()["Stream"] == self.record["Stream"]
-        run("rm", "-r", f"{self.tree}.mirror")
+        former = Path(tempfile.mkdtemp(dir=self.standby_disk.path)) / "tree"
+        earlier = [f"{tree}.mirror" for tree in self.formers if tree.parents[1] == former.parents[1]]
+        os.rename(f"{self.tree}.mirror", f"{former}.mirror")
+        self.formers.append(former)
         self.home_disk, self.standby_disk, self.home, self.tree = self.standby_disk, self.home_disk, self.tree, self.home
         self.sender.command[3] = str(self.home)
-        self.sender.start()
+        self.sender.start(more=[f"{former}.mirror", *earlier])
         self.disconnect()
         self.has_leader = True
 

@@ -83,7 +83,7 @@ class Machine:
         (self.folder / "hosts").write_text(f"127.0.0.1 localhost {self.name}\n")
         (self.folder / "resolv.conf").write_text("nameserver 10.77.0.254\noptions timeout:1 attempts:1\n")
         run("mkfs.ext4", "-q", "-m0", self.disk, f"{disk_gb}G")
-        self.pid = 0
+        self.pid, self.program = 0, PRYVD
         self.boot()
 
     @property
@@ -116,15 +116,21 @@ class Machine:
         self.shell(f"ip link set lo up; ip address add {self.address}/24 dev eth0; ip link set eth0 up")
 
     def start(self) -> None:
+        self.start_engine()
+        self.start_daemon()
+
+    def start_engine(self) -> None:
         engine = self.folder / "engine.sock"
         if ENGINE == "docker":
             self.spawn("engine", "dockerd", f"--data-root={self.folder}/engine", "-H", f"unix://{engine}")
         else:
             self.spawn("engine", *self.engine, "--log-level=error", "system", "service", "-t0", f"unix://{engine}")
         until("the engine listens", engine.exists)
-        address = f"{self.address}:7411"
+
+    def start_daemon(self) -> None:
+        address, engine = f"{self.address}:7411", self.folder / "engine.sock"
         options = ["--data-dir", f"{self.data}/pryvd", "--socket", str(self.socket), "--listen", address, "--advertise", address]
-        self.spawn("daemon", "env", f"PRYVD_CONTAINER_ENGINE={engine}", PRYVD, "run", "--name", self.name, *options)
+        self.spawn("daemon", "env", f"PRYVD_CONTAINER_ENGINE={engine}", self.program, "run", "--name", self.name, *options)
 
     def spawn(self, log: str, *command: str) -> None:
         with open(self.folder / f"{log}.log", "ab") as output:
@@ -168,7 +174,7 @@ class Machine:
         raise OSError(f"{name} is unknown on {self.name}")
 
     def command(self, *arguments: object, seconds: int = TIMEOUT) -> list[object]:
-        return [PRYVD, "--socket", self.socket, "--timeout", f"{seconds}s", *arguments]
+        return [self.program, "--socket", self.socket, "--timeout", f"{seconds}s", *arguments]
 
     def pryvd(self, *arguments: object, text: str = "") -> str:
         return run(*self.command(*arguments), text=text)

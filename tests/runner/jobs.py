@@ -207,6 +207,8 @@ def all_jobs(is_soak: bool = False) -> Iterator[Job]:
     lengths = "CUTS=0 ROUNDS=20 SEEDS=3" if is_soak else ""
     yield Job("mirror", f"SEED={schedule.commit_seed()} {lengths} {MIRROR}/run.py", after=(PACKAGES.name,))
     yield Job("mirror-cluster", f"{MIRROR}/cluster.py", Mode.ALONE, (PACKAGES.name,))
+    upgrade = f'RELEASED="$PWD/out/machines/released/pryvd" {MIRROR}/cluster.py upgrade machine_dies'
+    yield Job("mirror-upgrade", upgrade, Mode.ALONE, (PACKAGES.name, RELEASE.name))
     if is_soak:
         yield Job("mirror-planted", "tests/mirror/planted.py", after=(PACKAGES.name,))
     days = 365 if is_soak else 40

@@ -20,8 +20,8 @@ internal static class MirrorProgram
         {
             switch (arguments)
             {
-                case [Send, var folder, var socket]:
-                    SenderProcess.Run(folder, socket);
+                case [Send, var folder, var socket, .. var histories]:
+                    SenderProcess.Run(folder, socket, histories);
                     return 0;
                 case [Receive, var listen, var socket] when IPEndPoint.TryParse(listen, out var address):
                     ReceiverProcess.Run(address, socket);
@@ -31,7 +31,7 @@ internal static class MirrorProgram
                     return 0;
                 default:
                     MirrorLog.Write(
-                        $"Usage: pryvd {Verb} {Send} FOLDER SOCKET | {Receive} ADDRESS:PORT SOCKET | {Unmount} FOLDER"
+                        $"Usage: pryvd {Verb} {Send} FOLDER SOCKET [HISTORY...] | {Receive} ADDRESS:PORT SOCKET | {Unmount} FOLDER"
                     );
                     return 2;
             }

@@ -2,22 +2,25 @@
 
 import concurrent.futures
 import contextlib
+import glob
 import json
 import os
 import random
 import re
+import signal
 import statistics
 import subprocess
 import threading
 import time
 from collections.abc import Iterator
 
-from standby import HOST_DISK, LINK_PORT, Link, Node, enter, options, read, report, run, take_sample, until
+from standby import HOST_DISK, LINK_PORT, Link, Node, enter, options, read, report, run, until
 
 CLIENTS = 4
 ROW_BYTES = 1_650
-FULL_SPEED_SECONDS = 15
-IDLE_SECONDS = 20
+FULL_SPEED_SECONDS = 30
+UPDATE = """function thread_init() db = sysbench.sql.driver():connect() end
+function event() db:query("update t set n = n + 1 where id = " .. sysbench.rand.uniform(1, %d)) end"""
 SERVER = "--no-defaults --user=root --skip-networking --socket=/mnt/run/mariadb"
 CLIENT = ["mariadb", "--no-defaults", "--socket=/mnt/run/mariadb", "--unbuffered", "-BN"]
 
@@ -41,7 +44,7 @@ def fill(home: str, rows: int, files: int) -> None:
 
 
 @contextlib.contextmanager
-def load(home: str, rows: int, rate: float | None) -> Iterator[list[float]]:
+def load(home: str, rows: int, rate: float) -> Iterator[list[float]]:
     """Updates random rows and adds a file each second. Yields a growing list with the duration of each transaction."""
     durations: list[float] = []
     stop = threading.Event()
@@ -54,7 +57,7 @@ def load(home: str, rows: int, rate: float | None) -> Iterator[list[float]]:
                 print(f"update test.t set n = n + 1 where id = {random.randint(1, rows)}; select 1;", file=client.stdin, flush=True)
                 assert client.stdout.readline() == "1\n", "a transaction has failed"
                 durations.append(time.monotonic() - began)
-                due += CLIENTS / rate if rate else 0
+                due += CLIENTS / rate
 
     def upload() -> None:
         while not stop.wait(1):
@@ -71,10 +74,21 @@ def load(home: str, rows: int, rate: float | None) -> Iterator[list[float]]:
             task.result()
 
 
-def full_speed(home: str, rows: int) -> float:
-    with load(home, rows, rate=None) as durations:
-        time.sleep(FULL_SPEED_SECONDS)
-    return len(durations) / FULL_SPEED_SECONDS
+def full_speed(rows: int) -> float:
+    with open("update.lua", "w") as script:
+        script.write(UPDATE % rows)
+    client = "sysbench ./update.lua --mysql-socket=/mnt/run/mariadb --mysql-user=root --mysql-db=test"
+    return float(re.findall(r"transactions:.*?\(([\d.]+)", run(f"{client} --threads={CLIENTS} --time={FULL_SPEED_SECONDS} run"))[0])
+
+
+def processes_with(text: str) -> list[str]:
+    """/proc shows only the processes of this benchmark."""
+    return [folder for folder in glob.glob("/proc/[0-9]*") if text in read(f"{folder}/cmdline")]
+
+
+def mirror_cpu_seconds() -> float:
+    fields = [read(f"{folder}/stat").rpartition(")")[2].split() for folder in processes_with("mirror-process")]
+    return sum(int(ticks) for stat in fields for ticks in stat[11:13]) / os.sysconf("SC_CLK_TCK")
 
 
 def describe(values: list[float]) -> str:
@@ -86,56 +100,62 @@ def main() -> None:
     gigabytes, files = options.gigabytes or 5, options.files or 100_000
     rows = int(gigabytes * 1e9 / ROW_BYTES)
     print(f"MariaDB, {gigabytes:g} GB, {options.rate} transactions/s, {files:,} files, {options.minutes:g} minutes")
-    link = Link(["127.0.0.1", "127.0.0.2"])
-    source, standby = Node(1, HOST_DISK, 0), Node(2, HOST_DISK, 0)
+    Link([f"127.0.0.{number}" for number in (1, 2, 3)])
+    source, *others = [Node(number, HOST_DISK, 0) for number in (1, 2, 3)]
     home = f"{source.data}/homes/data/0"
     source.cli("init", "--cluster", "bench")
     script = f'until [ -e filled ]; do sleep 0.2; done; exec mariadbd {SERVER} --datadir="$PWD/db"'
-    component = {"component": "data", "command": ["sh", "-c", script], "stop": {"grace": "120s"}, "update": {"deadline": "1h"}}
+    component = {"component": "data", "command": ["sh", "-c", script], "stop": {"grace": "120s"}}
     source.cli("component", "apply", "-", "--yes", input=json.dumps(component))
     fill(home, rows, files)
-    with load(home, rows, options.rate) as durations:
-        time.sleep(FULL_SPEED_SECONDS)
-    unprotected = full_speed(home, rows)
-    report(f"unprotected: transactions take {describe(durations)}; {unprotected:.0f} per second at full speed")
+    for node in others:
+        token = json.loads(source.cli("token", "create", "-o", "json"))["token"]
+        node.cli("join", f"{source.host}:{LINK_PORT}", "--token-file", "-", input=token)
+    plain = full_speed(rows)
+    report(f"unprotected: {plain:.0f} transactions per second, load average {os.getloadavg()[0]:.1f}")
 
-    token = json.loads(source.cli("token", "create", "-o", "json"))["token"]
-    standby.cli("join", f"{source.host}:{LINK_PORT}", "--token-file", "-", input=token)
+    def instance() -> dict:
+        return json.loads(others[0].cli("component", "show", "data", "-o", "json"))["component"]["instances"][0]
+
+    def wait_until_in_sync() -> None:
+        until("the standby is in sync", lambda: time.sleep(2) or (instance()["standby"] or {}).get("in_sync"), 3600)
+        report("the standby is in sync")
+
+    def times_behind() -> int:
+        return sum(read(log).count("continues without its standby") for log in glob.glob("n?.log"))
+
+    def compare(when: str) -> None:
+        wait_until_in_sync()
+        before, speed = times_behind(), full_speed(rows)
+        verdict = "" if times_behind() == before else "; INVALID, because the standby fell behind"
+        report(f"{when}: {speed:.0f} transactions per second, {speed / plain:.2f} ×, load average {os.getloadavg()[0]:.1f}{verdict}")
+
     source.cli("component", "apply", "-", "--yes", "--detach", input=json.dumps(component | {"standby": "continuous"}))
-    until("MariaDB stops", lambda: not answers(), 3600)
+    until("MariaDB stops", lambda: not answers())
     stopped = time.monotonic()
-    until("MariaDB answers", answers, 3600)
-    assert os.path.exists(f"{source.data}/homes/.storage/data/image"), "the data is not on snapshot storage"
+    until("MariaDB answers", answers)
     report(f"adding the line: down for {time.monotonic() - stopped:.1f} s")
-
-    def lag() -> float:
-        return time.time() - json.loads(read(f"{standby.data}/homes/data/0.standby/whole") or '{"MomentMs": 0}')["MomentMs"] / 1000
-
-    def pauses() -> list[float]:
-        return [int(ms) / 1000 for ms in re.findall(r"were paused for (\d+) ms", read(f"{source.data}/guard/guard.log"))]
-
     with load(home, rows, options.rate) as durations:
-        until("the standby has caught up", lambda: lag() < 5, 3600)
+        wait_until_in_sync()
         durations.clear()
-        first, earlier_pauses, lags = take_sample(link), len(pauses()), []
-        while time.time() < first.time + 60 * options.minutes:
-            lags.append(lag())
-            time.sleep(0.05)
-        last = take_sample(link)
-    seconds, paused = last.time - first.time, pauses()[earlier_pauses:]
-    report(f"lag: {describe(lags)}")
-    report(f"pause: {describe(paused)}, {len(paused) / seconds:.2f} per second")
+        before, seconds = mirror_cpu_seconds(), 60 * options.minutes
+        time.sleep(seconds)
     report(f"transactions take {describe(durations)}; {len(durations) / seconds:.0f} per second")
-    report(f"both nodes: {100 * (last.cpu - first.cpu) / seconds:.0f} % of a core, {(last.sent - first.sent) / seconds / 1e6:.1f} MB/s sent")
-    protected = full_speed(home, rows)
-    report(f"{protected:.0f} transactions per second at full speed, {protected / unprotected:.2f} times the unprotected rate")
+    report(f"sender and receiver: {(mirror_cpu_seconds() - before) / seconds:.0%} of a core; the standby fell behind {times_behind()} times")
+    compare("mirrored")
 
-    source.cli("component", "apply", "-", "--yes", input=json.dumps(component | {"standby": "continuous", "command": ["sleep", "infinity"]}))
-    until("the standby has caught up", lambda: lag() < 5)
-    first, earlier_pauses = take_sample(link), len(pauses())
-    time.sleep(IDLE_SECONDS)
-    last = take_sample(link)
-    report(f"without writes: both nodes use {100 * (last.cpu - first.cpu) / IDLE_SECONDS:.1f} % of a core, {len(pauses()) - earlier_pauses} pauses")
+    wait_until_in_sync()
+    total = [*CLIENT, "-e", "select sum(n) from test.t where id <= 100000"]
+    committed, stopped = run(total), time.monotonic()
+    for folder in processes_with(source.data):
+        with contextlib.suppress(ProcessLookupError):
+            os.kill(int(os.path.basename(folder)), signal.SIGKILL)
+    until("MariaDB answers on the standby's node", answers, 600)
+    report(f"failover: down for {time.monotonic() - stopped:.1f} s")
+    assert run(total) == committed, "commits are lost"
+    until("the history is saved", lambda: glob.glob("n?/homes/data/.history/*/mirrored.mirror/base/index"), 3600)
+    report("the history from before the failover is saved")
+    compare("after the failover")
 
 
 main()

@@ -18,15 +18,14 @@ public sealed class ContinuousStandbyTests(ITestOutputHelper output) : StandbyDa
 
     private Node Any => Nodes.Running.First();
 
-    [LabFact("mkfs.btrfs")]
+    [LabFact]
     public async Task S8_the_line_is_added_survives_the_loss_of_a_machine_and_is_removed()
     {
         await Nodes.FormAsync(OnExt4(), OnExt4(), OnExt4());
         await ApplyCounterAsync("");
         await ApplyCounterAsync(Line);
         var pair = await PairAsync(Name);
-        await RequireNewerAsync(pair, Now);
-        Assert.True(File.Exists(ImageOn(pair.Home)) && File.Exists(ImageOn(pair.Standby)), "a node has no snapshot storage");
+        await WaitUntilInSyncAsync();
         Assert.Equal(2, (await File.ReadAllLinesAsync($"{HomeOn(pair.Home)}/starts")).Length);
         Assert.Equal(
             Enumerable.Range(1, Read().Count).Take(50).Select(number => (long)number),
@@ -34,49 +33,34 @@ public sealed class ContinuousStandbyTests(ITestOutputHelper output) : StandbyDa
         );
         Assert.Distinct(Read().Select(line => line.Number));
 
-        // The standby cannot receive this file, because the daemon is gone.
-        await RequireNewerAsync(pair, Now);
+        // The mirror needs no daemon.
+        await WaitUntilInSyncAsync();
         pair.Home.Kill();
-        await File.WriteAllTextAsync($"{HomeOn(pair.Home)}/upload", "only here");
+        await File.WriteAllTextAsync($"{HomeOn(pair.Home)}/upload", "sent");
         NodeProcesses.KillAll(pair.Home);
         var last = Read()[^1];
         await Until.Holds("the standby's node writes", () => Task.FromResult(Read()[^1].Node == pair.Standby.Name), Timeout);
         var first = Read().First(line => line.Node == pair.Standby.Name);
-        var lost = Read().Where(line => line.Node == pair.Home.Name && line.Number >= first.Number).ToList();
-        var lostMs = lost.Count == 0 ? 0 : last.AtMs - lost[0].AtMs;
-        Measured("lost writes", TimeSpan.FromMilliseconds(lostMs));
         Measured("outage", TimeSpan.FromMilliseconds(first.AtMs - last.AtMs));
-        Assert.InRange(lostMs, 0, 15_000);
         Assert.InRange(first.AtMs - last.AtMs, 0, 45_000);
+        Assert.Equal("sent", await File.ReadAllTextAsync($"{HomeOn(pair.Standby)}/upload"));
 
-        // A reboot has unmounted the storage.
-        Shell.Run(
-            pair.Home.Habitat.CommandPrefix[0],
-            [.. pair.Home.Habitat.CommandPrefix.Skip(1), "umount", Path.GetDirectoryName(HomeOn(pair.Home))!]
-        );
         await pair.Home.StartAsync();
-        await Until.Holds(
-            "the old data is retired",
-            () => Task.FromResult(Directory.GetDirectories($"{pair.Home.DataDir}/homes/{Name}", "0.moved-*").Length == 1),
-            Timeout
-        );
-        await RecoverUploadAsync(pair.Standby);
-
+        await WaitUntilInSyncAsync();
         await ApplyCounterAsync("");
-        var since = Read().Where(line => line.Node == pair.Standby.Name).Select(line => line.Number).ToList();
-        Assert.Distinct(since);
+        Assert.Distinct(Read().Select(line => line.Number));
 
         (await Any.Cli("component", "delete", Name, "--purge", "--yes")).Ok();
         await Until.Holds(
-            "the storage is removed",
-            () => Task.FromResult(Nodes.Nodes.All(node => !Directory.Exists(Path.GetDirectoryName(ImageOn(node))))),
+            "the data is removed",
+            () => Task.FromResult(Nodes.Nodes.All(node => !Directory.Exists(Path.GetDirectoryName(HomeOn(node))))),
             Timeout * 2
         );
     }
 
-    [LabFact("mkfs.btrfs", "restic")]
+    [LabFact("restic")]
     [Trait("Length", "Long")]
-    public async Task S8_an_idle_instance_is_not_paused_and_its_storage_grows_and_is_backed_up_and_cloned()
+    public async Task S8_an_idle_instance_is_not_paused_and_is_backed_up_cloned_and_moved()
     {
         await Nodes.FormAsync(OnExt4(), OnExt4(), OnExt4());
         var repository = Nodes[0].PathOf("repository");
@@ -103,34 +87,33 @@ public sealed class ContinuousStandbyTests(ITestOutputHelper output) : StandbyDa
         (await Any.Cli("component", "clone", Name, "copy", "--yes", "--timeout", "90s")).Ok();
         Assert.Contains(Nodes.Nodes, node => File.Exists($"{node.DataDir}/homes/copy/0/first"));
 
-        // The file is larger than the new storage.
-        var mebibytes = (new FileInfo(ImageOn(pair.Home)).Length >> 20) + 200;
+        const long mebibytes = 500;
         Shell.Run(Timeout * 2, "sh", "-c", $"tr '\\0' x </dev/zero | head -c {mebibytes}M >{home}/large");
         await RequireNewerAsync(pair, Now);
         (await Any.Cli("component", "move", $"{Name}/0", "--to", pair.Standby.Name, "--timeout", "120s")).Ok();
         Assert.Equal(mebibytes << 20, new FileInfo($"{HomeOn(pair.Standby)}/large").Length);
     }
 
-    [LabFact("mkfs.btrfs")]
+    [LabFact]
     [Trait("Length", "Long")]
-    public async Task S8_without_space_for_the_storage_the_standby_is_synced_on_the_plain_disk_and_an_alert_says_why()
+    public async Task S8_the_files_that_a_standby_with_an_interval_lacks_are_recovered_from_the_old_machine()
     {
-        await Nodes.FormAsync(OnExt4(megabytes: 1_000), OnExt4(megabytes: 1_000), OnExt4(megabytes: 1_000));
-        await ApplyCounterAsync(Line);
-        await RequireNewerAsync(await PairAsync(Name), Now + 1_000);
+        await Nodes.FormAsync(OnExt4(), OnExt4(), OnExt4());
+        await ApplyCounterAsync("standby: 2s\nhome: standby\nstandby_after: 5s");
+        var pair = await PairAsync(Name);
+        await RequireNewerAsync(pair, Now);
+        pair.Home.Kill();
+        await File.WriteAllTextAsync($"{HomeOn(pair.Home)}/upload", "only here");
+        NodeProcesses.KillAll(pair.Home);
+        await Until.Holds("the standby's node writes", () => Task.FromResult(Read()[^1].Node == pair.Standby.Name), Timeout);
 
+        await pair.Home.StartAsync();
         await Until.Holds(
-            "the alert is raised",
-            async () =>
-                (await Any.CliJson("alert", "list")).Out is var alerts
-                && alerts.Contains("snapshot_storage_failed", StringComparison.Ordinal)
-                && alerts.Contains("Free space there", StringComparison.Ordinal),
+            "the old data is retired",
+            () => Task.FromResult(Directory.GetDirectories($"{pair.Home.DataDir}/homes/{Name}", "0.moved-*").Length == 1),
             Timeout
         );
-        foreach (var alert in (await Any.StatusAsync()).Needs)
-        {
-            await AlertClusterTest.RequireAcceptedAsync(alert.Command, Any);
-        }
+        await RecoverUploadAsync(pair.Standby);
     }
 
     /// <summary>STORAGE_SEEDS sets the number of faults of each kind.</summary>
@@ -141,8 +124,6 @@ public sealed class ContinuousStandbyTests(ITestOutputHelper output) : StandbyDa
         var script = Path.Combine(Pryvd.Tests.House.Repository.Root, "tests/EndToEnd/Components/storage_faults.py");
         Output.WriteLine(Shell.Run(TimeSpan.FromMinutes(30), "/usr/bin/python3", script, PryvdProgram.Binary));
     }
-
-    private static string ImageOn(Node node) => $"{node.DataDir}/homes/.storage/{Name}/image";
 
     private static string HomeOn(Node node) => $"{node.DataDir}/homes/{Name}/0";
 
@@ -155,6 +136,16 @@ public sealed class ContinuousStandbyTests(ITestOutputHelper output) : StandbyDa
         var disk = Own(new PrivateDisk("ext4", megabytes));
         return new Habitat { Disk = disk.Shared, CommandPrefix = disk.Enter };
     }
+
+    private Task WaitUntilInSyncAsync() =>
+        Until.Holds(
+            "the standby is in sync",
+            async () =>
+                (await Any.CliJson("component", "show", Name)).Ok().Json.GetProperty("component").GetProperty("instances")[0].GetProperty("standby")
+                    is { ValueKind: JsonValueKind.Object } standby
+                && standby.GetProperty("in_sync").GetBoolean(),
+            Timeout
+        );
 
     private async Task RecoverUploadAsync(Node home)
     {

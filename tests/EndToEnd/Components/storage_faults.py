@@ -63,6 +63,14 @@ class Machine:
     def command(self, action: str, size: int = 0) -> list[str]:
         return [sys.argv[1], "storage-work", action, str(self.data), "notes", str(size)]
 
+    def create_image(self) -> None:
+        """Creates the storage as release 0.7 did."""
+        self.files.mkdir(parents=True)
+        run("fallocate", "-l", "1G", self.files / "image")
+        run("mkfs.btrfs", "--quiet", "--nodiscard", "--metadata", "single", self.files / "image")
+        run(*self.command("Mount"))
+        run("btrfs", "subvolume", "create", self.homes / "0")
+
     def check(self) -> None:
         """Checks the storage's file system without mounting it."""
         if (self.files / "image").exists():
@@ -74,6 +82,7 @@ def machine_with(mebibytes: int) -> Iterator[Machine]:
     with tempfile.TemporaryDirectory() as folder:
         machine = Machine(pathlib.Path(folder), mebibytes)
         try:
+            machine.create_image()
             yield machine
         finally:
             machine.switch_off()
@@ -96,9 +105,12 @@ def interrupt_conversion(seed: int) -> str:
             path = machine.homes / generator.choice(["0/a", "0/b", "0.moved-7/a"]) / str(number)
             path.parent.mkdir(parents=True, exist_ok=True)
             path.write_bytes(generator.randbytes(generator.choice([10, 100_000])))
-        run("sync", "-f", machine.data)
+        if seed % 3:
+            run(*machine.command("Copy"))
+        (machine.homes / "0/b").rename(machine.homes / "0/c")
+        run("sync", "-f", machine.homes, machine.data)
         before = content_of(machine.homes)
-        step = ["new/0", "previous/notes", "image"][seed % 3]
+        step = ["previous/notes/0", "previous/notes/0/c", "former-image"][seed % 3]
         process = subprocess.Popen(machine.command("Switch"), start_new_session=True, stderr=subprocess.DEVNULL)
         wait_until(f"{step} exists", lambda: (machine.files / step).exists() or process.poll() is not None)
         if has_power_cut := seed % 2 == 0:
@@ -108,10 +120,10 @@ def interrupt_conversion(seed: int) -> str:
             machine.switch_off()
             machine.boot()
             machine.check()
-        for action in ("Mount", "Switch"):
+        for action in ("Mount", "Switch", "Remove"):
             run(*machine.command(action))
             assert content_of(machine.homes) == before, f"the data differs after {action}"
-        run("btrfs", "subvolume", "show", machine.homes / "0")
+        assert not machine.files.exists() and not machine.homes.is_mount(), "the image is still there"
     return f"{'power cut' if has_power_cut else 'kill'} when {step} appeared"
 
 
@@ -119,8 +131,6 @@ def cut_power_during_growth(seed: int) -> str:
     """A writer flushes files and takes snapshots, as an instance and its syncs do, while the storage grows and shrinks."""
     generator, acknowledged, stop = random.Random(seed), {}, threading.Event()
     with machine_with(4000) as machine:
-        (machine.homes / "0").mkdir(parents=True)
-        run(*machine.command("Switch"))
         run("sync", "-f", machine.homes)
 
         def write() -> None:
@@ -168,8 +178,6 @@ def fill(path: pathlib.Path) -> None:
 
 def fill_the_disk() -> str:
     with machine_with(1500) as machine:
-        (machine.homes / "0").mkdir(parents=True)
-        run(*machine.command("Switch"))
         fill(machine.data / "ballast")
         assert subprocess.run(machine.command("Resize", 3000 * MEBIBYTE), capture_output=True, check=False).returncode == 1
         fill(machine.homes / "0/large")

@@ -222,7 +222,7 @@ internal static class MachineAlerts
             NodeWarningKind.SnapshotStorageFailed => new Notice(
                 AlertCode.SnapshotStorageFailed,
                 $"component/{warning.Subject}",
-                $"{warning.Subject} has no working snapshot storage on {node}{CauseOf(warning)}"
+                $"The snapshot storage of {warning.Subject} on {node} has a problem{CauseOf(warning)}"
             ),
             NodeWarningKind.MirrorFailed => new Notice(
                 AlertCode.MirrorFailed,

@@ -115,8 +115,8 @@ public sealed record SettingRule(string Key, long Default, long Minimum, long Ma
     /// </summary>
     public static readonly SettingRule StandbyHistoryHours = new("pryvd.standby.history_hours", 24, 0, 168) { Since = 5 };
 
-    /// <summary>With 1, continuous standbys mirror each write instead of syncing snapshots, from the instance's next start.</summary>
-    public static readonly SettingRule StandbyMirror = new("pryvd.standby.mirror", 0, 0, 1) { Since = 8 };
+    /// <summary>Flushes do not wait for a continuous standby that is further away. With 0, they never wait.</summary>
+    public static readonly SettingRule StandbyMaxRoundTrip = new("pryvd.standby.max_round_trip_ms", 10, 0, 500) { Since = 8 };
 
     /// <summary>How often each standby and its source are read and compared with their hashes. 0 means never.</summary>
     public static readonly SettingRule Scrub = new("pryvd.standby.scrub", WeekMs, 0, 3 * WeekMs) { Since = 6, IsTime = true };
@@ -169,7 +169,7 @@ public sealed record SettingRule(string Key, long Default, long Minimum, long Ma
         RestoreTest,
         AuditMaxAgeDays,
         AppendOnly,
-        StandbyMirror,
+        StandbyMaxRoundTrip,
     ];
 
     /// <summary>The cluster version that introduced this setting.</summary>

@@ -102,6 +102,8 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
             }
 
             using var network = new NodeNetwork(session, leader, NetworkTools, () => SelfNow().Bind, () => images.Engine);
+            var senders = new Mirroring.MirrorSenders(session, self.Paths, driver, leader);
+            var receiver = new Mirroring.MirrorReceiver(session, self.Paths, driver);
             var context = new AgentContext
             {
                 GetSelf = SelfNow,
@@ -122,9 +124,9 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
                 ReportReturnedProjects = projects => Returned = projects,
                 Hooks = new HookRunner(() => session.Store.Read().State, SelfNow, _secrets, driver),
                 Folders = new HomeFolders(self.Paths, session.ClusterId, host.Clock),
-                Storage = new Storage.StorageManager(session, self.Paths, driver),
-                Senders = new Mirroring.MirrorSenders(session, self.Paths, driver, leader),
-                Receiver = new Mirroring.MirrorReceiver(session, self.Paths, driver),
+                Storage = new Storage.StorageManager(session, self.Paths, driver, senders, receiver),
+                Senders = senders,
+                Receiver = receiver,
                 Leader = leader,
                 Secrets = _secrets,
                 Files = new RenderedFiles(self.Paths),

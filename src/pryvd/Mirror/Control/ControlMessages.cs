@@ -51,8 +51,11 @@ internal enum ReceiverAction
     /// <summary>Deletes the applied changes from the held tree's journal.</summary>
     Purge,
 
-    /// <summary>Closes the standby and applies its journal. Its history ends.</summary>
+    /// <summary>Closes the standby and applies its journal.</summary>
     Promote,
+
+    /// <summary>Thins or exports the history of a standby that has ended.</summary>
+    UseFormer,
     Exit,
 }
 

@@ -129,6 +129,12 @@ internal sealed unsafe class Descriptor(int number) : IDisposable
         return flock(number, exclusiveWithoutWaiting) == 0;
     }
 
+    public void WaitForLock()
+    {
+        const int exclusive = 2;
+        Check(flock(number, exclusive), "flock");
+    }
+
     public void SetOwner(uint user, uint group) => Check(fchownat(number, NoName, user, group, EmptyPath), "chown");
 
     public void SetPermissions(uint permissions) => Check(chmod(ProcPath, permissions), "chmod");

@@ -120,6 +120,10 @@ internal static unsafe class FolderCalls
         Check(linkat(CurrentFolder, file.ProcPath, folder.Number, Name(name), followProcPath), "link");
     }
 
+    /// <summary>Gives an entry the same name in another folder.</summary>
+    public static bool TryLink(this Descriptor folder, string name, Descriptor other) =>
+        linkat(folder.Number, Name(name), other.Number, Name(name), 0) == 0;
+
     public static void Rename(this Descriptor folder, string name, Descriptor newFolder, string newName, uint flags = 0) =>
         Check(renameat2(folder.Number, Name(name), newFolder.Number, Name(newName), flags), "rename");
 
@@ -146,21 +150,24 @@ internal static unsafe class FolderCalls
         folder.Remove(name, status.Type == FileType.Folder);
     }
 
-    public static List<string> Names(this Descriptor folder)
+    public static List<string> Names(this Descriptor folder) => folder.Entries().ConvertAll(entry => entry.Name);
+
+    public static List<(string Name, ulong Inode)> Entries(this Descriptor folder)
     {
         using var listing = folder.Reopen(Folder);
         Span<byte> buffer = stackalloc byte[16 << 10];
-        var names = new List<string>();
+        var found = new List<(string Name, ulong Inode)>();
         for (var entries = listing.ReadEntries(buffer); !entries.IsEmpty; entries = listing.ReadEntries(buffer))
         {
             while (!entries.IsEmpty)
             {
-                names.Add(Encoding.Latin1.GetString(FolderEntry.Take(ref entries).Name));
+                var entry = FolderEntry.Take(ref entries);
+                found.Add((Encoding.Latin1.GetString(entry.Name), entry.Inode));
             }
         }
 
-        names.RemoveAll(name => name is "." or "..");
-        return names;
+        found.RemoveAll(entry => entry.Name is "." or "..");
+        return found;
     }
 
     /// <summary>Reads the next entries for <see cref="FolderEntry.Take"/>. A deleted folder has none.</summary>

@@ -8,28 +8,14 @@ namespace Pryvd.Mirror.Receiver;
 /// Earlier states of the tree, on any file system. Each point is a folder with an <see cref="UndoRecord"/>. Its state is the
 /// tree with that record and all later ones applied.
 /// </summary>
-internal sealed class History : IDisposable
+internal sealed class History(Descriptor folder) : IDisposable
 {
+    public const string FolderName = "history";
+
     private const string TreeName = "tree";
     private const string DeletedName = "deleted";
 
-    private readonly Descriptor _folder;
-    private bool _isAbandoned;
-
-    public History(Descriptor folder, Descriptor tree)
-    {
-        _folder = folder;
-        folder.RemoveAll(DeletedName);
-
-        // Inodes mean nothing after the files were copied to another disk.
-        var status = tree.Stat();
-        var identity = $"{status.Inode} {status.Created.Seconds} {status.Created.Nanoseconds}";
-        if (CheckedFile.Read(folder, TreeName, (ref reader) => reader.ReadText()) != identity)
-        {
-            Clear();
-            CheckedFile.Write(folder, TreeName, new ByteWriter().WriteText(identity));
-        }
-    }
+    private readonly Descriptor _folder = folder;
 
     /// <summary>The ids of the points, oldest first.</summary>
     public List<long> Points =>
@@ -41,6 +27,26 @@ internal sealed class History : IDisposable
                 .Order(),
         ];
 
+    public static string IdentityOf(Descriptor file)
+    {
+        var status = file.Stat();
+        return $"{status.Inode} {status.Created.Seconds} {status.Created.Nanoseconds}";
+    }
+
+    /// <summary>Inodes mean nothing for another tree, or after the files were copied to another disk.</summary>
+    public bool BelongsTo(Descriptor tree) => CheckedFile.Read(_folder, TreeName, (ref reader) => reader.ReadText()) == IdentityOf(tree);
+
+    /// <summary>Deletes the points of any other tree.</summary>
+    public void AttachTo(Descriptor tree)
+    {
+        _folder.RemoveAll(DeletedName);
+        if (!BelongsTo(tree))
+        {
+            Clear();
+            CheckedFile.Write(_folder, TreeName, new ByteWriter().WriteText(IdentityOf(tree)));
+        }
+    }
+
     /// <summary>Makes the present state of the tree a point, which copies nothing.</summary>
     /// <returns>The point's id: the given time, unless an earlier point has a later one.</returns>
     public long Add(long timeMs)
@@ -50,7 +56,7 @@ internal sealed class History : IDisposable
         return id;
     }
 
-    public UndoRecord? OpenNewest() => !_isAbandoned && Points is [.., var newest] ? Open(newest) : null;
+    public UndoRecord? OpenNewest() => Points is [.., var newest] ? Open(newest) : null;
 
     public UndoRecord Open(long point) => new(_folder, NameOf(point));
 
@@ -58,14 +64,6 @@ internal sealed class History : IDisposable
     {
         using var folder = _folder.OpenFolder(NameOf(point));
         return folder.EnsureFolder(UndoRecord.TrashName);
-    }
-
-    /// <summary>Stops recording, and leaves the slow deletion of all points to a later start or to the daemon.</summary>
-    public void Abandon()
-    {
-        _folder.RemoveAll(TreeName);
-        _folder.Flush();
-        _isAbandoned = true;
     }
 
     public void MoveToTrash(Descriptor staging, List<string> names)

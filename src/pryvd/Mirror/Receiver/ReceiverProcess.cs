@@ -52,7 +52,7 @@ internal sealed class ReceiverProcess(IPEndPoint address, TcpListener listener)
         }
     }
 
-    private bool IsNeeded()
+    private void CloseDeleted()
     {
         foreach (var slot in _slots.Values)
         {
@@ -65,7 +65,11 @@ internal sealed class ReceiverProcess(IPEndPoint address, TcpListener listener)
                 MirrorLog.Write($"A standby could not be checked: {failure.Message}");
             }
         }
+    }
 
+    private bool IsNeeded()
+    {
+        CloseDeleted();
         return Standbys.Any()
             || Volatile.Read(ref _daemons) > 0
             || Environment.TickCount64 - Volatile.Read(ref _usedAtMs) < IdleTimeoutMs;
@@ -162,6 +166,9 @@ internal sealed class ReceiverProcess(IPEndPoint address, TcpListener listener)
                 return slot.Open(request) with { Listen = $"{address}", Port = ((IPEndPoint)listener.LocalEndpoint).Port };
             case ReceiverAction.Promote:
                 return slot.Close(promotes: true);
+            case ReceiverAction.UseFormer:
+                CloseDeleted();
+                return slot.UseFormer(request);
             case ReceiverAction.Hold when held is null:
                 var standby = slot.OpenExisting();
                 var status = standby.Hold();

@@ -89,6 +89,13 @@ internal sealed class Standby
         }
     }
 
+    public static bool IsShortOfSpace(Files.Descriptor folder, int reserves, long backlogBytes = 0)
+    {
+        var disk = folder.StatDisk();
+        var reserve = Math.Min(MaxReserveBytes, disk.Blocks * disk.FragmentSize / 20);
+        return disk.AvailableBlocks * disk.FragmentSize < (reserves * reserve) + Math.Min(backlogBytes, MaxReserveBytes);
+    }
+
     /// <summary>Serves a sender until its connection ends. A new connection replaces the previous one.</summary>
     public void Serve(Link link)
     {
@@ -167,7 +174,7 @@ internal sealed class Standby
     public void Export(long point, string path)
     {
         using var target = Files.Descriptor.OpenPath(path, Files.Posix.Folder);
-        using var export = new HistoryExport(Store.Tree, target, _closed.Token);
+        using var export = new HistoryExport(Store.Tree, saved: null, target, _closed.Token);
         export.Run(Store.History, point);
     }
 
@@ -195,8 +202,12 @@ internal sealed class Standby
             return Status;
         }
 
-        // The history ends with the promotion, so the last batch saves nothing for it.
-        Store.History.Abandon();
+        // The last batch must not fail for lack of space.
+        if (IsShortOfSpace(reserves: 2))
+        {
+            Store.History.Clear();
+        }
+
         Recover();
         Store.DiscardCatchUp();
         try
@@ -236,12 +247,7 @@ internal sealed class Standby
         return applied;
     }
 
-    private bool IsShortOfSpace(int reserves)
-    {
-        var disk = Store.Tree.StatDisk();
-        var reserve = Math.Min(MaxReserveBytes, disk.Blocks * disk.FragmentSize / 20);
-        return disk.AvailableBlocks * disk.FragmentSize < (reserves * reserve) + Math.Min(Store.BacklogBytes, MaxReserveBytes);
-    }
+    private bool IsShortOfSpace(int reserves) => IsShortOfSpace(Store.Tree, reserves, Store.BacklogBytes);
 
     private void Maintain()
     {

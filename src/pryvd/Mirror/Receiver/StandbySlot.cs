@@ -10,6 +10,7 @@ internal sealed class StandbySlot(string tree)
     private readonly ReaderWriterLockSlim _inUse = new();
 
     private readonly Lock _replacing = new();
+    private readonly Lock _former = new();
 
     public Standby? Standby { get; private set; }
 
@@ -50,6 +51,15 @@ internal sealed class StandbySlot(string tree)
             return Standby ??= Directory.Exists(tree)
                 ? new Standby(tree, "", LinkKey.Generate())
                 : throw new IOException("the standby no longer exists");
+        }
+    }
+
+    public ReceiverReply UseFormer(ReceiverRequest request)
+    {
+        lock (_former)
+        {
+            FormerStandby.Handle(request);
+            return new ReceiverReply();
         }
     }
 

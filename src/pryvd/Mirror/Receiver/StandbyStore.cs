@@ -35,7 +35,8 @@ internal sealed class StandbyStore : IDisposable
             throw new IOException("another process has opened the standby");
         }
 
-        History = new History(work.EnsureFolder("history"), tree);
+        History = new History(work.EnsureFolder(History.FolderName));
+        History.AttachTo(tree);
         Journal = new Journal(work.EnsureFolder("journal"));
         (Tree, _work) = (tree.Share(), work.Share());
         _applier = new BatchApplier(_work, Tree, Journal, History, applied => Store(State with { Applied = applied }));
@@ -164,6 +165,7 @@ internal sealed class StandbyStore : IDisposable
     {
         RequireComparison();
         var metadata = Metadata.From(Tree);
+        History.MoveToTrash(Tree, Tree.Names().FindAll(TreePath.IsUnnamed));
         Tree.Names().FindAll(TreePath.IsUnnamed).ForEach(name => Tree.Remove(name));
         metadata.ApplyTo(Tree);
         Journal.DeleteSpares();

@@ -14,7 +14,7 @@ internal sealed class ContentOperations(NodeTable nodes, NameOperations names, O
 
     public int Read(Node node, Span<byte> buffer, long offset, bool isDirect)
     {
-        using var file = Open(node, isDirect, offset, buffer.Length);
+        using var file = IsDirect(isDirect, offset, buffer.Length) ? nodes.OpenDirect(node) : nodes.Open(node);
         var count = file.Read(buffer, offset);
         if (!isDirect && count >= MinUncachedBytes)
         {
@@ -26,7 +26,8 @@ internal sealed class ContentOperations(NodeTable nodes, NameOperations names, O
 
     public int Write(Node node, ReadOnlySpan<byte> data, long offset, bool isDirect)
     {
-        using var file = Open(node, isDirect, offset, data.Length);
+        using var buffered = nodes.OpenForChange(node, offset, offset + data.Length);
+        using var file = IsDirect(isDirect, offset, data.Length) ? nodes.OpenDirect(node) : buffered.Share();
         lock (node.Content)
         {
             // A write removes the file's capabilities. Before a direct write, the kernel sends no request for that.
@@ -52,7 +53,7 @@ internal sealed class ContentOperations(NodeTable nodes, NameOperations names, O
 
     public void Resize(Node node, long size)
     {
-        using var file = nodes.Open(node);
+        using var file = nodes.OpenForChange(node, size, long.MaxValue);
         lock (node.Content)
         {
             file.Resize(size);
@@ -69,7 +70,7 @@ internal sealed class ContentOperations(NodeTable nodes, NameOperations names, O
             throw new PosixException(Errno.NotSupported, "fallocate");
         }
 
-        using var file = nodes.Open(node);
+        using var file = nodes.OpenForChange(node, offset, offset + length);
         lock (node.Content)
         {
             try
@@ -100,7 +101,7 @@ internal sealed class ContentOperations(NodeTable nodes, NameOperations names, O
     /// <summary>Queues the resulting metadata as a whole, which covers side effects and calls that fail halfway.</summary>
     public FileStatus ChangeMetadata(Node node, Action<Descriptor> change)
     {
-        using var file = nodes.Open(node);
+        using var file = nodes.OpenForChange(node);
         lock (node.Content)
         {
             try
@@ -134,6 +135,6 @@ internal sealed class ContentOperations(NodeTable nodes, NameOperations names, O
         Record(node, file, new Change(ChangeKind.Resize) { Offset = status.Size, Modified = status.Modified });
     }
 
-    private Descriptor Open(Node node, bool isDirect, long offset, int length) =>
-        isDirect && offset % Alignment == 0 && length % Alignment == 0 ? nodes.OpenDirect(node) : nodes.Open(node);
+    private static bool IsDirect(bool isWanted, long offset, int length) =>
+        isWanted && offset % Alignment == 0 && length % Alignment == 0;
 }

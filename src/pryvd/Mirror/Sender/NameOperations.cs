@@ -9,7 +9,7 @@ internal readonly record struct Creator(uint User, uint Group, uint Mode, uint U
 /// <summary>Creates, renames and removes files. The disk, the table and the stream change together, under the table's lock.</summary>
 internal sealed class NameOperations(NodeTable nodes, Outbox outbox)
 {
-    private const uint NoReplace = 1;
+    public const uint NoReplace = 1;
     private const uint Exchange = 2;
 
     /// <param name="name">Null for O_TMPFILE.</param>
@@ -18,7 +18,7 @@ internal sealed class NameOperations(NodeTable nodes, Outbox outbox)
         lock (nodes.Gate)
         {
             RequireUnreserved(parent, name ?? "");
-            using var folder = nodes.Open(parent);
+            using var folder = nodes.OpenForChange(parent);
             var inheritsAcl = parent.HasDefaultAcl ??= folder.GetAttribute(ExtendedAttributes.DefaultAcl) is not null;
             using var file = CreateAs(inheritsAcl ? creator with { Umask = 0 } : creator, folder, name, kind);
             status = file.Stat();
@@ -39,7 +39,7 @@ internal sealed class NameOperations(NodeTable nodes, Outbox outbox)
         {
             RequireUnreserved(parent, name);
             var path = nodes.PathOf(node) ?? throw new PosixException(Errno.NoEntry, "link");
-            using var folder = nodes.Open(parent);
+            using var folder = nodes.OpenForChange(parent);
             folder.Link(name, file);
             outbox.Append(new Change(ChangeKind.Link, path) { NewPath = PathOf(parent, name) }, node);
             nodes.Attach(parent, name, node);
@@ -55,8 +55,8 @@ internal sealed class NameOperations(NodeTable nodes, Outbox outbox)
         lock (nodes.Gate)
         {
             var node = Find(parent, name) ?? throw new PosixException(Errno.NoEntry, "unlink");
-            using var folder = nodes.Open(parent);
-            using var staysOpen = nodes.Open(node);
+            using var folder = nodes.OpenForChange(parent);
+            using var staysOpen = nodes.OpenForRemoval(node);
             folder.Remove(name, isFolder);
             outbox.Append(new Change(ChangeKind.Remove, PathOf(parent, name)), changed: null);
             nodes.Detach(parent, name);
@@ -77,9 +77,9 @@ internal sealed class NameOperations(NodeTable nodes, Outbox outbox)
             RequireUnreserved(newParent, newName);
             var node = Find(parent, name) ?? throw new PosixException(Errno.NoEntry, "rename");
             var other = Find(newParent, newName);
-            using var folder = nodes.Open(parent);
-            using var newFolder = nodes.Open(newParent);
-            using var staysOpen = other is null ? null : nodes.Open(other);
+            using var folder = nodes.OpenForChange(parent);
+            using var newFolder = nodes.OpenForChange(newParent);
+            using var staysOpen = other is null ? null : nodes.OpenForRemoval(other);
             folder.Rename(name, newFolder, newName, flags);
             if (other == node)
             {

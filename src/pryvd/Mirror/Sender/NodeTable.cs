@@ -33,6 +33,9 @@ internal sealed class NodeTable
 
     public Node Root { get; }
 
+    /// <summary>Set after a promotion, for as long as files must be saved before they change.</summary>
+    public BaseWriter? Base { get; set; }
+
     public Node this[ulong number] =>
         _byNumber.TryGetValue(number, out var node) ? node : throw new PosixException(Errno.Stale, "lookup");
 
@@ -60,6 +63,24 @@ internal sealed class NodeTable
                 end -= name.Length + 1;
             }
         });
+    }
+
+    public List<Node> All() => [.. _byNumber.Values];
+
+    /// <summary>Opens a file whose metadata, entries or content in the given range are about to change.</summary>
+    public Descriptor OpenForChange(Node node, long start = 0, long end = 0)
+    {
+        var file = Open(node);
+        Base?.BeforeChange(node, file, start, end);
+        return file;
+    }
+
+    /// <summary>Opens a file that is about to lose a name.</summary>
+    public Descriptor OpenForRemoval(Node node)
+    {
+        var file = Open(node);
+        Base?.BeforeRemove(node, file);
+        return file;
     }
 
     public Descriptor Open(Node node) => TryOpen(node) ?? throw new PosixException(Errno.Stale, "open");
@@ -139,6 +160,7 @@ internal sealed class NodeTable
         var node = Add(id, kind);
         (node.Lookups, node.HasAllNames, node.HasAllEntries) = (1, true, _pins > 0);
         node.HasCapabilities = false;
+        Base?.OnCreated(node);
         Cache(node, file.Share());
         return node;
     }

@@ -16,6 +16,9 @@ internal sealed class Outbox(long stream)
 
     private const long SendAtBytes = 128 << 10;
 
+    /// <summary>So much fits into the buffers of any socket, so sending it does not block.</summary>
+    private const long MaxInlineBytes = 32 << 10;
+
     private readonly Lock _gate = new();
     private readonly ChangeQueue _queue = new();
     private readonly ChangedFiles _changed = new();
@@ -30,12 +33,17 @@ internal sealed class Outbox(long stream)
     private long? _sent;
 
     private long _flushSent;
-    private long _urgentUpTo;
 
     public long Stream => stream;
 
     /// <summary>Set when the link may have something to send.</summary>
     public AutoResetEvent HasWork { get; } = new(false);
+
+    /// <summary>Sends the next message on the calling thread, unless another thread is sending.</summary>
+    public Func<bool>? TrySendInline { get; set; }
+
+    /// <summary>Set while the link's thread looks for changes by itself, and need not be woken for each.</summary>
+    public bool IsPolled { get; set; }
 
     /// <summary>Set when the cluster's record needs a change.</summary>
     public AutoResetEvent HasRequest { get; } = new(false);
@@ -46,6 +54,9 @@ internal sealed class Outbox(long stream)
     public long Received => Locked(() => _flow.Standby?.Received ?? 0);
 
     public ReceiverPhase? Phase => Locked(() => _flow.Standby?.Phase);
+
+    /// <summary>Only one flush is under way at a time, so that the next one covers all calls that have arrived meanwhile.</summary>
+    private bool NeedsFlush => _flow.FlushPosition > _flushSent && _flow.Standby?.Durable >= _flushSent;
 
     private static long NowMs => Environment.TickCount64;
 
@@ -73,7 +84,7 @@ internal sealed class Outbox(long stream)
                 MarkChanged(changed);
             }
 
-            wakes = unsent == 0 || (unsent < SendAtBytes && _queue.End - _sent >= SendAtBytes);
+            wakes = (unsent == 0 && !IsPolled) || (unsent < SendAtBytes && _queue.End - _sent >= SendAtBytes);
         }
 
         if (wakes)
@@ -95,13 +106,19 @@ internal sealed class Outbox(long stream)
     public long RequestFlush()
     {
         long position;
+        bool needsFlush;
         lock (_gate)
         {
             position = _queue.End;
             _flow.RequestFlush(position, NowMs);
+            needsFlush = NeedsFlush;
         }
 
-        HasWork.Set();
+        if (needsFlush)
+        {
+            SendNow();
+        }
+
         return position;
     }
 
@@ -120,12 +137,11 @@ internal sealed class Outbox(long stream)
         Update(() =>
         {
             _waiting.Add(call);
-            _urgentUpTo = Math.Max(_urgentUpTo, call.Position);
-            isUnsent = _sent < call.Position;
+            isUnsent = _sent < call.Position && call.Condition != WaitFor.Flush;
         });
         if (isUnsent)
         {
-            HasWork.Set();
+            SendNow();
         }
     }
 
@@ -187,8 +203,8 @@ internal sealed class Outbox(long stream)
         });
 
     /// <summary>Builds the next message with changes.</summary>
-    /// <param name="mayDefer">Whether a few changes for which nothing waits are left for a later call.</param>
-    public Outgoing TakeChanges(ByteWriter message, bool mayDefer)
+    /// <param name="isInline">Whether the calling thread must not block.</param>
+    public Outgoing TakeChanges(ByteWriter message, bool isInline)
     {
         lock (_gate)
         {
@@ -202,24 +218,23 @@ internal sealed class Outbox(long stream)
                 throw new IOException($"the standby has fallen more than {MaxQueuedBytes >> 20} MiB behind");
             }
 
-            // Only one flush is under way at a time, so that the next one covers all calls that have arrived meanwhile.
-            var needsFlush = _flow.FlushPosition > _flushSent && _flow.Standby?.Durable >= _flushSent;
+            var needsFlush = NeedsFlush;
             var changes = _queue.ReadFrom(sent);
             if (changes.IsEmpty && !needsFlush)
             {
                 return Outgoing.Nothing;
             }
 
-            if (mayDefer && !needsFlush && _urgentUpTo <= sent && _queue.End - sent < SendAtBytes)
+            if (isInline && (sent + changes.Length < _queue.End || !(_queue.End - _flow.Standby?.Received <= MaxInlineBytes)))
             {
-                return Outgoing.Deferred;
+                return Outgoing.TooLarge;
             }
 
             var end = sent + changes.Length;
             var flushes = needsFlush && end >= _flow.FlushPosition;
             Link.Begin(MessageKind.Changes, message).Write(sent).Write(flushes).WriteBytes(changes);
             (_sent, _flushSent) = (end, flushes ? end : _flushSent);
-            return Outgoing.Message;
+            return end < _queue.End ? Outgoing.Part : Outgoing.Message;
         }
     }
 
@@ -259,18 +274,27 @@ internal sealed class Outbox(long stream)
             }
 
             hasRequest = _flow.NextRequest(nowMs) is not null;
-            needsFlush = _flow.FlushPosition > _flushSent && _flow.Standby?.Durable >= _flushSent;
+            needsFlush = NeedsFlush;
         }
 
         if (needsFlush)
         {
-            HasWork.Set();
+            SendNow();
         }
 
         confirmed?.ForEach(call => call.Reply(Errno.None));
         if (hasRequest)
         {
             HasRequest.Set();
+        }
+    }
+
+    /// <summary>Waking the link's thread would take longer than sending a commit.</summary>
+    private void SendNow()
+    {
+        if (TrySendInline?.Invoke() != true)
+        {
+            HasWork.Set();
         }
     }
 
@@ -286,6 +310,9 @@ internal sealed class Outbox(long stream)
 internal enum Outgoing
 {
     Nothing,
-    Deferred,
+    TooLarge,
+
+    /// <summary>A message after which changes remain.</summary>
+    Part,
     Message,
 }

@@ -18,26 +18,33 @@ internal sealed class SenderProcess
     );
     private readonly StandbyConnector _connector;
     private readonly FuseServer _server;
+    private readonly NodeTable _nodes;
 
-    private SenderProcess(string folder)
+    private SenderProcess(string folder, string[] histories)
     {
         FuseMount.RemoveDead(folder);
         var root = Descriptor.OpenPath(folder, Posix.Folder);
-        var nodes = new NodeTable(root);
+        var nodes = _nodes = new NodeTable(root) { Base = histories is [] ? null : BaseWriter.TryCreate(root, histories) };
         _mount = new FuseMount(folder, root.StatDisk());
         _server = new FuseServer(_mount, nodes, _outbox);
         _connector = new StandbyConnector(nodes, _outbox);
     }
 
-    public static void Run(string folder, string socketPath)
+    /// <param name="histories">After a promotion, the folders for <see cref="BaseWriter.TryCreate"/>.</param>
+    public static void Run(string folder, string socketPath, string[] histories)
     {
         var control = new ControlServer(socketPath);
         PrepareThreads();
-        var sender = new SenderProcess(folder);
+        var sender = new SenderProcess(folder, histories);
         sender._server.Start();
         sender._mount.StartWriteback();
         Threads.Start("connect", sender._connector.Run);
         control.Start(sender.Serve);
+        if (sender._nodes.Base is not null)
+        {
+            Threads.Start("base", () => sender._nodes.Base.Run(sender._nodes));
+        }
+
         while (!sender._server.Unmounted.Wait(sender._outbox.Tick(CallerState.IsKilled) ? BusyIntervalMs : IdleIntervalMs)) { }
     }
 

@@ -7,22 +7,31 @@ namespace Pryvd.Mirror.Sender;
 internal sealed class SenderSession(NodeTable nodes, Outbox outbox, Link link, TimeSpan maxRoundTrip) : IDisposable
 {
     /// <summary>How long changes for which nothing waits are collected before they are sent.</summary>
-    private const int SendDelayMs = 2;
+    private const int SendDelayMs = 10;
 
     private readonly CancellationTokenSource _ended = new();
     private readonly BlockingCollection<byte[]> _replies = [];
     private readonly List<Thread> _threads = [];
     private readonly Lock _acknowledging = new();
+
+    /// <summary>Held from taking a message until it is sent, which keeps the changes in order.</summary>
+    private readonly Lock _sending = new();
+    private readonly ByteWriter _message = new();
     private long _pingTime;
     private string? _failure;
 
     /// <returns>The reason why the connection ended.</returns>
     public string Run()
     {
+        outbox.TrySendInline = TrySendInline;
         Guard(Receive);
         _threads.ForEach(thread => thread.Join());
         outbox.Disconnect();
-        return _failure!;
+        lock (_sending)
+        {
+            outbox.TrySendInline = null;
+            return _failure!;
+        }
     }
 
     /// <summary>After this call, no acknowledgement of this connection has an effect.</summary>
@@ -110,23 +119,56 @@ internal sealed class SenderSession(NodeTable nodes, Outbox outbox, Link link, T
 
     private void Send()
     {
-        var message = new ByteWriter();
-        for (var last = Outgoing.Nothing; !_ended.IsCancellationRequested; )
+        for (long seen = -1; !_ended.IsCancellationRequested; )
         {
             if (Interlocked.Exchange(ref _pingTime, 0) is not 0 and var time)
             {
-                link.Send(Link.Begin(MessageKind.Pong, message).Write(time).Write(outbox.End));
+                link.Send(Link.Begin(MessageKind.Pong).Write(time).Write(outbox.End));
             }
 
-            last = outbox.TakeChanges(message, mayDefer: last != Outgoing.Deferred);
-            if (last == Outgoing.Message)
+            var end = outbox.End;
+            (outbox.IsPolled, seen) = (end != seen, end);
+            if (SendChanges(isInline: false) != Outgoing.Part)
             {
-                link.Send(message);
+                outbox.HasWork.WaitOne(outbox.IsPolled ? SendDelayMs : Timeout.Infinite);
             }
-            else
+        }
+    }
+
+    private bool TrySendInline()
+    {
+        if (!_sending.TryEnter())
+        {
+            return false;
+        }
+
+        try
+        {
+            return !_ended.IsCancellationRequested && SendChanges(isInline: true) != Outgoing.TooLarge;
+        }
+        catch (Exception failure) when (Link.IsFailure(failure))
+        {
+            // The session's own threads then fail, and end it.
+            link.Abort();
+            return false;
+        }
+        finally
+        {
+            _sending.Exit();
+        }
+    }
+
+    private Outgoing SendChanges(bool isInline)
+    {
+        lock (_sending)
+        {
+            var taken = outbox.TakeChanges(_message, isInline);
+            if (taken is Outgoing.Message or Outgoing.Part)
             {
-                outbox.HasWork.WaitOne(last == Outgoing.Deferred ? SendDelayMs : Timeout.Infinite);
+                link.Send(_message);
             }
+
+            return taken;
         }
     }
 

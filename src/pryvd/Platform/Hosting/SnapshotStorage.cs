@@ -4,8 +4,8 @@ using Pryvd.Model.Copies;
 namespace Pryvd.Hosting;
 
 /// <summary>
-/// A Btrfs file system in an image file, mounted on the folder that holds all data of one component on this node. Once
-/// <see cref="Image"/> exists, it is the only valid content of that folder.
+/// A Btrfs image that release 0.7 has created, mounted on the folder that holds all data of one component on this node. For as
+/// long as <see cref="Image"/> exists, it is the only valid content of that folder.
 /// </summary>
 /// <param name="Folder">The mount point, such as <c>homes/shop</c>.</param>
 [SupportedOSPlatform("linux")]
@@ -13,6 +13,9 @@ internal sealed record SnapshotStorage(string Folder)
 {
     /// <summary>The subfolder of <c>homes</c> that has the files of all snapshot storage.</summary>
     public const string FilesName = ".storage";
+
+    /// <summary>Marks a history folder whose files are in the <see cref="FormerImage"/>.</summary>
+    public const string PlaceholderName = ".pryvd-in-image";
 
     public string Component => Path.GetFileName(Folder);
 
@@ -23,17 +26,23 @@ internal sealed record SnapshotStorage(string Folder)
 
     public string Image => $"{Files}/image";
 
-    /// <summary>The former content of <see cref="Folder"/>, while it is being replaced.</summary>
-    public string Previous => $"{Files}/previous/{Component}";
+    /// <summary>The copy on the plain disk, which takes the place of <see cref="Folder"/> once there is no <see cref="Image"/>.</summary>
+    public string Plain => $"{Files}/previous/{Component}";
+
+    /// <summary>The image after its data has moved out. It stays until its history has expired.</summary>
+    public string FormerImage => $"{Files}/former-image";
+
+    /// <summary>A second mount of the image, which no service uses.</summary>
+    public string Source => $"{Files}/source";
 
     public bool Exists => File.Exists(Image);
 
     public bool IsMounted => Subvolumes.IsSubvolume(Folder);
 
     /// <summary>Whether <see cref="Folder"/> does not show the data, as after a reboot or an interrupted conversion.</summary>
-    public bool NeedsMount => Exists ? !IsMounted : Directory.Exists(Previous);
+    public bool NeedsMount => Exists ? !IsMounted : Directory.Exists(Plain);
 
-    /// <summary>Lists the storage of all components, including storage that is still being filled.</summary>
+    /// <summary>Lists the storage of all components.</summary>
     public static IReadOnlyList<SnapshotStorage> All(string homes) =>
         Directory.Exists($"{homes}/{FilesName}")
             ?
@@ -43,6 +52,12 @@ internal sealed record SnapshotStorage(string Folder)
                     .Select(files => new SnapshotStorage($"{homes}/{Path.GetFileName(files)}")),
             ]
             : [];
+
+    /// <summary>Returns the snapshot that a history folder stands for, or null if the folder has its own files.</summary>
+    public static string? FindSnapshot(string folder) =>
+        File.Exists($"{folder}/{PlaceholderName}")
+            ? $"{new SnapshotStorage(Path.GetDirectoryName(folder)!).Source}/{Path.GetFileName(folder)}"
+            : null;
 
     /// <summary>Returns the storage that contains the path, or null.</summary>
     public static SnapshotStorage? Containing(string path)

@@ -81,7 +81,7 @@ internal sealed partial class CopyCatalog(AgentPaths paths, string clusterId, No
     {
         var folders = ComponentFolders(paths)
             .SelectMany(Subfolders)
-            .Where(folder => Path.GetFileName(folder) != AgentPaths.SnapshotReferencesName)
+            .Where(folder => Path.GetFileName(folder) is not (AgentPaths.SnapshotReferencesName or FormerMirror.ParentName))
             .Select(folder => Path.GetRelativePath(paths.Homes, folder))
             .Order(StringComparer.Ordinal)
             .ToList();

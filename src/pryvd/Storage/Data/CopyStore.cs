@@ -194,6 +194,9 @@ internal static class CopyStore
 
                 standby.ReleasePreUpdateCopy();
                 return trash;
+            case CopyRole.Standby:
+                FormerMirror.Create(new StandbyFolder(folder), isPromoted: false);
+                break;
             case CopyRole.Staging:
                 File.Delete(paths.CopyLink(copy.Instance!.Value, copy.Job));
                 break;

@@ -424,6 +424,11 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
             Directory.Delete(folder);
         }
 
+        if (new StandbyFolder(paths.Standby(assignment.Instance)) is var standby && copied == standby.Mirrored)
+        {
+            FormerMirror.Create(standby, isPromoted: true);
+        }
+
         CopyStore.Rename(copied, folder);
         new OriginalOwners(folder).Discard();
         CopiedHome.Delete(paths, assignment.Instance, assignment.HomeJob);

@@ -140,9 +140,10 @@ internal sealed partial record StandbyFolder(string Path)
         }
     }
 
-    /// <summary>Deletes the mirrored tree with its journal and history. The receiver then closes it.</summary>
+    /// <summary>Deletes the mirrored tree, or moves it out if its history needs it. The receiver then closes it.</summary>
     public void DeleteMirrored()
     {
+        FormerMirror.Create(this, isPromoted: false);
         foreach (var folder in new[] { Mirrored, Mirrored + Mirror.Receiver.StandbyStore.WorkSuffix }.Where(Directory.Exists))
         {
             CopyStore.RenameToFree(folder, Path + CopyStore.TrashSuffix);

@@ -518,8 +518,8 @@ public sealed record AlertCode(
         "snapshot_storage_failed",
         NoticeKind.Standby,
         AlertSeverity.Warning,
-        "A node cannot create, mount or grow the snapshot storage that a continuous standby needs.",
-        "Syncs of {name} are less frequent and pause it for longer, or its data has no room to grow.",
+        "A node cannot mount, grow or empty an image in which release 0.7 stored data.",
+        "The data of {name} is unavailable, has no room to grow, or stays in the slower image.",
         "pryvd component show {name}"
     );
 

@@ -24,7 +24,7 @@ public static class RuntimeSpec
                 // Treat 'home: move' like 'home: wait'. Both leave the data folder where it is, so switching between them needs
                 // no restart.
                 Home = spec.Home == HomePolicy.Move ? HomePolicy.Wait : spec.Home,
-                // The data folder moves to snapshot storage while the instance is stopped.
+                // The mirror is mounted while the instance is stopped.
                 StandbyMs = Standbys.IsContinuous(spec) ? Standbys.Continuous : null,
             }
         );

@@ -19,6 +19,8 @@ public static class Standbys
     /// <summary>The TCP port on which a node receives mirrored writes, unless it is in use.</summary>
     public const int MirrorPort = 7414;
 
+    private const uint MirrorVersion = 8;
+
     /// <summary>A mirror protects nothing while its standby is dead, so it soon gets another one.</summary>
     private static readonly TimeSpan MirrorReplacementDelay = TimeSpan.FromSeconds(15);
 
@@ -38,7 +40,9 @@ public static class Standbys
 
     public static bool IsContinuous(ComponentSpec spec) => spec.StandbyMs == Continuous;
 
-    public static bool AreMirrored(ClusterState state) => SettingRule.StandbyMirror.Read(state.Vars) == 1;
+    /// <summary>Continuous standbys sync snapshots for as long as a node runs release 0.7.</summary>
+    public static bool AreMirrored(ClusterState state) =>
+        state.Cluster?.ClusterVersion >= MirrorVersion || state.Nodes.Active.All(node => node.CommandVersion >= MirrorVersion);
 
     public static bool WantsMirror(ClusterState state, ComponentSpec spec) =>
         IsContinuous(spec) && AreSupported(spec) && AreMirrored(state);

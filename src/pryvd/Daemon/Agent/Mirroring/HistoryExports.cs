@@ -14,7 +14,7 @@ internal sealed class HistoryExports
 
     private readonly Dictionary<string, Export> _exports = new(StringComparer.Ordinal);
 
-    public static string FolderOf(StandbyFolder standby, long point) => $"{standby.Work}/{Prefix}{point}";
+    public static string FolderIn(string parent, long point) => $"{parent}/{Prefix}{point}";
 
     /// <summary>Writes the folder unless it exists, and keeps it until the result is disposed.</summary>
     public async Task<IDisposable> UseAsync(string folder, Func<Task> write, CancellationToken cancel)
@@ -46,15 +46,15 @@ internal sealed class HistoryExports
     }
 
     /// <summary>This includes the folders that an earlier daemon has left.</summary>
-    public void DeleteUnused(StandbyFolder standby)
+    public void DeleteUnused(string parent, string trashPrefix)
     {
         lock (_exports)
         {
             _exports.Where(item => item.Value.IsUnused).ToList().ForEach(item => _exports.Remove(item.Key));
-            var folders = Directory.Exists(standby.Work) ? Directory.GetDirectories(standby.Work, $"{Prefix}*") : [];
+            var folders = Directory.Exists(parent) ? Directory.GetDirectories(parent, $"{Prefix}*") : [];
             foreach (var folder in folders.Where(folder => !_exports.ContainsKey(folder)))
             {
-                CopyStore.RenameToFree(folder, standby.Path + CopyStore.TrashSuffix);
+                CopyStore.RenameToFree(folder, trashPrefix);
             }
         }
     }

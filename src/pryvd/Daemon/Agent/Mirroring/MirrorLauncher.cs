@@ -37,10 +37,10 @@ internal sealed class MirrorLauncher(AgentPaths paths, IDriver driver)
 
     /// <summary>Starts a process with its socket and its log in the given folder, and connects to it.</summary>
     /// <exception cref="IOException">The process did not start.</exception>
-    public async Task<ControlConnection> StartAsync(string folder, string role, string argument, CancellationToken cancel)
+    public async Task<ControlConnection> StartAsync(string folder, string role, string argument, CancellationToken cancel, params string[] more)
     {
         var socket = MirrorMount.SocketIn(folder);
-        await RunAsync(folder, [role, argument, socket], isReady: () => IsRunning(folder), cancel);
+        await RunAsync(folder, [role, argument, socket, .. more], isReady: () => IsRunning(folder), cancel);
         return ControlConnection.TryOpen(socket) ?? throw Failure(folder);
     }
 

@@ -108,6 +108,13 @@ internal sealed class MirrorReceiver(ClusterSession session, AgentPaths paths, I
         return (taken, taken.IsMirrored ? status.Stream : 0);
     }
 
+    /// <summary>Sends a request that needs no hold.</summary>
+    public async Task CallAsync(ReceiverRequest request, CancellationToken cancel)
+    {
+        using var receiver = await ConnectAsync(cancel);
+        await receiver.CallAsync(request, cancel);
+    }
+
     /// <summary>Stores the status of the mirrored tree, unless a sync has made a newer copy.</summary>
     public static void Record(StandbyFolder folder, StandbyStatus status, bool isInSync, long confirmedMs)
     {

@@ -57,6 +57,28 @@ internal sealed class MirrorSenders(ClusterSession session, AgentPaths paths, ID
         }
     }
 
+    /// <summary>Unmounts the mirror of an instance without processes. It is not mounted again until the result is disposed.</summary>
+    public async Task<IDisposable> SuspendAsync(InstanceId instance, CancellationToken cancel)
+    {
+        var entry = _entries.GetOrAdd(instance, _ => new Entry());
+        await entry.Gate.WaitAsync(cancel);
+        var suspension = new Suspension(entry);
+        try
+        {
+            if (await IsIdleAsync(instance, entry, cancel))
+            {
+                await Task.Run(() => MirrorMount.Remove(paths.Home(instance)), cancel);
+            }
+
+            return suspension;
+        }
+        catch
+        {
+            suspension.Dispose();
+            throw;
+        }
+    }
+
     /// <summary>Tells the sender where its standby listens.</summary>
     public async Task<SenderStatus> SetTargetAsync(Assignment assignment, StandbyTarget target, CancellationToken cancel)
     {
@@ -71,11 +93,16 @@ internal sealed class MirrorSenders(ClusterSession session, AgentPaths paths, ID
     private ControlConnection? Connect(InstanceId instance) =>
         ControlConnection.TryOpen(MirrorMount.SocketIn(paths.MirrorSender(instance)));
 
-    /// <summary>Data in an image of snapshot storage stays with snapshots.</summary>
-    private bool IsWanted(InstanceId instance) =>
-        Find(instance) is { } assignment
-        && Standbys.WantsMirror(State, assignment.Spec)
-        && !new SnapshotStorage(paths.HomesOf(instance.Component)).Exists;
+    private bool IsWanted(InstanceId instance) => Find(instance) is { } assignment && Standbys.WantsMirror(State, assignment.Spec);
+
+    /// <summary>Returns the history that a promoted data folder must save, and then the earlier ones that share its chunks.</summary>
+    private static string[] HistoriesOf(string home)
+    {
+        var all = FormerMirror.For(home);
+        return all.Find(former => former.AwaitsBase) is { } awaiting
+            ? [awaiting.Work, .. all.Where(former => former.HasBase).Select(former => former.Work)]
+            : [];
+    }
 
     private async Task SuperviseAsync(CancellationToken cancel)
     {
@@ -166,6 +193,7 @@ internal sealed class MirrorSenders(ClusterSession session, AgentPaths paths, ID
         }
 
         await RemoveDeadMountAsync(instance, entry, cancel);
+        FormerMirror.DiscardAwaiting(home);
         await RecordNoMirrorAsync(instance, cancel);
     }
 
@@ -189,7 +217,8 @@ internal sealed class MirrorSenders(ClusterSession session, AgentPaths paths, ID
                 throw new IOException($"{home} is a link, or has a file system mounted in it");
             }
 
-            (await _launcher.StartAsync(paths.MirrorSender(instance), MirrorProgram.Send, home, cancel)).Dispose();
+            (await _launcher.StartAsync(paths.MirrorSender(instance), MirrorProgram.Send, home, cancel, HistoriesOf(home))).Dispose();
+            FormerMirror.DiscardAwaiting(home);
             if (!MountTable.Read().IsMirror(home))
             {
                 await Task.Run(() => MirrorMount.Remove(home), cancel);
@@ -272,6 +301,11 @@ internal sealed class MirrorSenders(ClusterSession session, AgentPaths paths, ID
             $"mirror of {instance}",
             new NodeWarning(NodeWarningKind.MirrorFailed, $"{instance}") { Detail = reason }
         );
+
+    private sealed class Suspension(Entry entry) : IDisposable
+    {
+        public void Dispose() => entry.Gate.Release();
+    }
 
     /// <summary>Disposing an entry ends one start.</summary>
     private sealed class Entry : IDisposable

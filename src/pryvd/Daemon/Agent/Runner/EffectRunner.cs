@@ -522,8 +522,6 @@ internal sealed class EffectRunner : IAsyncDisposable
 
     private async Task InstallVersionAsync(AgentEffect.InstallVersion version)
     {
-        await _context.Storage.CopyAheadAsync(version.Key.Component, _stop);
-
         // Images have a separate concurrency limit, so that a hung container engine does not block the installation of other
         // versions.
         var limiter = version.Spec.Image is null ? _versions : _images;

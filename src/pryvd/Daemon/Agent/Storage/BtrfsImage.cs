@@ -16,24 +16,7 @@ internal sealed class BtrfsImage(string file)
     /// </summary>
     private const string Options = "loop,noatime,nodatacow,nodiscard,user_subvol_rm_allowed";
 
-    /// <summary>Unmounts a folder that <see cref="Mount"/> or <see cref="Bind"/> has mounted.</summary>
     public static void Unmount(string folder) => RunForAllPrograms(folder, "umount", "--", folder);
-
-    public static void Bind(string mounted, string folder) => RunForAllPrograms(folder, "mount", "--bind", "--", mounted, folder);
-
-    public void Create(long bytes)
-    {
-        SystemTool.Run("mkfs.btrfs", "--version");
-        File.Delete(file);
-        var options = PrivateFile.WriteOptions(FileMode.CreateNew, UnixFileMode.UserRead | UnixFileMode.UserWrite);
-        using (var image = new FileStream(file, options))
-        {
-            Reserve(image.SafeFileHandle, bytes);
-        }
-
-        // A second copy of the metadata would be on the same disk, and would double the writes of each snapshot.
-        SystemTool.Run("mkfs.btrfs", "--quiet", "--nodiscard", "--metadata", "single", file);
-    }
 
     public void Mount(string folder)
     {

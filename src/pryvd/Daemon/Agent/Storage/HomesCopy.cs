@@ -6,7 +6,7 @@ using Pryvd.Snapshots;
 namespace Pryvd.Agent.Storage;
 
 /// <summary>
-/// Copies a folder with homes and their other copies to Btrfs, where each home becomes a subvolume. A pass can be repeated, and
+/// Copies a folder with homes and their other copies to another file system. A pass can be repeated, and
 /// then reads only the files that have changed.
 /// </summary>
 /// <param name="manifests">The folder for the lists of files that a later process continues from, or null.</param>
@@ -34,14 +34,13 @@ internal sealed class HomesCopy(string from, string to, string? manifests, strin
     }
 
     /// <summary>Copies the changes since the previous pass, and reads them back.</summary>
-    /// <param name="source">The folder, if it has been renamed.</param>
     /// <returns>Whether nothing had changed.</returns>
     /// <exception cref="IOException">The copy failed, or differs from what was read.</exception>
-    public bool RunPass(CancellationToken cancel, string? source = null)
+    public bool RunPass(CancellationToken cancel)
     {
         _copy ??= new TreeReplica(to, manifests is null ? null : $"{manifests}/copy.manifest", bootId);
         _known ??= (SourceManifest is null ? null : ManifestFile.Load(SourceManifest, bootId))?.Root ?? Manifests.Empty;
-        using var root = DiskFolder.Open(source ?? from);
+        using var root = DiskFolder.Open(from);
         var before = Manifests.Digest(_known, ManifestDetail.Content);
         var diff = new TreeDiff(_copy.Apply, new FlushTimes().Flush, cancel)
         {

@@ -6,8 +6,10 @@ using Pryvd.Agent.Core;
 using Pryvd.Agent.Data;
 using Pryvd.Agent.Drivers;
 using Pryvd.Agent.HostInfo;
+using Pryvd.Agent.Mirroring;
 using Pryvd.Agent.Runner;
 using Pryvd.Hosting;
+using Pryvd.Mirror.Control;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Operations;
@@ -16,17 +18,17 @@ using Pryvd.Sessions;
 namespace Pryvd.Agent.Storage;
 
 /// <summary>
-/// Gives <see cref="SnapshotStorage"/> to the components with a continuous standby, and mounts, resizes and removes it. If a
-/// component cannot get the storage, its data stays on the plain disk, and the node raises an alert.
+/// Keeps the <see cref="SnapshotStorage"/> of release 0.7 mounted and large enough. Once all nodes can mirror, it copies the data
+/// to the plain disk, and switches over when nothing uses it.
 /// </summary>
-internal sealed class StorageManager(ClusterSession session, AgentPaths paths, IDriver driver)
+internal sealed class StorageManager(ClusterSession session, AgentPaths paths, IDriver driver, MirrorSenders senders, MirrorReceiver receiver)
 {
     private static readonly TimeSpan IdleInterval = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan ShrinkInterval = TimeSpan.FromSeconds(10);
 
-    /// <summary>A copy is kept this long after an update was rolled back, so that the next attempt can continue with it.</summary>
-    private static readonly TimeSpan UnusedCopyTimeout = TimeSpan.FromHours(1);
+    /// <summary>Bounds the changes that a restart must copy, and how long deleted data stays in the copy.</summary>
+    private static readonly TimeSpan CopyInterval = TimeSpan.FromHours(1);
 
     private static readonly TimeSpan UserTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan UserPollInterval = TimeSpan.FromMilliseconds(20);
@@ -41,52 +43,25 @@ internal sealed class StorageManager(ClusterSession session, AgentPaths paths, I
 
     /// <summary>Mounts all storage. Until then, the node would report that it does not have the data.</summary>
     public Task MountAllAsync(CancellationToken cancel) =>
-        Task.WhenAll(
-            SnapshotStorage
-                .All(paths.Homes)
-                .Select(async storage => (await UseAsync(storage.Component, mayConvert: false, cancel)).Dispose())
-        );
+        Task.WhenAll(SnapshotStorage.All(paths.Homes).Select(storage => MountAsync(storage.Component, cancel)));
 
-    /// <summary>Copies the data of a running instance to new storage, so that its restart only has to copy the last changes.</summary>
-    public async Task CopyAheadAsync(string component, CancellationToken cancel)
+    /// <summary>Prepares the component's folder for the start of a process. A failover does not wait for a switch.</summary>
+    public Task<IDisposable> UseForStartAsync(InstanceId instance, CancellationToken cancel) =>
+        UseAsync(instance.Component, maySwitch: _entries.GetValueOrDefault(instance.Component)?.IsCopied == true, cancel);
+
+    /// <summary>Prepares the component's folder for a standby, which leaves its image before a mirror fills it.</summary>
+    public async Task<IDisposable> UseForStandbyAsync(string component, CancellationToken cancel)
     {
-        if (IsMissing(component) && await IsRunningAsync(component, onlyStarting: false, cancel))
+        if (_entries.GetValueOrDefault(component) is { } entry && !HasLocalInstance(component))
         {
-            await CopyAsync(EntryOf(component), cancel);
-        }
-    }
-
-    /// <summary>Prepares the component's folder for the start of a process. A failover does not wait for a conversion.</summary>
-    public Task<IDisposable> UseForStartAsync(InstanceId instance, CancellationToken cancel)
-    {
-        var mayConvert =
-            IsMissing(instance.Component)
-            && !(State.Running.Assignments.Find(instance.Parent) is { } assignment && FailoverJob.IsUnderWay(State, assignment));
-        return UseAsync(instance.Component, mayConvert, cancel);
-    }
-
-    /// <summary>Prepares the component's folder for data that is about to arrive from a sync, a move or a backup.</summary>
-    public async Task<IDisposable> UseForCopyAsync(string component, CancellationToken cancel)
-    {
-        if (!IsMissing(component))
-        {
-            return await UseAsync(component, mayConvert: false, cancel);
+            await MoveOutAsync(entry, cancel);
         }
 
-        var entry = EntryOf(component);
-        var hasData = StorageProcess.HasData(entry.Storage);
-        var mayConvert = !hasData || !State.Running.Assignments.ForComponent(component).Any(item => item.Node == Self);
-        if (mayConvert && hasData)
-        {
-            await CopyAsync(entry, cancel);
-        }
-
-        return await UseAsync(component, mayConvert, cancel);
+        return await UseAsync(component, cancel);
     }
 
     /// <summary>Mounts the component's storage, if it has one. The folder is not replaced until the result is disposed.</summary>
-    public Task<IDisposable> UseAsync(string component, CancellationToken cancel) =>
-        UseAsync(component, mayConvert: false, cancel);
+    public Task<IDisposable> UseAsync(string component, CancellationToken cancel) => UseAsync(component, maySwitch: false, cancel);
 
     /// <exception cref="IOException">The component's folder does not show its data.</exception>
     public void RequireMounted(string component)
@@ -97,27 +72,17 @@ internal sealed class StorageManager(ClusterSession session, AgentPaths paths, I
         }
     }
 
-    /// <summary>Resizes and removes the storage, and reports problems, until cancelled.</summary>
+    /// <summary>Resizes, empties and removes the storage, and reports problems, until cancelled.</summary>
     public async Task RunAsync(CancellationToken cancel)
     {
         while (true)
         {
-            var (state, interval) = (State, IdleInterval);
-            var local = LocalComponents(state);
-            var components = SnapshotStorage
-                .All(paths.Homes)
-                .Select(storage => storage.Component)
-                .Union(local.Where(IsMissing))
-                .ToList();
+            var interval = IdleInterval;
+            var components = SnapshotStorage.All(paths.Homes).Select(storage => storage.Component).ToList();
             foreach (var entry in components.Select(EntryOf))
             {
-                var next = await MaintainAsync(entry, local.Contains(entry.Storage.Component), cancel);
+                var next = await MaintainAsync(entry, cancel);
                 interval = next < interval ? next : interval;
-            }
-
-            foreach (var unused in _entries.Where(item => !components.Contains(item.Key) && item.Value.IsForgotten))
-            {
-                _entries.TryRemove(unused);
             }
 
             session.Problems.RemoveWhere(warning =>
@@ -127,40 +92,28 @@ internal sealed class StorageManager(ClusterSession session, AgentPaths paths, I
         }
     }
 
-    private static bool NeedsSnapshots(ClusterState state, string component) =>
-        Standbys.IsContinuous(state, component)
-        && !Standbys.AreMirrored(state)
-        && !state.Running.Assignments.ForComponent(component).Any(assignment => assignment.History.Sync.IsMirrored);
-
-    private HashSet<string> LocalComponents(ClusterState state) =>
-        [
-            .. state
-                .Running.Components.Values.Where(component => Standbys.IsContinuous(component.Spec))
-                .Select(component => component.Name)
-                .Where(name =>
-                    state.Running.Assignments.ForComponent(name).Any(item => item.Node == Self || item.Standby == Self)
-                ),
-        ];
-
     private Entry EntryOf(string component) =>
         _entries.GetOrAdd(component, name => new Entry(new SnapshotStorage(paths.HomesOf(name))));
 
-    /// <summary>Whether the component needs storage and has none. Homes that are on Btrfs already need none.</summary>
-    private bool IsMissing(string component)
-    {
-        if (!NeedsSnapshots(State, component))
-        {
-            return false;
-        }
+    private bool HasLocalInstance(string component) =>
+        State.Running.Assignments.ForComponent(component).Any(assignment => assignment.Node == Self);
 
-        var folder = paths.HomesOf(component);
-        var nearest = new[] { folder, paths.Homes, paths.Data }.First(Directory.Exists);
-        return !new SnapshotStorage(folder).Exists && FileSystem.KindOf(nearest) != FileSystemKind.Btrfs;
+    /// <summary>A standby keeps its image for as long as it receives snapshots.</summary>
+    private bool MayMoveOut(SnapshotStorage storage)
+    {
+        var state = State;
+        var assignments = state.Running.Assignments.ForComponent(storage.Component);
+        var receivesSnapshots = assignments.Any(item => item.Standby == Self && Standbys.IsContinuous(item.Spec) && !item.History.Sync.IsMirrored);
+        return storage.Exists
+            && Standbys.AreMirrored(state)
+            && session.Context.Trust.IsVerified
+            && (!receivesSnapshots || HasLocalInstance(storage.Component))
+            && assignments.All(assignment => JobRules.OpenJobOn(state, assignment.Instance) is null);
     }
 
-    private async Task<IDisposable> UseAsync(string component, bool mayConvert, CancellationToken cancel)
+    private async Task<IDisposable> UseAsync(string component, bool maySwitch, CancellationToken cancel)
     {
-        if (!Standbys.IsContinuous(State, component) && !Directory.Exists(new SnapshotStorage(paths.HomesOf(component)).Files))
+        if (!Directory.Exists(new SnapshotStorage(paths.HomesOf(component)).Files))
         {
             return new Usage(null);
         }
@@ -173,7 +126,7 @@ internal sealed class StorageManager(ClusterSession session, AgentPaths paths, I
             {
                 await RunAsync(entry, StorageAction.Mount, cancel);
             }
-            else if (mayConvert && !entry.Storage.Exists && entry.MayRetry && await IsQuietAsync(entry, cancel))
+            else if (maySwitch && MayMoveOut(entry.Storage) && await IsQuietAsync(entry, cancel))
             {
                 await SwitchAsync(entry, cancel);
             }
@@ -186,56 +139,67 @@ internal sealed class StorageManager(ClusterSession session, AgentPaths paths, I
         }
     }
 
-    private async Task CopyAsync(Entry entry, CancellationToken cancel)
+    /// <summary>Updates the copy on the plain disk if that is due, and switches to it if no process runs.</summary>
+    private async Task MoveOutAsync(Entry entry, CancellationToken cancel)
     {
-        await entry.Copying.WaitAsync(cancel);
+        await entry.Moving.WaitAsync(cancel);
         try
         {
-            if (!entry.Storage.Exists && entry.MayRetry)
+            if (!entry.NextAttempt.IsExpired || !MayMoveOut(entry.Storage))
             {
-                session.Context.Logger.LogInformation(
-                    "Copying the data of {Component} to snapshot storage.",
-                    entry.Storage.Component
-                );
-                await RunAsync(entry, StorageAction.Copy, cancel);
+                return;
             }
+
+            if (entry.NextCopy.IsExpired)
+            {
+                entry.IsCopied = false;
+                entry.IsCopied = await RunAsync(entry, StorageAction.Copy, cancel);
+                entry.NextCopy = Deadline.In(entry.IsCopied ? CopyInterval : RetryDelay);
+            }
+
+            (await UseAsync(entry.Storage.Component, maySwitch: entry.IsCopied, cancel)).Dispose();
+            entry.NextAttempt = Deadline.In(RetryDelay);
         }
         finally
         {
-            entry.Copying.Release();
+            entry.Moving.Release();
         }
     }
 
     private async Task SwitchAsync(Entry entry, CancellationToken cancel)
     {
-        if (!await entry.Copying.WaitAsync(TimeSpan.Zero, cancel))
-        {
-            return;
-        }
-
+        var (component, suspended) = (entry.Storage.Component, new List<IDisposable>());
         try
         {
+            foreach (var instance in State.Running.Assignments.ForComponent(component).Select(assignment => assignment.Instance))
+            {
+                suspended.Add(await senders.SuspendAsync(instance, cancel));
+                if (new StandbyFolder(paths.Standby(instance)).Mirrored is var tree && Directory.Exists(tree))
+                {
+                    await receiver.CallAsync(new ReceiverRequest(ReceiverAction.Promote, tree), cancel);
+                }
+            }
+
             if (await RunAsync(entry, StorageAction.Switch, cancel))
             {
-                session.Context.Logger.LogInformation(
-                    "The data of {Component} is on snapshot storage now.",
-                    entry.Storage.Component
-                );
+                session.Context.Logger.LogInformation("The data of {Component} has moved from its image to the plain disk.", component);
             }
             else if (entry.Storage.NeedsMount)
             {
                 await RunAsync(entry, StorageAction.Mount, cancel);
             }
         }
+        catch (Exception failure) when (failure is IOException or DriverException)
+        {
+            entry.Error = failure.Message;
+        }
         finally
         {
-            entry.Copying.Release();
+            suspended.ForEach(suspension => suspension.Dispose());
         }
     }
 
-    /// <summary>
-    /// Whether nothing is about to open the folder. The process that converts it finds the programs that have opened it already.
-    /// </summary>
+    /// <summary>Whether nothing runs in the folder or is about to. Without an answer from the guard, any process may be running.</summary>
     private async Task<bool> IsQuietAsync(Entry entry, CancellationToken cancel)
     {
         for (var deadline = Deadline.In(UserTimeout); entry.Users > 0 && !deadline.IsExpired; )
@@ -243,74 +207,49 @@ internal sealed class StorageManager(ClusterSession session, AgentPaths paths, I
             await Task.Delay(UserPollInterval, TimeProvider.System, cancel);
         }
 
-        return entry.Users == 0 && !await IsRunningAsync(entry.Storage.Component, onlyStarting: true, cancel);
-    }
-
-    /// <summary>Without an answer from the guard, any process may be running.</summary>
-    private async Task<bool> IsRunningAsync(string component, bool onlyStarting, CancellationToken cancel)
-    {
         try
         {
-            var runs = await driver.ListAsync(cancel);
-            return runs.Any(run => run.Instance.Component == component && run.End is null && (run.IsStarting || !onlyStarting));
+            return entry.Users == 0
+                && !(await driver.ListAsync(cancel)).Any(run => run.Instance.Component == entry.Storage.Component && run.End is null);
         }
         catch (DriverException)
         {
-            return true;
+            return false;
         }
     }
 
-    /// <param name="isNeeded">Whether the component has a continuous standby, and its home or standby is on this node.</param>
     /// <returns>The time until the storage must be checked again.</returns>
-    private async Task<TimeSpan> MaintainAsync(Entry entry, bool isNeeded, CancellationToken cancel)
+    private async Task<TimeSpan> MaintainAsync(Entry entry, CancellationToken cancel)
     {
         var storage = entry.Storage;
-        var problem = entry.Error;
-        if (problem.Length == 0 && isNeeded && !storage.Exists && entry.Copying.CurrentCount > 0)
-        {
-            problem = $"its data was in use. Run 'pryvd component stop {storage.Component}', and start it again";
-        }
-
-        var warning = new NodeWarning(NodeWarningKind.SnapshotStorageFailed, storage.Component) { Detail = problem };
-        session.Problems.Set(
-            $"storage of {storage.Component}",
-            problem.Length > 0 && (isNeeded || storage.Exists) ? warning : null
-        );
-        if (entry.Work.IsCompleted)
-        {
-            var finished = entry.Work;
-            entry.Work = Task.CompletedTask;
-            await finished;
-        }
-
+        var warning = new NodeWarning(NodeWarningKind.SnapshotStorageFailed, storage.Component) { Detail = entry.Error };
+        session.Problems.Set($"storage of {storage.Component}", entry.Error.Length > 0 ? warning : null);
         if (entry.Gate.CurrentCount == 0 || !entry.Work.IsCompleted)
         {
             return entry.Space.CheckInterval;
         }
 
+        var finished = entry.Work;
+        entry.Work = Task.CompletedTask;
+        await finished;
         if (storage.NeedsMount)
         {
             entry.Work = entry.MayRetry ? MountAsync(storage.Component, cancel) : entry.Work;
             return IdleInterval;
         }
 
-        if (!isNeeded && entry.MayRetry && IsUnused(entry))
-        {
-            entry.Work = RemoveAsync(entry, cancel);
-            return IdleInterval;
-        }
-
         if (!storage.Exists)
         {
+            var isDue = !Subvolumes.IsSubvolume(storage.Source) || Directory.GetDirectories(storage.Source) is [] || StorageProcess.Expired(storage).Any();
+            entry.Work = isDue && entry.MayRetry ? RunAsync(entry, StorageAction.Remove, cancel) : entry.Work;
             return IdleInterval;
         }
 
         entry.Measure();
         entry.Work = ResizeAsync(entry, cancel);
-        if (entry.Deletion.IsCompleted && Directory.Exists(storage.Previous))
+        if (entry.Move.IsCompleted)
         {
-            var finished = entry.Deletion;
-            entry.Deletion = Task.Run(() => CopyStore.Delete(storage.Previous), cancel);
+            (finished, entry.Move) = (entry.Move, MoveOutAsync(entry, cancel));
             await finished;
         }
 
@@ -318,37 +257,6 @@ internal sealed class StorageManager(ClusterSession session, AgentPaths paths, I
     }
 
     private async Task MountAsync(string component, CancellationToken cancel) => (await UseAsync(component, cancel)).Dispose();
-
-    private bool IsUnused(Entry entry)
-    {
-        if (entry.Users > 0 || entry.Copying.CurrentCount == 0)
-        {
-            return false;
-        }
-
-        if (!entry.Storage.Exists)
-        {
-            return Stopwatch.GetElapsedTime(entry.ActedAt) > UnusedCopyTimeout || !StorageProcess.HasData(entry.Storage);
-        }
-
-        return !StorageProcess.HasData(entry.Storage) && Stopwatch.GetElapsedTime(entry.ActedAt) > RetryDelay;
-    }
-
-    private async Task RemoveAsync(Entry entry, CancellationToken cancel)
-    {
-        await entry.Gate.WaitAsync(cancel);
-        try
-        {
-            if (IsUnused(entry))
-            {
-                await RunAsync(entry, StorageAction.Remove, cancel);
-            }
-        }
-        finally
-        {
-            entry.Gate.Release();
-        }
-    }
 
     private async Task ResizeAsync(Entry entry, CancellationToken cancel)
     {
@@ -442,8 +350,14 @@ internal sealed class StorageManager(ClusterSession session, AgentPaths paths, I
         /// <summary>Held while the folder is mounted, replaced or removed.</summary>
         public SemaphoreSlim Gate { get; } = new(1);
 
-        /// <summary>Held while data is copied to the new storage.</summary>
-        public SemaphoreSlim Copying { get; } = new(1);
+        public SemaphoreSlim Moving { get; } = new(1);
+
+        /// <summary>Whether the plain disk has a copy that no process is updating, so that a switch is short.</summary>
+        public bool IsCopied { get; set; } = File.Exists($"{storage.Files}/source.manifest");
+
+        public Deadline NextCopy { get; set; } = Deadline.In(TimeSpan.Zero);
+
+        public Deadline NextAttempt { get; set; } = Deadline.In(TimeSpan.Zero);
 
         public int Users => Volatile.Read(ref _users);
 
@@ -454,14 +368,11 @@ internal sealed class StorageManager(ClusterSession session, AgentPaths paths, I
 
         public bool MayRetry => Error.Length == 0 || Stopwatch.GetElapsedTime(ActedAt) > RetryDelay;
 
-        public bool IsForgotten => Users == 0 && Gate.CurrentCount > 0 && Stopwatch.GetElapsedTime(ActedAt) > UnusedCopyTimeout;
-
         public Model.Copies.StorageSpace Space { get; private set; }
 
         public Task Work { get; set; } = Task.CompletedTask;
 
-        /// <summary>The deletion of the folder that the storage has replaced.</summary>
-        public Task Deletion { get; set; } = Task.CompletedTask;
+        public Task Move { get; set; } = Task.CompletedTask;
 
         public void AddUsers(int count) => Interlocked.Add(ref _users, count);
 

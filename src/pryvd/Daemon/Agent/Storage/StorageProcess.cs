@@ -14,14 +14,14 @@ internal enum StorageAction
     /// <summary>Mounts the storage, and completes or undoes an interrupted <see cref="Switch"/>.</summary>
     Mount,
 
-    /// <summary>Copies the component's folder to new storage while it is in use.</summary>
+    /// <summary>Copies the component's folder to the plain disk while it is in use.</summary>
     Copy,
 
-    /// <summary>Copies the last changes, and mounts the new storage in place of the folder.</summary>
+    /// <summary>Copies the last changes, and puts the copy in place of the mount.</summary>
     Switch,
     Resize,
 
-    /// <summary>Deletes storage that is empty or was never put to use.</summary>
+    /// <summary>Deletes what has expired in a former image, and finally the image.</summary>
     Remove,
 }
 
@@ -42,16 +42,18 @@ internal sealed class StorageProcess(AgentPaths paths, SnapshotStorage storage)
     private static readonly TimeSpan TargetPassTime = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan UserTimeout = TimeSpan.FromMilliseconds(300);
 
-    private string NewImage => $"{storage.Files}/new-image";
-
-    private string NewMount => $"{storage.Files}/new";
-
     /// <summary>Whether the folder has any data. The snapshots that only serve to detect changes do not count.</summary>
     public static bool HasData(SnapshotStorage storage) =>
         Directory.Exists(storage.Folder)
         && Directory
             .EnumerateFileSystemEntries(storage.Folder)
             .Any(entry => Path.GetFileName(entry) != AgentPaths.SnapshotReferencesName);
+
+    /// <summary>Returns the folders of a former image that the history does not need.</summary>
+    public static IEnumerable<string> Expired(SnapshotStorage storage) =>
+        Directory
+            .GetDirectories(storage.Source)
+            .Where(folder => SnapshotStorage.FindSnapshot($"{storage.Folder}/{Path.GetFileName(folder)}") is null);
 
     /// <param name="arguments">The action, the daemon's data folder, the component, and a size in bytes.</param>
     /// <param name="errors">Receives the reason for a failure.</param>
@@ -89,20 +91,26 @@ internal sealed class StorageProcess(AgentPaths paths, SnapshotStorage storage)
         DurableFile.CreateFolder(storage.Homes);
         DurableFile.CreateFolder(Path.GetDirectoryName(storage.Files)!);
         DurableFile.CreateFolder(storage.Files);
-        using var fileLock = LockFile.TryAcquire($"{storage.Files}/lock", out _)
-            ?? throw new IOException("another process is changing the snapshot storage");
-        Mount();
+
+        // The image must be able to grow during a long copy, so a copy has a lock of its own.
+        using var copyLock = action is StorageAction.Copy or StorageAction.Switch ? Lock("copy-lock") : null;
+        using var mountLock = action == StorageAction.Copy ? null : Lock("lock");
+        if (mountLock is not null)
+        {
+            Mount();
+        }
+
         switch (action)
         {
-            case StorageAction.Copy when !storage.Exists:
+            case StorageAction.Copy when storage.Exists:
                 CopyLive();
                 break;
-            case StorageAction.Switch when !storage.Exists:
+            case StorageAction.Switch when storage.Exists:
                 return FindUser(storage.Folder) ?? Switch();
             case StorageAction.Resize:
                 new BtrfsImage(storage.Image).Resize(storage.Folder, bytes);
                 break;
-            case StorageAction.Remove:
+            case StorageAction.Remove when !storage.Exists:
                 Remove();
                 break;
         }
@@ -110,35 +118,46 @@ internal sealed class StorageProcess(AgentPaths paths, SnapshotStorage storage)
         return null;
     }
 
+    private LockFile Lock(string name) =>
+        LockFile.TryAcquire($"{storage.Files}/{name}", out _)
+        ?? throw new IOException("another process is changing the snapshot storage");
+
     private void Mount()
     {
-        if (!storage.Exists)
+        // An upgrade may have interrupted release 0.7 while it filled an image.
+        Unmount($"{storage.Files}/new");
+        if (!storage.NeedsMount)
         {
-            if (Directory.Exists(storage.Previous))
-            {
-                SetAsideForeignFiles();
-                CopyStore.Delete(storage.Folder);
-                CopyStore.Rename(storage.Previous, storage.Folder);
-            }
-
             return;
         }
 
-        if (!storage.IsMounted)
+        SetAsideForeignFiles();
+        if (storage.Exists)
         {
-            SetAsideForeignFiles();
             DurableFile.CreateFolder(storage.Folder);
-            if (Subvolumes.IsSubvolume(NewMount))
-            {
-                BtrfsImage.Bind(NewMount, storage.Folder);
-            }
-            else
-            {
-                new BtrfsImage(storage.Image).Mount(storage.Folder);
-            }
+            new BtrfsImage(storage.Image).Mount(storage.Folder);
+            return;
         }
 
-        UnmountNew();
+        CopyStore.Delete(storage.Folder);
+        CopyStore.Rename(storage.Plain, storage.Folder);
+    }
+
+    private void MountSource(string image)
+    {
+        if (!Subvolumes.IsSubvolume(storage.Source))
+        {
+            DurableFile.CreateFolder(storage.Source);
+            new BtrfsImage(image).Mount(storage.Source);
+        }
+    }
+
+    private static void Unmount(string folder)
+    {
+        if (Subvolumes.IsSubvolume(folder))
+        {
+            BtrfsImage.Unmount(folder);
+        }
     }
 
     /// <summary>Files that were put into the folder while the data was elsewhere become an orphan, which is never deleted.</summary>
@@ -163,34 +182,30 @@ internal sealed class StorageProcess(AgentPaths paths, SnapshotStorage storage)
             }
         }
 
-        DurableFile.FlushAll(NewMount);
+        DurableFile.FlushAll(storage.Plain);
     }
 
     private string? Switch()
     {
+        // After this, no program can reach the data by its path, so the next pass is certain to be the last.
+        MountSource(storage.Image);
+        if (!SpinWait.SpinUntil(TryUnmountFolder, UserTimeout))
+        {
+            return "of pryvd";
+        }
+
         try
         {
-            using var copy = OpenCopy();
-            copy.RunPass(CancellationToken.None);
-            DurableFile.FlushAll(NewMount);
-
-            // After the rename, no program can reach the data by its path, so the next pass is certain to be the last.
-            DurableFile.CreateFolder(Path.GetDirectoryName(storage.Previous)!);
-            CopyStore.Rename(storage.Folder, storage.Previous);
-            DurableFile.Flush(storage.Homes);
-            if (FindUser(storage.Previous) is { } user)
+            using (var copy = OpenCopy())
             {
-                return user;
+                copy.RunPass(CancellationToken.None);
             }
 
-            copy.RunPass(CancellationToken.None, storage.Previous);
-            foreach (var folder in Directory.GetDirectories(NewMount))
-            {
-                HomesCopy.CopyRetentionRecord($"{storage.Previous}/{Path.GetFileName(folder)}", folder);
-            }
-
-            DurableFile.FlushAll(NewMount);
-            DurableFile.Rename(NewImage, storage.Image);
+            // The manifests have the names of files, which may be the names of users.
+            Array.ForEach(Directory.GetFiles(storage.Files, "*.manifest"), File.Delete);
+            Array.ForEach(Directory.GetDirectories(storage.Source), CopyRecords);
+            DurableFile.FlushAll(storage.Plain);
+            DurableFile.Rename(storage.Image, storage.FormerImage);
             return null;
         }
         finally
@@ -199,101 +214,95 @@ internal sealed class StorageProcess(AgentPaths paths, SnapshotStorage storage)
         }
     }
 
-    /// <summary>Creates and mounts the new image, unless an earlier process has left one that is large enough.</summary>
-    private HomesCopy OpenCopy()
+    private bool TryUnmountFolder()
     {
-        DurableFile.CreateFolder(storage.Folder);
-        MountTable.RequireNoMount(storage.Folder);
-
-        // The snapshots of the history share their blocks, and would each take the full size of the data as copies.
-        var entries = Directory
-            .GetFileSystemEntries(storage.Folder)
-            .ToLookup(entry => Path.GetFileName(entry).Contains(CopyPolicy.HistorySuffix, StringComparison.Ordinal));
-        var dataBytes = entries[false].Sum(DirectoryTree.Size);
-        if (
-            !Subvolumes.IsSubvolume(NewMount)
-            || Subvolumes.ReadDeviceSize(NewMount).Bytes < dataBytes + (dataBytes / 10) + StorageSpace.DiskReserveBytes
-        )
-        {
-            CreateNew(dataBytes);
-        }
-
-        foreach (
-            var name in entries[false].Select(Path.GetFileName).Where(name => HomesCopy.IsHome($"{storage.Component}/{name}"))
-        )
-        {
-            Subvolumes.CreateFolder($"{NewMount}/{name}");
-        }
-
-        return new HomesCopy(storage.Folder, NewMount, storage.Files, ProcessTable.BootId)
-        {
-            Excluded = [.. entries[true].Select(entry => $"/{Path.GetFileName(entry)}")],
-        };
-    }
-
-    private void CreateNew(long dataBytes)
-    {
-        DeleteNew();
-        var free = FileSystem.SpaceOf(storage.Files).FreeBytes - StorageSpace.DiskReserveBytes;
-        var bytes = StorageSpace.InitialSize(dataBytes, free);
-        if (bytes > free)
-        {
-            throw new IOException(
-                $"it needs {Quantities.FormatApproximateSize(bytes)} on the disk of {storage.Homes}, where "
-                    + $"{Quantities.FormatApproximateSize(Math.Max(0, free))} are free. Free space there"
-            );
-        }
-
         try
         {
-            var image = new BtrfsImage(NewImage);
-            image.Create(bytes);
-            DurableFile.CreateFolder(NewMount);
-            image.Mount(NewMount);
+            Unmount(storage.Folder);
+            return true;
         }
         catch (IOException)
         {
-            DeleteNew();
-            throw;
+            return false;
+        }
+    }
+
+    /// <summary>Gives a snapshot of the history its placeholder, and any other folder the record of how long it is kept.</summary>
+    private void CopyRecords(string original)
+    {
+        var name = Path.GetFileName(original);
+        var copy = $"{storage.Plain}/{name}";
+        if (Directory.Exists(copy))
+        {
+            HomesCopy.CopyRetentionRecord(original, copy);
+        }
+        else if (RoleOf(name) == CopyRole.History && CopyChecksum.Read(original) is { } checksum)
+        {
+            Directory.CreateDirectory(copy);
+            File.WriteAllBytes($"{copy}/{SnapshotStorage.PlaceholderName}", []);
+            HomeMarker.TryRead(original)?.Write(copy);
+            checksum.Write(copy);
+        }
+    }
+
+    private CopyRole RoleOf(string name) => CopyCatalog.Classify(default, $"{storage.Component}/{name}").Role;
+
+    private HomesCopy OpenCopy()
+    {
+        MountSource(storage.Image);
+        DurableFile.CreateFolder(Path.GetDirectoryName(storage.Plain)!);
+        DurableFile.CreateFolder(storage.Plain);
+
+        // Snapshots share their blocks, and would each take the full size of the data as copies.
+        var names = Directory.GetFileSystemEntries(storage.Source).Select(entry => Path.GetFileName(entry)).ToLookup(IsExcluded);
+        var spares = names[false]
+            .Where(name => RoleOf(name) == CopyRole.Standby)
+            .Select(name => $"{name}/{new StandbyFolder($"{storage.Source}/{name}").Next}")
+            .Where(path => Directory.Exists($"{storage.Source}/{path}"))
+            .ToList();
+        RequireSpace(names[false].Sum(SizeOf) - spares.Sum(SizeOf) - DirectoryTree.Size(storage.Plain));
+        return new HomesCopy(storage.Source, storage.Plain, storage.Files, ProcessTable.BootId)
+        {
+            Excluded = [.. names[true].Concat(spares).Concat(spares.Select(path => $"{path}.files")).Select(path => $"/{path}")],
+        };
+
+        long SizeOf(string path) => DirectoryTree.Size($"{storage.Source}/{path}");
+
+        bool IsExcluded(string name) =>
+            name is AgentPaths.SnapshotReferencesName or FormerMirror.ParentName
+            || name.Contains(CopyPolicy.HistorySuffix, StringComparison.Ordinal)
+            || RoleOf(name) == CopyRole.Trash;
+    }
+
+    /// <summary>The copy gives way, because the image must still be able to grow.</summary>
+    private void RequireSpace(long bytes)
+    {
+        var disk = FileSystem.SpaceOf(storage.Files);
+        if (CopyPolicy.IsShortForHistory(disk.FreeBytes - bytes, disk.Bytes))
+        {
+            CopyStore.Delete(storage.Plain);
+            throw new IOException($"the disk of {storage.Homes} has no room to copy the data out of it. Free space there");
         }
     }
 
     private void Remove()
     {
-        if (storage.Exists)
+        if (File.Exists(storage.FormerImage))
         {
-            if (HasData(storage))
+            MountSource(storage.FormerImage);
+            var expired = Expired(storage).ToList();
+            if (Directory.GetDirectories(storage.Source).Length > expired.Count)
             {
-                throw new IOException($"{storage.Folder} is not empty");
+                expired.ForEach(CopyStore.Delete);
+
+                // This returns the free blocks to the disk. Nothing but deletions is written to the image any more.
+                _ = SystemTool.TryRun("fstrim", storage.Source);
+                return;
             }
-
-            BtrfsImage.Unmount(storage.Folder);
-            CopyStore.Delete(storage.Previous);
-            DurableFile.Delete(storage.Image);
-            Directory.Delete(storage.Folder);
         }
 
-        DeleteNew();
+        Unmount(storage.Source);
         CopyStore.Delete(storage.Files);
-    }
-
-    private void DeleteNew()
-    {
-        UnmountNew();
-        File.Delete(NewImage);
-    }
-
-    private void UnmountNew()
-    {
-        if (Subvolumes.IsSubvolume(NewMount))
-        {
-            BtrfsImage.Unmount(NewMount);
-        }
-
-        CopyStore.Delete(NewMount);
-
-        // The manifests have the names of files, which may be the names of users.
-        Array.ForEach(Directory.GetFiles(storage.Files, "*.manifest"), File.Delete);
     }
 
     /// <summary>

@@ -55,6 +55,7 @@ internal static class NodeOperations
             ),
             faults.RunWithRestartAsync(new UserReplicator(context, local).Periodic, ended, cancel, FailurePolicy.LogAndRetryAll),
             faults.RunWithRestartAsync(context.Senders.Periodic, ended, cancel, FailurePolicy.LogAndRetryAll),
+            faults.RunWithRestartAsync(MirroredHistory.ThinFormer(context.Self.Paths, context.Receiver), ended, cancel, FailurePolicy.LogAndRetryAll),
             faults.RunWithRestartAsync(SourceStates.Cleanup(context), ended, cancel, FailurePolicy.LogAndRetryAll),
             faults.RunWithRestartAsync(new StandbyScrubber(context).Periodic, ended, cancel, FailurePolicy.LogAndRetryAll),
             faults.RunWithRestartAsync(
@@ -96,7 +97,7 @@ internal static class NodeOperations
         );
     }
 
-    /// <summary>Keeps the folders of a job's instances in place while a task runs. Data that arrives goes to snapshot storage.</summary>
+    /// <summary>Keeps the folders of a job's instances in place while a task runs.</summary>
     private static WorkKind WithStorage(AgentContext context, WorkKind kind)
     {
         return kind with { Do = DoAsync };
@@ -109,11 +110,7 @@ internal static class NodeOperations
                 var instances = request.Job.Subjects.Select(JobRules.InstanceOf).OfType<InstanceId>();
                 foreach (var component in instances.Select(instance => instance.Component).Distinct())
                 {
-                    usages.Add(
-                        kind.Action is JobWork.Copy or JobWork.Fetch && !request.IsResumed
-                            ? await context.Storage.UseForCopyAsync(component, request.Shutdown)
-                            : await context.Storage.UseAsync(component, request.Shutdown)
-                    );
+                    usages.Add(await context.Storage.UseAsync(component, request.Shutdown));
                     context.Storage.RequireMounted(component);
                 }
 

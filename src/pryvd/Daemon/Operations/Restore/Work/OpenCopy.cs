@@ -1,6 +1,7 @@
 using Pryvd.Agent.Data;
 using Pryvd.Agent.Mirroring;
 using Pryvd.Agent.Runner;
+using Pryvd.Hosting;
 using Pryvd.Model.Copies;
 
 namespace Pryvd.Operations.Work;
@@ -18,19 +19,37 @@ internal sealed class OpenCopy(string folder, IDisposable? usage) : IDisposable
             return new OpenCopy(path, await context.Receiver.HoldAsync(copy.Instance!.Value, cancel));
         }
 
+        if (copy.Role == CopyRole.History && SnapshotStorage.FindSnapshot(path) is { } snapshot)
+        {
+            return new OpenCopy(snapshot, usage: null);
+        }
+
         if (copy.Role != CopyRole.History || MirroredHistory.PointOf(path) is not { } point)
         {
             return new OpenCopy(path, usage: null);
         }
 
         var instance = copy.Instance!.Value;
-        var exported = HistoryExports.FolderOf(new StandbyFolder(context.Self.Paths.Standby(instance)), point);
+        var standby = new StandbyFolder(context.Self.Paths.Standby(instance));
+        var former = FormerMirror.For(context.Self.Paths.Home(instance)).Find(one => FormerMirror.PointsOf(one.Tree).Contains(point));
+        var exported = HistoryExports.FolderIn(former?.Path ?? standby.Work, point);
         return new OpenCopy(exported, await context.Receiver.Exports.UseAsync(exported, ExportAsync, cancel));
 
         async Task ExportAsync()
         {
-            using var hold = await context.Receiver.HoldAsync(instance, cancel);
-            await MirroredHistory.ExportAsync(hold, point, exported, cancel);
+            if (former is null)
+            {
+                using var hold = await context.Receiver.HoldAsync(instance, cancel);
+                await MirroredHistory.ExportAsync(hold, point, exported, cancel);
+            }
+            else
+            {
+                await MirroredHistory.ExportAsync(context.Receiver, former, point, exported, cancel);
+            }
+
+            // A promotion changes the marker and the owners without an undo record.
+            OwnershipMapper.Repeat(MirroredHistory.OwnersRecordOf(former?.Tree ?? standby.Mirrored), exported);
+            HomeMarker.Read(path)?.Write(exported);
         }
     }
 

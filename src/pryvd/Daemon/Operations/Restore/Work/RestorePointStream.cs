@@ -71,7 +71,7 @@ internal sealed class RestorePointStream(AgentContext context, InstanceId instan
 
     private async Task SnapshotAsync(StandbyHistory history, long sinceMs)
     {
-        using var storage = await context.Storage.UseForCopyAsync(instance.Component, cancel);
+        using var storage = await context.Storage.UseAsync(instance.Component, cancel);
         using var instanceLock = await context.UserLocks.EnterAsync(instance, StandbyScheduler.LockKey, cancel);
         if (history.NewestMs(instance) < sinceMs)
         {

@@ -17,6 +17,8 @@ internal static class MirroredHistory
     private const string PointFile = ".pryvd-point";
     private const int MaxPointBytes = 32;
 
+    private static readonly TimeSpan ThinInterval = TimeSpan.FromSeconds(10);
+
     /// <summary>Returns null if the folder is a full copy.</summary>
     public static long? PointOf(string folder) =>
         File.Exists($"{folder}/{PointFile}")
@@ -38,67 +40,103 @@ internal static class MirroredHistory
         marker.Write(placeholder);
     }
 
-    /// <summary>Deletes the placeholders of points that the receiver lacks, and returns the points that have one.</summary>
-    public static KeptPoints Reconcile(AgentPaths paths, InstanceId instance, List<long> points)
-    {
-        var kept = new KeptPoints(points.LastOrDefault(), []);
-        foreach (
-            var folder in Directory.GetDirectories(
-                paths.HomesOf(instance.Component),
-                $"{Path.GetFileName(paths.Home(instance))}{CopyPolicy.HistorySuffix}*"
-            )
-        )
-        {
-            if (folder.Contains(CopyStore.TrashSuffix, StringComparison.Ordinal) || PointOf(folder) is not { } point)
-            {
-                continue;
-            }
+    public static string OwnersRecordOf(string tree) => $"{tree}{Mirror.Receiver.StandbyStore.WorkSuffix}/owners";
 
-            if (points.Contains(point))
-            {
-                kept.Points.Add(point);
-            }
-            else
-            {
-                CopyStore.RenameToFree(folder, folder + CopyStore.TrashSuffix);
-            }
-        }
+    /// <summary>Returns those of the points that have a placeholder.</summary>
+    public static KeptPoints FindKept(string home, List<long> points) =>
+        new(points.DefaultIfEmpty().Max(), [.. points.Intersect(PlaceholdersOf(home).Select(placeholder => placeholder.Point))]);
 
-        return kept;
-    }
-
-    /// <summary>Deletes unused exports, and the placeholders of standbys that were promoted or deleted.</summary>
+    /// <summary>Deletes unused exports, placeholders without a point, and former standbys without a placeholder.</summary>
     public static void CleanUp(AgentPaths paths, HistoryExports exports, IReadOnlyList<DataCopy> copies)
     {
         foreach (var standby in copies.Where(copy => copy.Role == CopyRole.Standby))
         {
-            exports.DeleteUnused(new StandbyFolder($"{paths.Homes}/{standby.Folder}"));
+            var folder = new StandbyFolder($"{paths.Homes}/{standby.Folder}");
+            exports.DeleteUnused(folder.Work, folder.Path + CopyStore.TrashSuffix);
         }
 
-        foreach (
-            var instance in copies
-                .Where(copy => copy is { Role: CopyRole.History, Digest: "" })
-                .Select(copy => copy.Instance!.Value)
-                .Distinct()
-        )
+        foreach (var former in FormerMirrors(paths))
         {
-            if (!Directory.Exists(new StandbyFolder(paths.Standby(instance)).Mirrored))
+            exports.DeleteUnused(former.Path, former.Home + AgentPaths.StandbySuffix + CopyStore.TrashSuffix);
+            lock (CopyStore.RenameLock)
             {
-                Reconcile(paths, instance, points: []);
+                if (FindKept(former.Home, FormerMirror.PointsOf(former.Tree)).Points is [])
+                {
+                    former.Discard();
+                }
             }
         }
+
+        foreach (var instance in copies.Where(copy => copy is { Role: CopyRole.History, Digest: "" }).Select(copy => copy.Instance!.Value).Distinct())
+        {
+            DeleteStalePlaceholders(paths, instance);
+        }
     }
+
+    /// <summary>Has the receiver delete the expired points of former standbys, and all points whose base was not completed.</summary>
+    public static PeriodicTask ThinFormer(AgentPaths paths, MirrorReceiver receiver) =>
+        new("thinning the history of former standbys", ThinInterval, async cancel =>
+        {
+            foreach (var former in FormerMirrors(paths).Where(former => !former.AwaitsBase))
+            {
+                var points = FormerMirror.PointsOf(former.Tree);
+                var kept = FindKept(former.Home, points);
+                var isReadable = former.HasBase || Directory.Exists(former.Tree);
+                if (kept.Points.Count > 0 && (kept.Points.Count < points.Count || !isReadable))
+                {
+                    await receiver.CallAsync(new ReceiverRequest(ReceiverAction.UseFormer, former.Tree, Keep: kept), cancel);
+                }
+            }
+        });
 
     /// <summary>Writes a point to a new folder as plain files.</summary>
     public static async Task ExportAsync(StandbyHold hold, long point, string folder, CancellationToken cancel)
     {
-        await Task.Run(() => CopyStore.Delete(folder), cancel);
-        if (!await Task.Run(() => CopySpaceCheck.HasSpaceForCopy(hold.Tree), cancel))
+        await Task.Run(() => CreateEmpty(folder, sizeOf: hold.Tree), cancel);
+        await hold.ExportAsync(point, folder, cancel);
+    }
+
+    public static async Task ExportAsync(MirrorReceiver receiver, FormerMirror former, long point, string folder, CancellationToken cancel)
+    {
+        await Task.Run(() => CreateEmpty(folder, sizeOf: Directory.Exists(former.Tree) ? former.Tree : former.Work), cancel);
+        await receiver.CallAsync(new ReceiverRequest(ReceiverAction.UseFormer, former.Tree, Point: point, Target: folder), cancel);
+    }
+
+    private static void CreateEmpty(string folder, string sizeOf)
+    {
+        CopyStore.Delete(folder);
+        if (!CopySpaceCheck.HasSpaceForCopy(sizeOf))
         {
-            throw new IOException("the standby's node has no space for a temporary copy of the data");
+            throw new IOException("the node with the history has no space for a temporary copy of the data");
         }
 
         DurableFile.CreateFolder(folder);
-        await hold.ExportAsync(point, folder, cancel);
     }
+
+    private static IEnumerable<FormerMirror> FormerMirrors(AgentPaths paths) => CopyCatalog.ComponentFolders(paths).SelectMany(FormerMirror.In);
+
+    /// <summary>A point exists before its placeholder, so the placeholders are listed first.</summary>
+    private static void DeleteStalePlaceholders(AgentPaths paths, InstanceId instance)
+    {
+        var placeholders = PlaceholdersOf(paths.Home(instance)).ToList();
+        lock (CopyStore.RenameLock)
+        {
+            var points = FormerMirror
+                .For(paths.Home(instance))
+                .Select(former => former.Tree)
+                .Append(new StandbyFolder(paths.Standby(instance)).Mirrored)
+                .SelectMany(FormerMirror.PointsOf);
+            foreach (var (folder, _) in placeholders.ExceptBy(points, placeholder => placeholder.Point))
+            {
+                CopyStore.RenameToFree(folder, folder + CopyStore.TrashSuffix);
+            }
+        }
+    }
+
+    private static IEnumerable<(string Folder, long Point)> PlaceholdersOf(string home) =>
+        from folder in Directory.GetDirectories(Path.GetDirectoryName(home)!, $"{Path.GetFileName(home)}{CopyPolicy.HistorySuffix}*")
+        where !folder.Contains(CopyStore.TrashSuffix, StringComparison.Ordinal)
+        let point = PointOf(folder)
+        where point is not null
+        select (folder, point.Value);
 }

@@ -129,7 +129,7 @@ internal sealed class MirroredStandby(AgentContext context, InstanceId instance,
         if (isDue)
         {
             _nextConfirmation = Deadline.In(ConfirmInterval);
-            var kept = MirroredHistory.Reconcile(context.Self.Paths, instance, reply.Points!);
+            var kept = MirroredHistory.FindKept(context.Self.Paths.Home(instance), reply.Points!);
             await context.Receiver.OpenAsync(instance, cancel, kept, AdvanceScrub(state, reply.Scrub));
         }
 

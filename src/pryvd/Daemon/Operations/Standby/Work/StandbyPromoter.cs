@@ -26,7 +26,8 @@ internal sealed class StandbyPromoter(AgentContext context)
         var (promoted, stream) = Directory.Exists(folder.Mirrored)
             ? await PromoteMirrorAsync(assignment, folder, job.Id, cancel)
             : (folder.Take(job.Id), 0);
-        OwnershipMapper.Remap(folder.TreeOf(promoted.Tree), assignment);
+        var record = promoted.IsMirrored ? MirroredHistory.OwnersRecordOf(folder.Mirrored) : null;
+        OwnershipMapper.Remap(folder.TreeOf(promoted.Tree), assignment, record);
         return stream == 0 ? $"{promoted.MomentMs}" : $"{promoted.MomentMs} {stream}";
     }
 
@@ -37,7 +38,7 @@ internal sealed class StandbyPromoter(AgentContext context)
         CancellationToken cancel
     )
     {
-        // If the data folder was emptied, the standby is empty too. Only its history helps then, which a promotion would end.
+        // If the data folder was emptied, the standby is empty too. Only its history helps then.
         var isNodeUp = !JobPreemption.IsNodeDown(context.Session.Store.Read().State, assignment.Node);
         if (folder.Complete is { IsMirrored: true, Job: 0 } && (isNodeUp || HomeMarker.Read(folder.Mirrored) is null))
         {

@@ -282,7 +282,7 @@ internal sealed class StandbyScheduler(AgentContext context)
         var error = "";
         try
         {
-            using var storage = await context.Storage.UseForCopyAsync(instance.Component, cancel);
+            using var storage = await context.Storage.UseForStandbyAsync(instance.Component, cancel);
             context.Storage.RequireMounted(instance.Component);
             using var instanceLock = await context.UserLocks.EnterAsync(instance, LockKey, cancel);
             var state = State;
