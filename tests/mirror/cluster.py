@@ -15,11 +15,12 @@ import signal
 import sys
 import threading
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "postgres"))
+import half_dead
 from lab import PRYVD, Machine, attempt, create_cluster, enter, run, say, until
 
 COMPOSE = """name: notes
@@ -324,6 +325,45 @@ def without_fuse(notes: Notes) -> None:
     notes.pryvd("component", "start", "notes")
 
 
+def half_dead_step(fault: half_dead.Fault) -> Callable[[Notes], None]:
+    def step(notes: Notes) -> None:
+        def await_failover() -> None:
+            until("the project fails over", lambda: notes.instance(notes.third).get("node") == notes.standby.name)
+            notes.wait_for_writes()
+
+        half_dead.check(fault, half_dead.Workload(notes.home, notes.third, await_failover))
+
+    step.__name__ = fault.inject.__name__
+    return step
+
+
+def standby_disk_hangs(notes: Notes) -> None:
+    with half_dead.disk_hangs(half_dead.Workload(notes.standby, notes.third, notes.wait_for_writes)):
+        until("the standby moves", lambda: notes.instance(notes.third)["standby"].get("node") == notes.third.name)
+
+
+def forced_failover(notes: Notes) -> None:
+    assert "--force" in attempt(*notes.third.command("component", "failover", "notes/0", "--yes")).stderr
+    notes.third.pryvd("component", "failover", "notes/0", "--force", "--yes")
+    assert notes.instance()["node"] == notes.standby.name
+
+
+def busy_machine(notes: Notes) -> None:
+    half_dead.saturate(notes.home)
+    assert notes.instance()["node"] == notes.home.name
+
+
+def network_outage(notes: Notes) -> None:
+    for machine in notes.machines:
+        run("bridge", "link", "set", "dev", machine.name, "isolated", "on")
+    time.sleep(12)  # This is the duration of the fault.
+    for machine in notes.machines:
+        run("bridge", "link", "set", "dev", machine.name, "isolated", "off")
+    repaired = time.monotonic()
+    notes.wait_for_writes()
+    say(f"  writes resume {min(at for at in list(notes.acknowledged.values()) if at > repaired) - repaired:.1f} s after the repair")
+
+
 def purge(notes: Notes) -> None:
     notes.pryvd("component", "delete", "notes", "--purge", "--yes")
     for machine in notes.machines:
@@ -332,7 +372,8 @@ def purge(notes: Notes) -> None:
 
 FAULTS = [machine_dies, standby_dies, all_machines_die, daemon_hangs, all_daemons_hang, sender_crashes, sender_hangs, receiver_crashes]
 OPERATIONS = [replace_daemons, history, history_after_failover, history_after_move, backup, scrub, rollback_with_data]
-STEPS = {step.__name__: step for step in [upgrade, *FAULTS, port_is_closed, standby_is_full, *OPERATIONS, without_fuse]}
+HALF_DEAD = [*map(half_dead_step, half_dead.FAULTS), standby_disk_hangs, forced_failover, busy_machine, network_outage]
+STEPS = {step.__name__: step for step in [upgrade, *FAULTS, port_is_closed, standby_is_full, *OPERATIONS, without_fuse, *HALF_DEAD]}
 
 
 def main() -> None:

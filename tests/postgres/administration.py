@@ -11,7 +11,7 @@ import psycopg2
 import psycopg2.extras
 from archive import repository_away
 from backups import clone_to_second, newest
-from checks import find, stopped
+from half_dead import stopped
 from lab import attempt, run, until
 from shop import Shop
 
@@ -72,10 +72,10 @@ def block_replay(shop: Shop) -> None:
     until("the metric", lambda: 0 <= lag() < 15)
     shop.history.writing.clear()
     await_answer(shop, "the followers replay", f"{FOLLOWER_COUNT} and replay_lsn = pg_current_wal_lsn()", 2)
-    [startup] = find(follower, "^postgres: .*startup")
+    [startup] = follower.find("^postgres: .*startup")
     run("kill", "-STOP", startup)
     # Without the script's watch, the lag looks like that of a slow replay.
-    with stopped(find(follower, "pryvd-postgres.sh watch")):
+    with stopped(follower.find("pryvd-postgres.sh watch")):
         shop.history.writing.set()
         until("the alert", lambda: shop.has_alert("replica_lagging"), 120)
         assert lag() > 30

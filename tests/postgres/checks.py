@@ -3,36 +3,21 @@
 import os
 import time
 from collections import Counter
-from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, closing, contextmanager, suppress
+from contextlib import ExitStack, closing, suppress
 from pathlib import Path
 from typing import Any
 
 import psycopg2
 from faults import await_failover
+from half_dead import stopped
 from history import connect
-from lab import Machine, attempt, run, say, until
+from lab import Machine, say, until
 from shop import Shop
 
 IDLE_SECONDS = int(os.environ.get("IDLE_SECONDS", "60"))
 # Longer than three failed checks, and than the life of the session that the checks use.
 FULL_SECONDS = 60
-
-
-def find(machine: Machine, pattern: str) -> list[int]:
-    return sorted(set(map(int, attempt("pgrep", "-f", pattern).stdout.split())) & set(machine.processes()))
-
-
-@contextmanager
-def stopped(pids: list[int]) -> Iterator[None]:
-    assert pids
-    run("kill", "-STOP", *pids)
-    try:
-        yield
-    finally:
-        # nsenter stops when its child does.
-        attempt("kill", "-CONT", *pids, *run("pgrep", "-x", "nsenter").split())
 
 
 def full_connections(shop: Shop) -> None:
@@ -61,7 +46,7 @@ def full_connections(shop: Shop) -> None:
 def hung_engines(shop: Shop) -> None:
     """A failover needs no container engine on the followers' machines."""
     old = shop.primary
-    with stopped([pid for machine in shop.holding("follower") for pid in find(machine, "^(podman .*system service|dockerd)")]):
+    with stopped([pid for machine in shop.holding("follower") for pid in machine.find("^(podman .*system service|dockerd)")]):
         old.cut_power()
         await_failover(shop, old)
     old.power_on()
@@ -69,7 +54,7 @@ def hung_engines(shop: Shop) -> None:
 
 def hung_postmaster(shop: Shop) -> None:
     """Open sessions still work, including that of the checks, but nobody can connect."""
-    postmaster = find(shop.primary, "^postgres .*config_file")[:1]
+    postmaster = shop.primary.find("^postgres .*config_file")[:1]
     with stopped(postmaster):
         until("the check fails", lambda: not shop.is_settled(), 120)
     until("the server is stopped", lambda: not Path(f"/proc/{postmaster[0]}").exists())

@@ -3,9 +3,10 @@
 import os
 import random
 import signal
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 
+import half_dead
 import psycopg2
 from lab import Machine, attempt, run, until
 from shop import Shop
@@ -189,7 +190,23 @@ def stop_during_rewind(shop: Shop) -> None:
     assert shop.retired_copies() <= before
 
 
+def half_dead_step(fault: half_dead.Fault) -> Callable[[Shop], None]:
+    def step(shop: Shop) -> None:
+        old = shop.primary
+        half_dead.check(fault, half_dead.Workload(old, shop.holding("follower")[-1], lambda: await_failover(shop, old)))
+
+    step.__name__ = fault.inject.__name__
+    return step
+
+
+def busy_machine(shop: Shop) -> None:
+    half_dead.saturate(old := shop.primary)
+    assert shop.primary == old
+
+
 ALL = [
+    *map(half_dead_step, half_dead.FAULTS),
+    busy_machine,
     cut_primary,
     cut_follower,
     lose_data_of_follower,

@@ -21,8 +21,10 @@ PRYVD = os.path.abspath(os.environ.get("PRYVD", HERE / "../../src/pryvd/bin/Rele
 # The time in seconds for a command, or for copying the database.
 TIMEOUT = int(os.environ.get("LAB_TIMEOUT", "300"))
 ENGINE = os.environ.get("ENGINE", "podman")
+HOMES_DISK = bool(os.environ.get("HOMES_DISK"))
 STARTED = time.monotonic()
 EXT4_SHUTDOWN, WITHOUT_FLUSH = 0x8004587D, 2
+LOOP_MAJOR = 7
 CONTAINERS_CONF = """[containers]
 default_ulimits = ["nofile=1000:1000", "nproc=1000:1000"]
 [engine]
@@ -82,7 +84,10 @@ class Machine:
         self.data.mkdir(parents=True)
         (self.folder / "hosts").write_text(f"127.0.0.1 localhost {self.name}\n")
         (self.folder / "resolv.conf").write_text("nameserver 10.77.0.254\noptions timeout:1 attempts:1\n")
-        run("mkfs.ext4", "-q", "-m0", self.disk, f"{disk_gb}G")
+        self.homes_mount = self.data / "pryvd/homes" if HOMES_DISK else self.data
+        self.disks = {self.data: self.disk} | ({self.homes_mount: self.folder / "homes.img"} if HOMES_DISK else {})
+        for image in self.disks.values():
+            run("mkfs.ext4", "-q", "-m0", image, f"{disk_gb}G")
         self.pid, self.program = 0, PRYVD
         self.boot()
 
@@ -97,12 +102,13 @@ class Machine:
         return ["podman", f"--root={self.folder}/engine", f"--network-config-dir={self.folder}/networks"]
 
     def boot(self) -> None:
-        until("the disk is released", lambda: not run("losetup", "-j", self.disk))
+        until("the disk is released", lambda: not any(run("losetup", "-j", image) for image in self.disks.values()))
         own = self.folder
         for name in ("ready", "engine.sock", "sock"):
             (own / name).unlink(missing_ok=True)
         (own / "boot_id").write_text(Path("/proc/sys/kernel/random/uuid").read_text())
-        script = f"""hostname {self.name}; mount -o loop,discard {self.disk} {self.data}; chmod 711 {self.data}
+        mounts = "; ".join(f"(umask 66; mkdir -p {to}); mount -o loop,discard {image} {to}; chmod 711 {to}" for to, image in self.disks.items())
+        script = f"""hostname {self.name}; {mounts}
             mount --bind {own}/hosts /etc/hosts; mount --bind {own}/resolv.conf /etc/resolv.conf
             mount --bind {own}/boot_id /proc/sys/kernel/random/boot_id
             for folder in /run /dev/shm /var/lib/containers /etc/docker; do [ ! -d $folder ] || mount -t tmpfs own $folder; done
@@ -146,12 +152,21 @@ class Machine:
             found.extend(pid for pid, ppid in rows if ppid == parent and pid not in found)
         return found
 
+    def find(self, pattern: str) -> list[int]:
+        return sorted(set(map(int, attempt("pgrep", "-f", pattern).stdout.split())) & set(self.processes()))
+
+    def break_disk(self, mount: Path) -> None:
+        """The disk drops what was not flushed, and returns errors from now on."""
+        disk = os.open(f"/proc/{self.pid}/root{mount}", os.O_RDONLY)
+        assert mount in self.disks and os.major(os.fstat(disk).st_dev) == LOOP_MAJOR, "not a disk of this machine"
+        fcntl.ioctl(disk, EXT4_SHUTDOWN, struct.pack("I", WITHOUT_FLUSH))
+        os.close(disk)
+
     def cut_power(self) -> None:
         """Nothing more leaves the machine, and its disk loses everything that was not flushed."""
         run("ip", "link", "set", self.name, "nomaster")
-        disk = os.open(f"/proc/{self.pid}/root{self.data}", os.O_RDONLY)
-        fcntl.ioctl(disk, EXT4_SHUTDOWN, struct.pack("I", WITHOUT_FLUSH))
-        os.close(disk)
+        for mount in reversed(self.disks):
+            self.break_disk(mount)
         pid, self.pid = self.pid, 0
         os.kill(pid, signal.SIGKILL)
         self.init.wait()
@@ -202,7 +217,8 @@ class Machine:
         if self.pid:
             attempt(*self.inside, "cp", "-r", f"{self.data}/pryvd/logs", self.folder)
             self.cut_power()
-        self.disk.unlink()
+        for image in self.disks.values():
+            image.unlink()
         shutil.rmtree(self.folder / "engine", ignore_errors=True)
 
 

@@ -21,6 +21,7 @@ ADMINISTRATION_STEPS = (
     "create drop_role override_settings block_replay expire_role raise_limit stall_replication_client set_up_backups "
     "switch_without_repository restore_dropped_database"
 )
+HALF_DEAD_STEPS = "disk_hangs disk_fails disk_is_full engine_dies engine_hangs guard_hangs other_guard_hangs"
 POSTGRES_CASES = {
     "archive": "create set_up_backups restore_random_seconds close_gap",
     "alone": "--nodes 1 create_plain add_archive restart_with_archive restore_to_second reset_disk_with_archive roll_back_password",
@@ -96,7 +97,8 @@ def environment_of(tier: str) -> dict[str, str]:
     seed = str(schedule.commit_seed())
     common = {"PRYVD_REQUIRE_ALL": "1", "UseSharedCompilation": "true", "SIM_FIRST": seed, "CHAOS_SEED": seed}
     short = {**common, "SIM_SEEDS": "250", "SIM_MUTATIONS": "1", "SIM_MUTANT": seed, "CHAOS_MINUTES": "2", "DAEMON_OUTAGE": "90"}
-    long = {**common, "SIM_SEEDS": "5000", "SIM_MUTATIONS": "1", "CHAOS_MINUTES": "20", "FUZZ_SECONDS": "60", "STANDBY_SEEDS": str(ALL_STANDBY_FAULTS)}
+    long = {**common, "SIM_SEEDS": "5000", "SIM_MUTATIONS": "1", "CHAOS_MINUTES": "20", "FUZZ_SECONDS": "60", "BUSY_SECONDS": "600",
+            "STANDBY_SEEDS": str(ALL_STANDBY_FAULTS)}
     return {"ci": short, "test-all": short, "soak": long}.get(tier, {})
 
 
@@ -207,6 +209,8 @@ def all_jobs(is_soak: bool = False) -> Iterator[Job]:
     lengths = "CUTS=0 ROUNDS=20 SEEDS=3" if is_soak else ""
     yield Job("mirror", f"SEED={schedule.commit_seed()} {lengths} {MIRROR}/run.py", after=(PACKAGES.name,))
     yield Job("mirror-cluster", f"{MIRROR}/cluster.py", Mode.ALONE, (PACKAGES.name,))
+    for name, command in (("mirror", f"{MIRROR}/cluster.py"), ("postgres", f"{POSTGRES} create")):
+        yield Job(f"{name}-half-dead", f"HOMES_DISK=1 TIME_LIMITS=1 {command} {HALF_DEAD_STEPS}", Mode.EXCLUSIVE, (PACKAGES.name,))
     upgrade = f'RELEASED="$PWD/out/machines/released/pryvd" {MIRROR}/cluster.py upgrade machine_dies'
     yield Job("mirror-upgrade", upgrade, Mode.ALONE, (PACKAGES.name, RELEASE.name))
     if is_soak:

@@ -19,15 +19,16 @@ internal sealed class Fence : IDisposable
     private readonly Lock _lock = new();
     private readonly Dictionary<RunKey, Entry> _entries = [];
     private readonly Action<RunKey, FenceCause> _killed;
+    private readonly KillTimer? _backstop;
     private readonly int _timer;
     private readonly Thread _thread;
     private bool _isClosed;
 
     /// <summary>Starts the thread that kills process groups at their deadlines.</summary>
     /// <param name="killed">Called on the deadline thread after each process group is killed.</param>
-    public Fence(Action<RunKey, FenceCause> killed)
+    public Fence(Action<RunKey, FenceCause> killed, KillTimer? backstop = null)
     {
-        _killed = killed;
+        (_killed, _backstop) = (killed, backstop);
         _timer = Sys.Timer(BootClock.ClockId, TimerFlags);
         if (_timer < 0)
         {
@@ -90,7 +91,9 @@ internal sealed class Fence : IDisposable
     {
         lock (_lock)
         {
-            return _entries.Remove(run, out var entry) ? entry.Killed : FenceCause.None;
+            _entries.Remove(run, out var entry);
+            Arm();
+            return entry?.Killed ?? FenceCause.None;
         }
     }
 
@@ -160,6 +163,7 @@ internal sealed class Fence : IDisposable
         }
 
         SetTimer(next);
+        _backstop?.Set(_entries.Values.Min(entry => entry.Killed == FenceCause.None ? entry.LeaseEnd : null));
     }
 
     // Arms the timer. The time is at least 1, because zero would disarm the timer.

@@ -46,7 +46,7 @@ public static class GuardProcess
         _ = Sys.FileModeMask(FileModeMask);
         using var log = new GuardLog(folder.LogPath, TimeProvider.System);
         ExceptionHandling.SetUnhandledExceptionHandler(failure => CanSurvive(log, failure));
-        using var fence = new Fence((run, cause) => log.Log($"{run} is killed: {Reason(cause)}"));
+        using var fence = new Fence((run, cause) => log.Log($"{run} is killed: {Reason(cause)}"), new KillTimer());
         using var deathWatch = new DeathWatch();
         using var output = new OutputPump(TimeProvider.System, log);
         log.RunGuarded("thawing processes that a previous guard froze", () => ProcessFreezer.ThawOrphans(folder.FrozenFiles()));

@@ -65,7 +65,7 @@ public sealed class DeadNodeTests(ITestOutputHelper output) : BeatingTest(output
     [Fact]
     [Trait("Length", "Long")]
     [Trait("requirement", "H4")]
-    public async Task H4_a_paused_machine_kills_reassigned_instances_as_soon_as_it_resumes()
+    public async Task H4_a_paused_machine_has_killed_its_leased_instances_before_they_start_elsewhere()
     {
         await FormAsync();
         var victim = Nodes.Others(await Nodes.LeaderAsync())[0];
@@ -75,21 +75,9 @@ public sealed class DeadNodeTests(ITestOutputHelper output) : BeatingTest(output
         var pausedAt = Beats.Now;
         var next = await WaitUntilElsewhereAsync(leased.Instance, victim);
         Measured("paused to the leased instance running elsewhere", TimeSpan.FromMicroseconds((next.First - pausedAt) / 1000.0));
-        Assert.Equal(leased.Pid, NodeProcesses.Components(victim, leased.Instance).Single());
+        Assert.False(NodeProcesses.IsAlive(leased.Pid), "the instance has outlived its lease, because its guard was stopped");
 
-        // Resume in the worst order: instances first, guard last. Whatever they write until they are killed carries the lower
-        // fencing token.
-        var wokenAt = Beats.Now;
         NodeProcesses.ResumeAll(victim);
-        await Until.Holds("the former one is gone", () => Task.FromResult(!NodeProcesses.IsAlive(leased.Pid)));
-        var overlap = TimeSpan.FromMicroseconds(
-            Math.Max(0, Beats.Lives(leased.Instance).Single(life => life.Pid == leased.Pid).Last - wokenAt) / 1000.0
-        );
-        Measured("woken to the last word of the former one", overlap);
-        Assert.True(
-            overlap < TimeSpan.FromSeconds(1),
-            $"the guard fences at its first instant; it took {overlap.TotalMilliseconds:F0} ms"
-        );
         Assert.True(next.Generation > leased.Generation);
 
         await Nodes.VotersAsync(3);

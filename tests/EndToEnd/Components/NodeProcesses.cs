@@ -92,13 +92,16 @@ internal static class NodeProcesses
         Components(node).ToList().ForEach(pid => Signals.Send(pid, Signals.Stop));
     }
 
-    /// <summary>Resumes all processes of the node, the guard last.</summary>
+    /// <summary>Resumes all processes of the node, the guard last. The kernel has killed a guard whose lease has ended.</summary>
     public static void ResumeAll(Node node)
     {
-        var guard = Guard(node)!.Value;
+        var guard = Guard(node);
         Components(node).ToList().ForEach(pid => Signals.Send(pid, Signals.Continue));
         node.Resume();
-        Signals.Send(guard, Signals.Continue);
+        if (guard is { } alive)
+        {
+            Signals.Send(alive, Signals.Continue);
+        }
     }
 
     public static bool IsAlive(int pid) =>

@@ -49,6 +49,22 @@ internal sealed class MirroredCluster
     public void Decide(string action, string node = "") =>
         Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, action, "db", 0, node)));
 
+    /// <param name="fault">One of <see cref="MachineFaults"/>, or null for a healthy machine.</param>
+    public void Report(string name, string? fault)
+    {
+        var node = State.Nodes.FindActive(name)!;
+        var report = new ReportNode
+        {
+            NodeId = node.Id.Value,
+            Address = node.Address,
+            Datacenter = node.Datacenter,
+            Version = node.Version,
+            CommandVersion = node.CommandVersion,
+        };
+        report.Warnings.Add(fault is null ? [] : [new NodeWarningRecord { Kind = "machine_fault", Subject = fault }]);
+        Apply(Make.Envelope(envelope => envelope.ReportNode = report));
+    }
+
     public void KillHome()
     {
         Apply(Make.State("n1", "ready", "unreachable"));

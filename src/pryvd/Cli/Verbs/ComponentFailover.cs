@@ -18,6 +18,12 @@ internal static class ComponentFailover
                 "Confirm that the instance's previous machine is switched off, so that the failover does not wait for "
                 + "its lease. Required with --yes if the instance has no lease",
         };
+        var force = new Option<bool>("--force")
+        {
+            Description =
+                "Fail over although the instance's node still reports. That node counts as dead until the instance has left, "
+                + "so its other instances with automatic failover may leave too",
+        };
         var cause = NodeOperation.Cause();
         var detach = JobStart.Detach();
         return new Verb(
@@ -30,6 +36,7 @@ internal static class ComponentFailover
             instance,
             yes,
             off,
+            force,
             cause,
             detach,
         }.WithAction(globals, async call =>
@@ -42,6 +49,7 @@ internal static class ComponentFailover
                 FromStandby = true,
                 MachineOff = call.Value(off) || !call.Value(yes),
                 IgnoreLease = call.Value(off),
+                Force = call.Value(force),
                 Cause = call.Value(cause) ?? "",
             };
             var reply = await call.Write(request, options => call.Daemon.Jobs.MoveInstanceAsync(request, options));
@@ -61,6 +69,11 @@ internal static class ComponentFailover
             call.Daemon.Components.ExplainInstanceAsync(new ExplainInstanceRequest { Instance = name }, options)
         );
         var (home, standby) = (reply.Instance?.Node ?? "", reply.Instance?.Standby);
+        if (standby is { InSync: true } && reply.Instance!.Leased)
+        {
+            return $"{Visible.Sanitize(name)} fails over to its standby on node {standby.Node}, which has every flushed write.";
+        }
+
         var age = standby is { MomentMs: > 0 }
             ? "whose data is "
                 + $"{Age.Format(Math.Max(0, call.Terminal.Clock.GetUtcNow().ToUnixTimeMilliseconds() - standby.MomentMs))} "

@@ -170,6 +170,12 @@ internal static class MachineAlerts
                 $"An internal error in pryvd on {node} blocks {warning.Subject}. Please report this with the output of "
                     + "'journalctl -u pryvd' on that node."
             ),
+            // A full disk has its own alert.
+            NodeWarningKind.MachineFault when warning.Subject != MachineFaults.Space => new Notice(
+                AlertCode.MachineFault,
+                $"node/{node}",
+                $"{node} cannot run instances{CauseOf(warning)}"
+            ),
             NodeWarningKind.ClockWrong => new Notice(
                 AlertCode.ClockWrong,
                 $"node/{node}",

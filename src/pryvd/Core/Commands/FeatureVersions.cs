@@ -79,5 +79,6 @@ public static class FeatureVersions
 
     // Release 0.8
     public const uint ForgottenFailures = 8;
+    public const uint MachineFaults = 8;
     public const uint SingleServices = 8;
 }

@@ -15,6 +15,9 @@ public sealed record ClusterView
     /// <summary>When this leader began to receive node reports.</summary>
     public TimeSpan ListeningSince { get; private init; }
 
+    /// <summary>When a node last reported to this leader for the first time.</summary>
+    internal TimeSpan LastFirstReport { get; private init; }
+
     private ImmutableDictionary<NodeId, NodeView> Nodes { get; init; } = ImmutableDictionary<NodeId, NodeView>.Empty;
 
     /// <summary>The nodes from which a report is expected, each with the time at which the wait began.</summary>
@@ -39,6 +42,7 @@ public sealed record ClusterView
             ? this
             : this with
             {
+                LastFirstReport = known is null ? now : LastFirstReport,
                 Nodes = Nodes.SetItem(
                     report.Node,
                     NodeView.Create(report, known, now) with

@@ -15,6 +15,10 @@ public static class FailureDetector
     private const int FewNodes = 3;
     private const int ManyDivisor = 5;
 
+    /// <summary>From this size on, the nodes may need longer than the dead timeout to connect to a new leader.</summary>
+    private const int LargeCluster = 50;
+    private static readonly TimeSpan MaxReconnectTime = TimeSpan.FromMinutes(2);
+
     /// <param name="self">The leader's own node.</param>
     /// <param name="applied">The leader's applied index.</param>
     public static Judgement Evaluate(
@@ -141,6 +145,11 @@ public static class FailureDetector
                 $"this leader has been receiving node reports for only {Seconds(now - view.ListeningSince)} s; it marks "
                     + $"no node as unresponsive before {Seconds(timing.Dead)} s"
             );
+        }
+
+        if (watched >= LargeCluster && now - view.LastFirstReport < timing.Dead && now - view.ListeningSince < MaxReconnectTime)
+        {
+            return "the nodes are still connecting to this leader, so it marks none of them as unresponsive";
         }
 
         if (view.Find(self) is null || view.SilenceOf(self, now) >= timing.Suspect)

@@ -25,6 +25,28 @@ public sealed partial class LeaderLoop
     private readonly Dictionary<NodeId, TimeSpan> _graceEndedAt = [];
     private (int Ms, TimeSpan Since)? _previousDeadTimeout;
     private long? _settleProposal;
+    private Evacuation _evacuation = new();
+
+    /// <summary>A leader never declares its own node dead, so it hands over to one that can.</summary>
+    private void Evacuate()
+    {
+        var before = _evacuation.Node;
+        _evacuation.Update(_state, _now);
+        if (_evacuation.Node != before && _evacuation.Node is { } id && _state.Nodes.Find(id) is { } node)
+        {
+            Log(warning: true, $"node {node.Name} counts as dead until its instances have failed over: {EvacuationCause(node)}");
+        }
+
+        if (_evacuation.Node == self && _now - _handedOverAt >= HandOverInterval)
+        {
+            _handedOverAt = _now;
+            _effects.Add(new LeaderEffect.HandOver());
+        }
+    }
+
+    private static string EvacuationCause(Node node) => MachineFaults.Find(node)?.Detail ?? "an operator has forced a failover";
+
+    private bool IsEvacuated(NodeId node) => node == _evacuation.Node && node != self;
 
     private void JudgeNodes()
     {
@@ -41,7 +63,8 @@ public sealed partial class LeaderLoop
                 .Take(MaxPendingVerdicts - _verdicts.Count)
         )
         {
-            var proposal = Propose(verdict.Cause, envelope => envelope.ChangeNodeState = new ChangeNodeState
+            var cause = IsEvacuated(verdict.Node.Id) ? EvacuationCause(verdict.Node) : verdict.Cause;
+            var proposal = Propose(cause, envelope => envelope.ChangeNodeState = new ChangeNodeState
                 {
                     Node = verdict.Node.Id.Value,
                     From = verdict.Node.State.Word(),

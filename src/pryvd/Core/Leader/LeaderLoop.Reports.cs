@@ -62,10 +62,15 @@ public sealed partial class LeaderLoop
         }
     }
 
-    private string? Validate(AgentReport report) =>
-        _state.Nodes.Find(new NodeId(report.NodeId)) is not { IsRemoved: false }
-            ? $"node {Clip.To(report.NodeId, Names.MaxName)} is unknown or was removed from the cluster"
-            : ReportReader.Validate(report);
+    private string? Validate(AgentReport report)
+    {
+        if (_state.Nodes.Find(new NodeId(report.NodeId)) is not { IsRemoved: false } node)
+        {
+            return $"node {Clip.To(report.NodeId, Names.MaxName)} is unknown or was removed from the cluster";
+        }
+
+        return IsEvacuated(node.Id) ? $"the instances of node {node.Name} are failing over" : ReportReader.Validate(report);
+    }
 
     private void Observe(NodeReport report)
     {

@@ -198,6 +198,7 @@ public sealed partial class LeaderLoop(NodeId self)
         (_view, _leases) = (ClusterView.Create(_now), LeaseTable.Create(_now).Inherit(_state, _applied.Value));
         (_longLeaseProposal, _firstLeaseEnd) = (null, null);
         ResetPromiseGroups();
+        _evacuation = new Evacuation();
         (_freshAsOf, _plannedAt, _prunedAt, _isDirty, _waits, _paused) = (_now, _now, _now, true, true, null);
         (_decidedAt, _isOutcomeUnknown, _mayStillApply, _time) = (null, false, false, (led.TimeMs, _now));
         _deciding.Clear();
@@ -269,6 +270,7 @@ public sealed partial class LeaderLoop(NodeId self)
 
     private void OnTick()
     {
+        TryDo("evacuating a faulty node", Evacuate);
         JudgeNodes();
         EndGraces();
         RequestGraces();

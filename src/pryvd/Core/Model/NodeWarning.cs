@@ -140,6 +140,9 @@ public enum NodeWarningKind
     /// <summary>The writes of an instance are not mirrored. <c>Subject</c> contains the instance id.</summary>
     MirrorFailed,
 
+    /// <summary>The machine cannot run instances. <c>Subject</c> is one of <see cref="MachineFaults"/>.</summary>
+    MachineFault,
+
     /// <summary>The list of warnings was truncated. <c>Subject</c> contains the number of omitted warnings.</summary>
     MoreOmitted,
 }
@@ -170,7 +173,8 @@ public sealed class NodeWarnings : IReadOnlyCollection<NodeWarning>, IEquatable<
                     Detail = Clip.To(warning.Detail, NodeWarning.MaxDetailLength),
                 }
             )
-            .OrderBy(warning => warning.Kind)
+            .OrderBy(warning => warning.Kind != NodeWarningKind.MachineFault)
+            .ThenBy(warning => warning.Kind)
             .ToList();
         if (all.Count <= MaxCount)
         {

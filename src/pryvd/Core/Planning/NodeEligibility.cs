@@ -31,6 +31,11 @@ internal static class NodeEligibility
             return "the node does not have the worker duty";
         }
 
+        if (MachineFaults.CannotStoreData(node))
+        {
+            return "its disk takes no writes";
+        }
+
         if (input.View.Find(node.Id) is not { } view)
         {
             return "the node has not reported to this leader yet";

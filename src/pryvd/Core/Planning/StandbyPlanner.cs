@@ -213,6 +213,7 @@ internal static class StandbyPlanner
             { State: NodeState.Dead }
                 when input.View.SilenceOf(standbyNode, input.Now) >= Standbys.ReplacementDelay(input.State, assignment) =>
                 "is dead",
+            { } node when MachineFaults.Find(node)?.Subject == MachineFaults.Disk => "has a failed disk",
             _ when assignment.History.PreviousStandby is null && input.StandbyOf(assignment) is { IsFull: true } =>
                 "has a full disk",
             { } node
@@ -236,7 +237,8 @@ internal static class StandbyPlanner
                 && Obstacle.FindInTags(slot, DataResidency.SpecOf(builder.Input.State, assignment.Instance, assignment.Spec))
                     is null
             )
-            .OrderBy(slot => DomainSortKey(builder, assignment, slot), StringComparer.Ordinal)
+            .OrderBy(slot => MachineFaults.Find(slot.Node) is not null)
+            .ThenBy(slot => DomainSortKey(builder, assignment, slot), StringComparer.Ordinal)
             .ThenBy(slot => FindFailoverObstacle(builder.Input, assignment, slot) is not null)
             .ThenBy(slot => standbyCounts.GetValueOrDefault(slot.Node.Id))
             .ThenBy(slot => slot, Comparer<NodeSlot>.Create(NodeRanking.CompareFreeCapacity))

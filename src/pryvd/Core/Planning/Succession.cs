@@ -60,6 +60,7 @@ public static class Succession
             .. withPositionHook
                 .Where(item => PositionOf(input, item) is not null && MaySucceed(input, primary, item.Assignment!))
                 .OrderByDescending(item => PositionOf(input, item))
+                .ThenBy(item => MachineFaults.Find(input.State.Nodes.Find(item.Assignment!.Node)) is not null)
                 .ThenBy(item => item.Instance),
         ];
 

@@ -118,7 +118,11 @@ internal sealed class JobService(NodeHost host, LeaderCalls leader, Reads reads,
         var state = host.RequireSession().Store.Read().State;
         var job = MoveRequest.Start.CreateJob(state, request);
         var assignment = state.Running.Assignments.Find(MoveJob.InstanceOf(job))!;
-        if (request.FromStandby && JobPreemption.BlockingJob(state, assignment) is { } blocking)
+        var blocking =
+            request.Force && JobRules.OpenJobOn(state, assignment.Instance) is { } open && open.Kind != job.Kind
+                ? open
+                : JobPreemption.BlockingJob(state, assignment);
+        if (request.FromStandby && blocking is not null)
         {
             RequireFailoverPossible(state, assignment, request.MachineOff);
             await ChangeAsync(blocking.Id, actor, "component failover", Preempt, cancel);

@@ -34,16 +34,15 @@ internal sealed class ControlConnection(Socket socket) : IDisposable
     }
 
     /// <summary>The id of the process at the other end.</summary>
-    public int Pid
+    public int Pid => PeerOf(socket);
+
+    public static int PeerOf(Socket connected)
     {
-        get
-        {
-            const int socketLevel = 1;
-            const int peerCredentials = 17;
-            Span<byte> credentials = stackalloc byte[12];
-            socket.GetRawSocketOption(socketLevel, peerCredentials, credentials);
-            return BitConverter.ToInt32(credentials);
-        }
+        const int socketLevel = 1;
+        const int peerCredentials = 17;
+        Span<byte> credentials = stackalloc byte[12];
+        connected.GetRawSocketOption(socketLevel, peerCredentials, credentials);
+        return BitConverter.ToInt32(credentials);
     }
 
     /// <summary>The address of a socket has at most 107 bytes, so it refers to the folder by descriptor.</summary>

@@ -135,6 +135,12 @@ internal sealed unsafe class Descriptor(int number) : IDisposable
         Check(flock(number, exclusive), "flock");
     }
 
+    public void Unlock()
+    {
+        const int unlock = 8;
+        _ = flock(number, unlock);
+    }
+
     public void SetOwner(uint user, uint group) => Check(fchownat(number, NoName, user, group, EmptyPath), "chown");
 
     public void SetPermissions(uint permissions) => Check(chmod(ProcPath, permissions), "chmod");

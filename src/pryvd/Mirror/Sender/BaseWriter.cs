@@ -116,6 +116,8 @@ internal sealed class BaseWriter(HistoryBase saved, List<Descriptor> earlier)
             End();
         }
 
+        // Closing would not release the lock, because the writeback thread has a copy of the descriptor.
+        saved.Folder.Unlock();
         nodes.Base = null;
         _deleted.Values.Concat(earlier).Append(saved.Folder).ToList().ForEach(file => file.Dispose());
     }

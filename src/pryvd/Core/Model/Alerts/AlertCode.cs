@@ -568,6 +568,15 @@ public sealed record AlertCode(
         "pryvd logs {name}"
     );
 
+    public static readonly AlertCode MachineFault = Register(
+        "machine_fault",
+        NoticeKind.Disk,
+        AlertSeverity.Critical,
+        "A node's data disk hangs or returns errors, or its container engine does not answer.",
+        "Affected instances on {name} fail over if they can, and are down otherwise.",
+        "pryvd node show {name}"
+    );
+
     public static readonly AlertCode DiskProblem = Register(
         "disk_problem",
         NoticeKind.Disk,

@@ -22,6 +22,9 @@ public static class FailoverJob
     /// <summary>Set if an operator stated that the old machine is off, so that the job need not wait for its lease.</summary>
     public static readonly JobField<bool> IgnoreLease = JobField.Flag("ignore_lease");
 
+    /// <summary>Set if an operator wants the failover although the instance's node still reports.</summary>
+    public static readonly JobField<bool> Force = JobField.Flag("force");
+
     /// <summary>When the instance began to serve on its new node. Absent until then.</summary>
     public static readonly JobField<long?> ServingMs = JobField.OptionalInteger("serving_ms");
 
@@ -37,6 +40,7 @@ public static class FailoverJob
     private static readonly JobField<bool> Replaced = JobField.Flag("replaced");
 
     private const string Name = "failover";
+    private const long MaxPrecedenceMs = 60_000;
 
     /// <summary>
     /// The id of the instance. Set only once the instance has been reassigned to the node with its standby copy.
@@ -79,6 +83,17 @@ public static class FailoverJob
             Step = Kind.Steps[0].Name,
         }.With(MachineOff, machineOff);
 
+    /// <summary>Returns a node that must count as dead, because a forced failover waits for that.</summary>
+    internal static NodeId? FindForcedNode(ClusterState state) =>
+        state
+            .Jobs.Values.Where(job => job is { Kind: Name, State: JobState.Running, Step: "take" } && job.Get(Force))
+            .Select(job => state.Running.Assignments.Find(MoveJob.InstanceOf(job))?.Node)
+            .FirstOrDefault();
+
+    /// <summary>Whether any instance is failing over, so that work that can wait should leave it the disks and CPUs.</summary>
+    public static bool IsAnyUnderWay(ClusterState state, long nowMs) =>
+        state.Jobs.Values.Any(job => job is { Kind: Name, IsOpen: true } && nowMs - state.PastMs(job.ChangedMs) < MaxPrecedenceMs);
+
     public static bool IsUnderWay(ClusterState state, Assignment assignment) =>
         state.Jobs.Values.Any(job =>
             job.IsOpen && job.Kind == Name && job.Subjects[0] == JobRules.SubjectOf(assignment.Instance)
@@ -92,7 +107,7 @@ public static class FailoverJob
 
     /// <summary>Returns the reason why an instance cannot fail over to its standby, or null if it can.</summary>
     /// <param name="copy">The reported status of the instance's standby copy.</param>
-    private static string? FindError(ClusterState state, Assignment assignment, StandbyCopy? copy)
+    private static string? FindError(Job job, ClusterState state, Assignment assignment, StandbyCopy? copy)
     {
         var (home, standbyNode) = (state.Nodes.Find(assignment.Node), assignment.Standby is { } id ? state.Nodes.Find(id) : null);
         if (assignment.Standby is null)
@@ -100,11 +115,11 @@ public static class FailoverJob
             return $"{assignment.Instance} has no standby; 'pryvd backup restore {assignment.Instance}' restores its last backup";
         }
 
-        if (IsHomeAvailable(state, assignment))
+        if (IsHomeAvailable(state, assignment) && !job.Get(Force))
         {
             return $"{assignment.Instance} has its data on node {home!.Name}, which is reachable. A failover would needlessly "
                 + $"lose the latest writes. 'pryvd component move {assignment.Instance} --to {standbyNode?.Name}' moves it "
-                + "with all its data";
+                + "with all its data. If that node cannot run or send it, fail over with --force";
         }
 
         if (standbyNode is null or { IsRemoved: true } or { IsUnresponsive: true })
@@ -156,7 +171,7 @@ public static class FailoverJob
 
         job = job.With(Lineage, assignment.History.Lineage).With(Replaced, isReplaced);
         return
-            (FindError(input.State, assignment, input.StandbyOf(assignment)) ?? FindFencingError(job, input.State, assignment))
+            (FindError(job, input.State, assignment, input.StandbyOf(assignment)) ?? FindFencingError(job, input.State, assignment))
                 is { } error
             ? Fail(error)
             : StepResult.Done() with
@@ -200,6 +215,11 @@ public static class FailoverJob
 
         if (assignment.Wanted || !job.Get(Lost))
         {
+            if (IsHomeAvailable(input.State, assignment) && job.Get(Force))
+            {
+                return StepResult.Wait($"waiting until node {job.Get(Job.From)} counts as dead");
+            }
+
             if (IsHomeAvailable(input.State, assignment))
             {
                 return StepResult.RollBack(

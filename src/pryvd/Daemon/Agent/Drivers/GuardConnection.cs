@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using System.Threading.Channels;
 using Google.Protobuf;
 using Pryv.Internal.V1;
+using Pryvd.Guard.Native;
 using Pryvd.Guard.Protocol;
 
 namespace Pryvd.Agent.Drivers;
@@ -25,12 +26,13 @@ internal sealed class GuardConnection : IAsyncDisposable
     private readonly SemaphoreSlim _sending = new(1);
     private readonly SemaphoreSlim _callSlots = new(MaxConcurrentCalls);
     private readonly Task _receiving;
+    private readonly int _pid;
     private ulong _lastId;
     private volatile bool _isLost;
 
     private GuardConnection(NetworkStream stream)
     {
-        _stream = stream;
+        (_stream, _pid) = (stream, Mirror.Control.ControlConnection.PeerOf(stream.Socket));
         _receiving = ReceiveAsync();
     }
 
@@ -111,9 +113,10 @@ internal sealed class GuardConnection : IAsyncDisposable
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
+            var isKilled = TryKillGuard();
             throw new DriverException(
-                $"The guard process has not answered within {(CallTimeout + duration).TotalSeconds} s. Is its process "
-                    + "stopped, or its disk hung?"
+                $"The guard process has not answered within {(CallTimeout + duration).TotalSeconds} s. "
+                    + (isKilled ? "It was killed, and is started again." : "Is its process stopped, or its disk hung?")
             );
         }
     }
@@ -132,6 +135,13 @@ internal sealed class GuardConnection : IAsyncDisposable
                 IsBusy = reply.Refusal.Busy,
             }
             : reply;
+
+    /// <summary>
+    /// A stopped guard starts nothing, and failovers on other nodes wait for it. A guard that is only slow, or waits for its disk,
+    /// is left alone.
+    /// </summary>
+    private bool TryKillGuard() =>
+        !_isLost && _pid > 0 && ProcessTable.Find(_pid) is not null && ProcessTable.IsStopped(_pid) && Sys.Kill(_pid, PosixSignals.Kill) == 0;
 
     private async Task<GuardReply> SendAsync(GuardRequest request, CancellationToken ct)
     {

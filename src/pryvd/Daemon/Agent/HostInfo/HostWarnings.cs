@@ -52,6 +52,11 @@ internal static class HostWarnings
             yield return warning;
         }
 
+        if (context?.Probes.Fault is { } broken && Commands.CommandVersions.FindNodeBehind(session.Store.Read().State, Commands.FeatureVersions.MachineFaults) is null)
+        {
+            yield return broken;
+        }
+
         if (dashboardUntil is { } until && until - session.Time.Now < CertificateWarningPeriod)
         {
             yield return new NodeWarning(NodeWarningKind.DashboardCertificateExpiring, "", until.ToUnixTimeMilliseconds());

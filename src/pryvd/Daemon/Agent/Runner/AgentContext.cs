@@ -82,6 +82,8 @@ internal sealed record AgentContext
     /// </summary>
     public OrphanedDataList OrphanedData { get; } = new();
 
+    public Monitoring.MachineProbes Probes { get; } = new();
+
     public RecentCrashes Crashes { get; } = new();
 
     public ServedCertificates Certificates { get; } = new();

@@ -49,6 +49,11 @@ internal sealed class FailoverPreparer(AgentContext context)
         _images.Keys.Except(wanted.Keys).ToList().ForEach(key => _images.Remove(key));
         foreach (var (key, spec) in wanted)
         {
+            if (Pryvd.Operations.FailoverJob.IsAnyUnderWay(context.Session.Store.Read().State, context.Session.Time.NowMs))
+            {
+                return;
+            }
+
             if (!_images.TryGetValue(key, out var image) || image.NextCheck.IsExpired)
             {
                 var error = await LoadAsync(key, spec, cancel);

@@ -1,0 +1,73 @@
+using Pryvd.Hosting;
+using Pryvd.Model;
+
+namespace Pryvd.Agent.Monitoring;
+
+/// <summary>Writes and flushes one block on each disk with data folders.</summary>
+internal sealed class DiskProbe
+{
+    private const string FileName = ".probe";
+    private const long MinFreeBytes = 8 << 20;
+    private const int NoSpace = 28;
+    private const int QuotaExceeded = 122;
+    private const int CompletedWritesField = 4;
+
+    private static readonly byte[] Block = new byte[4_096];
+
+    private string _folder = "";
+    private ulong _device;
+    private string? _completedWrites;
+
+    /// <param name="components">The folders in <paramref name="homes"/> that may be on other disks.</param>
+    public NodeWarning? Run(string homes, IEnumerable<string> components)
+    {
+        try
+        {
+            var probed = new HashSet<ulong>();
+            foreach (var folder in components.Distinct().Where(folder => !new SnapshotStorage(folder).Exists).Prepend(homes))
+            {
+                _folder = folder;
+                if (FileStat.FromPath($"{folder}/.") is { } stat && probed.Add(_device = stat.Device) && !TryWrite(folder))
+                {
+                    return Full();
+                }
+            }
+
+            return null;
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            return failure.HResult is NoSpace or QuotaExceeded ? Full() : Failed("returns errors");
+        }
+    }
+
+    /// <summary>A disk that still completes other writes is slow, and not dead.</summary>
+    public NodeWarning? FindHang()
+    {
+        var path = $"/sys/dev/block/{(uint)_device}:{_device >> 32}/stat";
+        var before = _completedWrites;
+        _completedWrites = File.Exists(path)
+            ? File.ReadAllText(path).Split(' ', StringSplitOptions.RemoveEmptyEntries)[CompletedWritesField]
+            : null;
+        return _completedWrites == before ? Failed("hangs") : null;
+    }
+
+    /// <returns>False if the disk is full.</returns>
+    private static bool TryWrite(string folder)
+    {
+        if (FileSystem.SpaceOf(folder) is { FreeBytes: < MinFreeBytes } or { Files: > 0, FreeFiles: 0 })
+        {
+            return false;
+        }
+
+        using var file = File.OpenHandle($"{folder}/{FileName}", FileMode.OpenOrCreate, FileAccess.Write, FileShare.ReadWrite);
+        RandomAccess.Write(file, Block, 0);
+        DurableFile.Flush(file, folder);
+        return true;
+    }
+
+    private NodeWarning Full() => MachineProbes.CreateFault(MachineFaults.Space, $"the disk of {_folder} is full");
+
+    private NodeWarning Failed(string how) =>
+        MachineProbes.CreateFault(MachineFaults.Disk, $"the disk of {_folder} {how}. Check 'journalctl -k' there");
+}
