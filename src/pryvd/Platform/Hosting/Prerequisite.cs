@@ -14,7 +14,7 @@ internal sealed partial record Prerequisite(string Name, string? Minimum, string
     public static readonly Prerequisite Glibc = new("glibc", "2.28", Always);
     public static readonly Prerequisite Systemd = new("systemctl", "243", Always) { Package = "systemd" };
     public static readonly Prerequisite Restic = new("restic", "0.14", "backups") { VersionArguments = "version" };
-    public static readonly Prerequisite Btrfs = new("btrfs", null, "continuous standbys") { Package = "btrfs-progs" };
+    public static readonly Prerequisite Btrfs = new("btrfs", null, "data on Btrfs") { Package = "btrfs-progs" };
     public static readonly Prerequisite Docker = new("docker", "20.10", "containers");
     public static readonly Prerequisite Podman = new("podman", "4.3", "containers");
     public static readonly Prerequisite Iptables = new("iptables", null, "the networks of podman");
