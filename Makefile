@@ -267,6 +267,7 @@ else ifeq ($(firstword $(ARGS)),compose)
 	tests/docker.sh $(abspath out/docker)
 	PRYVD_MACHINES=$(abspath $(MACHINES)) tests/Benchmarks/Compose/compare.py $(wordlist 2,$(words $(ARGS)),$(ARGS))
 else ifeq ($(firstword $(ARGS)),mirror)
+	$(PREPARE) apps
 	PRYVD=$(OUT)/publish/pryvd tests/Benchmarks/Mirror/compare.py $(wordlist 2,$(words $(ARGS)),$(ARGS))
 else ifeq ($(ARGS),patroni)
 	for product in patroni patroni-fast pryvd; do PRYVD=$(OUT)/publish/pryvd tests/postgres/patroni.py $$product || exit; done

@@ -23,6 +23,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "postgres"))
 import half_dead
 from lab import PRYVD, Machine, attempt, create_cluster, enter, run, say, until
 
+CONNECTION_REFUSED = 7
 COMPOSE = """name: notes
 x-pryvd: {standby: continuous%s}
 services:
@@ -121,7 +122,7 @@ class Notes:
 
 
 def find(arguments: str, machine: Machine) -> list[int]:
-    return [int(pid) for pid in attempt("pgrep", "--ns", machine.pid, "--nslist", "pid", "-f", f"^[^ ]*pryvd(-guard)? {arguments} ").stdout.split()]
+    return machine.find(f"^[^ ]*pryvd {arguments} ")
 
 
 def send(sign: int, arguments: str, *machines: Machine) -> None:
@@ -185,6 +186,10 @@ def sender_hangs(notes: Notes) -> None:
 
 def receiver_crashes(notes: Notes) -> None:
     send(signal.SIGKILL, "mirror-process receive", notes.standby)
+
+
+def receiver_hangs(notes: Notes) -> None:
+    send(signal.SIGSTOP, "mirror-process receive", notes.standby)
 
 
 def port_is_closed(notes: Notes) -> None:
@@ -364,15 +369,37 @@ def network_outage(notes: Notes) -> None:
     say(f"  writes resume {min(at for at in list(notes.acknowledged.values()) if at > repaired) - repaired:.1f} s after the repair")
 
 
+def cut_off_proxy(notes: Notes) -> None:
+    def is_alive(machine: Machine) -> bool:
+        return attempt("curl", "-fsm3", f"http://{machine.address}/alive").returncode == 0
+
+    proxy = notes.pryvd("https", "export").split("\n---\n")[0]
+    Path("proxy.yaml").write_text(proxy + '\n---\ncomponent: certificates\ncount: 0\ncommand: ["true"]\nports: {challenge: auto}\n')
+    notes.pryvd("component", "apply", "proxy.yaml", "--yes")
+    with hung("run", notes.home, notes.standby):
+        for _ in range(10):
+            notes.wait_for_writes()
+            assert all(map(is_alive, notes.machines)), "a proxy has closed, although only daemons have failed"
+    rule = f"type filter hook input priority -300; ip saddr {{ {notes.home.address}, {notes.standby.address} }} drop;"
+    notes.third.shell(f"nft 'table inet cut {{ chain input {{ {rule} }}; }}'")
+    started = time.monotonic()
+    until("the node refuses visitors", lambda: not is_alive(notes.third))
+    say(f"  refused after {time.monotonic() - started:.1f} s")
+    as_keepalived = ["setpriv", "--reuid=nobody", "curl", "-fsm3", "http://127.0.0.1/alive"]
+    assert attempt(*notes.third.inside, *as_keepalived).returncode == CONNECTION_REFUSED and is_alive(notes.home)
+    notes.third.shell("nft delete table inet cut")
+    until("the node accepts visitors", lambda: is_alive(notes.third))
+
+
 def purge(notes: Notes) -> None:
     notes.pryvd("component", "delete", "notes", "--purge", "--yes")
     for machine in notes.machines:
         until("nothing is left", lambda: "notes" not in machine.shell(f"ls {machine.data}/pryvd/homes {machine.data}/pryvd/mirrors || true"))
 
 
-FAULTS = [machine_dies, standby_dies, all_machines_die, daemon_hangs, all_daemons_hang, sender_crashes, sender_hangs, receiver_crashes]
+FAULTS = [machine_dies, standby_dies, all_machines_die, daemon_hangs, all_daemons_hang, sender_crashes, sender_hangs, receiver_crashes, receiver_hangs]
 OPERATIONS = [replace_daemons, history, history_after_failover, history_after_move, backup, scrub, rollback_with_data]
-HALF_DEAD = [*map(half_dead_step, half_dead.FAULTS), standby_disk_hangs, forced_failover, busy_machine, network_outage]
+HALF_DEAD = [*map(half_dead_step, half_dead.FAULTS), standby_disk_hangs, forced_failover, busy_machine, network_outage, cut_off_proxy]
 STEPS = {step.__name__: step for step in [upgrade, *FAULTS, port_is_closed, standby_is_full, *OPERATIONS, without_fuse, *HALF_DEAD]}
 
 

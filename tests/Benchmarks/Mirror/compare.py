@@ -6,6 +6,7 @@ import contextlib
 import os
 import re
 import sqlite3
+import statistics
 import subprocess
 import sys
 import threading
@@ -14,7 +15,7 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "mirror"))
-from pair import Pair, enter, run, until
+from pair import HERE, Pair, enter, run, until
 
 HISTORY_INTERVAL, HISTORY_POINTS = 10, 6
 ROWS_PER_GIGABYTE = 640_000
@@ -82,6 +83,42 @@ def measure_files(pair: Pair) -> None:
         print(f"{name}: plain {seconds[0]:.2f} s, mirrored {seconds[1]:.2f} s, {seconds[0] / seconds[1]:.2f} ×", flush=True)
 
 
+def measure_wordpress(pair: Pair, images: Path) -> None:
+    """WordPress and MariaDB run in the images of the test 'apps', with their volumes in the given folder."""
+    login = {"HOST": "127.0.0.1", "USER": "blog", "NAME": "blog", "PASSWORD": "blog"}
+    environment = os.environ | {f"WORDPRESS_DB_{key}": value for key, value in login.items()}
+    environment |= {f"MYSQL_{key}": "blog" for key in ("DATABASE", "USER", "PASSWORD")}
+    environment["WORDPRESS_CONFIG_EXTRA"] = "define('WP_HTTP_BLOCK_EXTERNAL', true); define('DISABLE_WP_CRON', true);"
+    volumes = {"mariadb": "/var/lib/mysql", "wordpress": "/var/www/html"}
+    for name in volumes:
+        run("tar", "-xf", images / f"{name}.tar", f"--one-top-level={pair.base / name}")
+    for option in ("zend_extension=opcache", "date.timezone=UTC"):
+        run("sh", "-c", f"echo {option} >>{pair.base}/wordpress/etc/php/8.2/apache2/php.ini")
+
+    def inside(name: str, folder: Path, command: str) -> list[str]:
+        root, volume = pair.base / name, volumes[name]
+        mounts = f"mkdir -p {folder}/{name} {root}/dev; mount --bind {folder}/{name} {root}{volume}; mount --rbind /dev {root}/dev"
+        return ["unshare", "-mpf", "--kill-child", "sh", "-ec", f"{mounts}; exec chroot {root} sh -c 'cd {volume}; {command}'"]
+
+    def load_page() -> float:
+        headers = ["-HHost: blog.example.com", "-HX-Forwarded-Proto: https"]
+        page = run("curl", "-fsw", " %{time_total}", "--noproxy", "*", *headers, "http://127.0.0.1/")
+        assert "Hello world" in page, page[-500:]
+        return float(page.split()[-1])
+
+    medians = []
+    for folder in (pair.home_disk.path, pair.home):
+        commands = [inside("mariadb", folder, "entry"), inside("wordpress", folder, "entry serve")]
+        servers = [subprocess.Popen(command, env=environment, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) for command in commands]
+        until("both listen", lambda: all(f":{port} " in run("ss", "-ltn") for port in (80, 3306)))
+        run(*inside("wordpress", folder, "php"), env=environment, input=(HERE / "../machines/apps/blog/install.php").read_text())
+        medians.append(statistics.median(load_page() for _ in range(100)))
+        for server in servers:
+            server.kill()
+        until("both have stopped", lambda: not re.search(":(80|3306) ", run("ss", "-ltn")))
+    print(f"a WordPress page: plain {medians[0]:.3f} s, mirrored {medians[1]:.3f} s, {medians[0] / medians[1]:.2f} ×", flush=True)
+
+
 def measure_mariadb(pair: Pair, options: argparse.Namespace) -> None:
     socket, script, rows = pair.base / "socket", pair.base / "update.lua", int(options.gigabytes * ROWS_PER_GIGABYTE)
     script.write_text(UPDATE % rows)
@@ -137,19 +174,25 @@ def measure_mariadb(pair: Pair, options: argparse.Namespace) -> None:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--only", choices=["files", "mariadb"])
+    parser.add_argument("--only", choices=["files", "wordpress", "mariadb"])
+    parser.add_argument("--images", type=Path, default=HERE / "../../out/machines/apps")
     parser.add_argument("--gigabytes", type=float, default=5)
     parser.add_argument("--minutes", type=float, default=30, help="at 200 transactions/s, before the run at full speed")
     parser.add_argument("--seconds", type=int, default=60, help="of each run at full speed")
     options, base = parser.parse_args(), enter(in_memory=False)
     print(f"load average {os.getloadavg()[0]:.1f}")
-    if options.only != "mariadb":
+    if options.only in (None, "files"):
         with Pair(base, size=None) as pair:
             pair.sync()
             measure_idle(pair)
             with history(pair):
                 measure_files(pair)
-    if options.only != "files":
+    if options.only in (None, "wordpress"):
+        with Pair(base, size=None) as pair:
+            pair.sync()
+            with history(pair):
+                measure_wordpress(pair, options.images)
+    if options.only in (None, "mariadb"):
         with Pair(base, size=None) as pair:
             measure_mariadb(pair, options)
 

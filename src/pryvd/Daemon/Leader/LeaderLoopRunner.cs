@@ -221,7 +221,7 @@ internal sealed class LeaderLoopRunner(MemberSession session, ILogger logger)
     {
         var isDone = await LeaveFlow.HandOverAsync(session, CancellationToken.None);
         logger.LogInformation(
-            "A job is about to stop this node: leadership {Outcome}",
+            "This node is about to stop or to lose its instances: leadership {Outcome}",
             isDone ? "was handed over" : "could not be handed over, because no other voter took over in time"
         );
     }

@@ -42,6 +42,17 @@ internal static class HostWarnings
             yield break;
         }
 
+        if (context?.Probes.Fault is { } broken && Commands.CommandVersions.FindNodeBehind(session.Store.Read().State, Commands.FeatureVersions.MachineFaults) is null)
+        {
+            yield return broken;
+
+            // Most background tasks fail with the disk, and their alerts would hide the cause.
+            if (broken.Subject == MachineFaults.Disk)
+            {
+                yield break;
+            }
+        }
+
         foreach (var fault in session.Faults.Active)
         {
             yield return new NodeWarning(NodeWarningKind.InternalError, fault.Work);
@@ -50,11 +61,6 @@ internal static class HostWarnings
         foreach (var warning in BackgroundProblems(session))
         {
             yield return warning;
-        }
-
-        if (context?.Probes.Fault is { } broken && Commands.CommandVersions.FindNodeBehind(session.Store.Read().State, Commands.FeatureVersions.MachineFaults) is null)
-        {
-            yield return broken;
         }
 
         if (dashboardUntil is { } until && until - session.Time.Now < CertificateWarningPeriod)

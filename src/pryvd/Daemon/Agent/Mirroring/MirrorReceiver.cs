@@ -1,8 +1,11 @@
 using System.Net;
+using Microsoft.Extensions.Logging;
 using Pryvd.Agent.Core;
 using Pryvd.Agent.Data;
 using Pryvd.Agent.Drivers;
 using Pryvd.Agent.Runner;
+using Pryvd.Guard.Native;
+using Pryvd.Hosting;
 using Pryvd.Mirror;
 using Pryvd.Mirror.Control;
 using Pryvd.Model;
@@ -18,13 +21,33 @@ namespace Pryvd.Agent.Mirroring;
 /// </summary>
 internal sealed class MirrorReceiver(ClusterSession session, AgentPaths paths, IDriver driver)
 {
+    private static readonly TimeSpan WatchdogInterval = TimeSpan.FromSeconds(5);
+
     private readonly MirrorLauncher _launcher = new(paths, driver);
     private readonly SemaphoreSlim _starting = new(1);
 
     /// <summary>Keeps a standby from being opened again while it is promoted.</summary>
     private readonly UserLocks _locks = new();
 
+    private (int Pid, long? StartTicks) _process;
+    private bool _wasStopped;
+
     public HistoryExports Exports { get; } = new();
+
+    /// <summary>A frozen receiver would leave all standbys behind, and block their promotion. The next call starts a new one.</summary>
+    public PeriodicTask Watchdog =>
+        new("supervising the mirror's receiver", WatchdogInterval, _ =>
+        {
+            var (pid, started) = _process;
+            var isStopped = started is not null && ProcessTable.Find(pid)?.StartTicks == started && ProcessTable.IsStopped(pid);
+            if (isStopped && _wasStopped && Sys.Kill(pid, PosixSignals.Kill) == 0)
+            {
+                session.Context.Logger.LogWarning("The mirror's receiver was frozen, and has been killed.");
+            }
+
+            _wasStopped = isStopped;
+            return Task.CompletedTask;
+        });
 
     /// <summary>The address of the private network if that is on, so that no further port must be open.</summary>
     private string ListenAddress
@@ -152,8 +175,10 @@ internal sealed class MirrorReceiver(ClusterSession session, AgentPaths paths, I
         await _starting.WaitAsync(cancel);
         try
         {
-            return ControlConnection.TryOpen(MirrorMount.SocketIn(paths.MirrorReceiver))
+            var receiver = ControlConnection.TryOpen(MirrorMount.SocketIn(paths.MirrorReceiver))
                 ?? await _launcher.StartAsync(paths.MirrorReceiver, MirrorProgram.Receive, ListenAddress, cancel);
+            _process = (receiver.Pid, ProcessTable.Find(receiver.Pid)?.StartTicks);
+            return receiver;
         }
         finally
         {
