@@ -276,7 +276,10 @@ def upgrade(notes: Notes) -> None:
     with notes.writing:
         at, numbers = wait_for_history(notes), set(notes.acknowledged)
     assert len(images("notes/image").split()) == 2
+    notes.home.shell(f"chattr +i {notes.home.data}/pryvd/homes/.storage/notes")
     replace_daemons(notes)
+    until("the failed copy is reported", lambda: "snapshot_storage_failed" in notes.pryvd("alert", "list", "-o", "json"))
+    notes.home.shell(f"chattr -i {notes.home.data}/pryvd/homes/.storage/notes")
     until("the data is copied in the background", lambda: images("notes/source.manifest"))
     notes.pryvd("component", "restart", "notes", "--yes")
     notes.is_mirrored = True

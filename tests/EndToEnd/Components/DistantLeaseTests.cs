@@ -41,6 +41,7 @@ public sealed class DistantLeaseTests(ITestOutputHelper output) : BeatingTest(ou
         Assert.True(Nodes.Nodes.Sum(CountFenced) > 0, "the leases of the paused machines never expired");
     }
 
+    /// <summary>A guard that misses the end of a lease is killed with the instance, which then counts as lost.</summary>
     private static int CountFenced(Node node) =>
-        node.Log.Read().Count(line => line.Contains("ended: Fenced", StringComparison.Ordinal));
+        node.Log.Read().Count(line => line.Contains("ended: Fenced", StringComparison.Ordinal) || line.Contains("ended: Lost", StringComparison.Ordinal));
 }
