@@ -24,6 +24,7 @@ import half_dead
 from lab import PRYVD, Machine, attempt, create_cluster, enter, run, say, until
 
 CONNECTION_REFUSED = 7
+LOWEST_PRIORITY = 19
 COMPOSE = """name: notes
 x-pryvd: {standby: continuous%s}
 services:
@@ -302,6 +303,22 @@ def backup(notes: Notes) -> None:
         notes.pryvd("backup", "restore", "notes/0", "--yes")
 
 
+def backup_during_failover(notes: Notes) -> None:
+    """Needs the step 'backup'."""
+    place = [{"tag": "node", "is": notes.third.name}]
+    Path("large.json").write_text(json.dumps({"component": "large", "command": ["sleep", "infinity"], "constraints": place}))
+    notes.pryvd("component", "apply", "large.json", "--yes")
+    notes.third.shell(f"head -c 300M /dev/urandom >{notes.third.data}/pryvd/homes/large/0/file")
+    attempt(*notes.third.command("backup", "create", "large/0", "--detach"))
+    restic = until("the backup runs", lambda: notes.third.find("restic .*--host large"))[0]
+    os.kill(restic, signal.SIGSTOP)
+    assert os.getpriority(os.PRIO_PROCESS, restic) < LOWEST_PRIORITY
+    notes.home.cut_power()
+    until("the backup is slowed down", lambda: os.getpriority(os.PRIO_PROCESS, restic) == LOWEST_PRIORITY)
+    os.kill(restic, signal.SIGCONT)
+    notes.home.power_on()
+
+
 def scrub(notes: Notes) -> None:
     stray = f"{notes.standby.data}/pryvd/homes/notes/0.standby/mirrored/stray"
     notes.standby.shell(f"touch {stray}")
@@ -401,7 +418,7 @@ def purge(notes: Notes) -> None:
 
 
 FAULTS = [machine_dies, standby_dies, all_machines_die, daemon_hangs, all_daemons_hang, sender_crashes, sender_hangs, receiver_crashes, receiver_hangs]
-OPERATIONS = [replace_daemons, history, history_after_failover, history_after_move, backup, scrub, rollback_with_data]
+OPERATIONS = [replace_daemons, history, history_after_failover, history_after_move, backup, backup_during_failover, scrub, rollback_with_data]
 HALF_DEAD = [*map(half_dead_step, half_dead.FAULTS), standby_disk_hangs, forced_failover, busy_machine, network_outage, cut_off_proxy]
 STEPS = {step.__name__: step for step in [upgrade, *FAULTS, port_is_closed, standby_is_full, *OPERATIONS, without_fuse, *HALF_DEAD]}
 

@@ -33,7 +33,10 @@ internal sealed class KillTimer
     public void Set(long? leaseEndBootMs)
     {
         var atMs = leaseEndBootMs is { } end ? Math.Clamp(end, BootClock.NowMs(), long.MaxValue - MarginMs) + MarginMs : 0;
-        var spec = new Sys.TimerSpec { At = new Sys.TimeSpec { Seconds = atMs / 1000, Nanoseconds = atMs % 1000 * 1_000_000 } };
+        var spec = new Sys.TimerSpec
+        {
+            At = new Sys.TimeSpec { Seconds = atMs / 1000, Nanoseconds = atMs % 1000 * 1_000_000 },
+        };
         _ = SetTime(_timer, AbsoluteTime, in spec, 0);
     }
 

@@ -99,7 +99,7 @@ def measure_wordpress(pair: Pair, images: Path) -> None:
         root, volume = pair.base / name, volumes[name]
         mounts = f"mkdir -p {folder}/{name} {root}/dev {root}/proc; mount --bind {folder}/{name} {root}{volume}; mount --rbind /dev {root}/dev"
         mounts += f"; mount -t proc proc {root}/proc"
-        return ["unshare", "-mpf", "--kill-child", "sh", "-ec", f"{mounts}; exec chroot {root} sh -c 'cd {volume}; {command}'"]
+        return ["unshare", "-mpf", "--kill-child", "sh", "-ec", f"{mounts}; chroot {root} sh -c 'cd {volume}; {command}'; exit"]
 
     def load_page() -> float:
         headers = ["-HHost: blog.example.com", "-HX-Forwarded-Proto: https"]
@@ -110,7 +110,7 @@ def measure_wordpress(pair: Pair, images: Path) -> None:
     medians = []
     for folder in (pair.home_disk.path, pair.home):
         commands = [inside("mariadb", folder, "entry"), inside("wordpress", folder, "entry serve")]
-        servers = [subprocess.Popen(command, env=environment, stdout=subprocess.DEVNULL) for command in commands]
+        servers = [subprocess.Popen(command, env=environment, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) for command in commands]
         until("both listen", lambda: all(f":{port} " in run("ss", "-ltn") for port in (80, 3306)))
         run(*inside("wordpress", folder, "php"), env=environment, input=(HERE / "../machines/apps/blog/install.php").read_text())
         medians.append(statistics.median(load_page() for _ in range(100)))

@@ -141,7 +141,11 @@ public sealed class ContinuousStandbyTests(ITestOutputHelper output) : StandbyDa
         Until.Holds(
             "the standby is in sync",
             async () =>
-                (await Any.CliJson("component", "show", Name)).Ok().Json.GetProperty("component").GetProperty("instances")[0].GetProperty("standby")
+                (await Any.CliJson("component", "show", Name))
+                    .Ok()
+                    .Json.GetProperty("component")
+                    .GetProperty("instances")[0]
+                    .GetProperty("standby")
                     is { ValueKind: JsonValueKind.Object } standby
                 && standby.GetProperty("in_sync").GetBoolean(),
             Timeout

@@ -43,5 +43,9 @@ public sealed class DistantLeaseTests(ITestOutputHelper output) : BeatingTest(ou
 
     /// <summary>A guard that misses the end of a lease is killed with the instance, which then counts as lost.</summary>
     private static int CountFenced(Node node) =>
-        node.Log.Read().Count(line => line.Contains("ended: Fenced", StringComparison.Ordinal) || line.Contains("ended: Lost", StringComparison.Ordinal));
+        node
+            .Log.Read()
+            .Count(line =>
+                line.Contains("ended: Fenced", StringComparison.Ordinal) || line.Contains("ended: Lost", StringComparison.Ordinal)
+            );
 }

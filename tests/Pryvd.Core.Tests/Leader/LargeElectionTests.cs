@@ -35,7 +35,10 @@ public sealed class LargeElectionTests
     [Trait("Length", "Slow")]
     public void Losing_the_leader_ends_no_lease_and_declares_no_healthy_node_dead()
     {
-        var alive = _state.Running.Assignments.All.Where(item => item.Node != Dead).OrderBy(item => item.Node != Voters[0]).ToList();
+        var alive = _state
+            .Running.Assignments.All.Where(item => item.Node != Dead)
+            .OrderBy(item => item.Node != Voters[0])
+            .ToList();
         var collectors = alive.ConvertAll(assignment => CreateCollector(assignment.Node));
         _guard.Configure(new PromiseSettings { Holders = { alive.ToDictionary(assignment => assignment.Node.Value, _ => 1L) } });
         for (; _nowMs < ElectedMs + ReconnectMs + 7_000; _nowMs += StepMs)
@@ -78,7 +81,12 @@ public sealed class LargeElectionTests
     private static PromiseCollector CreateCollector(NodeId holder)
     {
         var key = ByteString.CopyFrom(PromiseDatagram.KeyOf(Secret, holder.Value));
-        var list = new PromiserList { Group = 1, Needed = 2, TtlMs = PromiseTtlMs };
+        var list = new PromiserList
+        {
+            Group = 1,
+            Needed = 2,
+            TtlMs = PromiseTtlMs,
+        };
         list.Promisers.Add(Voters.Select(voter => new Promiser { Node = voter.Value, Key = key }));
         var collector = new PromiseCollector(nonce: 1);
         collector.Configure(new PromiseSettings { Node = holder.Value, Promisers = list });
@@ -94,7 +102,15 @@ public sealed class LargeElectionTests
             Capacity = new Capacity { CpuMillis = 8_000, MemoryMb = 8_000 },
             Score = 100,
             Applied = Applied.Value,
-            Claims = { new LeaseClaim { Component = "core", Ordinal = assignment.Instance.Number, Generation = assignment.Generation } },
+            Claims =
+            {
+                new LeaseClaim
+                {
+                    Component = "core",
+                    Ordinal = assignment.Instance.Number,
+                    Generation = assignment.Generation,
+                },
+            },
         };
 
     private void AskForPromises(int index, PromiseCollector collector)

@@ -22,7 +22,12 @@ public sealed class EvacuationTests
     [InlineData(MachineFaults.Space, MachineFaults.Space, true, false)]
     [InlineData(MachineFaults.Engine, null, true, false)]
     [InlineData(null, MachineFaults.Disk, true, false)]
-    public void A_node_is_left_for_a_healthy_one_and_readable_writes_are_never_given_up(string? home, string? standby, bool isInSync, bool isLeft)
+    public void A_node_is_left_for_a_healthy_one_and_readable_writes_are_never_given_up(
+        string? home,
+        string? standby,
+        bool isInSync,
+        bool isLeft
+    )
     {
         SetInSync(isInSync);
         _cluster.Report("n1", home);
@@ -53,7 +58,11 @@ public sealed class EvacuationTests
     [Fact]
     public void A_probe_that_waits_for_a_busy_disk_is_no_fault_until_the_disk_stands_still()
     {
-        var (probe, hang, ended) = (new FaultProbe(), MachineProbes.CreateFault(MachineFaults.Disk, "hangs"), new TaskCompletionSource<NodeWarning?>());
+        var (probe, hang, ended) = (
+            new FaultProbe(),
+            MachineProbes.CreateFault(MachineFaults.Disk, "hangs"),
+            new TaskCompletionSource<NodeWarning?>()
+        );
         NodeWarning? Wait() => ended.Task.Result;
 
         for (var second = 0; second < 600; second++)
@@ -68,7 +77,8 @@ public sealed class EvacuationTests
         Assert.Equal(hang, probe.Fault);
     }
 
-    private void SetInSync(bool isInSync) => Assert.True(_cluster.TryRecord(new SyncRecord(_cluster.Record.Epoch, Stream: 7, isInSync)));
+    private void SetInSync(bool isInSync) =>
+        Assert.True(_cluster.TryRecord(new SyncRecord(_cluster.Record.Epoch, Stream: 7, isInSync)));
 
     private bool IsEvacuatedAt(int second)
     {

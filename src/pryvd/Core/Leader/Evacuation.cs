@@ -67,7 +67,9 @@ internal sealed class Evacuation
         var fault = MachineFaults.Find(node)!.Subject;
         var losesWrites = state
             .Running.Assignments.On(node.Id)
-            .Any(assignment => assignment.IsLeased && !IsLossless(assignment) && DelayOf(state, assignment) <= MaxDuration(state));
+            .Any(assignment =>
+                assignment.IsLeased && !IsLossless(assignment) && DelayOf(state, assignment) <= MaxDuration(state)
+            );
         return !node.IsUnresponsive
             && (fault == MachineFaults.Disk || !losesWrites)
             && Movable(state, node).Any(assignment => fault != MachineFaults.Engine || !state.Running.IsServing(assignment));
@@ -79,7 +81,10 @@ internal sealed class Evacuation
         let fault = MachineFaults.Find(node)!.Subject
         where assignment.IsLeased && (assignment.Wanted || IsLeaving(state, assignment))
         where assignment.Spec.Schedule is null && !RunOnce.IsDone(assignment, state.Running.StatusOf(assignment))
-        where fault == MachineFaults.Engine ? assignment.Spec.ProcessSpecs.Any(process => process.Image is not null) : assignment.Spec.KeepsData
+        where
+            fault == MachineFaults.Engine
+                ? assignment.Spec.ProcessSpecs.Any(process => process.Image is not null)
+                : assignment.Spec.KeepsData
         where fault == MachineFaults.Disk || (IsLossless(assignment) && DelayOf(state, assignment) == TimeSpan.Zero)
         where HasHealthySuccessor(state, assignment)
         select assignment;
@@ -109,7 +114,9 @@ internal sealed class Evacuation
         {
             return CommitQuorum
                 .FollowersOf(state.Running, assignment)
-                .Exists(follower => follower.InSync && Succession.IsAvailable(state, follower) && IsHealthy(state.Nodes.Find(follower.Node)));
+                .Exists(follower =>
+                    follower.InSync && Succession.IsAvailable(state, follower) && IsHealthy(state.Nodes.Find(follower.Node))
+                );
         }
 
         if (!assignment.Spec.KeepsData)
@@ -120,12 +127,15 @@ internal sealed class Evacuation
         var standby = assignment.Standby is { } id ? state.Nodes.Find(id) : null;
         return IsHealthy(standby)
             && !standby!.Warnings.Any(warning =>
-                warning.Kind is NodeWarningKind.StandbyNotReady or NodeWarningKind.StandbyMissing && warning.Subject == $"{assignment.Instance}"
+                warning.Kind is NodeWarningKind.StandbyNotReady or NodeWarningKind.StandbyMissing
+                && warning.Subject == $"{assignment.Instance}"
             );
     }
 
     private static bool IsHealthy(Node? node) =>
-        node is { IsUnresponsive: false, IsRemoved: false } && node.Condition?.Kind != NodeConditionKind.DiskFull && MachineFaults.Find(node) is null;
+        node is { IsUnresponsive: false, IsRemoved: false }
+        && node.Condition?.Kind != NodeConditionKind.DiskFull
+        && MachineFaults.Find(node) is null;
 
     private bool IsAllowed(NodeId node, TimeSpan now) =>
         now >= _retryAt.GetValueOrDefault(node) && _attempts.Count(attempt => attempt.Node == node) < MaxAttemptsPerPeriod;

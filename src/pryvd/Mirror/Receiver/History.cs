@@ -34,7 +34,8 @@ internal sealed class History(Descriptor folder) : IDisposable
     }
 
     /// <summary>Inodes mean nothing for another tree, or after the files were copied to another disk.</summary>
-    public bool BelongsTo(Descriptor tree) => CheckedFile.Read(_folder, TreeName, (ref reader) => reader.ReadText()) == IdentityOf(tree);
+    public bool BelongsTo(Descriptor tree) =>
+        CheckedFile.Read(_folder, TreeName, (ref reader) => reader.ReadText()) == IdentityOf(tree);
 
     /// <summary>Deletes the points of any other tree.</summary>
     public void AttachTo(Descriptor tree)

@@ -27,8 +27,7 @@ internal sealed record HistoryBase(Descriptor Folder, ulong Root, Dictionary<ulo
     public static string NameOf(UInt128 hash) => $"{hash:x32}";
 
     /// <returns>Null if the base is incomplete, or was copied to a disk where the inodes of deleted files mean nothing.</returns>
-    public static HistoryBase? Load(Descriptor folder) =>
-        CheckedFile.Read(folder, IndexName, (ref reader) =>
+    public static HistoryBase? Load(Descriptor folder) => CheckedFile.Read(folder, IndexName, (ref reader) =>
         {
             var (identity, loaded) = (reader.ReadText(), new HistoryBase(folder, reader.Read<ulong>(), []));
             for (var count = reader.Read<int>(); count > 0; count--)

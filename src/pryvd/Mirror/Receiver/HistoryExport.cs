@@ -5,7 +5,8 @@ namespace Pryvd.Mirror.Receiver;
 
 /// <summary>Writes a point of the history to a folder as plain files. The tree must not change meanwhile.</summary>
 /// <param name="tree">Null if <paramref name="saved"/> has taken its place.</param>
-internal sealed class HistoryExport(Descriptor? tree, HistoryBase? saved, Descriptor target, CancellationToken cancel) : IDisposable
+internal sealed class HistoryExport(Descriptor? tree, HistoryBase? saved, Descriptor target, CancellationToken cancel)
+    : IDisposable
 {
     /// <summary>The source of the extents that are still in the file itself.</summary>
     private const int Unchanged = int.MaxValue;
@@ -140,7 +141,11 @@ internal sealed class HistoryExport(Descriptor? tree, HistoryBase? saved, Descri
         if (kind.IsRegular)
         {
             saved?.WriteContent(latest, file, _buffer);
-            Writer.Write(file, state.Size, ExtentsOf(inode, source, Math.Min(state.Size, latest.Size)).TakeWhile(_ => !cancel.IsCancellationRequested));
+            Writer.Write(
+                file,
+                state.Size,
+                ExtentsOf(inode, source, Math.Min(state.Size, latest.Size)).TakeWhile(_ => !cancel.IsCancellationRequested)
+            );
             cancel.ThrowIfCancellationRequested();
         }
 

@@ -44,7 +44,9 @@ internal sealed class BaseWriter(HistoryBase saved, List<Descriptor> earlier)
                 return null;
             }
 
-            var earlier = works[1..].Select(path => Descriptor.OpenPath($"{path}/{HistoryBase.FolderName}", Posix.Folder)).ToList();
+            var earlier = works[1..]
+                .Select(path => Descriptor.OpenPath($"{path}/{HistoryBase.FolderName}", Posix.Folder))
+                .ToList();
             return new BaseWriter(new HistoryBase(folder.Share(), root.Stat().Inode, []), earlier);
         }
         catch (Exception failure) when (failure is IOException or InvalidDataException)

@@ -16,8 +16,7 @@ internal sealed record FormerMirror(string Path)
 
     public string Work => Tree + StandbyStore.WorkSuffix;
 
-    public string Home =>
-        System.IO.Path.GetFullPath($"{Path}/../../{System.IO.Path.GetFileName(Path).Split('-')[0]}");
+    public string Home => System.IO.Path.GetFullPath($"{Path}/../../{System.IO.Path.GetFileName(Path).Split('-')[0]}");
 
     /// <summary>Whether the history depends on the data folder, which nothing has written to since its promotion.</summary>
     public bool AwaitsBase => !Directory.Exists(Tree) && !Directory.Exists($"{Work}/{HistoryBase.FolderName}");
@@ -35,7 +34,9 @@ internal sealed record FormerMirror(string Path)
     public static List<long> PointsOf(string tree) =>
         [
             .. Subfolders($"{tree}{StandbyStore.WorkSuffix}/{History.FolderName}")
-                .Select(folder => long.TryParse(System.IO.Path.GetFileName(folder), CultureInfo.InvariantCulture, out var id) ? id : 0)
+                .Select(folder =>
+                    long.TryParse(System.IO.Path.GetFileName(folder), CultureInfo.InvariantCulture, out var id) ? id : 0
+                )
                 .Where(point => point > 0),
         ];
 

@@ -92,7 +92,9 @@ public static class FailoverJob
 
     /// <summary>Whether any instance is failing over, so that work that can wait should leave it the disks and CPUs.</summary>
     public static bool IsAnyUnderWay(ClusterState state, long nowMs) =>
-        state.Jobs.Values.Any(job => job is { Kind: Name, IsOpen: true } && nowMs - state.PastMs(job.ChangedMs) < MaxPrecedenceMs);
+        state.Jobs.Values.Any(job =>
+            job is { Kind: Name, IsOpen: true } && nowMs - state.PastMs(job.ChangedMs) < MaxPrecedenceMs
+        );
 
     public static bool IsUnderWay(ClusterState state, Assignment assignment) =>
         state.Jobs.Values.Any(job =>
@@ -171,7 +173,10 @@ public static class FailoverJob
 
         job = job.With(Lineage, assignment.History.Lineage).With(Replaced, isReplaced);
         return
-            (FindError(job, input.State, assignment, input.StandbyOf(assignment)) ?? FindFencingError(job, input.State, assignment))
+            (
+                FindError(job, input.State, assignment, input.StandbyOf(assignment))
+                ?? FindFencingError(job, input.State, assignment)
+            )
                 is { } error
             ? Fail(error)
             : StepResult.Done() with

@@ -141,7 +141,11 @@ internal sealed class GuardConnection : IAsyncDisposable
     /// is left alone.
     /// </summary>
     private bool TryKillGuard() =>
-        !_isLost && _pid > 0 && ProcessTable.Find(_pid) is not null && ProcessTable.IsStopped(_pid) && Sys.Kill(_pid, PosixSignals.Kill) == 0;
+        !_isLost
+        && _pid > 0
+        && ProcessTable.Find(_pid) is not null
+        && ProcessTable.IsStopped(_pid)
+        && Sys.Kill(_pid, PosixSignals.Kill) == 0;
 
     private async Task<GuardReply> SendAsync(GuardRequest request, CancellationToken ct)
     {

@@ -42,7 +42,10 @@ internal static class HostWarnings
             yield break;
         }
 
-        if (context?.Probes.Fault is { } broken && Commands.CommandVersions.FindNodeBehind(session.Store.Read().State, Commands.FeatureVersions.MachineFaults) is null)
+        if (
+            context?.Probes.Fault is { } broken
+            && Commands.CommandVersions.FindNodeBehind(session.Store.Read().State, Commands.FeatureVersions.MachineFaults) is null
+        )
         {
             yield return broken;
 

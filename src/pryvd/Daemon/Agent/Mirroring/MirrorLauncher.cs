@@ -37,7 +37,13 @@ internal sealed class MirrorLauncher(AgentPaths paths, IDriver driver)
 
     /// <summary>Starts a process with its socket and its log in the given folder, and connects to it.</summary>
     /// <exception cref="IOException">The process did not start.</exception>
-    public async Task<ControlConnection> StartAsync(string folder, string role, string argument, CancellationToken cancel, params string[] more)
+    public async Task<ControlConnection> StartAsync(
+        string folder,
+        string role,
+        string argument,
+        CancellationToken cancel,
+        params string[] more
+    )
     {
         var socket = MirrorMount.SocketIn(folder);
         await RunAsync(folder, [role, argument, socket, .. more], isReady: () => IsRunning(folder), cancel);

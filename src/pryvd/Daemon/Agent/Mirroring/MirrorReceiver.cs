@@ -35,8 +35,7 @@ internal sealed class MirrorReceiver(ClusterSession session, AgentPaths paths, I
     public HistoryExports Exports { get; } = new();
 
     /// <summary>A frozen receiver would leave all standbys behind, and block their promotion. The next call starts a new one.</summary>
-    public PeriodicTask Watchdog =>
-        new("supervising the mirror's receiver", WatchdogInterval, _ =>
+    public PeriodicTask Watchdog => new("supervising the mirror's receiver", WatchdogInterval, _ =>
         {
             var (pid, started) = _process;
             var isStopped = started is not null && ProcessTable.Find(pid)?.StartTicks == started && ProcessTable.IsStopped(pid);

@@ -93,7 +93,8 @@ internal sealed class MirrorSenders(ClusterSession session, AgentPaths paths, ID
     private ControlConnection? Connect(InstanceId instance) =>
         ControlConnection.TryOpen(MirrorMount.SocketIn(paths.MirrorSender(instance)));
 
-    private bool IsWanted(InstanceId instance) => Find(instance) is { } assignment && Standbys.WantsMirror(State, assignment.Spec);
+    private bool IsWanted(InstanceId instance) =>
+        Find(instance) is { } assignment && Standbys.WantsMirror(State, assignment.Spec);
 
     /// <summary>Returns the history that a promoted data folder must save, and then the earlier ones that share its chunks.</summary>
     private static string[] HistoriesOf(string home)
@@ -217,7 +218,9 @@ internal sealed class MirrorSenders(ClusterSession session, AgentPaths paths, ID
                 throw new IOException($"{home} is a link, or has a file system mounted in it");
             }
 
-            (await _launcher.StartAsync(paths.MirrorSender(instance), MirrorProgram.Send, home, cancel, HistoriesOf(home))).Dispose();
+            (
+                await _launcher.StartAsync(paths.MirrorSender(instance), MirrorProgram.Send, home, cancel, HistoriesOf(home))
+            ).Dispose();
             FormerMirror.DiscardAwaiting(home);
             if (!MountTable.Read().IsMirror(home))
             {

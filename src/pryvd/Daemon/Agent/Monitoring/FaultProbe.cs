@@ -28,7 +28,12 @@ internal sealed class FaultProbe
         if (hasEnded && (isNeeded || found is not null) && ++_ticksSinceAttempt >= IntervalTicks)
         {
             _ticksSinceAttempt = 0;
-            _attempt = Task.Factory.StartNew(probe, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+            _attempt = Task.Factory.StartNew(
+                probe,
+                CancellationToken.None,
+                TaskCreationOptions.LongRunning,
+                TaskScheduler.Default
+            );
         }
     }
 }

@@ -20,7 +20,8 @@ internal sealed class MachineProbes
     /// <summary>The worst fault that has lasted, or null.</summary>
     public NodeWarning? Fault => _disk.Fault ?? _engine.Fault;
 
-    public static NodeWarning CreateFault(string subject, string detail) => new(NodeWarningKind.MachineFault, subject) { Detail = detail };
+    public static NodeWarning CreateFault(string subject, string detail) =>
+        new(NodeWarningKind.MachineFault, subject) { Detail = detail };
 
     public PeriodicTask Periodic(AgentContext context)
     {
@@ -36,7 +37,8 @@ internal sealed class MachineProbes
                 .ToList();
             _disk.Tick(
                 isNeeded: specs.Exists(spec => spec.KeepsData),
-                () => disk.Run(self.Paths.Homes, specs.Where(spec => spec.KeepsData).Select(spec => self.Paths.HomesOf(spec.Name))),
+                () =>
+                    disk.Run(self.Paths.Homes, specs.Where(spec => spec.KeepsData).Select(spec => self.Paths.HomesOf(spec.Name))),
                 disk.FindHang
             );
             _engine.Tick(

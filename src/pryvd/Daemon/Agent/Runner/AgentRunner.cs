@@ -91,7 +91,7 @@ internal sealed class AgentRunner(
             Repeat(new PeriodicTask("the tag plugins", PluginInterval, RunPluginsAsync)),
             Repeat(context.Probes.Periodic(context)),
             Repeat(new Traffic.ProxyGate(context, Networking.NetworkTools.For(context.Driver, context.Self.Paths.Data)).Periodic),
-            Repeat(RecoveryPriority.Periodic(context)),
+            Repeat(new RecoveryPriority(context, Networking.NetworkTools.For(context.Driver, context.Self.Paths.Data)).Periodic),
             Repeat(new FailoverPreparer(context).Periodic),
             RunWithRestart("rendering the files of instances", effectRunner.ConfigureAsync),
             RunWithRestart("forwarding between containers", () => context.Network.Forwarder.RunAsync(PostAsync, _stop.Token)),

@@ -1,25 +1,42 @@
-using System.Globalization;
-using System.Runtime.InteropServices;
+using Pryvd.Agent.Networking;
 using Pryvd.Guard.Native;
 using Pryvd.Hosting;
 using Pryvd.Operations;
 
 namespace Pryvd.Agent.Runner;
 
-/// <summary>Gives the backups that run on this node during a failover the lowest priority, for CPUs and disks alike.</summary>
-internal static class RecoveryPriority
+/// <summary>
+/// Gives the backups that run on this node during a failover the lowest priority. The guard does this, because the daemon's sandbox
+/// lacks CAP_SYS_NICE.
+/// </summary>
+internal sealed class RecoveryPriority(AgentContext context, NetworkTools tools)
 {
-    private const int Lowest = 19;
+    private const string Lowest = "19";
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
-    public static PeriodicTask Periodic(AgentContext context) =>
-        new("slowing backups down during failovers", Interval, cancel =>
-            FailoverJob.IsAnyUnderWay(context.Session.Store.Read().State, context.Session.Time.NowMs)
-                ? Task.Run(() => ProcessTable.Pids().ToList().ForEach(pid => LowerIfBackup(pid, context.Self.Paths.Data)), cancel)
-                : Task.CompletedTask
-        );
+    public PeriodicTask Periodic => new("slowing backups down during failovers", Interval, RunAsync);
 
-    private static void LowerIfBackup(int pid, string data)
+    private static string[] ArgumentsOf(int pid) => File.ReadAllText($"/proc/{pid}/cmdline").Split('\0');
+
+    private async Task RunAsync(CancellationToken cancel)
+    {
+        if (
+            FailoverJob.IsAnyUnderWay(context.Session.Store.Read().State, context.Session.Time.NowMs)
+            && await Task.Run(() => ProcessTable.Pids().SelectMany(ThreadsIfBackup).ToList(), cancel) is [_, ..] threads
+        )
+        {
+            try
+            {
+                await tools.RunAsync(["renice", Lowest, "-p", .. threads], cancel);
+            }
+            catch (NetworkException)
+            {
+                // A thread has ended, or the guard does not answer. The next round tries again.
+            }
+        }
+    }
+
+    private string[] ThreadsIfBackup(int pid)
     {
         try
         {
@@ -29,20 +46,13 @@ internal static class RecoveryPriority
                 && ProcessTable.Find(pid)?.Parent is { } parent
                 && ArgumentsOf(parent).Contains(Backup.BackupTaskSpec.Verb)
                 && ProcessTable.Find(parent)?.Parent is { } starter
-                && (starter == 1 || ArgumentsOf(starter).Contains(data));
-            foreach (var thread in isBackup ? Directory.GetDirectories($"/proc/{pid}/task") : [])
-            {
-                _ = SetPriority(which: 0, int.Parse(Path.GetFileName(thread), CultureInfo.InvariantCulture), Lowest);
-            }
+                && (starter == 1 || ArgumentsOf(starter).Contains(context.Self.Paths.Data));
+            return isBackup ? [.. Directory.GetDirectories($"/proc/{pid}/task").Select(thread => Path.GetFileName(thread))] : [];
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
             // The process has exited.
+            return [];
         }
     }
-
-    private static string[] ArgumentsOf(int pid) => File.ReadAllText($"/proc/{pid}/cmdline").Split('\0');
-
-    [DllImport("libc", EntryPoint = "setpriority")]
-    private static extern int SetPriority(int which, int thread, int nice);
 }

@@ -21,7 +21,13 @@ namespace Pryvd.Agent.Storage;
 /// Keeps the <see cref="SnapshotStorage"/> of release 0.7 mounted and large enough. Once all nodes can mirror, it copies the data
 /// to the plain disk, and switches over when nothing uses it.
 /// </summary>
-internal sealed class StorageManager(ClusterSession session, AgentPaths paths, IDriver driver, MirrorSenders senders, MirrorReceiver receiver)
+internal sealed class StorageManager(
+    ClusterSession session,
+    AgentPaths paths,
+    IDriver driver,
+    MirrorSenders senders,
+    MirrorReceiver receiver
+)
 {
     private static readonly TimeSpan IdleInterval = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(30);
@@ -61,7 +67,8 @@ internal sealed class StorageManager(ClusterSession session, AgentPaths paths, I
     }
 
     /// <summary>Mounts the component's storage, if it has one. The folder is not replaced until the result is disposed.</summary>
-    public Task<IDisposable> UseAsync(string component, CancellationToken cancel) => UseAsync(component, maySwitch: false, cancel);
+    public Task<IDisposable> UseAsync(string component, CancellationToken cancel) =>
+        UseAsync(component, maySwitch: false, cancel);
 
     /// <exception cref="IOException">The component's folder does not show its data.</exception>
     public void RequireMounted(string component)
@@ -103,7 +110,9 @@ internal sealed class StorageManager(ClusterSession session, AgentPaths paths, I
     {
         var state = State;
         var assignments = state.Running.Assignments.ForComponent(storage.Component);
-        var receivesSnapshots = assignments.Any(item => item.Standby == Self && Standbys.IsContinuous(item.Spec) && !item.History.Sync.IsMirrored);
+        var receivesSnapshots = assignments.Any(item =>
+            item.Standby == Self && Standbys.IsContinuous(item.Spec) && !item.History.Sync.IsMirrored
+        );
         return storage.Exists
             && Standbys.AreMirrored(state)
             && session.Context.Trust.IsVerified
@@ -182,7 +191,10 @@ internal sealed class StorageManager(ClusterSession session, AgentPaths paths, I
 
             if (await RunAsync(entry, StorageAction.Switch, cancel))
             {
-                session.Context.Logger.LogInformation("The data of {Component} has moved from its image to the plain disk.", component);
+                session.Context.Logger.LogInformation(
+                    "The data of {Component} has moved from its image to the plain disk.",
+                    component
+                );
             }
             else if (entry.Storage.NeedsMount)
             {
@@ -210,7 +222,9 @@ internal sealed class StorageManager(ClusterSession session, AgentPaths paths, I
         try
         {
             return entry.Users == 0
-                && !(await driver.ListAsync(cancel)).Any(run => run.Instance.Component == entry.Storage.Component && run.End is null);
+                && !(await driver.ListAsync(cancel)).Any(run =>
+                    run.Instance.Component == entry.Storage.Component && run.End is null
+                );
         }
         catch (DriverException)
         {
@@ -240,7 +254,10 @@ internal sealed class StorageManager(ClusterSession session, AgentPaths paths, I
 
         if (!storage.Exists)
         {
-            var isDue = !Subvolumes.IsSubvolume(storage.Source) || Directory.GetDirectories(storage.Source) is [] || StorageProcess.Expired(storage).Any();
+            var isDue =
+                !Subvolumes.IsSubvolume(storage.Source)
+                || Directory.GetDirectories(storage.Source) is []
+                || StorageProcess.Expired(storage).Any();
             entry.Work = isDue && entry.MayRetry ? RunAsync(entry, StorageAction.Remove, cancel) : entry.Work;
             return IdleInterval;
         }

@@ -33,13 +33,13 @@ internal sealed class ProxyGate(AgentContext context, NetworkTools tools)
     /// <summary>The daemon's own health check passes, because the proxy itself works.</summary>
     private static string RulesFor(List<int> ports) =>
         $$"""
-        {{RemoveTable}}table {{Table}} {
-          set ports { type inet_service; timeout 10s; elements = { {{string.Join(", ", ports)}} }; }
-          chain input { type filter hook input priority -10; iifname != "lo" tcp dport @ports reject with tcp reset; }
-          chain output { type filter hook output priority -10; oifname "lo" meta skuid != 0 tcp dport @ports reject with tcp reset; }
-        }
+            {{RemoveTable}}table {{Table}} {
+              set ports { type inet_service; timeout 10s; elements = { {{string.Join(", ", ports)}} }; }
+              chain input { type filter hook input priority -10; iifname != "lo" tcp dport @ports reject with tcp reset; }
+              chain output { type filter hook output priority -10; oifname "lo" meta skuid != 0 tcp dport @ports reject with tcp reset; }
+            }
 
-        """;
+            """;
 
     /// <summary>A refusal proves that the machine is reachable.</summary>
     private static async Task<bool> IsReachableAsync(string host, int port, CancellationToken cancel)
@@ -94,14 +94,22 @@ internal sealed class ProxyGate(AgentContext context, NetworkTools tools)
     private async Task<bool> IsCutOffAsync(ClusterState state, int port, CancellationToken cancel)
     {
         var (self, hasLeader) = (context.Self.Node, context.Session.LeaderSilence < MaxLeaderSilence);
-        if (hasLeader && state.Nodes.Find(self)?.Warnings.Any(warning => warning.Kind is NodeWarningKind.NetworkLinkBroken or NodeWarningKind.NetworkSetupFailed) != true)
+        if (
+            hasLeader
+            && state
+                .Nodes.Find(self)
+                ?.Warnings.Any(warning => warning.Kind is NodeWarningKind.NetworkLinkBroken or NodeWarningKind.NetworkSetupFailed)
+                != true
+        )
         {
             return false;
         }
 
         // Without a leader and a majority of the machines, leased instances have stopped.
         var all = state.Running.Assignments.All;
-        var targets = all.Where(item => item.Spec.Routes.Any(route => !route.IsPrivate) && state.Running.IsServing(item) && (hasLeader || !item.IsLeased))
+        var targets = all.Where(item =>
+                item.Spec.Routes.Any(route => !route.IsPrivate) && state.Running.IsServing(item) && (hasLeader || !item.IsLeased)
+            )
             .Select(item => item.Node)
             .ToHashSet();
         if (targets.Contains(self))

@@ -60,7 +60,10 @@ internal static class MoveRequest
 
         if (request.FromStandby)
         {
-            return FailoverJob.Create(instance, request.MachineOff).With(FailoverJob.IgnoreLease, request.IgnoreLease).With(FailoverJob.Force, request.Force);
+            return FailoverJob
+                .Create(instance, request.MachineOff)
+                .With(FailoverJob.IgnoreLease, request.IgnoreLease)
+                .With(FailoverJob.Force, request.Force);
         }
 
         return request.WithoutData

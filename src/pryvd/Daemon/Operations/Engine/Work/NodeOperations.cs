@@ -55,7 +55,12 @@ internal static class NodeOperations
             ),
             faults.RunWithRestartAsync(new UserReplicator(context, local).Periodic, ended, cancel, FailurePolicy.LogAndRetryAll),
             faults.RunWithRestartAsync(context.Senders.Periodic, ended, cancel, FailurePolicy.LogAndRetryAll),
-            faults.RunWithRestartAsync(MirroredHistory.ThinFormer(context.Self.Paths, context.Receiver), ended, cancel, FailurePolicy.LogAndRetryAll),
+            faults.RunWithRestartAsync(
+                MirroredHistory.ThinFormer(context.Self.Paths, context.Receiver),
+                ended,
+                cancel,
+                FailurePolicy.LogAndRetryAll
+            ),
             faults.RunWithRestartAsync(context.Receiver.Watchdog, ended, cancel, FailurePolicy.LogAndRetryAll),
             faults.RunWithRestartAsync(SourceStates.Cleanup(context), ended, cancel, FailurePolicy.LogAndRetryAll),
             faults.RunWithRestartAsync(new StandbyScrubber(context).Periodic, ended, cancel, FailurePolicy.LogAndRetryAll),

@@ -31,7 +31,9 @@ internal sealed class OpenCopy(string folder, IDisposable? usage) : IDisposable
 
         var instance = copy.Instance!.Value;
         var standby = new StandbyFolder(context.Self.Paths.Standby(instance));
-        var former = FormerMirror.For(context.Self.Paths.Home(instance)).Find(one => FormerMirror.PointsOf(one.Tree).Contains(point));
+        var former = FormerMirror
+            .For(context.Self.Paths.Home(instance))
+            .Find(one => FormerMirror.PointsOf(one.Tree).Contains(point));
         var exported = HistoryExports.FolderIn(former?.Path ?? standby.Work, point);
         return new OpenCopy(exported, await context.Receiver.Exports.UseAsync(exported, ExportAsync, cancel));
 

@@ -67,7 +67,12 @@ internal static class MirroredHistory
             }
         }
 
-        foreach (var instance in copies.Where(copy => copy is { Role: CopyRole.History, Digest: "" }).Select(copy => copy.Instance!.Value).Distinct())
+        foreach (
+            var instance in copies
+                .Where(copy => copy is { Role: CopyRole.History, Digest: "" })
+                .Select(copy => copy.Instance!.Value)
+                .Distinct()
+        )
         {
             DeleteStalePlaceholders(paths, instance);
         }
@@ -96,10 +101,19 @@ internal static class MirroredHistory
         await hold.ExportAsync(point, folder, cancel);
     }
 
-    public static async Task ExportAsync(MirrorReceiver receiver, FormerMirror former, long point, string folder, CancellationToken cancel)
+    public static async Task ExportAsync(
+        MirrorReceiver receiver,
+        FormerMirror former,
+        long point,
+        string folder,
+        CancellationToken cancel
+    )
     {
         await Task.Run(() => CreateEmpty(folder, sizeOf: Directory.Exists(former.Tree) ? former.Tree : former.Work), cancel);
-        await receiver.CallAsync(new ReceiverRequest(ReceiverAction.UseFormer, former.Tree, Point: point, Target: folder), cancel);
+        await receiver.CallAsync(
+            new ReceiverRequest(ReceiverAction.UseFormer, former.Tree, Point: point, Target: folder),
+            cancel
+        );
     }
 
     private static void CreateEmpty(string folder, string sizeOf)
@@ -113,7 +127,8 @@ internal static class MirroredHistory
         DurableFile.CreateFolder(folder);
     }
 
-    private static IEnumerable<FormerMirror> FormerMirrors(AgentPaths paths) => CopyCatalog.ComponentFolders(paths).SelectMany(FormerMirror.In);
+    private static IEnumerable<FormerMirror> FormerMirrors(AgentPaths paths) =>
+        CopyCatalog.ComponentFolders(paths).SelectMany(FormerMirror.In);
 
     /// <summary>A point exists before its placeholder, so the placeholders are listed first.</summary>
     private static void DeleteStalePlaceholders(AgentPaths paths, InstanceId instance)
@@ -134,7 +149,10 @@ internal static class MirroredHistory
     }
 
     private static IEnumerable<(string Folder, long Point)> PlaceholdersOf(string home) =>
-        from folder in Directory.GetDirectories(Path.GetDirectoryName(home)!, $"{Path.GetFileName(home)}{CopyPolicy.HistorySuffix}*")
+        from folder in Directory.GetDirectories(
+            Path.GetDirectoryName(home)!,
+            $"{Path.GetFileName(home)}{CopyPolicy.HistorySuffix}*"
+        )
         where !folder.Contains(CopyStore.TrashSuffix, StringComparison.Ordinal)
         let point = PointOf(folder)
         where point is not null

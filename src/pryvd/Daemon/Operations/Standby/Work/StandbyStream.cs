@@ -71,7 +71,13 @@ internal static class StandbyStream
         var (instance, _) = await Task.Run(() => HomeOf(request), cancel);
         var offered = request.Opening.Mirror ?? throw Errors.Invalid("The request lacks the address of the standby.");
         var host = request.State.InstanceHostOf(request.State.Nodes.Find(request.Caller)!);
-        var target = new StandbyTarget(offered.StandbyId, host, offered.Port, offered.Key, Model.SettingRule.StandbyMaxRoundTrip.Read(request.State.Vars));
+        var target = new StandbyTarget(
+            offered.StandbyId,
+            host,
+            offered.Port,
+            offered.Key,
+            Model.SettingRule.StandbyMaxRoundTrip.Read(request.State.Vars)
+        );
         await request.Context.Senders.SetTargetAsync(request.State.Running.Assignments.Find(instance)!, target, cancel);
         RecordUse(request, sinceOpeningMs: 0);
         return new BoundedCommand(["/bin/true"], new Dictionary<string, string>(), "/")
