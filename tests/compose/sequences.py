@@ -248,6 +248,16 @@ def streams(pair: Pair) -> None:
     pair.compare()
 
 
+def bare(pair: Pair) -> None:
+    """The command of 'run' is process 1, and needs no other program in its image."""
+    Registry.publish("shell-less", "1", programs="cat")
+    install(pair, tool={"image": f"{HOST}/app:shell-less", "profiles": ["tools"], "entrypoint": "cat", "tty": True})
+    pair.prints("compose run --rm -T tool /proc/1/cmdline")
+    pair.prints("compose run --rm -T --entrypoint '' tool busybox echo plain")
+    pair.only_pryvd("! compose run --rm --entrypoint missing tool", says="not found")
+    pair.compare()
+
+
 def scaled(pair: Pair) -> None:
     """The two programs name copies differently, so only their number is compared."""
     install(pair)
@@ -314,4 +324,4 @@ def roles(pair: Pair) -> None:
     assert "hush" not in pair.pryvd.shell("pryvd audit -o json").stdout
 
 
-ALL = (files, mastodon, synapse, zulip, ghost, plausible, immich, shuffled, regret, streams, scaled, built, login, roles, safeguards, failover)
+ALL = (files, mastodon, synapse, zulip, ghost, plausible, immich, shuffled, regret, streams, bare, scaled, built, login, roles, safeguards, failover)

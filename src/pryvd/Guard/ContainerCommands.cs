@@ -57,13 +57,7 @@ internal sealed class ContainerCommands(string marker, Inbox inbox)
 
     public void Cancel(GuardCaller caller, ulong id) => Cancel(running => running.Caller == caller && running.Id == id);
 
-    public void Signal(GuardCaller caller, ulong id, int signal)
-    {
-        if (Find(caller, id) is { } command)
-        {
-            CommandProcesses.Signal(line => line == command.Marker, signal);
-        }
-    }
+    public void Signal(GuardCaller caller, ulong id, int signal) => Find(caller, id)?.Signal(signal);
 
     /// <summary>Resizes the command's terminal without waiting for the engine, which may be slow.</summary>
     public void Resize(GuardCaller caller, ulong id, GuardSize size) => Find(caller, id)?.Resize(size);

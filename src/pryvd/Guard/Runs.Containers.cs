@@ -49,7 +49,7 @@ internal sealed partial class Runs
             request.Network?.Alternates.Add(AlternatesFor(run));
             Save(run);
             var previous = OtherRunsOf(run).Where(other => !other.IsAlive).Select(other => other.Supervisor);
-            var supervisor = CreateSupervisor(run);
+            var supervisor = CreateSupervisor(run, request.Attached ? new ContainerAttachment() : null);
             if (request.Order.OverlapLogFolder.Length > 0)
             {
                 supervisor.Log.BeginOverlap(request.Order.OverlapLogFolder);
@@ -85,6 +85,7 @@ internal sealed partial class Runs
     /// <summary>Records that the container failed to start and has been cleaned up.</summary>
     public void ContainerFailed(Run run, string reason)
     {
+        run.Supervisor?.Container.Attachment?.Fail(reason);
         ReleaseContainerOutput(run);
         End(
             run,
@@ -126,6 +127,13 @@ internal sealed partial class Runs
             _ => throw new GuardException($"{key} is not running in a container."),
         };
 
+    /// <summary>Returns the container that waits for a command to attach to it.</summary>
+    /// <exception cref="GuardException">There is no such container.</exception>
+    public Container ContainerToAttach(RunKey key) =>
+        Find(key)?.Supervisor?.Container is { Attachment: not null } container
+            ? container
+            : throw new GuardException($"{key} has no container that waits for a session.");
+
     /// <summary>
     /// Called after a container was removed. If it was the instance's last container, the instance's network is removed too.
     /// </summary>
@@ -153,7 +161,7 @@ internal sealed partial class Runs
             .Where(other => other.Record.Run.Slot == GuardSlot.Alternate)
             .Select(other => other.Key.Part);
 
-    private ContainerSupervisor CreateSupervisor(Run run)
+    private ContainerSupervisor CreateSupervisor(Run run, ContainerAttachment? attachment = null)
     {
         if (run.Record.Run.Slot == GuardSlot.None)
         {
@@ -161,7 +169,10 @@ internal sealed partial class Runs
         }
 
         var network = run.Key.Part.Length > 0 ? UnitNames.For(folder).Container(run.Key.Instance.Parent) : "";
-        var container = new Container(new Engine(run.Record.Run.Engine), run.Record.Run.Container, _marker, network);
+        var container = new Container(new Engine(run.Record.Run.Engine), run.Record.Run.Container, _marker, network)
+        {
+            Attachment = attachment,
+        };
         run.Record.Run.Trouble = "";
         output.Open(run.Logs);
         return run.Supervisor = new ContainerSupervisor(

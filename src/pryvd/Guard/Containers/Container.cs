@@ -31,6 +31,9 @@ internal sealed class Container(Engine engine, string name, string guard = "", s
     /// <summary>The latest state that <see cref="Read"/> has found.</summary>
     public ContainerState? LastState { get; private set; }
 
+    /// <summary>Null unless the container's streams belong to a session.</summary>
+    public ContainerAttachment? Attachment { get; init; }
+
     public ShellPool Shells => LazyInitializer.EnsureInitialized(ref _shells, () => new ShellPool(this));
 
     private ContainerVolumes Volumes => _volumes ??= new ContainerVolumes(engine, name);
@@ -65,6 +68,7 @@ internal sealed class Container(Engine engine, string name, string guard = "", s
                 )
                 .GetProperty("Id")
                 .GetString();
+            Attachment?.AwaitCommand(isWanted);
             return isWanted()
                 ? StartCreated()
                 : throw new EngineException(

@@ -12,7 +12,7 @@ namespace Pryvd.Guard.Containers;
 /// A short command in a container. The container engine runs the command like 'docker exec', with the container's user, groups,
 /// working directory, limits and confinement. If the request allows it, a shell that the engine has started in this way runs the
 /// command instead. The command occupies a thread while it runs. Processes that it leaves behind keep running, unless the command
-/// was killed.
+/// was killed. A command can also stand for the container's main process (<see cref="ContainerAttachment"/>).
 /// </summary>
 /// <param name="container">A running container.</param>
 /// <param name="request">The command. Its environment is added to that of the container.</param>
@@ -60,6 +60,11 @@ internal sealed class ContainerCommand(Container container, GuardCommand request
     {
         try
         {
+            if (request.Attaches)
+            {
+                return RunAttached(container.Attachment!);
+            }
+
             return MayUseShell && RunInShell() is { } result ? result.ExitCode : RunInEngine();
         }
         catch (EngineUnresponsiveException)
@@ -85,23 +90,43 @@ internal sealed class ContainerCommand(Container container, GuardCommand request
     /// <summary>Aborts <see cref="Run"/> and the command. Callable from any thread.</summary>
     public void Cancel() => _connection.Abort();
 
-    /// <summary>Resizes the command's terminal on a separate thread. Callable from any thread.</summary>
-    public void Resize(GuardSize size) =>
+    /// <summary>Resizes the command's terminal without waiting. Callable from any thread.</summary>
+    public void Resize(GuardSize size)
+    {
+        var id = _pendingExecId;
+        if (request.Attaches || id.Length > 0)
+        {
+            var path = request.Attaches ? container.Path : $"/exec/{id}";
+            PostInBackground(string.Create(CultureInfo.InvariantCulture, $"{path}/resize?h={size.Rows}&w={size.Columns}"));
+        }
+    }
+
+    /// <summary>Signals the command without waiting. Callable from any thread.</summary>
+    public void Signal(int signal)
+    {
+        if (request.Attaches)
+        {
+            // Servers take SIGHUP as a request to reload, and process 1 ignores a signal for which it has no handler.
+            var sent = signal == PosixSignals.HangUp ? PosixSignals.Terminate : signal;
+            PostInBackground(string.Create(CultureInfo.InvariantCulture, $"{container.Path}/kill?signal={sent}"));
+        }
+        else
+        {
+            CommandProcesses.Signal(line => line == marker, signal);
+        }
+    }
+
+    private void PostInBackground(string target) =>
         new Thread(
             () =>
             {
                 try
                 {
-                    if (_pendingExecId is { Length: > 0 } id)
-                    {
-                        container.Engine.Post(
-                            string.Create(CultureInfo.InvariantCulture, $"/exec/{id}/resize?h={size.Rows}&w={size.Columns}")
-                        );
-                    }
+                    container.Engine.Post(target);
                 }
                 catch (GuardException)
                 {
-                    // Ignore the failed resize: either the command has just exited, or its terminal stays at the current size.
+                    // The command has just exited, or the engine fails, which the command's own requests report.
                 }
             },
             StackBytes
@@ -202,6 +227,21 @@ internal sealed class ContainerCommand(Container container, GuardCommand request
         }
 
         return !IsTimeUp();
+    }
+
+    private int? RunAttached(ContainerAttachment attachment)
+    {
+        attachment.AwaitCreation();
+        using var answer = Send("POST", $"{container.Path}/attach?stream=1&stdin=1&stdout=1&stderr=1", null);
+        answer.EnsureSuccess();
+        attachment.Start();
+        if (HasTerminal)
+        {
+            Resize(request.Terminal);
+        }
+
+        Copy(answer);
+        return attachment.AwaitExit(IsTimeUp);
     }
 
     private int RunInEngine()

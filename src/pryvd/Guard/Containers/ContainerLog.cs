@@ -32,6 +32,12 @@ internal sealed class ContainerLog(Container container, LogDestination destinati
     /// <exception cref="GuardException">The engine rejected the request or did not answer.</exception>
     public void Follow()
     {
+        if (container.Attachment is not null)
+        {
+            _stopped.Wait();
+            return;
+        }
+
         if (OpenFile() is { } file)
         {
             FollowFile(file);
@@ -66,7 +72,7 @@ internal sealed class ContainerLog(Container container, LogDestination destinati
         {
             CopyFile(file);
         }
-        else
+        else if (container.Attachment is null)
         {
             Copy("", TimeoutMs, null);
         }
@@ -81,7 +87,7 @@ internal sealed class ContainerLog(Container container, LogDestination destinati
     /// <summary>podman's own log stream costs CPU time while the container is silent, and loses lines at each rotation.</summary>
     private PodmanLogFile? OpenFile()
     {
-        if (_file is null && (container.LastState ?? container.Read()) is { } state)
+        if (_file is null && container.Attachment is null && (container.LastState ?? container.Read()) is { } state)
         {
             _file = PodmanLogFile.Open(state.LogPath, state.HasTerminal);
             position.BeginRead();

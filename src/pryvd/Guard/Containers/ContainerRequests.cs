@@ -62,6 +62,13 @@ internal static class ContainerRequests
             body["Cmd"] = StringArray(start.Command);
         }
 
+        if (request.Attached)
+        {
+            // The output may be a whole database dump.
+            body["HostConfig"]!["LogConfig"] = new JsonObject { ["Type"] = "none" };
+            Array.ForEach(["OpenStdin", "StdinOnce", "AttachStdin", "AttachStdout", "AttachStderr"], key => body[key] = true);
+        }
+
         NetworkSettings.Add(body, request, network, name);
         if (request.Settings.Length > 0)
         {

@@ -129,6 +129,7 @@ internal sealed class ContainerSupervisor(
         {
             var pid = container.Start(request, marker, () => run.IsWanted);
             inbox.Invoke(() => runs.ContainerStarted(run, pid));
+            container.Attachment?.Started();
             return pid;
         }
         catch (EngineUnresponsiveException silence)
@@ -162,6 +163,15 @@ internal sealed class ContainerSupervisor(
 
             Sleep(backoffMs);
             backoffMs = Backoff.NextMs(backoffMs, MaxBackoffMs);
+        }
+
+        if (state is null)
+        {
+            container.Attachment?.Fail("The container has ended, and its exit code is unknown.");
+        }
+        else
+        {
+            container.Attachment?.Exited(state.ExitCode);
         }
 
         log.Dispose();

@@ -152,12 +152,8 @@ internal sealed class GuardCalls(
     {
         if (command.Inside is { } run)
         {
-            containerCommands.Start(
-                command,
-                runs.ContainerOf(new RunKey(run.Component, run.Ordinal, run.Run, run.Part)),
-                caller,
-                id
-            );
+            var key = new RunKey(run.Component, run.Ordinal, run.Run, run.Part);
+            containerCommands.Start(command, command.Attaches ? runs.ContainerToAttach(key) : runs.ContainerOf(key), caller, id);
         }
         else
         {

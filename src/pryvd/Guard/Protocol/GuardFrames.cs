@@ -17,7 +17,7 @@ internal static class GuardFrames
     /// The version of the protocol between the daemon and the guard process that this build implements. Each version adds fields
     /// to the previous one.
     /// </summary>
-    public const int Version = 10;
+    public const int Version = 11;
 
     /// <summary>The oldest protocol version, that of release 0.4, with which the daemon starts instances and commands.</summary>
     public const int MinVersion = 7;
@@ -30,6 +30,9 @@ internal static class GuardFrames
 
     /// <summary>The first protocol version with which guards extend leases by promises.</summary>
     public const int WithPromises = 10;
+
+    /// <summary>The first protocol version that connects a session to the main process of a container.</summary>
+    public const int WithAttach = 11;
 
     public static byte[] Encode(IMessage message)
     {

@@ -141,6 +141,7 @@ internal sealed class CopyRetention(CopyCatalog catalog)
         var cause = next.Reason switch
         {
             CopyReason.Moved => $"{next.Instance} has moved to another node",
+            CopyReason.Replaced => $"The volumes of {next.Instance} were removed",
             CopyReason.FormerStandby => $"This node no longer stores the standby of {next.Instance}",
             _ => $"{next.Instance} now runs on another node and no longer uses the data on this node",
         };

@@ -33,6 +33,9 @@ public sealed record CommandRequest(
     /// </summary>
     public bool PrefersShell { get; init; }
 
+    /// <summary>Whether the streams go to the container's main process, which starts now. No other program runs.</summary>
+    public bool Attaches { get; init; }
+
     /// <summary>Path for standard input, or null for none.</summary>
     public string? Input { get; init; }
 

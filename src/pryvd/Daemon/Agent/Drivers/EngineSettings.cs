@@ -10,6 +10,12 @@ namespace Pryvd.Agent.Drivers;
 /// </summary>
 internal static class EngineSettings
 {
+    /// <summary>Marks a container whose streams belong to a session. Component files cannot have this setting.</summary>
+    public const string Attached = "attached";
+
+    /// <summary>The user of a session's container. Unlike the user of a service, it does not become the owner of the data.</summary>
+    public const string SessionUser = "session_user";
+
     private const string UnconfinedSystemPaths = "systempaths=unconfined";
 
     private static readonly Dictionary<string, Action<JsonObject, JsonObject, IReadOnlyList<string>>> _mappers = new(
@@ -44,6 +50,8 @@ internal static class EngineSettings
         ["pid"] = (_, host, values) => host["PidMode"] = values[0],
         [ContainerSettings.ReadOnlyData] = (_, _, _) => { },
         [ContainerSettings.Terminal] = (body, _, _) => body["Tty"] = true,
+        [Attached] = (_, _, _) => { },
+        [SessionUser] = (body, _, values) => body["User"] = values[0],
         ["stdin_open"] = (body, _, _) => body["OpenStdin"] = true,
         ["domainname"] = (body, _, values) => body["Domainname"] = values[0],
         ["dns_search"] = (_, host, values) => host["DnsSearch"] = ToArray(values),

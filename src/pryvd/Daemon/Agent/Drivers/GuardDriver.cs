@@ -181,6 +181,8 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
         return stranger.Pid == 0 ? null : $"{stranger.Program} (pid {stranger.Pid})";
     }
 
+    public async Task<bool> CanAttachAsync(CancellationToken ct) => (await ConnectionAsync(ct)).Version >= GuardFrames.WithAttach;
+
     public async Task<CommandExit?> RunAsync(CommandRequest command, CancellationToken ct)
     {
         var connection = await CommandsAsync(ct);

@@ -48,6 +48,7 @@ internal static class GuardMessages
             CpuMillis = request.Limits.CpuMillis,
             Tasks = request.Limits.Tasks,
             Network = container.Network is { } network ? NetworkOf(network) : null,
+            Attached = container.Settings.ContainsKey(EngineSettings.Attached),
             Settings = EngineSettings.ToJson(container.Settings),
             Volumes = { container.Settings.GetValueOrDefault(ContainerSettings.Shares, []).Select(VolumeOf) },
         };
@@ -173,6 +174,7 @@ internal static class GuardMessages
             Output = request.Output,
             Error = request.Error,
             Input = request.Input ?? "",
+            Attaches = request.Attaches,
             PrefersShell = request.PrefersShell,
             OutputInode = CallerFile.InodeOf(request.Output),
             ErrorInode = CallerFile.InodeOf(request.Error),

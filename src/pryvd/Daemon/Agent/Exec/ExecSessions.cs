@@ -83,7 +83,8 @@ internal sealed class ExecSessions
                 watching = HangUpOnChangeAsync(context, instance.Parent, session, lifetime.Token);
                 if (FindOneOff(context, instance, request) is var (parent, service))
                 {
-                    using var container = new OneOffContainer(context, parent, service, request);
+                    var isAttached = request.NewContainer is not null && await context.Driver.CanAttachAsync(cancel);
+                    using var container = new OneOffContainer(context, parent, service, request, isAttached);
                     await session.RunAsync(await container.StartAsync(cancel), request.Terminal, from, cancel);
                     return;
                 }

@@ -4,15 +4,11 @@ using Pryvd.Agent.Drivers;
 using Pryvd.Agent.Images;
 using Pryvd.Agent.Runner;
 using Pryvd.Model.Components;
-using Pryvd.Model.Schema;
 using Pryvd.Rpc;
 
 namespace Pryvd.Agent.Exec;
 
-/// <summary>
-/// A container that lasts for one session, in an instance that keeps running. It idles, and the session's command runs in
-/// it.
-/// </summary>
+/// <summary>A container that lasts for one session, in an instance that keeps running.</summary>
 internal sealed class OneOffContainer : IDisposable
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(25);
@@ -24,19 +20,16 @@ internal sealed class OneOffContainer : IDisposable
     private readonly PartSpec _service;
     private readonly ProgramOrder _order;
     private readonly Assignment _assignment;
+    private readonly bool _isAttached;
 
-    public OneOffContainer(AgentContext context, Assignment parent, PartSpec service, ProgramOrder order)
+    /// <param name="isAttached">
+    /// Whether the session's command is the main process. Otherwise the container idles, and the command runs beside that.
+    /// </param>
+    public OneOffContainer(AgentContext context, Assignment parent, PartSpec service, ProgramOrder order, bool isAttached)
     {
-        (_context, _service, _order) = (context, service, order);
-        var settings = service.Container.ToDictionary();
-        settings[ContainerSettings.Entrypoint] = ShellContainer.Idle;
-        if (order.NewContainer is { WorkingDirectory: { Length: > 0 } folder })
-        {
-            settings["working_dir"] = [folder];
-        }
-
-        var idle = service with { Container = settings, Command = [], Stop = ShellContainer.Kill };
-        _assignment = context.ExecSessions.OneOffs.Add(parent, idle, context.Session.Clock.GetUtcNow().ToUnixTimeMilliseconds());
+        (_context, _service, _order, _isAttached) = (context, OneOffSpecs.WithCommand(service, order), order, isAttached);
+        var spec = isAttached ? OneOffSpecs.Attached(_service, order) : OneOffSpecs.Idle(_service);
+        _assignment = context.ExecSessions.OneOffs.Add(parent, spec, context.Session.Clock.GetUtcNow().ToUnixTimeMilliseconds());
     }
 
     /// <summary>Waits for the container, and returns the session's command.</summary>
@@ -47,6 +40,11 @@ internal sealed class OneOffContainer : IDisposable
         while (true)
         {
             var runtime = _context.ExecSessions.OneOffs.StateOf(_assignment);
+            if (_isAttached && runtime?.Current is { } waiting && runtime.IsUpToDate(waiting))
+            {
+                return ExecCommandBuilder.InContainer((waiting.Instance, waiting.Run), _order) with { Attaches = true };
+            }
+
             if (runtime is { Current: { IsStarting: false } run, Configuration: { } configuration } && runtime.IsUpToDate(run))
             {
                 var command = ExecCommandBuilder.InContainer((run.Instance, run.Run), _order);
@@ -86,8 +84,9 @@ internal sealed class OneOffContainer : IDisposable
 
         return runtime switch
         {
-            { LastEnd: { } last } when runtime.IsUpToDate(last) =>
-                $"its image needs 'sh' and 'sleep'. {last.End!.Reason}".TrimEnd(),
+            { LastEnd: { } last } when runtime.IsUpToDate(last) => _isAttached
+                ? last.End!.Reason
+                : $"its image needs 'sh' and 'sleep'. {last.End!.Reason}".TrimEnd(),
             { Status.State: InstanceState.Failed or InstanceState.DataLost } => runtime.Status.Detail,
             _ => isLate
                 ? $"it was not ready after {StartTimeout.TotalMinutes} minutes. {runtime?.Status?.Detail}".TrimEnd()
@@ -95,7 +94,7 @@ internal sealed class OneOffContainer : IDisposable
         };
     }
 
-    /// <summary>As in container engines, a replaced entry point also discards the default command that belongs to it.</summary>
+    /// <summary>Returns what the engine would run as the container's main process.</summary>
     private List<string> CommandLine(Configuration configuration)
     {
         var environment = StartRequestBuilder.EnvironmentOf(_assignment, _context.Self, _context.Session.Epoch, configuration);
@@ -109,18 +108,7 @@ internal sealed class OneOffContainer : IDisposable
             (entrypoint, command) = (Expand(own is [""] ? [] : own), []);
         }
 
-        if (_order.NewContainer.HasEntrypoint)
-        {
-            var words = SplitCommand.Split(_order.NewContainer.Entrypoint)
-                ?? throw Errors.Invalid("A quote in the entry point is not closed.");
-            (entrypoint, command) = (words.Arguments, []);
-        }
-        else if (_service.Command.Count > 0)
-        {
-            command = Expand(_service.Command);
-        }
-
-        List<string> line = [.. entrypoint, .. _order.Command.Count > 0 ? _order.Command : command];
+        List<string> line = [.. entrypoint, .. _service.Command.Count > 0 ? Expand(_service.Command) : command];
         return line.Count > 0 ? line : throw Errors.Invalid($"{_service.Name} has no command of its own; name one.");
     }
 
