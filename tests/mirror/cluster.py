@@ -21,6 +21,7 @@ from typing import Any
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "postgres"))
 import half_dead
+from alerts import find_alerts
 from lab import PRYVD, Machine, attempt, create_cluster, enter, run, say, until
 
 CONNECTION_REFUSED = 7
@@ -73,6 +74,9 @@ class Notes:
 
     def pryvd(self, *arguments: object) -> str:
         return self.any.pryvd(*arguments)
+
+    def alerts(self, code: str) -> list[Any]:
+        return find_alerts(lambda *words: attempt(*self.any.command(*words, seconds=30)), code)
 
     def deploy(self, more: str = "") -> None:
         Path("compose.yaml").write_text(COMPOSE % (more, next(self.releases)))
@@ -279,7 +283,7 @@ def upgrade(notes: Notes) -> None:
     assert len(images("notes/image").split()) == 2
     notes.home.shell(f"chattr +i {notes.home.data}/pryvd/homes/.storage/notes")
     replace_daemons(notes)
-    until("the failed copy is reported", lambda: "snapshot_storage_failed" in notes.pryvd("alert", "list", "-o", "json"))
+    until("the failed copy is reported", lambda: notes.alerts("snapshot_storage_failed"))
     notes.home.shell(f"chattr -i {notes.home.data}/pryvd/homes/.storage/notes")
     until("the data is copied in the background", lambda: images("notes/source.manifest"))
     notes.pryvd("component", "restart", "notes", "--yes")
@@ -323,7 +327,7 @@ def scrub(notes: Notes) -> None:
     stray = f"{notes.standby.data}/pryvd/homes/notes/0.standby/mirrored/stray"
     notes.standby.shell(f"touch {stray}")
     notes.pryvd("var", "set", "pryvd.standby.scrub=1s")
-    until("the alert is raised", lambda: "copy_damaged" in notes.pryvd("alert", "list", "-o", "json"))
+    until("the alert is raised", lambda: notes.alerts("copy_damaged"))
     until("the standby is repaired", lambda: notes.standby.shell(f"test -e {stray} || echo gone"))
     notes.pryvd("var", "set", "pryvd.standby.scrub=0s")
 
@@ -340,7 +344,7 @@ def rollback_with_data(notes: Notes) -> None:
 def without_fuse(notes: Notes) -> None:
     notes.home.shell("mount --bind /dev/null /dev/fuse")
     sender_crashes(notes)
-    until("the alert is raised", lambda: "mirror_failed" in notes.pryvd("alert", "list", "-o", "json"))
+    until("the alert is raised", lambda: notes.alerts("mirror_failed"))
     notes.wait_for_writes()
     since = time.time() * 1000
     until("the standby is synced instead", lambda: int(notes.instance()["standby"].get("momentMs", 0)) > since)

@@ -89,7 +89,11 @@ PROGRAMS = {
         serve="redis-server --appendonly yes --appendfsync always --auto-aof-rewrite-min-size 8kb",
         ping="redis-cli ping | grep -q PONG",
         write=python("import redis; db = redis.Redis('127.0.0.1')\nfor n in map(int, sys.stdin): db.sadd('t', n); print(n)"),
-        check="redis-cli smembers t; redis-check-aof appendonlydir/*.manifest >&2",
+        # A rewrite would delete files while they are checked.
+        check="""redis-cli config set auto-aof-rewrite-percentage 0 >&2
+            timeout 60 sh -c 'until redis-cli info | grep -q aof_rewrite_in_progress:0; do sleep 0.1; done'
+            redis-cli smembers t; redis-check-aof appendonlydir/*.manifest >&2
+            redis-cli config set auto-aof-rewrite-percentage 100 >&2""",
     ),
     "lmdb": Program(
         needs="/usr/bin/python3",

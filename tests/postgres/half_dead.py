@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager
 from dataclasses import dataclass
 
+from alerts import find_alerts
 from lab import HERE, HOMES_DISK, Machine, attempt, run, say, until
 
 ENGINE = "^(podman .*system service|dockerd)"
@@ -130,6 +131,7 @@ def check(fault: Fault, work: Workload) -> None:
         say(f"  another machine takes writes after {(outage := time.monotonic() - started):.1f} s")
         assert outage <= MAX_OUTAGE or not os.environ.get("TIME_LIMITS")
         until(f"the alert {fault.alert} is raised", lambda: re.search(fault.alert, alerts_of(work.bystander)))
+        find_alerts(lambda *words: attempt(*work.bystander.command(*words, seconds=5)))
     until("the alert has ended", lambda: '"alerts"' in (found := alerts_of(work.bystander)) and "machine_fault" not in found)
 
 

@@ -6,7 +6,6 @@ using Pryvd.Model.Jobs;
 using Pryvd.Operations;
 using Pryvd.Tests.Cli;
 using Pryvd.Tests.Commands;
-using Pryvd.Tests.House;
 using static Pryvd.Tests.Notify.AlertSituations;
 
 namespace Pryvd.Tests.Notify;

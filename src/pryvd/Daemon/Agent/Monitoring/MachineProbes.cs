@@ -2,7 +2,6 @@ using Pryvd.Agent.Runner;
 using Pryvd.Guard;
 using Pryvd.Hosting;
 using Pryvd.Model;
-using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Monitoring;
 

@@ -4,7 +4,6 @@ using Pryvd.Agent.Core;
 using Pryvd.Agent.Data;
 using Pryvd.Guard.Native;
 using Pryvd.Hosting;
-using Pryvd.Model;
 using Pryvd.Model.Copies;
 
 namespace Pryvd.Agent.Storage;

@@ -2,7 +2,6 @@ using Pryvd.Agent.Images;
 using Pryvd.Agent.Replicas;
 using Pryvd.Agent.Runner;
 using Pryvd.Model.Components;
-using Pryvd.Model.Jobs;
 using Pryvd.Sessions;
 using Pryvd.Store;
 
