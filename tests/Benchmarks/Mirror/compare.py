@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Compares a mirrored folder with a plain one on the same disk, with encryption and history. Requires root, MariaDB and sysbench."""
+"""Compares a mirrored folder with a plain one on the same disk, with encryption and history. Requires root."""
 
 import argparse
 import contextlib
@@ -18,9 +18,6 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "mirror"))
 from pair import HERE, Pair, enter, run, until
 
 HISTORY_INTERVAL, HISTORY_POINTS = 10, 6
-ROWS_PER_GIGABYTE = 640_000
-UPDATE = """function thread_init() db = sysbench.sql.driver():connect() end
-function event() db:query("update t set n = n + 1 where id = " .. sysbench.rand.uniform(1, %d)) end"""
 
 
 def cpu_seconds(pair: Pair) -> float:
@@ -120,66 +117,10 @@ def measure_wordpress(pair: Pair, images: Path) -> None:
     print(f"a WordPress page: plain {medians[0]:.3f} s, mirrored {medians[1]:.3f} s, {medians[0] / medians[1]:.2f} ×", flush=True)
 
 
-def measure_mariadb(pair: Pair, options: argparse.Namespace) -> None:
-    socket, script, rows = pair.base / "socket", pair.base / "update.lua", int(options.gigabytes * ROWS_PER_GIGABYTE)
-    script.write_text(UPDATE % rows)
-
-    @contextlib.contextmanager
-    def server() -> Iterator[None]:
-        command = ["mariadbd", "--no-defaults", "--user=root", f"--datadir={pair.home}/db", f"--socket={socket}"]
-        with subprocess.Popen(command, stderr=subprocess.DEVNULL) as process:
-            try:
-                until("MariaDB listens", socket.exists)
-                yield
-            finally:
-                process.terminate()
-
-    def load(what: str, seconds: int, rate: int = 0) -> float:
-        client = ["sysbench", script, f"--mysql-socket={socket}", "--mysql-user=root", "--mysql-db=test", "--threads=4"]
-        epoch = pair.record["Epoch"]
-        text = run(*client, f"--time={seconds}", f"--rate={rate}", "--percentile=99", "run")
-        speed, longest, p99 = re.findall(r"transactions:.*?\(([\d.]+).*max: +(\S+).*percentile: +(\S+)", text, re.S)[0]
-        print(f"MariaDB, {what}: {float(speed):.0f}/s, p99 {p99} ms, longest {longest} ms", flush=True)
-        assert pair.record["Epoch"] == epoch, "the standby fell behind, so the figure does not count"
-        return float(speed)
-
-    pair.unmount()
-    run("mariadb-install-db", "--no-defaults", "--user=root", f"--datadir={pair.home}/db")
-    with server():
-        table = "set unique_checks=0, foreign_key_checks=0; create table t (id int primary key, n int, body text)"
-        run("mariadb", "-S", socket, "test", "-e", f"{table}; insert into t select seq, 0, repeat(md5(seq), 44) from seq_1_to_{rows}")
-        run("sync", "-f", pair.base)
-        plain = load("plain", options.seconds)
-
-    pair.sender.start()
-    started = time.monotonic()
-    pair.sync(seconds=3600)
-    print(f"first copy of {options.gigabytes} GB: {time.monotonic() - started:.0f} s", flush=True)
-    with history(pair), server():
-        pair.sync()
-        before, seconds = cpu_seconds(pair), int(options.minutes * 60)
-        load("mirrored, limited", seconds, rate=200)
-        print(f"  sender and receiver: {(cpu_seconds(pair) - before) / seconds:.0%} of a core")
-        print(f"  {load('mirrored', options.seconds) / plain:.2f} ×")
-
-    started = time.monotonic()
-    pair.sender.kill()
-    pair.remove_mount()
-    pair.swap_roles()
-    pair.sync(seconds=3600)
-    print(f"failover, until the old folder is the standby: {time.monotonic() - started:.0f} s", flush=True)
-    with history(pair), server():
-        pair.sync()
-        print(f"  {load('mirrored, after the failover', options.seconds) / plain:.2f} ×")
-
-
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--only", choices=["files", "wordpress", "mariadb"])
+    parser.add_argument("--only", choices=["files", "wordpress"])
     parser.add_argument("--images", type=Path, default=HERE / "../../out/machines/apps")
-    parser.add_argument("--gigabytes", type=float, default=5)
-    parser.add_argument("--minutes", type=float, default=30, help="at 200 transactions/s, before the run at full speed")
-    parser.add_argument("--seconds", type=int, default=60, help="of each run at full speed")
     options, base = parser.parse_args(), enter(in_memory=False)
     print(f"load average {os.getloadavg()[0]:.1f}")
     if options.only in (None, "files"):
@@ -193,9 +134,6 @@ def main() -> None:
             pair.sync()
             with history(pair):
                 measure_wordpress(pair, options.images)
-    if options.only in (None, "mariadb"):
-        with Pair(base, size=None) as pair:
-            measure_mariadb(pair, options)
 
 
 main()

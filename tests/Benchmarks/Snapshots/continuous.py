@@ -38,7 +38,7 @@ def fill(home: str, rows: int, files: int) -> None:
             file.write(os.urandom(1000))
     run(f"mkdir {home}/files/new && touch {home}/filled")
     until("MariaDB answers", answers)
-    load = "set unique_checks = 0, foreign_key_checks = 0; use test; create table t (id int primary key, n int, body text);"
+    load = "use test; create table t (id int primary key, n int, body text);"
     run([*CLIENT, "-e", f"{load} insert into t select seq, 0, repeat(md5(seq), 44) from seq_1_to_{rows}"])
     run(["sync", "-f", home])
 
