@@ -83,9 +83,9 @@ internal sealed class Container(Engine engine, string name, string guard = "", s
 
     /// <summary>Returns null if the container does not exist.</summary>
     /// <exception cref="GuardException">The engine rejected the request or did not answer.</exception>
-    public ContainerState? Read()
+    public ContainerState? Read(int timeoutMs = Engine.TimeoutMs)
     {
-        if (engine.Find($"{Path}/json") is not { } found)
+        if (engine.Find($"{Path}/json", timeoutMs) is not { } found)
         {
             return null;
         }

@@ -32,6 +32,9 @@ internal sealed class ContainerSupervisor(
     /// <summary>How long a shutdown of the machine waits for the engine to report the exit code of a container.</summary>
     private const int ShutdownTimeoutMs = 5_000;
 
+    /// <summary>If the engine hangs, an exit is reported after this time, and the failover waits for that report.</summary>
+    private const int FirstExitReadTimeoutMs = 12_000;
+
     private Thread? _thread;
     private volatile bool _hasEnded;
     private volatile bool _isResuming;
@@ -215,7 +218,7 @@ internal sealed class ContainerSupervisor(
                 CopyLog(log.Follow);
             }
 
-            state = container.Read();
+            state = container.Read(_lastError.Length == 0 && _hasEnded ? FirstExitReadTimeoutMs : Engine.TimeoutMs);
             if (state is { HasExited: true })
             {
                 CopyLog(log.Finish);

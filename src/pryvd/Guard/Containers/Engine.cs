@@ -14,7 +14,8 @@ namespace Pryvd.Guard.Containers;
 /// <param name="path">Path of the socket.</param>
 internal sealed class Engine(string path)
 {
-    private const int TimeoutMs = 20_000;
+    public const int TimeoutMs = 20_000;
+
     private const int OkStatus = 200;
     private const int NotFoundStatus = 404;
     private const int MaxAttempts = 20;
@@ -51,11 +52,11 @@ internal sealed class Engine(string path)
     /// <summary>Returns null if the resource does not exist.</summary>
     /// <exception cref="EngineException">The engine rejected the request, or there is no engine.</exception>
     /// <exception cref="EngineUnresponsiveException">The engine did not answer.</exception>
-    public JsonElement? Find(string target)
+    public JsonElement? Find(string target, int timeoutMs = TimeoutMs)
     {
         for (var tries = 1; ; tries++)
         {
-            using var answer = Send("GET", target);
+            using var answer = Send("GET", target, timeoutMs: timeoutMs);
             try
             {
                 return answer.Status == NotFoundStatus ? null : answer.Json();
