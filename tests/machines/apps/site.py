@@ -105,7 +105,8 @@ class Site:
         gitea = "pryvd exec -T -u git gitea/server -- gitea admin user"
         self._retry(f"{gitea} create --admin --username ana --password correct-horse1 --email ana@example.com --must-change-password=false")
         self.laptop.run("sh", "-ec", f'token=$({gitea} generate-access-token -u ana --scopes all --raw); echo "ana:$token" >gitea.login')
-        until("Gitea is served", lambda: self.gitea("POST", "user/repos", "--json", '{"name": "notes", "auto_init": true}'))
+        # A request that has timed out may still have created the repository.
+        until("Gitea is served", lambda: json.loads(self.gitea("GET", "user/repos")) or self.gitea("POST", "user/repos", "--json", '{"name": "notes", "auto_init": true}'))
 
     def start_users(self) -> None:
         for app in APPS:
