@@ -153,6 +153,20 @@ def machine_dies(notes: Notes) -> None:
     notes.home.power_on()
 
 
+def power_cut_damages_containers(notes: Notes) -> None:
+    """podman does not flush these files. The project must be able to return to the machine."""
+    notes.home.cut_power()
+    lowers = list(notes.home.folder.glob("engine/overlay/*/lower"))
+    assert lowers
+    for file in [*lowers, *(lower.with_name("link") for lower in lowers)]:
+        file.write_text("")
+    notes.wait_for_writes()
+    damaged = notes.home
+    damaged.power_on()
+    notes.settle()
+    notes.pryvd("component", "move", "notes/0", "--to", damaged.name)
+
+
 def standby_dies(notes: Notes) -> None:
     notes.standby.cut_power()
     died = time.monotonic()
@@ -421,7 +435,7 @@ def purge(notes: Notes) -> None:
         until("nothing is left", lambda: "notes" not in machine.shell(f"ls {machine.data}/pryvd/homes {machine.data}/pryvd/mirrors || true"))
 
 
-FAULTS = [machine_dies, standby_dies, all_machines_die, daemon_hangs, all_daemons_hang, sender_crashes, sender_hangs, receiver_crashes, receiver_hangs]
+FAULTS = [machine_dies, power_cut_damages_containers, standby_dies, all_machines_die, daemon_hangs, all_daemons_hang, sender_crashes, sender_hangs, receiver_crashes, receiver_hangs]
 OPERATIONS = [replace_daemons, history, history_after_failover, history_after_move, backup, backup_during_failover, scrub, rollback_with_data]
 HALF_DEAD = [*map(half_dead_step, half_dead.FAULTS), standby_disk_hangs, forced_failover, busy_machine, network_outage, cut_off_proxy]
 STEPS = {step.__name__: step for step in [upgrade, *FAULTS, port_is_closed, standby_is_full, *OPERATIONS, without_fuse, *HALF_DEAD]}

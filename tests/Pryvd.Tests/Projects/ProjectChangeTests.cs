@@ -108,6 +108,11 @@ public sealed class ProjectChangeTests
 
         Assert.Equal(beganMs, DataSafetyMessages.Create(cluster.State, "shop.db", new(cluster.State, []))!.BackupMs);
         Assert.Equal(["shop/0"], DataSafetyMessages.Create(cluster.State, "shop", new(cluster.State, []))!.NotBackedUp);
+
+        var frequent = new Pryv.V1.GetRestartsReply { BackupMs = { ["shop/0"] = beganMs } };
+        Assert.Empty(
+            DataSafetyMessages.Create(cluster.State, "shop", new(cluster.State, []) { Reported = frequent })!.NotBackedUp
+        );
     }
 
     private static void Put(ShopCluster cluster, JobChange change) =>

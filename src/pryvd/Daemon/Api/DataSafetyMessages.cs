@@ -50,16 +50,19 @@ internal static class DataSafetyMessages
             StandbyMs = instances.Min(instance => instance.StandbyMs),
             BackupMs = instances.Min(instance => instance.BackupMs),
             TestedMs = TestedRestores.LastMs(state, assignments.Select(assignment => assignment.Instance)),
-            NotBackedUp = { FindNotBackedUp(state, assignments).Select(target!.Project.DisplayNameOf) },
+            NotBackedUp = { FindNotBackedUp(state, assignments, loss).Select(target!.Project.DisplayNameOf) },
             HistoryMs = instances.All(instance => instance.HistoryMs > 0) ? instances.Max(instance => instance.HistoryMs) : 0,
         };
     }
 
     /// <summary>The age of the other backups would hide these instances.</summary>
-    private static IEnumerable<InstanceId> FindNotBackedUp(ClusterState state, List<Assignment> assignments)
+    private static IEnumerable<InstanceId> FindNotBackedUp(ClusterState state, List<Assignment> assignments, MachineLoss loss)
     {
         var data = DataSet.Create(assignments.Where(assignment => assignment.Spec.Backup)).Instances;
-        var missing = data.Where(instance => !state.Backups.ContainsKey($"{instance}")).ToList();
+        var missing = data.Where(instance =>
+                !state.Backups.ContainsKey($"{instance}") && loss.Reported.BackupMs.GetValueOrDefault($"{instance}") == 0
+            )
+            .ToList();
         var failed = _failedBackups.GetValue(state, key => [.. BackupJob.FailedBackups(key).Select(item => item.Name)]);
         return data.Where(instance =>
             failed.Contains($"{instance}") || (missing.Contains(instance) && missing.Count < data.Count)

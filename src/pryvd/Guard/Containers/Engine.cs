@@ -61,6 +61,13 @@ internal sealed class Engine(string path)
             {
                 return answer.Status == NotFoundStatus ? null : answer.Json();
             }
+            catch (EngineException damaged) when (tries < MaxAttempts && DamagedContainers.FindId(damaged) is { } id)
+            {
+                if (!DamagedContainers.TryRemove(this, id))
+                {
+                    throw;
+                }
+            }
             catch (EngineException other)
                 when (tries < MaxAttempts
                     && target.StartsWith("/networks", StringComparison.Ordinal)
