@@ -6,6 +6,8 @@ import pathlib
 import struct
 import subprocess
 
+import namespace
+
 EXT4_SHUTDOWN, WITHOUT_FLUSH = 0x8004587D, 2
 # The image is sparse.
 SIZE = "64G"
@@ -40,6 +42,7 @@ class Disk:
         self._mount()
 
     def _mount(self) -> None:
+        namespace.require_own()
         subprocess.run(["mount", "-o", "loop,noinit_itable", self._image, self._mount_point], check=True)
         self._device = self._mount_point.stat().st_dev
         self._has_power = True

@@ -10,6 +10,7 @@ import subprocess
 import tempfile
 import time
 
+import namespace
 from disk import Disk
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -55,6 +56,7 @@ def package(build, kind="deb"):
 
 class Machine:
     def __init__(self, lab, number, disk=0):
+        namespace.require_own()
         self.number = number
         self.name = f"n{number}"
         self.address = f"10.77.0.{number}"
@@ -249,6 +251,7 @@ class Lab:
         """`disk` is the size of each machine's writable disk in MiB; 0 uses the host's disk without a limit.
         `tree` is "bare" for the machines of bare.sh. `cgroups` is "v2" for control groups of version 2 alone.
         `shared` is the path of a folder that all machines mount."""
+        namespace.enter()
         self.cgroups, self.shared = cgroups, shared
         self.tree = (OUT / tree).resolve()
         Lab._made += 1

@@ -140,7 +140,8 @@ def saturate(machine: Machine) -> None:
     writer = f"while :; do dd if=/dev/zero of={machine.homes_mount}/busy$0 bs=1M count=200 conv=notrunc,fsync status=none; done"
     for number, loop in enumerate([writer] * 4 + ["while :; do :; done"] * (os.cpu_count() or 1)):
         machine.spawn("busy", "timeout", str(BUSY_SECONDS), "sh", "-c", loop, str(number))
-    for _ in range(BUSY_SECONDS // 5):
+    end = time.monotonic() + BUSY_SECONDS
+    while time.monotonic() < end:
         time.sleep(5)  # This is the duration of the fault.
         assert "machine_fault" not in alerts_of(machine)
     until("the load has ended", lambda: not machine.find("while :"))

@@ -33,7 +33,7 @@ def main() -> None:
     parser.add_argument("--programs", action="append", help="folder with PostgreSQL's programs; a second one for 'upgrade'")
     parser.add_argument("--nodes", type=int, default=3)
     parser.add_argument("--disk-gb", type=int, default=8)
-    parser.add_argument("--folder", type=Path, default=Path(f"/tmp/pryvd-postgres-{int(time.time())}"))
+    parser.add_argument("--folder", type=Path, default=Path(f"/tmp/pryvd-postgres-{time.time_ns() // 1000}"))
     options = parser.parse_args()
     enter(options.folder)
     say(f"seed {options.seed}, logs in {options.folder}")
