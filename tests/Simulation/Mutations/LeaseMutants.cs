@@ -45,7 +45,7 @@ public static class LeaseMutants
         new(
             "the guard is not told when the lease ends",
             "pryvd/Core/Agent/Core/AgentCore.Roles.cs",
-            "return runtime.Lease!.EndBootMs;",
+            "return runtime.Leases.Granted!.EndBootMs;",
             "return null;"
         ),
         new(
@@ -57,8 +57,8 @@ public static class LeaseMutants
         new(
             "what the driver was asked for is not told",
             "pryvd/Core/Agent/Core/InstanceRuntime.cs",
-            "Math.Max(Math.Max(Math.Max(RequestedLeaseEndMs, ListedLeaseEndMs), Math.Max(Lease?.EndBootMs ?? 0, PreviousLease?.EndBootMs ?? 0)), Alive.Select(r => r.LeaseEndBootMs ?? 0).DefaultIfEmpty(0).Max())",
-            "PreviousLease?.EndBootMs ?? 0"
+            "Math.Max(Leases.EndMs, Alive.Max(run => run.LeaseEndBootMs) ?? 0)",
+            "Leases.Inherited?.EndBootMs ?? 0"
         ),
         new(
             "a grace is over at once",

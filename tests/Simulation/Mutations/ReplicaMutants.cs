@@ -22,7 +22,7 @@ public static class ReplicaMutants
             "the guard is not told when the lease of a new primary ends",
             "pryvd/Core/Agent/Core/AgentCore.Roles.cs",
             "runtime.Assignment!, roleKey, end)",
-            "runtime.Assignment!, roleKey, end + UnlimitedLeaseMs)"
+            "runtime.Assignment!, roleKey, end + LeaseUpdates.UnlimitedMs)"
         ),
     ];
 }

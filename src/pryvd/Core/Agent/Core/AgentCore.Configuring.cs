@@ -35,7 +35,7 @@ public sealed partial class AgentCore
             {
                 // The variable that just changed may be why the update's temporary process failed. Clear its failures so that it
                 // starts again.
-                runtime = runtime with { StandInFailure = null, StartFailure = null, Crashes = CrashHistory.Empty };
+                runtime = runtime with { StandIn = runtime.StandIn.Retry(), StartFailure = null, Crashes = CrashHistory.Empty };
             }
 
             _instances[configured.Instance] = runtime with { LastConfiguration = configured.Configuration };

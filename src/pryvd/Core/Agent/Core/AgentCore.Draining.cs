@@ -163,7 +163,7 @@ public sealed partial class AgentCore
         }
 
         // The guard kills a process whose lease expires. Stop waiting while there is still time for a clean stop.
-        if (runtime.Assignment is { IsLeased: true } && runtime.Lease is { } lease && lease.Stamp == StampOf(runtime.Assignment))
+        if (GrantedLeaseOf(runtime) is { } lease)
         {
             var halfExpiredAtMs = lease.EndBootMs - (lease.TtlMs / 2);
             if (_nowMs >= halfExpiredAtMs)

@@ -13,7 +13,7 @@ public sealed partial class AgentCore
     /// </summary>
     private void SetHasRemovedUsers(InstanceId instance, bool hasRemovedUsers)
     {
-        Change(instance, runtime => runtime with { HasRemovedUsers = hasRemovedUsers, DeleteFailure = null });
+        Change(instance, runtime => runtime with { DeleteHook = runtime.DeleteHook.Reset(hasRemovedUsers) });
         if (_memory.Accepted.GetValueOrDefault(instance) is { } accepted && accepted.HasRemovedUsers != hasRemovedUsers)
         {
             _memory = _memory with
@@ -44,18 +44,13 @@ public sealed partial class AgentCore
     private void OnRemovedUsersDeleted(AgentEvent.RemovedUsersDeleted deleted)
     {
         var runtime = RuntimeOf(deleted.Instance);
-        if (runtime.Deleting != deleted.Run)
+        if (runtime.DeleteHook.Run != deleted.Run)
         {
             return;
         }
 
-        _instances[deleted.Instance] = runtime with
-        {
-            Deleting = null,
-            DeleteFailure = deleted.Error is null
-                ? null
-                : NextFailure(runtime with { StartFailure = runtime.DeleteFailure }, deleted.Error),
-        };
+        var failure = deleted.Error is null ? null : NextFailure(runtime with { StartFailure = runtime.DeleteHook.Failure }, deleted.Error);
+        _instances[deleted.Instance] = runtime with { DeleteHook = runtime.DeleteHook.Ended(failure) };
         if (deleted.Error is { } error)
         {
             Log(

@@ -86,16 +86,17 @@ public sealed partial class AgentCore
             next = next with { Verifying = null, Verified = null };
         }
 
+        var hasRemovedUsers = accepted is { HasRemovedUsers: true };
         var unchanged = accepted?.Stamp == StampOf(assignment) ? accepted : null;
         var lease = isNew ? PreviousLeaseOf(runtime, assignment) : unchanged?.PreviousLease?.ClampTo(_nowMs);
         _instances[runtime.Instance] = next with
         {
             Assignment = assignment,
-            PreviousLease = lease,
+            Leases = next.Leases.Inherit(lease),
             Recorded = recorded,
             HasSucceededBefore = _assignments.SucceededSteps.Contains(runtime.Instance),
             NotifiedHashes = accepted?.NotifiedHashes ?? Configuration.NoHashes,
-            HasRemovedUsers = accepted is { HasRemovedUsers: true },
+            DeleteHook = next.DeleteHook.IsNeeded == hasRemovedUsers ? next.DeleteHook : next.DeleteHook.Reset(hasRemovedUsers),
         };
         if (!ReferenceEquals(runtime.Assignment, assignment))
         {
@@ -115,7 +116,7 @@ public sealed partial class AgentCore
                 new AcceptedAssignment(StampOf(assignment), assignment.Spec.Stop, unchanged is { HomeMade: true }, lease)
                 {
                     NotifiedHashes = accepted?.NotifiedHashes ?? Configuration.NoHashes,
-                    HasRemovedUsers = accepted is { HasRemovedUsers: true },
+                    HasRemovedUsers = hasRemovedUsers,
                 }
             ),
         };
@@ -215,7 +216,7 @@ public sealed partial class AgentCore
         {
             Crashes = CrashHistory.Empty,
             StartFailure = null,
-            StandInFailure = null,
+            StandIn = runtime.StandIn.Retry(),
             Folder = keepsFolder ? runtime.Folder : FolderStatus.Unknown,
         };
     }
@@ -318,26 +319,11 @@ public sealed partial class AgentCore
             {
                 _instances[runtime.Instance] = runtime with
                 {
-                    Lease = new GrantedLease(StampOf(runtime.Assignment!), sentAtMs + grant.TtlMs, grant.TtlMs),
+                    Leases = runtime.Leases.Grant(new GrantedLease(StampOf(runtime.Assignment!), sentAtMs + grant.TtlMs, grant.TtlMs)),
                 };
             }
         }
     }
 
-    /// <summary>
-    /// Kills the processes of an instance that another node has taken over. Their lease can still look valid here, because the
-    /// clock of a paused virtual machine stands still.
-    /// </summary>
-    private void RevokeLease(InstanceRuntime runtime)
-    {
-        runtime = runtime with { Lease = null };
-        foreach (var run in runtime.Alive.Where(run => run.LeaseEndBootMs > _nowMs))
-        {
-            Log(true, $"{runtime.Instance}: killing process #{run.Run}, because another node has taken over the instance.");
-            _effects.Add(new AgentEffect.ShortenLease(run.Instance, run.Run, _nowMs));
-            runtime = runtime.WithAlive(run with { LeaseEndBootMs = _nowMs });
-        }
-
-        _instances[runtime.Instance] = runtime;
-    }
+    private void RevokeLease(InstanceRuntime runtime) => _instances[runtime.Instance] = _leases.Revoke(runtime, _nowMs);
 }

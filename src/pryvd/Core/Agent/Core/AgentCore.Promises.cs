@@ -27,7 +27,7 @@ public sealed partial class AgentCore
 
     /// <summary>After this node has lost its data, its previous guard may keep instances running until their group has ended.</summary>
     private bool AwaitsEndOfPromises =>
-        !_hasSeenNoPromiseGroup && _instances.Values.Any(runtime => runtime.PreviousLease is not null);
+        !_hasSeenNoPromiseGroup && _instances.Values.Any(runtime => runtime.Leases.Inherited is not null);
 
     private string PromiseHost => _self.HasPrivateNetwork ? _self.Address : _self.Bind;
 
@@ -43,12 +43,12 @@ public sealed partial class AgentCore
         {
             foreach (
                 var runtime in _instances
-                    .Values.Where(item => item.PreviousLease?.EndBootMs < _nowMs + PromiseGroupPollMs)
+                    .Values.Where(item => item.Leases.Inherited?.EndBootMs < _nowMs + PromiseGroupPollMs)
                     .ToList()
             )
             {
-                var extended = runtime.PreviousLease! with { EndBootMs = _nowMs + PromiseGroupPollMs };
-                _instances[runtime.Instance] = runtime with { PreviousLease = extended };
+                var extended = runtime.Leases.Inherited! with { EndBootMs = _nowMs + PromiseGroupPollMs };
+                _instances[runtime.Instance] = runtime with { Leases = runtime.Leases.Inherit(extended) };
             }
         }
     }

@@ -7,20 +7,14 @@ namespace Pryvd.Agent.Core;
 /// <summary>Handles replica roles: following a primary, and promotion to primary.</summary>
 public sealed partial class AgentCore
 {
-    /// <summary>
-    /// The practically unlimited lease of a follower replica. A lease can be shortened while a process runs, but not added. A
-    /// follower therefore needs one to become primary without a restart.
-    /// </summary>
-    private const long UnlimitedLeaseMs = 10L * 365 * 24 * 3_600 * 1_000;
-
     private long? LeaseEndOf(InstanceRuntime runtime, Assignment assignment)
     {
         if (assignment.IsLeased)
         {
-            return runtime.Lease!.EndBootMs;
+            return runtime.Leases.Granted!.EndBootMs;
         }
 
-        return assignment.Spec.IsLeased ? _nowMs + UnlimitedLeaseMs : null;
+        return assignment.Spec.IsLeased ? _nowMs + LeaseUpdates.UnlimitedMs : null;
     }
 
     /// <summary>
@@ -40,7 +34,7 @@ public sealed partial class AgentCore
     private void Follow(InstanceRuntime runtime)
     {
         var roleKey = runtime.Configuration!.Role!.Fingerprint;
-        _instances[runtime.Instance] = runtime with { PendingRole = roleKey };
+        _instances[runtime.Instance] = runtime with { Role = runtime.Role.ChangeStarted(roleKey) };
         _effects.Add(new AgentEffect.Follow(runtime.Assignment!, roleKey));
     }
 
@@ -51,7 +45,7 @@ public sealed partial class AgentCore
         // Record the new lease, so that it is renewed like any other from now on.
         _instances[runtime.Instance] = runtime.WithAlive(runtime.Current! with { LeaseEndBootMs = end }) with
         {
-            PendingRole = roleKey,
+            Role = runtime.Role.ChangeStarted(roleKey),
         };
         _effects.Add(new AgentEffect.ChangeRole(runtime.Current!, runtime.Assignment!, roleKey, end));
     }
@@ -59,43 +53,27 @@ public sealed partial class AgentCore
     private void OnRoleTaken(AgentEvent.RoleTaken taken)
     {
         var runtime = RuntimeOf(taken.Instance);
-        _instances[taken.Instance] = runtime = runtime with
+        _instances[taken.Instance] = runtime = runtime with { Role = runtime.Role.ChangeEnded(taken.RoleKey) };
+        if (taken.Error is not null)
         {
-            PendingRole = runtime.PendingRole == taken.RoleKey ? null : runtime.PendingRole,
-        };
-        if (taken.Error is { } error)
-        {
-            Log(true, $"{taken.Instance}: {error}");
+            Log(true, $"{taken.Instance}: {taken.Error}");
         }
 
-        if (taken.Run is not { } run)
+        switch (taken)
         {
-            _instances[taken.Instance] = taken.Error is null
-                ? runtime with
-                {
-                    SyncedRole = taken.RoleKey,
-                    StartFailure = null,
-                }
-                : runtime with
-                {
-                    StartFailure = NextFailure(runtime, taken.Error),
-                };
-        }
-        else if (runtime.Current?.Run == run)
-        {
-            // Restarts the health checks after a role change, because the replica's role is passed to them in their environment.
-            _instances[taken.Instance] = runtime = taken.Error is null
-                ? StopChecks(runtime)
-                : runtime with
-                {
-                    RoleChangeFailedRun = run,
-                };
-            SetNotifiedHashes(
-                taken.Instance,
-                taken.Error is null
-                    ? runtime.NotifiedHashes.SetItem(Configuration.RoleKey, taken.RoleKey)
-                    : runtime.NotifiedHashes
-            );
+            case { Run: null, Error: null }:
+                _instances[taken.Instance] = runtime with { Role = runtime.Role.DataCopied(taken.RoleKey), StartFailure = null };
+                break;
+            case { Run: null, Error: { } error }:
+                _instances[taken.Instance] = runtime with { StartFailure = NextFailure(runtime, error) };
+                break;
+            case { Run: { } run, Error: not null } when runtime.Current?.Run == run:
+                Persist(runtime with { Role = runtime.Role.ChangeFailed(run) });
+                break;
+            case { Run: { } run } when runtime.Current?.Run == run:
+                // The health checks restart, because the replica's role is passed to them in their environment.
+                Persist(StopChecks(runtime) with { NotifiedHashes = runtime.NotifiedHashes.SetItem(Configuration.RoleKey, taken.RoleKey) });
+                break;
         }
     }
 

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Core;
@@ -226,7 +225,7 @@ public sealed partial class AgentCore
 
         if (runtime.Draining?.Run != run)
         {
-            _instances[runtime.Instance] = runtime with { Draining = new Drain(run, _nowMs), OpenConnections = null };
+            _instances[runtime.Instance] = runtime with { Draining = new Drain(run, _nowMs) };
         }
 
         if (!HasRoutingSettled(RuntimeOf(runtime.Instance), MinFinishMs(runtime)))
@@ -237,7 +236,7 @@ public sealed partial class AgentCore
         runtime = RuntimeOf(runtime.Instance);
         var policy = (runtime.Assignment!.Parent ?? runtime.Assignment).Spec.EffectiveUpdatePolicy;
         var endMs = runtime.Draining!.SettledAtMs(MinFinishMs(runtime))!.Value + policy.DrainMs;
-        if (runtime.OpenConnections is { IsEmpty: true } || _nowMs >= endMs)
+        if (runtime.Draining.OpenConnections is { IsEmpty: true } || _nowMs >= endMs)
         {
             return false;
         }
@@ -327,14 +326,11 @@ public sealed partial class AgentCore
 
         var routed = NumbersOf(assignment, ServingPorts(assignment).Where(port => IsRouted(assignment, port))).ToList();
         var listeners = RunListeners.From(read, routed, ListenersOf(runtime), _nowMs);
-        var isFinishing = runtime.Draining?.SettledAtMs(MinFinishMs(runtime)) is { } settledAtMs && _nowMs >= settledAtMs;
         _instances[read.Instance] = runtime with
         {
             Listeners = listeners,
             ListeningRun = listeners.ClosedPort is null ? read.Run : runtime.ListeningRun,
-            OpenConnections = isFinishing
-                ? runtime.OpenConnections?.Intersect(read.Connections) ?? read.Connections.ToImmutableHashSet()
-                : null,
+            Draining = runtime.Draining?.WithConnections(read.Connections, MinFinishMs(runtime), _nowMs),
         };
     }
 }

@@ -8,7 +8,6 @@ namespace Pryvd.Agent.Core;
 public sealed partial class AgentCore
 {
     private const int RunsReserved = 64;
-    private const int ShortenRetryMs = 2_000;
 
     /// <summary>
     /// Maximum number of steps for one instance in one reconciliation pass. More steps mean that two rules contradict each other.
@@ -46,7 +45,7 @@ public sealed partial class AgentCore
             if (_instances.TryGetValue(instance, out var reconciled))
             {
                 RenewLease(reconciled);
-                LiftLease(RuntimeOf(instance));
+                _instances[instance] = _leases.Lift(RuntimeOf(instance), _nowMs);
                 ShortenLease(RuntimeOf(instance));
                 SyncStopPolicy(RuntimeOf(instance));
                 StartChecks(RuntimeOf(instance));
@@ -166,7 +165,7 @@ public sealed partial class AgentCore
                 _effects.Add(new AgentEffect.Verify(runtime.Current, RunPorts.ForChecks(runtime), runtime.Configuration!));
                 return true;
             case LocalAction.DeleteRemovedUsers:
-                _instances[runtime.Instance] = runtime with { Deleting = runtime.Current!.Run };
+                _instances[runtime.Instance] = runtime with { DeleteHook = runtime.DeleteHook.Started(runtime.Current!.Run) };
                 _effects.Add(new AgentEffect.DeleteRemovedUsers(runtime.Current, runtime.Assignment!));
                 return true;
             case LocalAction.Thaw:
@@ -256,13 +255,12 @@ public sealed partial class AgentCore
         _instances[runtime.Instance] = runtime with
         {
             Starting = run,
-            PreviousLease = null,
-            SyncedRole = null,
+            Leases = runtime.Leases.RunStarted(),
+            Role = runtime.Role.RunStarted(),
             CheckError = "",
             ReloadingRun = null,
             ReloadError = "",
             Folder = runtime.Folder with { RecheckAtMs = 0 },
-            RequestedLeaseEndMs = Math.Max(runtime.RequestedLeaseEndMs, runtime.Lease?.EndBootMs ?? 0),
         };
         if (assignment.IsStandIn && FreeSlotOf(RuntimeOf(assignment.Owner)) != ContainerSlot.None)
         {
@@ -341,80 +339,25 @@ public sealed partial class AgentCore
         _memory = _memory with { Accepted = _memory.Accepted.Remove(runtime.Instance) };
     }
 
-    /// <summary>
-    /// Tells the process driver the latest lease expiry that the leader has granted. This method can extend a lease but never
-    /// shortens it.
-    /// </summary>
+    private GrantedLease? GrantedLeaseOf(InstanceRuntime runtime) =>
+        runtime.Assignment is { IsLeased: true } assignment ? runtime.Leases.GrantedFor(StampOf(assignment)) : null;
+
     private void RenewLease(InstanceRuntime runtime)
     {
-        if (runtime is not { Assignment: { IsLeased: true } assignment, Lease: { } lease } || lease.Stamp != StampOf(assignment))
+        if (GrantedLeaseOf(runtime) is { } lease)
         {
-            return;
-        }
-
-        foreach (var run in runtime.Alive.Where(r => runtime.BelongsToAssignment(r) && (r.LeaseEndBootMs ?? 0) < lease.EndBootMs))
-        {
-            _effects.Add(new AgentEffect.SetLease(run.Instance, run.Run, lease.EndBootMs));
-            Change(runtime.Instance, f =>
-                f.WithAlive(run with { LeaseEndBootMs = lease.EndBootMs }) with
-                {
-                    RequestedLeaseEndMs = Math.Max(f.RequestedLeaseEndMs, lease.EndBootMs),
-                }
-            );
+            _instances[runtime.Instance] = _leases.Renew(runtime, lease);
         }
     }
 
-    /// <summary>
-    /// Keeps a process running after an update that ends automatic failover, because the leader no longer renews its lease.
-    /// The planner stops the instance before it turns failover on again.
-    /// </summary>
-    private void LiftLease(InstanceRuntime runtime)
-    {
-        // A lease that was granted since the daemon started shows that the assignment is not an outdated one from before it.
-        if (runtime is not { Assignment: { Wanted: true, Spec.IsLeased: false }, Lease: not null })
-        {
-            return;
-        }
-
-        var endMs = _nowMs + UnlimitedLeaseMs;
-        var expiring = runtime.Alive.Where(run => run.LeaseEndBootMs - _nowMs is > 0 and < UnlimitedLeaseMs / 2);
-        foreach (var run in expiring.Where(runtime.BelongsToAssignment))
-        {
-            _effects.Add(new AgentEffect.SetLease(run.Instance, run.Run, endMs));
-            Change(runtime.Instance, current => current.WithAlive(run with { LeaseEndBootMs = endMs }));
-        }
-    }
-
-    /// <summary>
-    /// Shortens a lease after a planned daemon restart, or after the failover delay was lowered. The longer lease would delay a
-    /// failover if this node failed.
-    /// </summary>
+    /// <summary>The old expiry is reported until a listing shows that it is gone, so the next listing is brought forward.</summary>
     private void ShortenLease(InstanceRuntime runtime)
     {
-        if (runtime is not { Assignment: { IsLeased: true } assignment, Lease: { } lease } || lease.Stamp != StampOf(assignment))
+        if (!_reporting.IsStopping && GrantedLeaseOf(runtime) is { } lease && _leases.TryShorten(runtime, lease, _nowMs) is { } shortened)
         {
-            return;
+            _instances[runtime.Instance] = shortened;
+            _listAtMs = Math.Min(_listAtMs, _nowMs + ListRetryMs);
         }
-
-        var longLeased = runtime.Alive.Where(r => runtime.BelongsToAssignment(r) && r.LeaseEndBootMs > lease.EndBootMs).ToList();
-        if (
-            longLeased.Count == 0
-            || _reporting.IsStopping
-            || !lease.IsFreshFor(StampOf(assignment), _nowMs)
-            || _nowMs < runtime.ShortenedAtMs + ShortenRetryMs
-        )
-        {
-            return;
-        }
-
-        _effects.AddRange(longLeased.Select(run => new AgentEffect.ShortenLease(run.Instance, run.Run, lease.EndBootMs)));
-
-        // Renewals continue from the new expiry at once. The old expiry is reported until a listing shows that it is gone.
-        var shortened = runtime with { ShortenedAtMs = _nowMs, RequestedLeaseEndMs = runtime.LeasedUntilMs };
-        _instances[runtime.Instance] = longLeased.Aggregate(shortened, (f, run) =>
-            f.WithAlive(run with { LeaseEndBootMs = lease.EndBootMs })
-        );
-        _listAtMs = Math.Min(_listAtMs, _nowMs + ListRetryMs);
     }
 
     private void StartChecks(InstanceRuntime runtime)
@@ -506,10 +449,10 @@ public sealed partial class AgentCore
             // The leader releases a lease that the report does not claim, so no process may start under it any more.
             var claimed = report.Claims.Select(claim => InstanceId.FromNumber(claim.Component, claim.Ordinal)).ToHashSet();
             foreach (
-                var runtime in _instances.Values.Where(f => f.Lease is not null && !claimed.Contains(f.Instance.Parent)).ToList()
+                var runtime in _instances.Values.Where(f => f.Leases.Granted is not null && !claimed.Contains(f.Instance.Parent)).ToList()
             )
             {
-                _instances[runtime.Instance] = runtime with { Lease = null };
+                _instances[runtime.Instance] = runtime with { Leases = runtime.Leases.Release() };
             }
         }
 

@@ -39,10 +39,10 @@ public sealed partial class AgentCore
         IsToBeReplaced(runtime) && runtime.Current!.SpecVersion != runtime.Assignment!.RunVersion;
 
     private static bool IsProven(InstanceRuntime standIn) =>
-        standIn.Current is { } run && standIn.ProvenRun == run.Run && !standIn.StopRequested.Contains(run.Run);
+        standIn.Current is { } run && standIn.StandIn.ProvenRun == run.Run && !standIn.StopRequested.Contains(run.Run);
 
     private static bool IsReadyToTakeOver(InstanceRuntime standIn) =>
-        IsProven(standIn) && !IsOutdated(standIn) && standIn.StandInFailure is null;
+        IsProven(standIn) && !IsOutdated(standIn) && standIn.StandIn.Failure is null;
 
     /// <summary>
     /// Whether a process must keep running until its temporary replacement receives the requests. A process that serves no
@@ -56,7 +56,7 @@ public sealed partial class AgentCore
 
     private string? FindStandInObstacle(InstanceRuntime owner, InstanceRuntime standIn)
     {
-        if (standIn.StandInFailure is { ReasonCode: StatusReason.PortTaken } taken)
+        if (standIn.StandIn.Failure is { ReasonCode: StatusReason.PortTaken } taken)
         {
             return taken.Reason;
         }
@@ -122,9 +122,9 @@ public sealed partial class AgentCore
             .Select(owner => StandInOf(owner)!)
             .Where(standIn => !IsReadyToTakeOver(standIn))
             .ToList();
-        if (pending.Find(standIn => standIn.StandInFailure is not null) is { } failed)
+        if (pending.Find(standIn => standIn.StandIn.Failure is not null) is { } failed)
         {
-            return FailedBecauseOf(failed, $"{DescribeStandIn(failed)} failed: {failed.StandInFailure!.Reason}");
+            return FailedBecauseOf(failed, $"{DescribeStandIn(failed)} failed: {failed.StandIn.Failure!.Reason}");
         }
 
         return pending is [var first, ..] ? Overlapping($"{DescribeStandIn(first)} {DescribeProgress(first)}") : null;
@@ -136,7 +136,7 @@ public sealed partial class AgentCore
     private static string DescribeProgress(InstanceRuntime standIn) =>
         standIn switch
         {
-            { HealthySince: not null } => "is healthy, and replaces the old version if it stays healthy",
+            { StandIn.HealthySince: not null } => "is healthy, and replaces the old version if it stays healthy",
             { Status.State: InstanceState.Healthy } => "does not listen on its port yet",
             { Status.Detail: { Length: > 0 } detail } => $"is starting: {detail}",
             _ => "is starting",
@@ -161,7 +161,7 @@ public sealed partial class AgentCore
         var owner = RuntimeOf(assignment.Owner);
         if (standIn.Current is not { } run)
         {
-            return standIn.StandInFailure is null && NeedsStandIn(owner)
+            return standIn.StandIn.Failure is null && NeedsStandIn(owner)
                 ? WaitForForwarding(owner) ?? NoteFailure(standIn, RegularStep(standIn))
                 : LocalStep.Status(InstanceState.Stopped, "");
         }
@@ -173,7 +173,7 @@ public sealed partial class AgentCore
 
         // The temporary process that serves requests during an update keeps running until the regular process can take over. This
         // holds even if the temporary process runs an outdated version.
-        if (standIn.IsUpToDate(run) && standIn.StandInFailure is null && (NeedsStandIn(owner) || !OwnerServes(owner)))
+        if (standIn.IsUpToDate(run) && standIn.StandIn.Failure is null && (NeedsStandIn(owner) || !OwnerServes(owner)))
         {
             return NoteFailure(standIn, RequireReachable(standIn, LocalDiff.Running(standIn, run, _nowMs)));
         }
@@ -201,7 +201,7 @@ public sealed partial class AgentCore
             return step;
         }
 
-        Change(standIn.Instance, runtime => runtime with { StandInFailure = failure });
+        Change(standIn.Instance, runtime => runtime with { StandIn = runtime.StandIn.Failed(failure) });
         _hasPartChanged = true;
         return step.Action == LocalAction.Stop ? step : step.With(LocalAction.None);
     }
@@ -221,22 +221,21 @@ public sealed partial class AgentCore
         _instances[standIn.Instance] = standIn = standIn with { Folder = _sharedFolder };
         if (standIn.Current is { } adopted && standIn.AdoptedRun == adopted.Run && IsRoutedTo(standIn))
         {
-            _instances[standIn.Instance] = standIn with { ProvenRun = adopted.Run };
+            _instances[standIn.Instance] = standIn with { StandIn = standIn.StandIn.Adopted(adopted.Run) };
             return;
         }
 
         if (standIn is not { Current: { } run, Status.State: InstanceState.Healthy } || !IsListening(standIn))
         {
-            Change(standIn.Instance, runtime => runtime with { HealthySince = null });
+            Change(standIn.Instance, runtime => runtime with { StandIn = runtime.StandIn.NotHealthy() });
             return;
         }
 
-        var sinceMs = standIn.HealthySince is { } since && since.Run == run.Run ? since.SinceMs : _nowMs;
-        var provenAtMs = sinceMs + (assignment.Parent ?? assignment).Spec.EffectiveUpdatePolicy.HealthyForMs;
-        var provenRun = _nowMs >= provenAtMs ? run.Run : standIn.ProvenRun;
-        _hasPartChanged |= provenRun != standIn.ProvenRun || standIn.HealthySince is null;
-        _instances[standIn.Instance] = standIn with { HealthySince = (run.Run, sinceMs), ProvenRun = provenRun };
-        Wake(provenRun == run.Run ? long.MaxValue : provenAtMs);
+        var requiredMs = (assignment.Parent ?? assignment).Spec.EffectiveUpdatePolicy.HealthyForMs;
+        var (previous, next) = (standIn.StandIn, standIn.StandIn.Healthy(run.Run, _nowMs, requiredMs));
+        _hasPartChanged |= next.ProvenRun != previous.ProvenRun || previous.HealthySince is null;
+        _instances[standIn.Instance] = standIn with { StandIn = next };
+        Wake(next.ProvenRun == run.Run ? long.MaxValue : next.HealthySince!.Value.SinceMs + requiredMs);
     }
 
     /// <summary>
@@ -295,7 +294,7 @@ public sealed partial class AgentCore
     private void PromoteStandIn(InstanceRuntime standIn)
     {
         if (
-            standIn is not { Assignment: { Wanted: true } assignment, Alive: [var run], Starting: null, StandInFailure: null }
+            standIn is not { Assignment: { Wanted: true } assignment, Alive: [var run], Starting: null, StandIn.Failure: null }
             || standIn.StopRequested.Contains(run.Run)
             || !(IsProven(standIn) || standIn.IsUpToDate(run))
             || RuntimeOf(assignment.Owner) is not { IsIdle: true, Assignment: not null } owner

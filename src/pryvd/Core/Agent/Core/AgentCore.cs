@@ -29,6 +29,7 @@ public sealed partial class AgentCore
     private readonly Dictionary<VersionKey, VersionInstallState> _versions = [];
     private readonly List<AgentEffect> _effects = [];
     private readonly ForwardingProgress _forwarding = new();
+    private readonly LeaseUpdates _leases;
     private AgentMemory _memory;
     private AgentMemory _persistedMemory;
     private NodeAssignments _pending = NodeAssignments.None;
@@ -47,6 +48,7 @@ public sealed partial class AgentCore
     public AgentCore(AgentSelf self, AgentMemory memory)
     {
         (_self, _memory, _persistedMemory, _nextRun) = (self, memory, memory, memory.RunsBelow);
+        _leases = new LeaseUpdates(_effects.Add);
         foreach (var (instance, accepted) in memory.Accepted)
         {
             _instances[instance] = new InstanceRuntime(instance) { PermanentRuns = PermanentStandIns.RunsIn(accepted) };
@@ -258,14 +260,9 @@ public sealed partial class AgentCore
             return;
         }
 
-        // The listing reflects all renewals so far, so its result replaces them. This is how a shortened lease is confirmed.
-        foreach (var runtime in _instances.Values.Where(runtime => runtime.RequestedLeaseEndMs > 0).ToList())
+        foreach (var runtime in _instances.Values.Where(runtime => runtime.Leases.RequestedEndMs > 0).ToList())
         {
-            _instances[runtime.Instance] = runtime with
-            {
-                ListedLeaseEndMs = Math.Max(runtime.ListedLeaseEndMs, runtime.RequestedLeaseEndMs),
-                RequestedLeaseEndMs = 0,
-            };
+            _instances[runtime.Instance] = runtime with { Leases = runtime.Leases.ListingStarted() };
         }
 
         _isListing = true;
@@ -285,7 +282,7 @@ public sealed partial class AgentCore
             {
                 Alive = [],
                 StopRequested = [],
-                ListedLeaseEndMs = runsByInstance[instance].Where(r => r.End is null).Max(r => r.LeaseEndBootMs) ?? 0,
+                Leases = runtime.Leases.Listed(runsByInstance[instance].Where(r => r.End is null).Max(r => r.LeaseEndBootMs) ?? 0),
             };
             foreach (var run in runsByInstance[instance].OrderBy(r => r.Run))
             {
@@ -457,7 +454,7 @@ public sealed partial class AgentCore
             }
         );
         SetHasRemovedUsers(made.Instance, made.HasRemovedUsers);
-        Change(made.Instance, runtime => runtime with { NeedsThaw = made.NeedsThaw, ThawFailure = null });
+        Change(made.Instance, runtime => runtime with { ThawHook = runtime.ThawHook.Reset(made.NeedsThaw) });
         if (
             RuntimeOf(made.Instance) is { Assignment: { Spec.KeepsData: true } assignment, Folder.Stage: FolderStage.Ready }
             && assignment.Generation == made.Generation

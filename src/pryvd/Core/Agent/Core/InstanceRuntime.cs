@@ -7,7 +7,7 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Core;
 
 /// <summary>The agent's runtime state of one instance. Each change replaces the whole record.</summary>
-public sealed record InstanceRuntime(InstanceId Instance)
+public sealed partial record InstanceRuntime(InstanceId Instance)
 {
     private const int MaxRememberedExits = 16;
 
@@ -54,9 +54,6 @@ public sealed record InstanceRuntime(InstanceId Instance)
     /// <summary>Set while a process is draining requests before it stops.</summary>
     public Drain? Draining { get; init; }
 
-    /// <summary>The connections that the draining process has yet to finish. Null until they have been read.</summary>
-    public ImmutableHashSet<string>? OpenConnections { get; init; }
-
     /// <summary>The earliest time at which the process's sockets may be read again. Null while they are being read.</summary>
     public long? ReadSocketsAtMs { get; init; } = 0;
 
@@ -74,23 +71,7 @@ public sealed record InstanceRuntime(InstanceId Instance)
     /// </summary>
     public bool Serves { get; init; }
 
-    /// <summary>
-    /// The id of the temporary process that serves requests during an update, and the time since which it has been healthy and
-    /// listening.
-    /// </summary>
-    public (long Run, long SinceMs)? HealthySince { get; init; }
-
-    /// <summary>
-    /// Id of the temporary process that replaces the instance during an update, once it has been healthy long enough to receive
-    /// requests.
-    /// </summary>
-    public long? ProvenRun { get; init; }
-
-    /// <summary>
-    /// Why the temporary process that serves requests during an update failed. It is not started again until the instance's
-    /// assignment changes.
-    /// </summary>
-    public FailedAttempt? StandInFailure { get; init; }
+    internal StandInState StandIn { get; init; } = StandInState.None;
 
     /// <summary>
     /// The component version and the restart count at which the 'release' hook was skipped because it was not needed.
@@ -131,23 +112,7 @@ public sealed record InstanceRuntime(InstanceId Instance)
 
     public FailedAttempt? StartFailure { get; init; }
 
-    public GrantedLease? Lease { get; init; }
-
-    /// <summary>
-    /// A lease that was granted before this node was reinstalled. The instance may still be running undetected under that lease.
-    /// </summary>
-    public InheritedLease? PreviousLease { get; init; }
-
-    /// <summary>
-    /// The latest lease expiry sent to the driver since the last listing began. The call may still be in flight.
-    /// </summary>
-    public long RequestedLeaseEndMs { get; init; }
-
-    /// <summary>The latest lease expiry in the driver's last listing, or that the listing in progress may show.</summary>
-    public long ListedLeaseEndMs { get; init; }
-
-    /// <summary>When the driver was last asked to shorten a lease.</summary>
-    public long? ShortenedAtMs { get; init; }
+    internal LeaseState Leases { get; init; } = LeaseState.None;
 
     public HealthResult? Health { get; init; }
 
@@ -159,25 +124,13 @@ public sealed record InstanceRuntime(InstanceId Instance)
     /// </summary>
     public HealthResult? StoppedUnhealthy { get; init; }
 
-    /// <summary>
-    /// The role that the replica is switching to. During the switch, the running process is notified or the data is copied from
-    /// the primary.
-    /// </summary>
-    public string? PendingRole { get; init; }
-
-    /// <summary>
-    /// The role (a <see cref="RoleInfo.Fingerprint"/>) in which this replica last copied its data from the primary.
-    /// </summary>
-    public string? SyncedRole { get; init; }
+    internal RoleState Role { get; init; } = RoleState.None;
 
     /// <summary>Id of the process that an operator asked to restart.</summary>
     public long? RunToRestart { get; init; }
 
     /// <summary>Whether an operator has asked for another run since the last process started.</summary>
     public bool AwaitsRerun => RunToRestart == (LastEnd?.Run ?? 0);
-
-    /// <summary>Id of a process that failed to change its replica role and must be restarted in the new role.</summary>
-    public long? RoleChangeFailedRun { get; init; }
 
     public ReplicaPosition? Position { get; init; }
 
@@ -190,24 +143,11 @@ public sealed record InstanceRuntime(InstanceId Instance)
     /// <summary>The result of an update's verification check, and the process that was checked.</summary>
     public HealthResult? Verified { get; init; }
 
-    /// <summary>Whether the data folder may contain data of users who were removed from the instance.</summary>
-    public bool HasRemovedUsers { get; init; }
+    /// <summary>Needed while the data folder may contain data of users who were removed from the instance.</summary>
+    internal HookState DeleteHook { get; init; } = HookState.None;
 
-    /// <summary>Id of the process that is deleting the data of removed users.</summary>
-    public long? Deleting { get; init; }
-
-    /// <summary>The last failure to delete the data of removed users, or null.</summary>
-    public FailedAttempt? DeleteFailure { get; init; }
-
-    /// <summary>
-    /// Whether the instance's data may be frozen. If so, the 'thaw' hook must run before the instance serves requests.
-    /// </summary>
-    public bool NeedsThaw { get; init; }
-
-    /// <summary>Id of the process for which the 'thaw' hook is running.</summary>
-    public long? Thawing { get; init; }
-
-    public FailedAttempt? ThawFailure { get; init; }
+    /// <summary>Needed while the data may be frozen.</summary>
+    internal HookState ThawHook { get; init; } = HookState.None;
 
     /// <summary>Of a whole instance: the runs of its scheduled parts whose end the cluster has not recorded yet.</summary>
     public ImmutableList<Pryv.Internal.V1.EndedRun> EndedRuns { get; init; } = [];
@@ -231,13 +171,7 @@ public sealed record InstanceRuntime(InstanceId Instance)
     /// lease that no process uses yet, and a lease from before this node was reinstalled.
     /// </summary>
     public long LeasedUntilMs =>
-        Math.Max(
-            Math.Max(
-                Math.Max(RequestedLeaseEndMs, ListedLeaseEndMs),
-                Math.Max(Lease?.EndBootMs ?? 0, PreviousLease?.EndBootMs ?? 0)
-            ),
-            Alive.Select(r => r.LeaseEndBootMs ?? 0).DefaultIfEmpty(0).Max()
-        );
+        Math.Max(Leases.EndMs, Alive.Max(run => run.LeaseEndBootMs) ?? 0);
 
     /// <summary>Returns the id under which the driver knows a run.</summary>
     internal InstanceId DriverIdOf(long run) =>

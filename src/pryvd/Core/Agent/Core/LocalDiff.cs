@@ -258,13 +258,13 @@ public static class LocalDiff
     public static LocalStep Running(InstanceRuntime runtime, DriverInstance run, long nowMs)
     {
         var step = RunStatus(runtime, run, nowMs);
-        if (step.State != InstanceState.Healthy || !runtime.HasRemovedUsers)
+        if (step.State != InstanceState.Healthy || !runtime.DeleteHook.IsNeeded)
         {
             return AfterThaw(runtime, run, step, nowMs);
         }
 
         var anonymizes = CopiedData.IsAnonymizedBy(runtime.Assignment!.Spec);
-        if (runtime.DeleteFailure is { } failure && nowMs < failure.RetryAtMs)
+        if (runtime.DeleteHook.FindBackoff(nowMs) is { } failure)
         {
             return LocalStep.Status(
                 InstanceState.Unhealthy,
@@ -278,7 +278,7 @@ public static class LocalDiff
 
         var cleaning = LocalStep
             .Status(InstanceState.Starting, StatusReason.DeletingRemovedUsers)
-            .With(runtime.Deleting == run.Run ? LocalAction.None : LocalAction.DeleteRemovedUsers);
+            .With(runtime.DeleteHook.Run == run.Run ? LocalAction.None : LocalAction.DeleteRemovedUsers);
         return anonymizes ? cleaning with { Detail = "removing personal data" } : cleaning;
     }
 
@@ -287,12 +287,12 @@ public static class LocalDiff
     /// </summary>
     private static LocalStep AfterThaw(InstanceRuntime runtime, DriverInstance run, LocalStep step, long nowMs)
     {
-        if (step.State != InstanceState.Healthy || !runtime.NeedsThaw)
+        if (step.State != InstanceState.Healthy || !runtime.ThawHook.IsNeeded)
         {
             return step;
         }
 
-        if (runtime.ThawFailure is { } failure && nowMs < failure.RetryAtMs)
+        if (runtime.ThawHook.FindBackoff(nowMs) is { } failure)
         {
             return LocalStep.Status(
                 InstanceState.Unhealthy,
@@ -301,7 +301,7 @@ public static class LocalDiff
             );
         }
 
-        var action = runtime.Thawing == run.Run ? LocalAction.None : LocalAction.Thaw;
+        var action = runtime.ThawHook.Run == run.Run ? LocalAction.None : LocalAction.Thaw;
         return LocalStep.Status(InstanceState.Starting, "running the 'thaw' hook").With(action);
     }
 
@@ -572,7 +572,7 @@ public static class LocalDiff
     /// </summary>
     public static LocalStep? WaitForLease(InstanceRuntime runtime, Assignment assignment, AssignmentStamp stamp, long nowMs)
     {
-        if (assignment.IsLeased && runtime.PreviousLease is { } previous && nowMs < previous.EndBootMs)
+        if (assignment.IsLeased && runtime.Leases.Inherited is { } previous && nowMs < previous.EndBootMs)
         {
             return LocalStep.Status(
                 InstanceState.Pending,
@@ -581,7 +581,7 @@ public static class LocalDiff
             );
         }
 
-        if (!assignment.IsLeased || runtime.Lease?.IsFreshFor(stamp, nowMs) == true)
+        if (!assignment.IsLeased || runtime.Leases.Granted?.IsFreshFor(stamp, nowMs) == true)
         {
             return null;
         }

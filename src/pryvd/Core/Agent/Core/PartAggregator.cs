@@ -151,7 +151,7 @@ internal static class PartAggregator
                 // until they have exited (invariant 7 in docs/contributing/promises.md).
                 Alive = [.. parent.Alive, .. leftover.SelectMany(runtime => runtime.Alive)],
                 Starting = parent.Starting ?? leftover.Select(runtime => runtime.Starting).FirstOrDefault(run => run is not null),
-                RequestedLeaseEndMs = Math.Max(parent.RequestedLeaseEndMs, leftover.Max(runtime => runtime.LeasedUntilMs)),
+                Leases = parent.Leases.Requested(leftover.Max(runtime => runtime.LeasedUntilMs)),
                 Status = parent.Status is { State: InstanceState.Stopped } status
                     ? status with
                     {
@@ -213,7 +213,7 @@ internal static class PartAggregator
     private static bool MayHaveUnfitData(InstanceRuntime part) =>
         part.Assignment is { IsAuxiliary: false, Spec: var spec }
         && (spec.Hooks.ContainsKey(HookNames.Thaw) || spec.Hooks.ContainsKey(HookNames.Delete) || CopiedData.IsAnonymizedBy(spec))
-        && (part.NeedsThaw || part.HasRemovedUsers || part is { Current: null, LastEnd: null });
+        && (part.ThawHook.IsNeeded || part.DeleteHook.IsNeeded || part is { Current: null, LastEnd: null });
 
     /// <summary>Whether a program is still healthy on the previous version while the new version is being prepared.</summary>
     private static bool StillRunsPrevious(InstanceRuntime part) =>
@@ -227,8 +227,7 @@ internal static class PartAggregator
             Recorded = parts[0].Recorded?.Parent ?? parts[0].Recorded,
             Alive = [.. parts.SelectMany(part => part.Alive)],
             Starting = parts.Select(part => part.Starting).FirstOrDefault(run => run is not null),
-            PreviousLease = parts.Select(part => part.PreviousLease).OfType<InheritedLease>().MaxBy(lease => lease.EndBootMs),
-            RequestedLeaseEndMs = parts.Max(part => part.LeasedUntilMs),
+            Leases = parts[0].Leases.Inherit(parts.Select(part => part.Leases.Inherited).MaxBy(lease => lease?.EndBootMs)).Requested(parts.Max(part => part.LeasedUntilMs)),
             Position = parts.Select(part => part.Position).OfType<ReplicaPosition>().FirstOrDefault(),
             Status = parts.TrueForAll(part => part.Status is not null)
                 ? StatusOf(parts.ConvertAll(part => AsCounted(part, parts)))

@@ -49,7 +49,7 @@ internal static class PermanentStandIns
         (
             WithRunOf(owner, standIn) with
             {
-                RequestedLeaseEndMs = Math.Max(owner.RequestedLeaseEndMs, standIn.LeasedUntilMs),
+                Leases = owner.Leases.Requested(standIn.LeasedUntilMs),
             },
             WithRunOf(standIn, new InstanceRuntime(standIn.Instance)) with
             {

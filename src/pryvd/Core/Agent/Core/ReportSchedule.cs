@@ -166,7 +166,7 @@ public sealed record ReportSchedule(
         && (
             (assignment.Wanted && !(IsMachineShuttingDown && isListed))
             || !runtime.IsIdle
-            || runtime.PreviousLease?.EndBootMs > SentAtMs
+            || runtime.Leases.Inherited?.EndBootMs > SentAtMs
         );
 
     /// <summary>

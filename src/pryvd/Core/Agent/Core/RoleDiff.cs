@@ -36,7 +36,7 @@ internal static class RoleDiff
 
         var transition =
             role.Role == InstanceRole.Primary ? RoleInfo.PromotionDetail : $"now replicates from {role.Primary!.Instance}";
-        if (runtime.PendingRole == role.Fingerprint)
+        if (runtime.Role.Pending == role.Fingerprint)
         {
             return LocalStep.Status(InstanceState.Starting, transition);
         }
@@ -44,7 +44,7 @@ internal static class RoleDiff
         var hook = role.Role == InstanceRole.Primary ? HookNames.Promote : HookNames.Follow;
         return
             !RoleInfo.IsFollowing(known)
-            || runtime.RoleChangeFailedRun == run.Run
+            || runtime.Role.FailedRun == run.Run
             || !runtime.Assignment.Spec.Hooks.ContainsKey(hook)
             ? LocalStep.Status(InstanceState.Starting, $"restarts and {transition}") with
             {
@@ -77,12 +77,12 @@ internal static class RoleDiff
         }
 
         return
-            runtime.SyncedRole == role.Fingerprint
+            runtime.Role.Synced == role.Fingerprint
             || runtime.Assignment.Spec is not { Image: null, Hooks: var hooks }
             || !hooks.ContainsKey(HookNames.Follow)
             ? null
             : LocalStep
                 .Status(InstanceState.Preparing, $"copies its data from {primary.Instance}")
-                .With(runtime.PendingRole == role.Fingerprint ? LocalAction.None : LocalAction.Follow);
+                .With(runtime.Role.Pending == role.Fingerprint ? LocalAction.None : LocalAction.Follow);
     }
 }
