@@ -29,6 +29,21 @@ public sealed class BannedCallsTests
         Assert.Empty(called.Intersect(banned));
     }
 
+    [Fact]
+    public void Only_one_class_starts_child_processes()
+    {
+        using var program = new CompiledProgram();
+        var callers =
+            from module in program.Modules
+            from type in module.GetTypes()
+            from method in type.Methods.Where(method => method.HasBody)
+            from instruction in method.Body.Instructions
+            where instruction.Operand is MethodReference { Name: "Start", DeclaringType.FullName: "System.Diagnostics.Process" }
+            select type.Name;
+
+        Assert.Equal(["ChildProcess"], callers);
+    }
+
     private static string NameOf(MethodReference method) =>
         $"M:{method.DeclaringType.FullName}.{method.Name}({string.Join(',', method.Parameters.Select(parameter => parameter.ParameterType.FullName))})";
 }

@@ -3,6 +3,7 @@ using System.Diagnostics;
 using System.Formats.Tar;
 using System.Text.Json;
 using Pryvd.Agent.Images;
+using Pryvd.Hosting;
 using Pryvd.Specs.Compose;
 
 namespace Pryvd.Cli.Client;
@@ -218,21 +219,9 @@ internal sealed class LocalEngine(Call call, string program)
 
     private Process Start(IReadOnlyList<string> arguments, string folder, Dictionary<string, string>? variables)
     {
-        var start = new ProcessStartInfo(program, arguments)
-        {
-            WorkingDirectory = folder,
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        };
-        foreach (var (name, value) in variables ?? [])
-        {
-            start.Environment[name] = value;
-        }
-
         try
         {
-            return Process.Start(start)!;
+            return new ChildProcess([program, .. arguments]) { Folder = folder, Variables = variables ?? [] }.Start(Pipes.All);
         }
         catch (Win32Exception failure)
         {

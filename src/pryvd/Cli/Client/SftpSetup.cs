@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Diagnostics;
 using System.Security.Cryptography;
 using System.Text;
 using Pryvd.Backup;
@@ -147,21 +146,8 @@ internal sealed class SftpSetup
 
     private static async Task<(string Output, string Errors)> RunAsync(Call call, string program, string[] arguments)
     {
-        using var process = SshProcess.Start(
-            new ProcessStartInfo(program, arguments)
-            {
-                RedirectStandardInput = true,
-                RedirectStandardOutput = true,
-                RedirectStandardError = true,
-            }
-        );
-        process.StandardInput.Close();
-        var texts = await Task.WhenAll(
-            process.StandardOutput.ReadToEndAsync(call.Stop),
-            process.StandardError.ReadToEndAsync(call.Stop)
-        );
-        await process.WaitForExitAsync(call.Stop);
-        return (texts[0].Trim(), texts[1].Trim());
+        var result = await SshProcess.RunAsync(new ChildProcess([program, .. arguments]), call.Stop);
+        return (result.Output, result.Errors);
     }
 }
 

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.CommandLine.Parsing;
 using Pryvd.Cli.Client;
 using Pryvd.Cli.Parsing;
+using Pryvd.Hosting;
 using Pryvd.Specs.Units;
 
 namespace Pryvd.Cli.Contexts;
@@ -36,10 +37,7 @@ internal static class CommandOnNode
         var script = $"[ \"$(id -u)\" = 0 ] || set -- sudo {(isInteractive ? "" : "-n ")}\"$@\"; exec \"$@\"";
         var command = string.Join(' ', words.Prepend("sh").Prepend(script).Select(ShellQuote.Quote));
         var start = SshProcess.Describe(node, terminal, isInteractive ? ["-t", "-q"] : ["-T"], $"sh -c {command}");
-        start.RedirectStandardInput = !isInteractive;
-        start.RedirectStandardOutput = !isInteractive;
-        start.RedirectStandardError = !isInteractive;
-        using var ssh = SshProcess.Start(start);
+        using var ssh = SshProcess.Start(start, isInteractive ? Pipes.None : Pipes.All);
         using var killOnCancel = call.Stop.Register(ssh.Kill);
         if (!isInteractive)
         {

@@ -29,7 +29,7 @@ internal static class RepositoryOverSsh
         // Restic splits its option at commas and knows no escapes, so the command must not contain commas or quotes.
         var command = $"id -u | grep -qx 0 && exec {server} || exec sudo -n {server}";
         var ssh = SshProcess.Describe(via, terminal, ["-T", "-o", "ClearAllForwardings=yes"], command);
-        var words = ssh.ArgumentList.Prepend(ssh.FileName).Select(word => $"'{word}'");
+        var words = ssh.Command.Select(word => $"'{word}'");
         var variables = new Dictionary<string, string>(environment, StringComparer.Ordinal)
         {
             [Repository.LocationVariable] = $"sftp:{viaName}:{folder ?? BackupLocations.InsideStore}",

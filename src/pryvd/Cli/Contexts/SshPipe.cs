@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Pryvd.Hosting;
 
 namespace Pryvd.Cli.Contexts;
 
@@ -61,14 +62,8 @@ internal sealed class SshPipe : IDisposable
     {
         var command = $"echo {SshLogin.Ready}; exec pryvd {Verb} --socket {Specs.Units.ShellQuote.Quote(_to.Socket)}";
         var start = SshProcess.Describe(_to, _terminal, ["-T", .. SshProcess.ConnectTimeout(connectTimeout)], command);
-        start.RedirectStandardInput = true;
-        start.RedirectStandardOutput = true;
-        if (OperatingSystem.IsWindows())
-        {
-            // Keep Ctrl-C from reaching ssh, because the CLI may still need to call the daemon before it exits.
-            start.CreateNewProcessGroup = true;
-        }
 
-        return SshProcess.Start(start);
+        // After Ctrl-C, the CLI may still need to call the daemon before it exits.
+        return SshProcess.Start(start with { IgnoresCtrlCOnWindows = true }, Pipes.Input | Pipes.Output);
     }
 }

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Pryvd.Hosting;
 
 namespace Pryvd.Cli.Contexts;
 
@@ -101,14 +102,6 @@ internal sealed class SshTunnel : IDisposable
         _folder.Delete();
     }
 
-    private Process Start(string script, string[] arguments)
-    {
-        var start = new ProcessStartInfo("/bin/sh", ["-c", script, "sh", .. arguments])
-        {
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-        };
-        start.Environment["PATH"] = _environment("PATH") ?? start.Environment["PATH"];
-        return Process.Start(start)!;
-    }
+    private Process Start(string script, string[] arguments) =>
+        new ChildProcess(["/bin/sh", "-c", script, "sh", .. arguments]) { Variables = _environment("PATH") is { } path ? [new("PATH", path)] : [] }.Start(Pipes.Input | Pipes.Output);
 }

@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Pryvd.Cli.Contexts;
+using Pryvd.Hosting;
 using Pryvd.Specs.Units;
 
 namespace Pryvd.Cli.Setup;
@@ -101,10 +102,8 @@ internal sealed class RemoteMachine(ContextAddress address, Terminal terminal, C
     /// <summary>Returns the IPv4 addresses to which ssh connects, after it has applied the user's aliases. Omits loopback.</summary>
     public async Task<IReadOnlyList<string>> ResolveAsync()
     {
-        var start = SshProcess.Describe(address, terminal, ["-G"], "true");
-        start.RedirectStandardOutput = true;
-        using var ssh = SshProcess.Start(start);
-        var settings = (await ssh.StandardOutput.ReadToEndAsync(stop)).Split('\n').Select(line => line.Trim().Split(' '));
+        var ssh = await SshProcess.RunAsync(SshProcess.Describe(address, terminal, ["-G"], "true"), stop);
+        var settings = ssh.Output.Split('\n').Select(line => line.Trim().Split(' '));
         var host = settings.FirstOrDefault(words => words is ["hostname", _])?[1] ?? Host;
         try
         {
@@ -123,10 +122,7 @@ internal sealed class RemoteMachine(ContextAddress address, Terminal terminal, C
     {
         if (File.Exists(ControlPath))
         {
-            var start = SshProcess.Describe(address, terminal, ["-S", ControlPath, "-O", "exit"], "");
-            start.RedirectStandardError = true;
-            using var ssh = SshProcess.Start(start);
-            ssh.WaitForExit();
+            SshProcess.Describe(address, terminal, ["-S", ControlPath, "-O", "exit"], "").Run();
             File.Delete(ControlPath);
         }
 
@@ -156,11 +152,7 @@ internal sealed class RemoteMachine(ContextAddress address, Terminal terminal, C
             .. OperatingSystem.IsWindows() ? [] : sharing,
         ];
         var command = $"{sudo}sh -euc {ShellQuote.Quote(body + script.ReplaceLineEndings("\n"))}";
-        var start = SshProcess.Describe(address, terminal, options, command);
-        start.RedirectStandardInput = true;
-        start.RedirectStandardOutput = true;
-        start.RedirectStandardError = true;
-        return SshProcess.Start(start);
+        return SshProcess.Start(SshProcess.Describe(address, terminal, options, command), Pipes.All);
     }
 
     private async Task SendAsync(Process ssh, Stream? input, bool closesInput)

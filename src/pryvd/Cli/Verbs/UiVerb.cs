@@ -1,11 +1,11 @@
 using System.CommandLine;
 using System.ComponentModel;
-using System.Diagnostics;
 using System.Net.Sockets;
 using Grpc.Core;
 using Pryv.V1;
 using Pryvd.Cli.Client;
 using Pryvd.Cli.Parsing;
+using Pryvd.Hosting;
 
 namespace Pryvd.Cli.Verbs;
 
@@ -105,10 +105,8 @@ internal static class UiVerb
         var opener = BrowserCommand();
         try
         {
-            using var browser = Process.Start(
-                new ProcessStartInfo(opener, [address]) { RedirectStandardOutput = true, RedirectStandardError = true }
-            );
-            return browser is not null;
+            new ChildProcess(opener, address).Start(Pipes.Output | Pipes.Errors).Dispose();
+            return true;
         }
         catch (Win32Exception)
         {

@@ -1,4 +1,4 @@
-using System.Diagnostics;
+using Pryvd.Hosting;
 
 namespace Pryvd.Dev;
 
@@ -111,12 +111,7 @@ internal sealed class DevExamples(IReadOnlyList<DevExample> all)
     private static async Task<(int ExitCode, string Error)> RunAsync(DevNode node, string[] arguments, CancellationToken stop)
     {
         string[] command = [.. DevNode.SelfCommand, .. arguments, "--socket", node.Socket];
-        using var process = Process.Start(
-            new ProcessStartInfo(command[0], command[1..]) { RedirectStandardOutput = true, RedirectStandardError = true }
-        )!;
-        var output = process.StandardOutput.ReadToEndAsync(stop);
-        var error = await process.StandardError.ReadToEndAsync(stop);
-        await Task.WhenAll(output, process.WaitForExitAsync(stop));
-        return (process.ExitCode, error);
+        var result = await new ChildProcess(command).RunAsync(stop);
+        return (result.ExitCode, result.Errors);
     }
 }

@@ -138,8 +138,7 @@ internal sealed class DevNode : IDisposable
             SelfCommand[0],
             SelfCommand.ElementAtOrDefault(1) ?? "",
         ];
-        var start = new ProcessStartInfo("setsid", [.. shell, .. SelfCommand, .. run]) { RedirectStandardInput = true };
-        return Process.Start(start)!;
+        return new ChildProcess(["setsid", .. shell, .. SelfCommand, .. run]).Start(Pipes.Input);
     }
 
     /// <summary>Returns the daemon's status, or null if the daemon does not answer.</summary>

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Globalization;
 using System.Runtime.Versioning;
 
@@ -80,12 +79,10 @@ internal static class DirectoryTree
 
     private static void Run(string[] command, string failed)
     {
-        using var process = Process.Start(new ProcessStartInfo(command[0], command[1..]) { RedirectStandardError = true })!;
-        var errors = process.StandardError.ReadToEnd();
-        process.WaitForExit();
-        if (process.ExitCode != 0)
+        var result = new ChildProcess(command).Run();
+        if (result.ExitCode != 0)
         {
-            throw new IOException($"{failed}: {Model.Clip.To(errors.Trim(), MaxErrorLength)}");
+            throw new IOException($"{failed}: {Model.Clip.To(result.Errors, MaxErrorLength)}");
         }
     }
 
@@ -97,48 +94,17 @@ internal static class DirectoryTree
     public static long Size(string folder)
     {
         // A file with several hard links counts once.
-        using var find = Process.Start(
-            new ProcessStartInfo(
-                "find",
-                [
-                    folder,
-                    "-ignore_readdir_race",
-                    "(",
-                    "-type",
-                    "d",
-                    "-o",
-                    "-links",
-                    "1",
-                    ")",
-                    "-printf",
-                    @"%b\n",
-                    "-o",
-                    "-printf",
-                    @"%b %D:%i\n",
-                ]
-            )
-            {
-                RedirectStandardOutput = true,
-                RedirectStandardError = true,
-            }
-        )!;
-        find.ErrorDataReceived += (_, _) => { };
-        find.BeginErrorReadLine();
+        string[] hasOneName = ["(", "-type", "d", "-o", "-links", "1", ")"];
+        string[] print = [.. hasOneName, "-printf", @"%b\n", "-o", "-printf", @"%b %D:%i\n"];
         var (blocks, hasOutput, seen) = (0L, false, new HashSet<string>(StringComparer.Ordinal));
-        while (find.StandardOutput.ReadLine() is { } line)
+        new ChildProcess(["find", folder, "-ignore_readdir_race", .. print]).Run(output =>
         {
-            hasOutput = true;
-            if (line.Split(' ') is [var size, var file])
+            while (output.ReadLine()?.Split(' ') is { } fields)
             {
-                blocks += seen.Add(file) ? Number(size) : 0;
+                hasOutput = true;
+                blocks += fields.Length == 1 || seen.Add(fields[1]) ? Number(fields[0]) : 0;
             }
-            else
-            {
-                blocks += Number(line);
-            }
-        }
-
-        find.WaitForExit();
+        });
         return hasOutput ? blocks * BytesPerBlock : throw new IOException($"The size of {folder} cannot be read.");
     }
 

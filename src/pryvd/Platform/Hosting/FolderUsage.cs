@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Globalization;
 using System.Runtime.Versioning;
 
@@ -35,8 +34,7 @@ internal sealed record FolderUsage(long Bytes, long LastWriteMs)
             "-printf",
             @"%y %b %T@ %n %i\n",
         ];
-        var start = new ProcessStartInfo("find", arguments) { RedirectStandardOutput = true, RedirectStandardError = true };
-        using var find = Process.Start(start)!;
+        using var find = new ChildProcess(["find", .. arguments]).Start(Pipes.Output | Pipes.Errors);
         using var stop = cancel.Register(find.Kill);
         find.BeginErrorReadLine();
 

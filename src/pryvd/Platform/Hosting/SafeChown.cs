@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Globalization;
 using System.Runtime.Versioning;
 using System.Text;
@@ -94,7 +93,7 @@ internal sealed class SafeChown
 
     private IEnumerable<string> Find(string root, string[] what)
     {
-        using var find = Process.Start(new ProcessStartInfo("find", [root, .. what]) { RedirectStandardOutput = true })!;
+        using var find = new ChildProcess(["find", root, .. what]).Start(Pipes.Output);
         using var found = new StreamReader(find.StandardOutput.BaseStream, Encoding.Latin1);
         var text = new StringBuilder();
         for (int read; (read = found.Read()) >= 0; )

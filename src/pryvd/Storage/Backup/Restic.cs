@@ -2,7 +2,7 @@ using System.ComponentModel;
 using System.Diagnostics;
 using System.Globalization;
 using System.Text;
-using Pryvd.Guard.Native;
+using Pryvd.Hosting;
 
 namespace Pryvd.Backup;
 
@@ -178,7 +178,7 @@ internal sealed class Restic(Repository repository)
         }
         catch (OperationCanceledException)
         {
-            await TerminateAsync(process);
+            await ChildProcess.InterruptAsync(process, StopGracePeriod);
             if (
                 TakesLock(arguments)
                 && (callerToken.IsCancellationRequested || isUnreadable || isDeletionRefused || isDisconnected)
@@ -273,29 +273,15 @@ internal sealed class Restic(Repository repository)
 
     private Process Start(IEnumerable<string> arguments, string folder)
     {
-        var start = new ProcessStartInfo("restic", arguments)
+        var restic = new ChildProcess(["restic", .. arguments])
         {
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-            WorkingDirectory = folder,
-            StandardInputEncoding = new UTF8Encoding(false),
+            Folder = folder,
+            InheritsVariable = name => !IsForeign(name),
+            Variables = [new("RESTIC_PROGRESS_FPS", "0.5"), new("TZ", "UTC"), .. repository.Environment],
         };
-        foreach (var name in start.Environment.Keys.Where(IsForeign).ToList())
-        {
-            start.Environment.Remove(name);
-        }
-
-        start.Environment["RESTIC_PROGRESS_FPS"] = "0.5";
-        start.Environment["TZ"] = "UTC";
-        foreach (var (name, value) in repository.Environment)
-        {
-            start.Environment[name] = value;
-        }
-
         try
         {
-            return Process.Start(start)!;
+            return restic.Start(Pipes.All);
         }
         catch (Win32Exception)
         {
@@ -343,31 +329,6 @@ internal sealed class Restic(Repository repository)
         {
             errors.AppendLine(message);
             errors.Remove(0, Math.Max(0, errors.Length - MaxErrorLength));
-        }
-    }
-
-    private static async Task TerminateAsync(Process process)
-    {
-        using var timeout = new CancellationTokenSource(StopGracePeriod);
-        try
-        {
-            if (OperatingSystem.IsLinux())
-            {
-                _ = Sys.Kill(process.Id, PosixSignals.Interrupt);
-            }
-            else
-            {
-                process.Kill();
-            }
-
-            await process.WaitForExitAsync(timeout.Token);
-        }
-        catch (OperationCanceledException)
-        {
-            process.Kill();
-
-            // A lock is stale only once its process is gone.
-            _ = process.WaitForExit(LockRetryDelay);
         }
     }
 }

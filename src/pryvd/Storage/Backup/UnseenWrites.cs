@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Globalization;
 using System.Runtime.Versioning;
 using Pryvd.Hosting;
@@ -60,10 +59,6 @@ internal sealed class UnseenWrites
             "{}",
             "+",
         ];
-        using var find = Process.Start(
-            new ProcessStartInfo("find", command) { WorkingDirectory = _folder, RedirectStandardError = true }
-        )!;
-        find.StandardError.ReadToEnd();
-        find.WaitForExit();
+        new ChildProcess(["find", .. command]) { Folder = _folder }.Run();
     }
 }

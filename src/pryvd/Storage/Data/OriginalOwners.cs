@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Globalization;
 using System.Text;
 using Pryvd.Hosting;
@@ -56,12 +55,10 @@ internal sealed class OriginalOwners(string folder)
                     string.Create(CultureInfo.InvariantCulture, $"{owner?.User ?? top.Owner} {owner?.Group ?? top.Group} \0")
                 )
             );
-            using var find = Process.Start(new ProcessStartInfo("find", findArguments) { RedirectStandardOutput = true })!;
-            find.StandardOutput.BaseStream.CopyTo(file);
-            find.WaitForExit();
+            var find = new ChildProcess(["find", .. findArguments]).Run(output => output.BaseStream.CopyTo(file));
             if (find.ExitCode != 0)
             {
-                throw new IOException($"The owners of the files in {folder} could not be read.");
+                throw new IOException($"The owners of the files in {folder} could not be read: {find.Errors.Split('\n')[0]}");
             }
         }
 

@@ -1,6 +1,6 @@
-using System.Diagnostics;
 using Pryvd.Agent.Networking;
 using Pryvd.Guard;
+using Pryvd.Hosting;
 using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Drivers;
@@ -34,10 +34,7 @@ public static class GuardShutdown
             await using var driver = new GuardDriver(dataDir);
             await StopRunsAsync(driver, timeout.Token);
             var warning = await TryRemoveForwardingAsync(NetworkTools.For(driver, dataDir), timeout.Token);
-            using var kill = Process.Start(
-                new ProcessStartInfo("kill", ["-TERM", folder.LockHolderPid()]) { RedirectStandardError = true }
-            )!;
-            await kill.WaitForExitAsync(timeout.Token);
+            await new ChildProcess("kill", "-TERM", folder.LockHolderPid()).RunAsync(timeout.Token);
             return warning;
         }
         catch (Exception failure) when (failure is DriverException or OperationCanceledException)

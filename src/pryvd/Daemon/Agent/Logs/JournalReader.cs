@@ -8,6 +8,7 @@ using Google.Protobuf;
 using Pryv.V1;
 using Pryvd.Agent.Drivers;
 using Pryvd.Guard.Output;
+using Pryvd.Hosting;
 using Pryvd.Model;
 
 namespace Pryvd.Agent.Logs;
@@ -166,9 +167,7 @@ internal sealed class JournalReader(string unit)
     {
         try
         {
-            return Process.Start(
-                new ProcessStartInfo("journalctl", arguments) { RedirectStandardOutput = true, RedirectStandardError = true }
-            )!;
+            return new ChildProcess(["journalctl", .. arguments]).Start(Pipes.Output | Pipes.Errors);
         }
         catch (Win32Exception missing)
         {

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Pryvd.Agent.Core;
 using Pryvd.Agent.Data;
 using Pryvd.Agent.Images;
@@ -193,14 +192,10 @@ internal sealed class ReplicaHomes(AgentContext context)
         // Btrfs renames nothing between subvolumes, but copies without reading the data.
         var partial = $"{to}.partial";
         CopyStore.Delete(partial);
-        using var copy = Process.Start(
-            new ProcessStartInfo("cp", ["-aT", "--reflink=auto", from, partial]) { RedirectStandardError = true }
-        )!;
-        var errors = await copy.StandardError.ReadToEndAsync();
-        await copy.WaitForExitAsync();
+        var copy = await new ChildProcess("cp", "-aT", "--reflink=auto", from, partial).RunAsync(CancellationToken.None);
         if (copy.ExitCode != 0)
         {
-            throw new IOException($"{from} could not be copied: {errors.Split('\n')[0]}");
+            throw new IOException($"{from} could not be copied: {copy.Errors.Split('\n')[0]}");
         }
 
         DurableFile.FlushAll(Path.GetDirectoryName(to)!);

@@ -4,6 +4,7 @@ using Pryvd.Agent.Core;
 using Pryvd.Agent.Drivers;
 using Pryvd.Guard;
 using Pryvd.Guard.Native;
+using Pryvd.Hosting;
 using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Runner;
@@ -191,31 +192,8 @@ internal sealed record BoundedCommand(
         }
     }
 
-    private Process Start()
-    {
-        var start = new ProcessStartInfo(Command[0], Command.Skip(1))
-        {
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-            UseShellExecute = false,
-            WorkingDirectory = Folder,
-        };
-        if (User is not null)
-        {
-            start.UserName = User;
-        }
-
-        start.Environment.Clear();
-        foreach (var (name, value) in Environment)
-        {
-            start.Environment[name] = value;
-        }
-
-        start.Environment[MarkedCommands.Variable] = _marker;
-
-        return Process.Start(start) ?? throw new InvalidOperationException($"{Command[0]} did not start");
-    }
+    private Process Start() =>
+        new ChildProcess(Command) { Folder = Folder, User = User, InheritsVariable = _ => false, Variables = [.. Environment, new(MarkedCommands.Variable, _marker)] }.Start(Pipes.All);
 
     private async Task KillAsync(Process process, Task reading)
     {

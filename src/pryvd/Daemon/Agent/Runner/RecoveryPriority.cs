@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Logging;
 using Pryvd.Agent.Networking;
 using Pryvd.Guard.Native;
 using Pryvd.Hosting;
@@ -29,9 +30,10 @@ internal sealed class RecoveryPriority(AgentContext context, NetworkTools tools)
             {
                 await tools.RunAsync(["renice", Lowest, "-p", .. threads], cancel);
             }
-            catch (NetworkException)
+            catch (NetworkException failure)
             {
                 // A thread has ended, or the guard does not answer. The next round tries again.
+                context.Session.Context.Logger.LogInformation("Could not lower the priority of a backup: {Reason}", failure.Message);
             }
         }
     }

@@ -1,5 +1,5 @@
 using System.ComponentModel;
-using System.Diagnostics;
+using Pryvd.Hosting;
 using Pryvd.Model;
 
 namespace Pryvd.Agent.Storage;
@@ -14,24 +14,15 @@ internal static class SystemTool
     public static string Run(params string[] command)
     {
         var (exitCode, output, errors) = TryRun(command);
-        return exitCode == 0 ? output : throw new IOException($"{command[0]} failed: {Clip.To(errors, MaxErrorLength)}");
+        return exitCode == 0 ? output : throw new IOException($"{command[0]} failed: {Clip.To(errors.ReplaceLineEndings(" "), MaxErrorLength)}");
     }
 
     /// <exception cref="IOException">The program is missing.</exception>
-    public static (int ExitCode, string Output, string Errors) TryRun(params string[] command)
+    public static ProcessResult TryRun(params string[] command)
     {
-        var start = new ProcessStartInfo(command[0], command[1..])
-        {
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        };
         try
         {
-            using var process = Process.Start(start)!;
-            var output = process.StandardOutput.ReadToEndAsync();
-            var errors = process.StandardError.ReadToEnd().Trim().ReplaceLineEndings(" ");
-            process.WaitForExit();
-            return (process.ExitCode, output.GetAwaiter().GetResult().Trim(), errors);
+            return new ChildProcess(command).Run();
         }
         catch (Win32Exception)
         {

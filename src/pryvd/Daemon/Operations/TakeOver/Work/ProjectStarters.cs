@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Text.RegularExpressions;
 using Pryvd.Hosting;
 
@@ -102,12 +101,8 @@ internal sealed partial class ProjectStarters(string root)
         try
         {
             string[] arguments = [.. root == "/" ? (string[])[] : ["--root", root], "disable", .. units];
-            using var process = Process.Start(
-                new ProcessStartInfo("systemctl", arguments) { RedirectStandardError = true, RedirectStandardOutput = true }
-            )!;
-            var stderr = process.StandardError.ReadToEnd();
-            process.WaitForExit();
-            return process.ExitCode == 0 ? null : stderr.Trim().ReplaceLineEndings(" ");
+            var result = new ChildProcess(["systemctl", .. arguments]).Run();
+            return result.ExitCode == 0 ? null : result.Errors.ReplaceLineEndings(" ");
         }
         catch (System.ComponentModel.Win32Exception missing)
         {
