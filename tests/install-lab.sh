@@ -19,6 +19,7 @@ command -v mount >/dev/null || packages="$packages mount"
 command -v faketime >/dev/null || packages="$packages faketime libfaketime"
 command -v sqlite3 >/dev/null || packages="$packages sqlite3"
 command -v strace >/dev/null || packages="$packages strace"
+command -v fio >/dev/null || packages="$packages fio"
 [ -d /usr/lib/python3/dist-packages/pymongo ] || packages="$packages python3-pymongo"
 command -v dd >/dev/null || packages="$packages coreutils"
 

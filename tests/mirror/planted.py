@@ -15,6 +15,7 @@ ROOT, PROJECT = HERE.parents[1], "src/pryvd/Mirror"
 BUGS = [
     ("Receiver/Journal.cs", "_file!.FlushData();", "", "each_kind_of_flush"),
     ("Fuse/RequestHandler.cs", "WaitFor.Receipt, Node.ChangedAt", "WaitFor.Space, Node.ChangedAt", "flushes_wait"),
+    ("Sender/ContentOperations.cs", "isDirect ? offset + data.Length :", "isDirect ? offset :", "direct_writes"),
     ("Receiver/Batch.cs", "file.Extents.Put(new Extent(change.Offset, file.Size));", "", "random_operations"),
     ("Receiver/BatchPreparer.cs", "undo?.SaveFolder(file);", "", "random_operations"),
     ("Sender/NameDiff.cs", "item.HasMoved ||", "changed is null ||", "reads_only_the_changes"),

@@ -110,6 +110,26 @@ def test_a_catch_up_sends_and_reads_only_the_changes(base: Path, seed: int) -> N
         assert loopback_bytes() - sent < 1 << 20
 
 
+def write_asynchronously(file: Path, seed: int, *options: str) -> None:
+    fixed = "--name=writes --ioengine=libaio --direct=1 --iodepth=16 --rw=randwrite --refill_buffers"
+    run("fio", *fixed.split(), f"--filename={file}", f"--randseed={seed}", *options)
+
+
+def test_direct_writes_run_in_parallel_unless_they_overlap(base: Path, seed: int) -> None:
+    with Pair(base) as pair:
+        file, trace = pair.home / "pages", pair.base / "trace"
+        file.write_bytes(bytes(1 << 20))
+        pair.unmount()
+        # Every second write of a thread returns late, so that later writes can overtake it.
+        pair.sender.start(f"strace -fo {trace} --seccomp-bpf -e trace=pwrite64 -e inject=pwrite64:delay_enter=5000:delay_exit=20000:when=1+2".split())
+        pair.sync()
+        write_asynchronously(file, seed, "--bs=16k")
+        assert "<unfinished ...>" in trace.read_text(), "no write began before another one had ended"
+        for number in range(5):
+            write_asynchronously(file, seed + number, "--size=128k", "--io_size=512k", "--bsrange=4k-32k", "--norandommap")
+            pair.assert_mirrored()
+
+
 def test_a_write_reaches_a_hard_link_that_was_never_looked_up(base: Path, _: int) -> None:
     with Pair(base) as pair:
         pair.sender.kill()

@@ -6,6 +6,9 @@ namespace Pryvd.Mirror.Fuse;
 /// <summary>The threads that take requests from the kernel. Another one starts whenever all are busy.</summary>
 internal sealed class FuseServer(FuseMount mount, NodeTable nodes, Outbox outbox)
 {
+    /// <summary>Asynchronous reads and writes must leave threads for the calls that programs wait for.</summary>
+    public const ushort MaxBackgroundRequests = MaxThreads * 3 / 4;
+
     private const int MaxThreads = 32;
 
     private int _threads;

@@ -140,8 +140,8 @@ internal sealed class RequestHandler
                 Minor: 37,
                 kernel.MaxReadAhead,
                 _server.Features,
-                MaxBackground: 64,
-                CongestionThreshold: 48,
+                MaxBackground: FuseServer.MaxBackgroundRequests,
+                CongestionThreshold: FuseServer.MaxBackgroundRequests,
                 FuseMount.MaxTransferBytes,
                 TimeGranularity: 1,
                 maxPages

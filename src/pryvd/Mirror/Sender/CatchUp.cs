@@ -130,7 +130,7 @@ internal sealed class CatchUp(
     private long SendMetadata(FileToCompare compared, Descriptor file)
     {
         WaitUntilReceived(outbox.End - MaxUnreceivedBytes);
-        using var content = compared.Node.Content.EnterScope();
+        using var content = compared.Node.Content.Enter();
 
         // The modification time of a folder changes under the table's lock.
         using var names = nodes.Gate.EnterScope();
@@ -155,7 +155,7 @@ internal sealed class CatchUp(
     private void SendRange(Node node, Descriptor file, long offset, ReadOnlySpan<UInt128> standbyHashes)
     {
         WaitUntilReceived(outbox.End - MaxUnreceivedBytes);
-        lock (node.Content)
+        using (node.Content.Enter())
         {
             var range = _blocks.Read(file, offset);
             var modified = file.Stat().Modified;

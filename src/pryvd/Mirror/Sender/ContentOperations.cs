@@ -24,37 +24,22 @@ internal sealed class ContentOperations(NodeTable nodes, NameOperations names, O
         return count;
     }
 
+    /// <summary>Direct writes wait for the disk, so those to different ranges proceed in parallel.</summary>
     public int Write(Node node, ReadOnlySpan<byte> data, long offset, bool isDirect)
     {
+        isDirect = IsDirect(isDirect, offset, data.Length);
         using var buffered = nodes.OpenForChange(node, offset, offset + data.Length);
-        using var file = IsDirect(isDirect, offset, data.Length) ? nodes.OpenDirect(node) : buffered.Share();
-        lock (node.Content)
-        {
-            // A write removes the file's capabilities. Before a direct write, the kernel sends no request for that.
-            if (node.HasCapabilities ??= file.GetAttribute(ExtendedAttributes.Capabilities) is not null)
-            {
-                ChangeMetadata(node, same => same.RemoveAttribute(ExtendedAttributes.Capabilities));
-            }
-
-            var count = file.WriteSome(data, offset);
-            Record(
-                node,
-                file,
-                new Change(ChangeKind.Write)
-                {
-                    Offset = offset,
-                    Data = data[..count],
-                    Modified = file.Stat().Modified,
-                }
-            );
-            return count;
-        }
+        using var file = isDirect ? nodes.OpenDirect(node) : buffered.Share();
+        using var range = EnterForWrite(node, file, isDirect ? offset : 0, isDirect ? offset + data.Length : long.MaxValue);
+        var count = file.WriteSome(data, offset);
+        Record(node, file, new Change(ChangeKind.Write) { Offset = offset, Data = data[..count] });
+        return count;
     }
 
     public void Resize(Node node, long size)
     {
         using var file = nodes.OpenForChange(node, size, long.MaxValue);
-        lock (node.Content)
+        using (node.Content.Enter())
         {
             file.Resize(size);
             RecordSize(node, file);
@@ -71,23 +56,14 @@ internal sealed class ContentOperations(NodeTable nodes, NameOperations names, O
         }
 
         using var file = nodes.OpenForChange(node, offset, offset + length);
-        lock (node.Content)
+        using (node.Content.Enter())
         {
             try
             {
                 Posix.Check(Posix.fallocate(file.Number, mode, offset, length), "fallocate");
                 if ((mode & punchHoleOrZeroRange) != 0)
                 {
-                    Record(
-                        node,
-                        file,
-                        new Change(ChangeKind.Zero)
-                        {
-                            Offset = offset,
-                            Length = length,
-                            Modified = file.Stat().Modified,
-                        }
-                    );
+                    Record(node, file, new Change(ChangeKind.Zero) { Offset = offset, Length = length });
                 }
             }
             finally
@@ -102,7 +78,7 @@ internal sealed class ContentOperations(NodeTable nodes, NameOperations names, O
     public FileStatus ChangeMetadata(Node node, Action<Descriptor> change)
     {
         using var file = nodes.OpenForChange(node);
-        lock (node.Content)
+        using (node.Content.Enter())
         {
             try
             {
@@ -111,8 +87,8 @@ internal sealed class ContentOperations(NodeTable nodes, NameOperations names, O
             }
             finally
             {
-                (node.HasDefaultAcl, node.HasCapabilities) = (null, null);
-                Record(node, file, new Change(ChangeKind.SetMetadata) { Data = Metadata.From(file).Encode() });
+                (node.HasDefaultAcl, node.LacksCapabilities) = (null, false);
+                RecordMetadata(node, file);
             }
         }
     }
@@ -124,16 +100,42 @@ internal sealed class ContentOperations(NodeTable nodes, NameOperations names, O
         {
             if (nodes.PathOf(node) is { } path)
             {
-                outbox.Append(change with { Path = path }, node.Kind.IsFolder ? null : node);
+                // The time is read under the table's lock, so that the last of several parallel writes has the latest.
+                outbox.Append(change with { Path = path, Modified = file.Stat().Modified }, node.Kind.IsFolder ? null : node);
             }
         }
     }
 
-    private void RecordSize(Node node, Descriptor file)
+    private void RecordSize(Node node, Descriptor file) =>
+        Record(node, file, new Change(ChangeKind.Resize) { Offset = file.Stat().Size });
+
+    /// <summary>A write removes the file's capabilities. Before a direct write, the kernel sends no request for that.</summary>
+    private IDisposable EnterForWrite(Node node, Descriptor file, long start, long end)
     {
-        var status = file.Stat();
-        Record(node, file, new Change(ChangeKind.Resize) { Offset = status.Size, Modified = status.Modified });
+        while (true)
+        {
+            var range = node.Content.Enter(start, end);
+            if (node.LacksCapabilities)
+            {
+                return range;
+            }
+
+            range.Dispose();
+            using (node.Content.Enter())
+            {
+                if (file.GetAttribute(ExtendedAttributes.Capabilities) is not null)
+                {
+                    file.RemoveAttribute(ExtendedAttributes.Capabilities);
+                    RecordMetadata(node, file);
+                }
+
+                node.LacksCapabilities = true;
+            }
+        }
     }
+
+    private void RecordMetadata(Node node, Descriptor file) =>
+        Record(node, file, new Change(ChangeKind.SetMetadata) { Data = Metadata.From(file).Encode() });
 
     private static bool IsDirect(bool isWanted, long offset, int length) =>
         isWanted && offset % Alignment == 0 && length % Alignment == 0;

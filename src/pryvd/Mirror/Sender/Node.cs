@@ -5,7 +5,7 @@ namespace Pryvd.Mirror.Sender;
 /// <summary>A file that the kernel or a catch-up refers to. <see cref="NodeTable.Gate"/> guards its properties.</summary>
 internal sealed class Node(ulong number, FileId id, FileKind kind)
 {
-    private Lock? _content;
+    private RangeLock? _content;
 
     /// <summary>The node id of the FUSE protocol. It is never reused.</summary>
     public ulong Number => number;
@@ -15,7 +15,7 @@ internal sealed class Node(ulong number, FileId id, FileKind kind)
     public FileKind Kind => kind;
 
     /// <summary>Held from a change of the file until that change is queued. Taken before the lock of the table.</summary>
-    public Lock Content => LazyInitializer.EnsureInitialized(ref _content, () => new Lock());
+    public RangeLock Content => LazyInitializer.EnsureInitialized(ref _content, () => new RangeLock());
 
     /// <summary>The known names. A file with hard links may have others that nothing has looked up.</summary>
     public List<(Node Parent, string Name)> Names { get; } = new(1);
@@ -41,8 +41,8 @@ internal sealed class Node(ulong number, FileId id, FileKind kind)
     /// <summary>Null until it is needed.</summary>
     public bool? HasDefaultAcl { get; set; }
 
-    /// <summary>Null until it is needed.</summary>
-    public bool? HasCapabilities { get; set; }
+    /// <summary>Whether the file is known to have no capabilities. Guarded by <see cref="Content"/>.</summary>
+    public bool LacksCapabilities { get; set; }
 
     /// <summary>The position in the stream after the file's last change.</summary>
     public long ChangedAt { get; set; }

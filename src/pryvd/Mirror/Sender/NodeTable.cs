@@ -159,7 +159,7 @@ internal sealed class NodeTable
     {
         var node = Add(id, kind);
         (node.Lookups, node.HasAllNames, node.HasAllEntries) = (1, true, _pins > 0);
-        node.HasCapabilities = false;
+        node.LacksCapabilities = true;
         Base?.OnCreated(node);
         Cache(node, file.Share());
         return node;

@@ -63,7 +63,7 @@ internal sealed class Scrub(NodeTable nodes, Outbox outbox, long bytesPerSecond,
 
         // The first listing fills the cache, so that the lock is not held while the disk is read.
         Throttle(node.Kind.IsFolder ? file.Names().Count : 0);
-        using var content = node.Content.EnterScope();
+        using var content = node.Content.Enter();
         using var table = nodes.Gate.EnterScope();
         var names = node.Kind.IsFolder ? file.Names() : [];
         var hash = ScrubHashes.Combine(node.Kind, Metadata.WithoutAttributes(file.Stat()), size: 0, ScrubHashes.HashNames(names));
@@ -75,7 +75,7 @@ internal sealed class Scrub(NodeTable nodes, Outbox outbox, long bytesPerSecond,
     private int CheckRange(Node node, Descriptor file, long offset)
     {
         file.DropCache(offset, BlockHashes.RangeBytes);
-        lock (node.Content)
+        using (node.Content.Enter())
         {
             try
             {
