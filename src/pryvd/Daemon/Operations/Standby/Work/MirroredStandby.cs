@@ -28,7 +28,7 @@ internal sealed class MirroredStandby(AgentContext context, InstanceId instance,
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
 
     private readonly StandbyFolder _folder = new(context.Self.Paths.Standby(instance));
-    private readonly Deadline _seedDeadline = Deadline.In(TimeSpan.FromSeconds(10));
+    private readonly Deadline _firstCopyDeadline = Deadline.In(TimeSpan.FromSeconds(10));
     private Deadline _nextConfirmation = Deadline.In(TimeSpan.Zero);
 
     /// <summary>Since when the instance's node has answered while its sender did not connect.</summary>
@@ -172,14 +172,15 @@ internal sealed class MirroredStandby(AgentContext context, InstanceId instance,
     }
 
     /// <summary>Creates the standby's folder. The data folder that a lossless failover left here becomes its start.</summary>
-    /// <returns>False if that folder is about to become available.</returns>
+    /// <returns>False if that folder is about to become available, or if the copy would slow down a failover.</returns>
     private bool TryCreate(ClusterState state, Assignment assignment)
     {
         var paths = context.Self.Paths;
         var mayGetSeed =
             Directory.Exists(paths.Home(instance))
             || (Directory.Exists(paths.MovedAway(instance, assignment.HomeJob)) && !state.Running.IsServing(assignment));
-        if (mayGetSeed && !_seedDeadline.IsExpired)
+        var isStarting = FailoverJob.IsUnderWay(state, assignment) && !state.Running.IsServing(assignment);
+        if ((mayGetSeed || isStarting) && !_firstCopyDeadline.IsExpired)
         {
             return false;
         }
