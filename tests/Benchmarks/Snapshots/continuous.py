@@ -1,4 +1,4 @@
-"""The workload 'continuous': MariaDB and many files on the host's disk, first unprotected and then with 'standby: continuous'."""
+"""The workload 'continuous': MariaDB and many files on the host's disk, with 'standby: continuous' and as an unprotected copy."""
 
 import concurrent.futures
 import contextlib
@@ -18,7 +18,9 @@ from standby import HOST_DISK, LINK_PORT, Link, Node, enter, options, read, repo
 
 CLIENTS = 4
 ROW_BYTES = 1_650
-FULL_SPEED_SECONDS = 30
+# The speed of a host changes within minutes, so both servers take turns.
+PAIRS, PLAIN_SECONDS, MIRRORED_SECONDS = 3, 15, 30
+IDLE_CPU_SECONDS = 0.03
 UPDATE = """function thread_init() db = sysbench.sql.driver():connect() end
 function event() db:query("update t set n = n + 1 where id = " .. sysbench.rand.uniform(1, %d)) end"""
 SERVER = "--no-defaults --user=root --skip-networking --socket=/mnt/run/mariadb"
@@ -74,11 +76,11 @@ def load(home: str, rows: int, rate: float) -> Iterator[list[float]]:
             task.result()
 
 
-def full_speed(rows: int) -> float:
+def full_speed(rows: int, server: str, seconds: int) -> float:
     with open("update.lua", "w") as script:
         script.write(UPDATE % rows)
-    client = "sysbench ./update.lua --mysql-socket=/mnt/run/mariadb --mysql-user=root --mysql-db=test"
-    return float(re.findall(r"transactions:.*?\(([\d.]+)", run(f"{client} --threads={CLIENTS} --time={FULL_SPEED_SECONDS} run"))[0])
+    client = f"sysbench ./update.lua --mysql-socket=/mnt/run/{server} --mysql-user=root --mysql-db=test"
+    return float(re.findall(r"transactions:.*?\(([\d.]+)", run(f"{client} --threads={CLIENTS} --time={seconds} run"))[0])
 
 
 def processes_with(text: str) -> list[str]:
@@ -89,6 +91,20 @@ def processes_with(text: str) -> list[str]:
 def mirror_cpu_seconds() -> float:
     fields = [read(f"{folder}/stat").rpartition(")")[2].split() for folder in processes_with("mirror-process")]
     return sum(int(ticks) for stat in fields for ticks in stat[11:13]) / os.sysconf("SC_CLK_TCK")
+
+
+def is_mirror_idle() -> bool:
+    before = mirror_cpu_seconds()
+    time.sleep(2)
+    return mirror_cpu_seconds() - before <= IDLE_CPU_SECONDS
+
+
+def start_plain_copy(source: Node, home: str) -> None:
+    source.cli("component", "stop", "data", "--yes")
+    run(f"cp -a --reflink=never {home}/db plain && sync -f plain")
+    subprocess.Popen(f"mariadbd {SERVER} --socket=/mnt/run/plain --datadir=/mnt/plain".split(), stderr=subprocess.DEVNULL)
+    source.cli("component", "start", "data")
+    until("both servers answer", lambda: answers() and os.path.exists("run/plain"))
 
 
 def describe(values: list[float]) -> str:
@@ -111,8 +127,7 @@ def main() -> None:
     for node in others:
         token = json.loads(source.cli("token", "create", "-o", "json"))["token"]
         node.cli("join", f"{source.host}:{LINK_PORT}", "--token-file", "-", input=token)
-    plain = full_speed(rows)
-    report(f"unprotected: {plain:.0f} transactions per second, load average {os.getloadavg()[0]:.1f}")
+    start_plain_copy(source, home)
 
     def instance() -> dict:
         return json.loads(others[0].cli("component", "show", "data", "-o", "json"))["component"]["instances"][0]
@@ -125,10 +140,16 @@ def main() -> None:
         return sum(read(log).count("continues without its standby") for log in glob.glob("n?.log"))
 
     def compare(when: str) -> None:
-        wait_until_in_sync()
-        before, speed = times_behind(), full_speed(rows)
-        verdict = "" if times_behind() == before else "; INVALID, because the standby fell behind"
-        report(f"{when}: {speed:.0f} transactions per second, {speed / plain:.2f} ×, load average {os.getloadavg()[0]:.1f}{verdict}")
+        ratios = []
+        for _ in range(PAIRS):
+            wait_until_in_sync()
+            until("the standby's backlog no longer slows down the plain server", is_mirror_idle, 600)
+            plain, before = full_speed(rows, "plain", PLAIN_SECONDS), times_behind()
+            speed = full_speed(rows, "mariadb", MIRRORED_SECONDS)
+            ratios += [speed / plain] if times_behind() == before else []
+            verdict = "" if times_behind() == before else "; INVALID, because the standby fell behind"
+            report(f"  {speed:.0f} of {plain:.0f} transactions per second, {speed / plain:.2f} ×, load average {os.getloadavg()[0]:.1f}{verdict}")
+        report(f"{when}: {statistics.median(ratios or [0]):.2f} ×, the median of {len(ratios)} valid pairs")
 
     source.cli("component", "apply", "-", "--yes", "--detach", input=json.dumps(component | {"standby": "continuous"}))
     until("MariaDB stops", lambda: not answers())
