@@ -40,6 +40,22 @@ public sealed class ResticOutputTests
     public void All_other_errors_are_reported(string line, string output) =>
         Assert.Contains(output, ResticOutput.ErrorText(line)!, StringComparison.Ordinal);
 
+    [Fact]
+    public void A_stack_trace_does_not_hide_the_cause()
+    {
+        string[] lines =
+        [
+            "ciphertext verification failed",
+            "github.com/restic/restic/internal/repository.(*Repository).LoadUnpacked",
+            "\tgithub.com/restic/restic/internal/repository/repository.go:200",
+            "main.main",
+            "runtime.goexit",
+            "\truntime/asm_amd64.s:1594",
+        ];
+
+        Assert.Equal(lines[..1], lines.Select(ResticOutput.ErrorText).OfType<string>());
+    }
+
     /// <summary>A new repository may be created only if the storage itself confirms that none exists.</summary>
     [Theory]
     [InlineData(

@@ -164,6 +164,10 @@ internal static partial class ResticOutput
     [GeneratedRegex(@"retrying after \S+")]
     private static partial Regex RetryDelayPattern();
 
+    /// <summary>Restic follows some errors with a stack trace, which would push the cause out of the message.</summary>
+    [GeneratedRegex(@"^((github\.com/restic/|github\.com/spf13/|golang\.org/|main\.|runtime\.)\S+|\t\S+\.(go|s):\d+)$")]
+    private static partial Regex StackFramePattern();
+
     /// <summary>Returns the end of the error output as one line.</summary>
     public static string Tail(string errors)
     {
@@ -184,6 +188,7 @@ internal static partial class ResticOutput
             line.Contains(SomeUnreadable, StringComparison.Ordinal)
             || line.StartsWith(SignalPrefix, StringComparison.Ordinal)
             || IsVanished(line)
+            || StackFramePattern().IsMatch(line)
         )
         {
             return null;
