@@ -103,5 +103,8 @@ internal sealed class SshTunnel : IDisposable
     }
 
     private Process Start(string script, string[] arguments) =>
-        new ChildProcess(["/bin/sh", "-c", script, "sh", .. arguments]) { Variables = _environment("PATH") is { } path ? [new("PATH", path)] : [] }.Start(Pipes.Input | Pipes.Output);
+        new ChildProcess(["/bin/sh", "-c", script, "sh", .. arguments])
+        {
+            Variables = _environment("PATH") is { } path ? [new("PATH", path)] : [],
+        }.Start(Pipes.Input | Pipes.Output);
 }

@@ -91,7 +91,12 @@ internal sealed record ChildProcess(params IReadOnlyList<string> Command)
         process.StandardInput.Close();
 
         // Callers block threads of the pool, so the second pipe must not depend on another one.
-        var errors = Task.Factory.StartNew(process.StandardError.ReadToEnd, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        var errors = Task.Factory.StartNew(
+            process.StandardError.ReadToEnd,
+            CancellationToken.None,
+            TaskCreationOptions.LongRunning,
+            TaskScheduler.Default
+        );
         try
         {
             readOutput?.Invoke(process.StandardOutput);
@@ -112,7 +117,10 @@ internal sealed record ChildProcess(params IReadOnlyList<string> Command)
         process.StandardInput.Close();
         try
         {
-            var texts = await Task.WhenAll(process.StandardOutput.ReadToEndAsync(cancel), process.StandardError.ReadToEndAsync(cancel));
+            var texts = await Task.WhenAll(
+                process.StandardOutput.ReadToEndAsync(cancel),
+                process.StandardError.ReadToEndAsync(cancel)
+            );
             await process.WaitForExitAsync(cancel);
             return new ProcessResult(process.ExitCode, texts[0].Trim(), texts[1].Trim());
         }

@@ -49,7 +49,9 @@ public sealed partial class AgentCore
             return;
         }
 
-        var failure = deleted.Error is null ? null : NextFailure(runtime with { StartFailure = runtime.DeleteHook.Failure }, deleted.Error);
+        var failure = deleted.Error is null
+            ? null
+            : NextFailure(runtime with { StartFailure = runtime.DeleteHook.Failure }, deleted.Error);
         _instances[deleted.Instance] = runtime with { DeleteHook = runtime.DeleteHook.Ended(failure) };
         if (deleted.Error is { } error)
         {

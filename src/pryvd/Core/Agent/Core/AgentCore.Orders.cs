@@ -319,7 +319,9 @@ public sealed partial class AgentCore
             {
                 _instances[runtime.Instance] = runtime with
                 {
-                    Leases = runtime.Leases.Grant(new GrantedLease(StampOf(runtime.Assignment!), sentAtMs + grant.TtlMs, grant.TtlMs)),
+                    Leases = runtime.Leases.Grant(
+                        new GrantedLease(StampOf(runtime.Assignment!), sentAtMs + grant.TtlMs, grant.TtlMs)
+                    ),
                 };
             }
         }

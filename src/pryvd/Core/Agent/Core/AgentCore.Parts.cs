@@ -194,7 +194,9 @@ public sealed partial class AgentCore
             ? null
             : PartsWithStopped(runtime)
                 .FirstOrDefault(other =>
-                    other.Instance.Part == name && (!HasCheckedData(other) || other.DeleteHook.IsNeeded) && !LocalDiff.IsDone(other)
+                    other.Instance.Part == name
+                    && (!HasCheckedData(other) || other.DeleteHook.IsNeeded)
+                    && !LocalDiff.IsDone(other)
                 );
 
         static bool HasCheckedData(InstanceRuntime part) =>

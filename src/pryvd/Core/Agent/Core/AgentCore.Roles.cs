@@ -72,7 +72,12 @@ public sealed partial class AgentCore
                 break;
             case { Run: { } run } when runtime.Current?.Run == run:
                 // The health checks restart, because the replica's role is passed to them in their environment.
-                Persist(StopChecks(runtime) with { NotifiedHashes = runtime.NotifiedHashes.SetItem(Configuration.RoleKey, taken.RoleKey) });
+                Persist(
+                    StopChecks(runtime) with
+                    {
+                        NotifiedHashes = runtime.NotifiedHashes.SetItem(Configuration.RoleKey, taken.RoleKey),
+                    }
+                );
                 break;
         }
     }

@@ -353,7 +353,11 @@ public sealed partial class AgentCore
     /// <summary>The old expiry is reported until a listing shows that it is gone, so the next listing is brought forward.</summary>
     private void ShortenLease(InstanceRuntime runtime)
     {
-        if (!_reporting.IsStopping && GrantedLeaseOf(runtime) is { } lease && _leases.TryShorten(runtime, lease, _nowMs) is { } shortened)
+        if (
+            !_reporting.IsStopping
+            && GrantedLeaseOf(runtime) is { } lease
+            && _leases.TryShorten(runtime, lease, _nowMs) is { } shortened
+        )
         {
             _instances[runtime.Instance] = shortened;
             _listAtMs = Math.Min(_listAtMs, _nowMs + ListRetryMs);
@@ -449,7 +453,9 @@ public sealed partial class AgentCore
             // The leader releases a lease that the report does not claim, so no process may start under it any more.
             var claimed = report.Claims.Select(claim => InstanceId.FromNumber(claim.Component, claim.Ordinal)).ToHashSet();
             foreach (
-                var runtime in _instances.Values.Where(f => f.Leases.Granted is not null && !claimed.Contains(f.Instance.Parent)).ToList()
+                var runtime in _instances
+                    .Values.Where(f => f.Leases.Granted is not null && !claimed.Contains(f.Instance.Parent))
+                    .ToList()
             )
             {
                 _instances[runtime.Instance] = runtime with { Leases = runtime.Leases.Release() };

@@ -282,7 +282,9 @@ public sealed partial class AgentCore
             {
                 Alive = [],
                 StopRequested = [],
-                Leases = runtime.Leases.Listed(runsByInstance[instance].Where(r => r.End is null).Max(r => r.LeaseEndBootMs) ?? 0),
+                Leases = runtime.Leases.Listed(
+                    runsByInstance[instance].Where(r => r.End is null).Max(r => r.LeaseEndBootMs) ?? 0
+                ),
             };
             foreach (var run in runsByInstance[instance].OrderBy(r => r.Run))
             {

@@ -24,7 +24,10 @@ public sealed record Drain(long Run, long SinceMs)
             return this with { OpenConnections = OpenConnections?.Intersect(connections) ?? [.. connections] };
         }
 
-        return this with { OpenConnections = null };
+        return this with
+        {
+            OpenConnections = null,
+        };
     }
 
     /// <summary>Returns the time from which no new requests arrive, or null while a node has not confirmed.</summary>

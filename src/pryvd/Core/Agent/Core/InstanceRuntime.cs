@@ -170,8 +170,7 @@ public sealed partial record InstanceRuntime(InstanceId Instance)
     /// The latest time at which any lease of the instance may expire, on CLOCK_BOOTTIME. Includes renewals in progress, a
     /// lease that no process uses yet, and a lease from before this node was reinstalled.
     /// </summary>
-    public long LeasedUntilMs =>
-        Math.Max(Leases.EndMs, Alive.Max(run => run.LeaseEndBootMs) ?? 0);
+    public long LeasedUntilMs => Math.Max(Leases.EndMs, Alive.Max(run => run.LeaseEndBootMs) ?? 0);
 
     /// <summary>Returns the id under which the driver knows a run.</summary>
     internal InstanceId DriverIdOf(long run) =>

@@ -75,10 +75,14 @@ internal sealed class LeaseUpdates(Action<AgentEffect> emit)
             runtime = Shorten(runtime, run, nowMs);
         }
 
-        return runtime with { Leases = runtime.Leases.Release() };
+        return runtime with
+        {
+            Leases = runtime.Leases.Release(),
+        };
     }
 
-    private static IEnumerable<DriverInstance> RunsOf(InstanceRuntime runtime) => runtime.Alive.Where(runtime.BelongsToAssignment);
+    private static IEnumerable<DriverInstance> RunsOf(InstanceRuntime runtime) =>
+        runtime.Alive.Where(runtime.BelongsToAssignment);
 
     private InstanceRuntime Extend(InstanceRuntime runtime, DriverInstance run, long endMs)
     {

@@ -227,7 +227,9 @@ internal static class PartAggregator
             Recorded = parts[0].Recorded?.Parent ?? parts[0].Recorded,
             Alive = [.. parts.SelectMany(part => part.Alive)],
             Starting = parts.Select(part => part.Starting).FirstOrDefault(run => run is not null),
-            Leases = parts[0].Leases.Inherit(parts.Select(part => part.Leases.Inherited).MaxBy(lease => lease?.EndBootMs)).Requested(parts.Max(part => part.LeasedUntilMs)),
+            Leases = parts[0]
+                .Leases.Inherit(parts.Select(part => part.Leases.Inherited).MaxBy(lease => lease?.EndBootMs))
+                .Requested(parts.Max(part => part.LeasedUntilMs)),
             Position = parts.Select(part => part.Position).OfType<ReplicaPosition>().FirstOrDefault(),
             Status = parts.TrueForAll(part => part.Status is not null)
                 ? StatusOf(parts.ConvertAll(part => AsCounted(part, parts)))

@@ -43,9 +43,7 @@ internal static class RoleDiff
 
         var hook = role.Role == InstanceRole.Primary ? HookNames.Promote : HookNames.Follow;
         return
-            !RoleInfo.IsFollowing(known)
-            || runtime.Role.FailedRun == run.Run
-            || !runtime.Assignment.Spec.Hooks.ContainsKey(hook)
+            !RoleInfo.IsFollowing(known) || runtime.Role.FailedRun == run.Run || !runtime.Assignment.Spec.Hooks.ContainsKey(hook)
             ? LocalStep.Status(InstanceState.Starting, $"restarts and {transition}") with
             {
                 Action = LocalAction.Stop,

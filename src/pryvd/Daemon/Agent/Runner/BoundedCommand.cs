@@ -193,7 +193,13 @@ internal sealed record BoundedCommand(
     }
 
     private Process Start() =>
-        new ChildProcess(Command) { Folder = Folder, User = User, InheritsVariable = _ => false, Variables = [.. Environment, new(MarkedCommands.Variable, _marker)] }.Start(Pipes.All);
+        new ChildProcess(Command)
+        {
+            Folder = Folder,
+            User = User,
+            InheritsVariable = _ => false,
+            Variables = [.. Environment, new(MarkedCommands.Variable, _marker)],
+        }.Start(Pipes.All);
 
     private async Task KillAsync(Process process, Task reading)
     {

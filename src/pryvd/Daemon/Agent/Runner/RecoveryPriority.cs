@@ -33,7 +33,10 @@ internal sealed class RecoveryPriority(AgentContext context, NetworkTools tools)
             catch (NetworkException failure)
             {
                 // A thread has ended, or the guard does not answer. The next round tries again.
-                context.Session.Context.Logger.LogInformation("Could not lower the priority of a backup: {Reason}", failure.Message);
+                context.Session.Context.Logger.LogInformation(
+                    "Could not lower the priority of a backup: {Reason}",
+                    failure.Message
+                );
             }
         }
     }

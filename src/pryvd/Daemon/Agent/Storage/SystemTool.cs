@@ -14,7 +14,9 @@ internal static class SystemTool
     public static string Run(params string[] command)
     {
         var (exitCode, output, errors) = TryRun(command);
-        return exitCode == 0 ? output : throw new IOException($"{command[0]} failed: {Clip.To(errors.ReplaceLineEndings(" "), MaxErrorLength)}");
+        return exitCode == 0
+            ? output
+            : throw new IOException($"{command[0]} failed: {Clip.To(errors.ReplaceLineEndings(" "), MaxErrorLength)}");
     }
 
     /// <exception cref="IOException">The program is missing.</exception>
