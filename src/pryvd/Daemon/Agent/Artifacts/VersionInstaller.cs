@@ -125,7 +125,7 @@ internal sealed class VersionInstaller(
             }
 
             RequireExecutable(key, spec, configuration, folder);
-            DiskSync.Flush(folder);
+            DurableFile.FlushAll(folder);
             Folders.MarkReady(key);
         }
         catch (IOException failure)

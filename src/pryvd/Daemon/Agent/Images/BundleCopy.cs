@@ -1,5 +1,4 @@
 using System.Security.Cryptography;
-using Pryvd.Agent.Artifacts;
 using Pryvd.Agent.Data;
 using Pryvd.Hosting;
 
@@ -56,7 +55,7 @@ internal sealed class BundleCopy(string home, string homePath, UserAccount? acco
             Put(source + path, path, fingerprint, previous.GetValueOrDefault(path));
         }
 
-        DiskSync.Flush(_folder);
+        DurableFile.FlushAll(_folder);
         next[BundleKey] = sha256;
         HomeState.Write(_manifest, next);
     }

@@ -191,7 +191,7 @@ internal sealed class ContainerFolders(ContainerRequest container, ImageInfo ima
 
         NodeImages.RequireNoLink(container.Home, own, target);
         Merge(container.Home + inside, container.Home + own);
-        Artifacts.DiskSync.Flush(container.Home);
+        DurableFile.FlushAll(container.Home);
         return own;
     }
 
