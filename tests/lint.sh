@@ -18,5 +18,6 @@ check() {
 }
 
 check '*.sh' shellcheck shellcheck
+cat src/pryvd/Core/Model/Postgres/replica/*.bash | shellcheck -
 check '*.py' pyflakes3 pyflakes3
 check '*.js' npm npx --yes eslint@8.57.1 --no-eslintrc --config tests/eslint.json

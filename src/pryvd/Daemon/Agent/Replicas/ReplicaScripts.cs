@@ -3,7 +3,14 @@ namespace Pryvd.Agent.Replicas;
 /// <summary>The scripts that the daemon provides to the containers of replicated databases.</summary>
 internal static class ReplicaScripts
 {
-    public static string Postgres => field ??= Read("postgres-replica.sh");
+    public static string Postgres => field ??= Join("postgres-replica/");
+
+    private static string Join(string prefix)
+    {
+        var names = typeof(ReplicaScripts).Assembly.GetManifestResourceNames();
+        var parts = names.Where(name => name.StartsWith(prefix, StringComparison.Ordinal)).Order(StringComparer.Ordinal);
+        return string.Concat(parts.Select(Read));
+    }
 
     private static string Read(string name)
     {

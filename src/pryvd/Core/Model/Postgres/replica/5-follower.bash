@@ -1,0 +1,122 @@
+
+# ---- Before the server starts
+
+# This script never deletes data. The daemon sets the data folder aside, and starts the replica with an empty one.
+replace() {
+    # A copy that has never streamed has nothing of its own, and repeated attempts must not fill the disk.
+    [[ ! -e $state/unused ]] || { record copying && fail "$1. The database is copied again."; }
+    record replace "$1"
+    fail "$1. The data is set aside, and copied from the primary again."
+}
+
+await_primary() {
+    until primary_timeline; do sleep 1; done
+}
+
+copy_primary() {
+    await_primary > /dev/null
+    refuse_tablespaces sql_primary
+    if [[ -e $state/copying ]]; then
+        rm -rf "${PGDATA:?}"/*
+    fi
+    [[ -z $(ls -A "$PGDATA") ]] || replace "$PGDATA contains files, but no database"
+    log "copying the database from $(< "$run/primary")"
+    forget joined
+    record copying
+    record unused
+    rm -f "$state"/{rewinding,rewound}
+    until [[ $(sql_primary "select count(*) from pg_replication_slots where slot_name = '$name' and not active") == 1 ]]; do sleep 1; done
+    client pg_basebackup -d "$(primary)" -D "$PGDATA" -c fast -S "$name" --no-manifest
+    touch "$PGDATA/standby.signal"
+    sync "$PGDATA"
+    forget stalled
+    forget copying
+}
+
+# Starts a server without a TCP port, and sets $server.
+start_privately() {
+    postgres "${options[@]}" -c listen_addresses= "$@" &
+    server=$!
+    until is_accepting "$server"; do
+        kill -0 "$server" 2> /dev/null || return 1
+        sleep 0.2
+    done
+}
+
+stop_privately() { kill -INT "$server" && wait "$server"; }
+
+# Runs statements as the superuser that the image has created.
+sql_as_creator() {
+    local user=${POSTGRES_USER:-postgres} password=${POSTGRES_PASSWORD:-}
+    [[ ! -r ${POSTGRES_USER_FILE:-} ]] || user=$(< "$POSTGRES_USER_FILE")
+    [[ ! -r ${POSTGRES_PASSWORD_FILE:-} ]] || password=$(< "$POSTGRES_PASSWORD_FILE")
+    PGUSER=$user PGPASSWORD=$password psql -wXAtq -v ON_ERROR_STOP=1 -d template1 <<< "$1"
+}
+
+# Runs statements while the server is stopped, after a crash recovery if one is needed.
+sql_offline() {
+    local server settings=(-c synchronous_commit=local -c default_transaction_read_only=off -c log_statement=none
+        -c archive_mode=on -c archive_command= -c wal_level=logical -c wal_log_hints=on -c wal_keep_size=1TB)
+    # The single-user mode needs no role, but refuses a Unix user without a name, as with 'user: 1000:1000'.
+    if id -un &> /dev/null; then
+        postgres --single "${options[@]}" "${settings[@]}" -c exit_on_error=on postgres <<< "$1" > /dev/null ||
+            postgres --single "${options[@]}" "${settings[@]}" -c exit_on_error=on template1 <<< "$1" > /dev/null
+        return
+    fi
+    put "$run/private_hba.conf" 'local all all trust'
+    start_privately "${settings[@]}" -c "hba_file=$run/private_hba.conf" -c "unix_socket_directories=$run" -c unix_socket_permissions=0700
+    [[ -z $1 ]] || here sql_as_creator "$1"
+    stop_privately
+}
+
+# If the primary is damaged too, this replica may have the only good copy of that page.
+may_replace_damaged() {
+    [[ -e $state/damaged && $(sql_primary "select not pg_is_in_recovery() and pg_stat_file('$state/damaged', true) is null") == t ]]
+}
+
+rewind() {
+    local timeline database file has_crashed=''
+    timeline=$(await_primary)
+    ! may_replace_damaged || { forget damaged-in-backup && forget damaged && replace 'the replica has a damaged page'; }
+    [[ $(sql_primary 'select system_identifier from pg_control_system()') == "$(control 'Database system identifier')" ]] ||
+        replace 'the primary has another database'
+    [[ ! -e $state/rewound ]] || replace 'the replica does not catch up after a rewind'
+    ((timeline > $(control "Latest checkpoint's TimeLineID") && timeline > $(control "Min recovery ending loc's timeline"))) ||
+        replace 'the replica cannot catch up with the WAL that the primary has'
+
+    # Before PostgreSQL 16, pg_rewind sees the new timeline only after a checkpoint.
+    sql_primary checkpoint
+    database=$(sql_primary 'select current_database()')
+    # pg_rewind deletes these segments, and the new primary may lack them.
+    for file in "$PGDATA"/pg_wal/archive_status/*.ready; do
+        file=$(basename "$file" .ready)
+        [[ ! -e $PGDATA/pg_wal/$file ]] || spool "$PGDATA/pg_wal/$file" "$file"
+    done
+    # After an interrupted rewind, the whole database must be copied again. A stop therefore waits for it.
+    trap '' TERM
+    forget joined
+    record rewinding
+    # The slots of a former primary would retain WAL, and would return at an old position with its next promotion.
+    rm -rf "$PGDATA/standby.signal" "$PGDATA"/pg_replslot/*
+    is_shut_down || has_crashed=1
+    [[ -z $has_crashed ]] || sql_offline ''
+    client pg_rewind -D "$PGDATA" --source-server="$(primary) dbname=$database" --no-ensure-shutdown || replace 'pg_rewind failed'
+    # Crash recovery has written WAL that the primary lacks. pg_rewind overlooks that if it lies before the promotion.
+    [[ -z $has_crashed || -e $PGDATA/backup_label ]] || replace 'the data is older than the last failover'
+    touch "$PGDATA/standby.signal"
+    sync "$PGDATA"
+    record rewound
+    forget stalled
+    forget rewinding
+    trap - TERM
+}
+
+prepare_follower() {
+    [[ ! -e $state/followers ]] || forget followers
+    [[ ! -e $state/rewinding || -e $state/copying ]] || replace 'a rewind was interrupted'
+    if [[ ! -s $PGDATA/PG_VERSION || -e $state/copying ]]; then
+        copy_primary
+    elif [[ ! -e $PGDATA/standby.signal || -e $state/stalled ]] || may_replace_damaged; then
+        rewind
+    fi
+}

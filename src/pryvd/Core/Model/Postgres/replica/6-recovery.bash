@@ -1,0 +1,90 @@
+
+# DROP DATABASE destroys the database before it commits, and a recovery to a time stops only at a commit. Prints the position at
+# which a drop begins, if that lies between the last commit up to the time $1 (UTC) and the next commit.
+find_drop() {
+    local segment lowest=G has_commit=0 stop=''
+    for segment in $(printf '%s\n' "$state"/replay/* | grep -oE '[0-9A-F]{24}' | sort -ru); do
+        # An older timeline counts only below the segment in which the newer one begins.
+        [[ $has_commit == 0 && ${segment:8} < $lowest ]] || continue
+        (unspool "$segment" "$state/replay/$segment") || continue
+        lowest=${segment:8}
+        read -r has_commit stop < <(TZ=UTC pg_waldump "$state/replay/$segment" 2> /dev/null | awk -v limit="$1" -v later="$stop" '
+            /desc: (COMMIT|ABORT)/ && match($0, /[0-9]+-[0-9]+-[0-9]+ [0-9:.]+/) {
+                if (substr($0, RSTART, RLENGTH) > limit) { later = ""; exit }
+                has_commit = 1; stop = ""
+            }
+            /desc: BACKUP_END/ { stop = "" }
+            stop == "" && /desc: (INPLACE.* rel 1664\/0\/|DROP dir)/ && match($0, /lsn: [^,]+/) { stop = substr($0, RSTART + 5, RLENGTH - 5) }
+            END { print has_commit + 0, (stop == "" ? later : stop) }')
+        rm "$state/replay/$segment"
+    done
+    echo "$stop"
+}
+
+# Recovers a restored backup without listening, up to the time that the daemon has chosen.
+replay() {
+    local server moment drop history timeline recovery=(-c hot_standby=off -c archive_mode=off -c recovery_target_action=promote)
+    moment=$(< "$state/replay-until")
+    drop=$(find_drop "${moment%+00:00}000")
+    if [[ -n $drop ]]; then
+        recovery+=(-c "recovery_target_lsn=$drop" -c recovery_target_inclusive=off)
+    else
+        recovery+=(-c "recovery_target_time=$moment")
+    fi
+    [[ ! -e $PGDATA/backup_label ]] || touch "$PGDATA/recovery.signal"
+    # By itself, PostgreSQL finds a timeline only if it has the history files of all earlier ones.
+    timeline=$(control "Latest checkpoint's TimeLineID")
+    for history in "$state"/replay/*.history.*; do
+        history=${history##*/}
+        ((0x${history:0:8} <= timeline)) || recovery+=(-c "recovery_target_timeline=$((0x${history:0:8}))")
+    done
+    start_privately "${recovery[@]}" -c "restore_command=bash $0 unspool %f %p" ||
+        fail 'the archived WAL could not be replayed up to the requested time'
+    stop_privately
+    forget replay-until
+}
+
+# Whether the WAL of the newest local timeline reaches this position.
+has_wal_until() {
+    local start timeline history
+    start=$(control 'Latest checkpoint location') timeline=$(control "Latest checkpoint's TimeLineID")
+    # No checkpoint may have finished since the promotion.
+    for history in "$PGDATA"/pg_wal/*.history; do
+        if ((0x$(basename "$history" .history) > timeline)); then
+            timeline=$((0x$(basename "$history" .history))) start=$(tail -n 1 "$history" | cut -f 2)
+        fi
+    done
+    (($(bytes "$1") <= $(bytes "$start"))) || pg_waldump -q -p "$PGDATA/pg_wal" -t "$timeline" -s "$start" -e "$1"
+}
+
+# A disk that was reset to an image looks like a crash, but a follower then has WAL that the primary lacks. This must be found before
+# the server writes other WAL at the same positions. The failing starts make the cluster promote a follower.
+require_all_commits() {
+    local term addresses address position deadline=$((SECONDS + follower_wait_seconds))
+    IFS='|' read -r term addresses < "$state/followers"
+    for address in $addresses; do
+        until position=$(sql_remote "host=$address port=$(< "$run/port")" "select
+            case when pg_read_file('$state/joined', 0, 1000, true) = E'$term\n' then pg_last_wal_replay_lsn() else '0/0' end
+            where pg_last_wal_receive_lsn() is not null" 2> /dev/null) && [[ -n $position ]]; do
+            ((SECONDS < deadline)) || continue 2
+            sleep 0.3
+        done
+        has_wal_until "$position" || fail "the follower at $address has commits that this disk lacks, so a follower must take over"
+    done
+}
+
+prepare_primary() {
+    [[ ! -e $state/copying && ! -e $state/rewinding ]] || fail 'this replica has no complete copy of the database'
+    [[ -e $state/started && $role == primary ]] || forget followers
+    [[ ! -e $state/followers ]] || is_shut_down || require_all_commits
+    [[ ! -e $state/replay-until ]] || replay
+    rm -rf "$state"/{replay,unused}
+    if [[ (! -e $state/started || -e $state/account-lost) && ! -e $PGDATA/standby.signal ]]; then
+        sql_offline "$create_account"
+        forget account-lost
+    fi
+    if [[ ! -e $state/started ]]; then
+        rm -f "$PGDATA/backup_manifest" "$REPLICA_ARCHIVE/.enabled"
+        begin_series
+    fi
+}
