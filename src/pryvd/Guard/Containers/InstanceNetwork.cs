@@ -243,11 +243,18 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
         new() { ["Config"] = new JsonArray(new JsonObject { ["Subnet"] = subnet, ["Gateway"] = gateway }) };
 
     /// <summary>
-    /// Engines allow fixed addresses only in an explicitly specified subnet. So let the engine pick a free subnet, then recreate
+    /// docker allows fixed addresses only in an explicitly specified subnet. So let the engine pick a free subnet, then recreate
     /// the network with a part of that subnet. Later networks take the other parts, because docker has only 30 subnets.
     /// </summary>
     private JsonElement Create(int requestedMtu)
     {
+        // Each further call would delay a failover. podman gives an isolated network no gateway by itself.
+        if (engine.IsPodman() && !IsIsolated)
+        {
+            CreateAnywhere(requestedMtu);
+            return Find()!.Value;
+        }
+
         for (var tries = 1; ; tries++)
         {
             var (block, subnet) = (tries == 1 ? FindFreeSubnet() : null) ?? ReserveBlock();
@@ -279,17 +286,17 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
 
     private (IPNetwork Block, IPNetwork Subnet) ReserveBlock()
     {
-        CreateAnywhere();
+        CreateAnywhere(requestedMtu: null);
         var block = IPNetwork.Parse(RangeOf(Find()!.Value).Subnet);
         engine.Delete($"/networks/{name}");
         return (block, Subnets.Split(block).First());
     }
 
-    private void CreateAnywhere()
+    private void CreateAnywhere(int? requestedMtu)
     {
         try
         {
-            engine.Post("/networks/create", CreateBody(null));
+            engine.Post("/networks/create", CreateBody(null, requestedMtu));
         }
         catch (EngineException rejection) when (rejection.Message.Contains(PoolErrorKeyword, StringComparison.Ordinal))
         {
@@ -301,7 +308,8 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
         }
     }
 
-    private byte[] CreateBody(JsonObject? range, int requestedMtu = 0, IPNetwork? block = null)
+    /// <param name="requestedMtu">Null for a network that no container will join.</param>
+    private byte[] CreateBody(JsonObject? range, int? requestedMtu, IPNetwork? block = null)
     {
         var labels = new JsonObject { [ContainerRequests.Label] = guard };
         if (block is not null)
@@ -335,7 +343,7 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
             options["com.docker.network.bridge.name"] = bridge;
         }
 
-        if (range is not null && NetworkMtu.Choose(engine, requestedMtu) is { } mtu)
+        if (requestedMtu is not null && NetworkMtu.Choose(engine, requestedMtu.Value) is { } mtu)
         {
             options[NetworkMtu.Option] = mtu.ToString(CultureInfo.InvariantCulture);
         }
