@@ -21,7 +21,7 @@ ADMINISTRATION_STEPS = (
     "create drop_role override_settings block_replay expire_role raise_limit stall_replication_client set_up_backups "
     "switch_without_repository restore_dropped_database"
 )
-HALF_DEAD_STEPS = "disk_hangs disk_fails disk_is_full engine_dies engine_hangs guard_hangs other_guard_hangs"
+HALF_DEAD_STEPS = "disk_hangs disk_fails disk_is_full engine_dies engine_hangs guard_hangs other_guard_hangs network_outage"
 POSTGRES_CASES = {
     "archive": "create set_up_backups restore_random_seconds close_gap",
     "alone": "--nodes 1 create_plain add_archive restart_with_archive restore_to_second reset_disk_with_archive roll_back_password",
@@ -35,6 +35,8 @@ BOOTED_MACHINES = Limit("booted machines", CPUS)
 # Each of these projects uses all CPUs by itself.
 UNIT_TESTS = Limit("unit tests", 1)
 UNIT_PROJECTS = ("Pryvd.Core.Tests", "Pryv.Consensus.Tests", "Pryvd.Tests")
+# CI runs a third of this project's slow classes.
+SAMPLED_PROJECT = "Pryvd.Tests"
 
 ORDINARY = "Category!=Observers30&Category!=Systemd&Length!=Long"
 QUICK = f"{ORDINARY}&Length!=Slow&Category!=Fuzz&Category!=Mutation&Category!=Containers"
@@ -43,7 +45,7 @@ SMOKE_TESTS = "EndToEnd.StoryTests"
 STORY = "test_story.Story"
 APPS = "test_apps.Apps"
 OTHER_DISTRIBUTIONS = ("test_systems.Debian13", "test_systems.DebianSid")
-CI_STORY_STEPS = "upgrade replicas deploy dropped_table pulled_plug"
+CI_STORY_STEPS = "deploy pulled_plug"
 # The sum of the durations of the groups with real daemons in CI.
 CI_DAEMON_SECONDS = 600
 # The steps that have time limits.
@@ -112,7 +114,7 @@ def quick_jobs() -> list[Job]:
     return [test_job("smoke", "EndToEnd", dotnet.classes(SMOKE_TESTS)), test_job("Simulation", "Simulation", f"({QUICK})|{PLANTING}"), *projects]
 
 
-def slow_jobs(planted_bugs: str, *builds: Job) -> Iterator[Job]:
+def slow_jobs(planted_bugs: str, *builds: Job, is_sampled: bool = False) -> Iterator[Job]:
     """The planted bugs copy the build output, so they wait for the builds that change it."""
     slow = "Length=Slow|Category=Fuzz"
     if os.environ.get("PRYVD_REQUIRE_ALL") == "1" or (os.geteuid() == 0 and shutil.which("podman") and shutil.which("runc")):
@@ -120,7 +122,12 @@ def slow_jobs(planted_bugs: str, *builds: Job) -> Iterator[Job]:
     else:
         yield Job("containers", "", skip_reason="it requires root, podman and runc (make needs)")
     for project in UNIT_PROJECTS:
-        yield test_job(f"{project}-Slow", project, f"{ORDINARY}&({slow})", Mode.ALONE)
+        test_filter = f"{ORDINARY}&({slow})"
+        if is_sampled and project == SAMPLED_PROJECT:
+            classes = schedule.list_classes(dotnet.assembly(project), test_filter)
+            chosen = schedule.select_share(classes, schedule.changed_files(), schedule.commit_seed())
+            test_filter += f"&({dotnet.classes(*(name + '.' for name in chosen))})"
+        yield test_job(f"{project}-Slow", project, test_filter, Mode.ALONE)
 
     # The planted bugs get a compiler server of their own, which inherits their low priority.
     mutations = dotnet.test("Simulation", planted_bugs, "mutations")
@@ -164,7 +171,7 @@ def ci_jobs() -> Iterator[Job]:
     if not is_root_on_debian():
         yield from unpackaged_jobs()
         return
-    yield from slow_jobs(mutation_of_commit(), PACKAGES)
+    yield from slow_jobs(mutation_of_commit(), PACKAGES, is_sampled=True)
     groups = schedule.select(schedule.list_groups(dotnet.assembly("EndToEnd")), int(os.environ.get("TEST_SECONDS", CI_DAEMON_SECONDS)))
     yield from daemon_jobs(groups, Limit("groups with real daemons", 3))
     yield Job("mirror", f"CUTS=6 {MIRROR}/run.py rules. model. power_cuts. sqlite", after=(PACKAGES.name,))

@@ -13,6 +13,7 @@ itself, the commits of the last twelve hours count as the change.
 
 import os
 import pathlib
+import random
 import re
 import subprocess
 import sys
@@ -110,7 +111,7 @@ def write_durations(durations: dict[str, int]) -> None:
 def list_classes(assembly, condition):
     command = ["dotnet", "test", "--nologo", assembly, "--list-tests", "--filter", f"{ELIGIBLE}&{condition}"]
     listing = subprocess.run(command, capture_output=True, text=True, check=True).stdout
-    return sorted(set(re.findall(r"^ +(EndToEnd(?:\.\w+)+)\.\w+", listing, re.MULTILINE)))
+    return sorted(set(re.findall(rf"^ +({re.escape(pathlib.Path(assembly).stem)}(?:\.\w+)+)\.\w+", listing, re.MULTILINE)))
 
 
 def file_of(name):
@@ -128,6 +129,13 @@ def list_groups(assembly):
     if not groups:
         sys.exit(f"{assembly} contains no tests. Run 'make build' first.")
     return groups
+
+
+def select_share(classes: list[str], changed: set[str], seed: int) -> list[str]:
+    """Returns a third of the classes. Those come first whose own file or tested class has changed, and the seed orders the rest."""
+    stems = {pathlib.Path(file).name.split(".")[0].removesuffix("Tests") for file in changed}
+    shuffled = random.Random(seed).sample(classes, len(classes))
+    return sorted(shuffled, key=lambda name: name.split(".")[-1].removesuffix("Tests") not in stems)[:len(classes) // 3 + 1]
 
 
 def select(groups, budget):

@@ -11,7 +11,7 @@ import unittest
 from . import totals
 from .job_runner import Job, JobRunner, Mode
 from .records import Records
-from .schedule import ROOT
+from .schedule import ROOT, select_share
 
 
 class RunnerTests(unittest.TestCase):
@@ -46,6 +46,12 @@ class RunnerTests(unittest.TestCase):
     def test_an_exclusive_job_waits_for_background_jobs(self) -> None:
         exclusive = Job("a", f"test -e {self.folder}/done", Mode.EXCLUSIVE)
         self.assertEqual(0, self.run_jobs(exclusive, Job("b", f"sleep 2; touch {self.folder}/done", Mode.BACKGROUND))[0])
+
+    def test_each_share_has_the_changed_classes_and_the_seeds_reach_all_others(self) -> None:
+        classes = [f"Tests.{letter}Tests" for letter in "ABCDEFGHIJKL"]
+        shares = [set(select_share(classes, {"src/K.cs", "tests/BTests.More.cs"}, seed)) for seed in range(30)]
+        self.assertEqual({"Tests.BTests", "Tests.KTests"}, set.intersection(*shares))
+        self.assertEqual(set(classes), set.union(*shares))
 
     def test_the_cache_builds_again_only_for_another_key_or_after_a_failure(self) -> None:
         def build(key: str, content: str, code: int = 0) -> str:
