@@ -26,6 +26,7 @@ from lab import PRYVD, Machine, attempt, create_cluster, enter, run, say, until
 
 CONNECTION_REFUSED = 7
 LOWEST_PRIORITY = 19
+CONFIRM_INTERVAL = 10
 COMPOSE = """name: notes
 x-pryvd: {standby: continuous%s}
 services:
@@ -78,10 +79,10 @@ class Notes:
     def alerts(self, code: str) -> list[Any]:
         return find_alerts(lambda *words: attempt(*self.any.command(*words, seconds=30)), code)
 
-    def deploy(self, more: str = "") -> None:
+    def deploy(self, more: str = "", *options: str) -> None:
         Path("compose.yaml").write_text(COMPOSE % (more, next(self.releases)))
         engine = f"PRYVD_CONTAINER_ENGINE={self.any.folder}/engine.sock"
-        run("env", engine, *self.any.command("component", "apply", "compose.yaml", "--yes"))
+        run("env", engine, *self.any.command("component", "apply", "compose.yaml", "--yes", *options))
 
     def write(self) -> None:
         targets = itertools.cycle(self.machines)
@@ -182,6 +183,26 @@ def all_machines_die(notes: Notes) -> None:
     notes.third.power_on()
     notes.wait_for_writes()
     notes.home.power_on()
+
+
+def reset_disk(notes: Notes, machine: Machine) -> None:
+    """The machine is back before it counts as dead, with a disk that is just old enough to be noticed."""
+    image, saved = machine.save_disk(), time.monotonic()
+    until("later writes exist", lambda: max(list(notes.acknowledged.values())) > saved + CONFIRM_INTERVAL)
+    notes.settle()
+    machine.cut_power()
+    image.replace(machine.disk)
+    machine.power_on()
+
+
+def home_returns_with_old_disk(notes: Notes) -> None:
+    reset_disk(notes, notes.home)
+
+
+def standby_returns_with_old_disk(notes: Notes) -> None:
+    reset_disk(notes, notes.standby)
+    notes.settle()
+    machine_dies(notes)
 
 
 def daemon_hangs(notes: Notes) -> None:
@@ -397,14 +418,7 @@ def busy_machine(notes: Notes) -> None:
 
 
 def network_outage(notes: Notes) -> None:
-    for machine in notes.machines:
-        run("bridge", "link", "set", "dev", machine.name, "isolated", "on")
-    time.sleep(12)  # This is the duration of the fault.
-    for machine in notes.machines:
-        run("bridge", "link", "set", "dev", machine.name, "isolated", "off")
-    repaired = time.monotonic()
-    notes.wait_for_writes()
-    say(f"  writes resume {min(at for at in list(notes.acknowledged.values()) if at > repaired) - repaired:.1f} s after the repair")
+    half_dead.separate(notes.machines, notes.wait_for_writes)
 
 
 def cut_off_proxy(notes: Notes) -> None:
@@ -429,6 +443,24 @@ def cut_off_proxy(notes: Notes) -> None:
     until("the node accepts visitors", lambda: is_alive(notes.third))
 
 
+def failover_in_namespace(notes: Notes) -> None:
+    def protected() -> dict[str, Any] | None:
+        [instance] = json.loads(notes.pryvd("component", "show", name, "-o", "json"))["component"]["instances"]
+        return instance if instance["state"] == "healthy" and (instance["standby"] or {}).get("in_sync") else None
+
+    name = "_staging_notes"
+    notes.pryvd("namespace", "create", "staging", "--domain", "staging.example.com")
+    notes.deploy("", "--namespace", "staging")
+    node = until("the standby is in sync", protected)["node"]
+    notes.pryvd("exec", f"{name}/web", "--", "env", "QUERY_STRING=staged", "/www/cgi-bin/write")
+    [home] = [machine for machine in notes.machines if machine.name == node]
+    home.cut_power()
+    until("the project fails over", lambda: (found := protected()) and found["node"] != node)
+    notes.assert_has({"staged"}, project=name)
+    home.power_on()
+    notes.pryvd("component", "delete", name, "--purge", "--yes")
+
+
 def purge(notes: Notes) -> None:
     notes.pryvd("component", "delete", "notes", "--purge", "--yes")
     for machine in notes.machines:
@@ -436,6 +468,7 @@ def purge(notes: Notes) -> None:
 
 
 FAULTS = [machine_dies, power_cut_damages_containers, standby_dies, all_machines_die, daemon_hangs, all_daemons_hang, sender_crashes, sender_hangs, receiver_crashes, receiver_hangs]
+FAULTS += [standby_returns_with_old_disk, home_returns_with_old_disk, failover_in_namespace]
 OPERATIONS = [replace_daemons, history, history_after_failover, history_after_move, backup, backup_during_failover, scrub, rollback_with_data]
 HALF_DEAD = [*map(half_dead_step, half_dead.FAULTS), standby_disk_hangs, forced_failover, busy_machine, network_outage, cut_off_proxy]
 STEPS = {step.__name__: step for step in [upgrade, *FAULTS, port_is_closed, standby_is_full, *OPERATIONS, without_fuse, *HALF_DEAD]}

@@ -146,10 +146,10 @@ def full_disk(shop: Shop) -> None:
 
 def old_disk_image(shop: Shop, returns_at_once: bool = False) -> None:
     old = shop.primary
-    old.shell(f"fsfreeze -f {old.data}; cp --sparse=always {old.disk} {old.disk}.old; fsfreeze -u {old.data}")
+    image = old.save_disk()
     shop.settle()
     old.cut_power()
-    os.replace(f"{old.disk}.old", old.disk)
+    image.replace(old.disk)
     if not returns_at_once:
         await_failover(shop, old)
     old.power_on()
@@ -199,6 +199,10 @@ def half_dead_step(fault: half_dead.Fault) -> Callable[[Shop], None]:
     return step
 
 
+def network_outage(shop: Shop) -> None:
+    half_dead.separate(shop.machines, shop.history.await_commits)
+
+
 def busy_machine(shop: Shop) -> None:
     half_dead.saturate(old := shop.primary)
     assert shop.primary == old
@@ -207,6 +211,7 @@ def busy_machine(shop: Shop) -> None:
 ALL = [
     *map(half_dead_step, half_dead.FAULTS),
     busy_machine,
+    network_outage,
     cut_primary,
     cut_follower,
     lose_data_of_follower,

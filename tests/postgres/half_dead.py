@@ -17,6 +17,7 @@ ENGINE = "^(podman .*system service|dockerd)"
 GUARD = "^[^ ]*pryvd(-guard)? guard "
 SERVICE = "^(httpd|postgres) "
 MAX_OUTAGE = 30
+NETWORK_OUTAGE, MAX_RECOVERY = 12, 8
 BUSY_SECONDS = int(os.environ.get("BUSY_SECONDS", "60"))
 
 
@@ -133,6 +134,19 @@ def check(fault: Fault, work: Workload) -> None:
         until(f"the alert {fault.alert} is raised", lambda: re.search(fault.alert, alerts_of(work.bystander)))
         find_alerts(lambda *words: attempt(*work.bystander.command(*words, seconds=5)))
     until("the alert has ended", lambda: '"alerts"' in (found := alerts_of(work.bystander)) and "machine_fault" not in found)
+
+
+def separate(machines: list[Machine], await_writes: Callable[[], object]) -> None:
+    """Cuts all machines off from each other for longer than a lease."""
+    for machine in machines:
+        run("bridge", "link", "set", "dev", machine.name, "isolated", "on")
+    time.sleep(NETWORK_OUTAGE)  # This is the duration of the fault.
+    for machine in machines:
+        run("bridge", "link", "set", "dev", machine.name, "isolated", "off")
+    repaired = time.monotonic()
+    await_writes()
+    say(f"  writes have resumed {(recovery := time.monotonic() - repaired):.1f} s after the repair")
+    assert recovery <= MAX_RECOVERY or not os.environ.get("TIME_LIMITS")
 
 
 def saturate(machine: Machine) -> None:

@@ -172,6 +172,11 @@ class Machine:
         self.init.wait()
         attempt("ip", "link", "delete", self.name)
 
+    def save_disk(self) -> Path:
+        """Returns an image like a provider's snapshot. It can replace the disk while the machine is off."""
+        self.shell(f"fsfreeze -f {self.data}; cp --sparse=always {self.disk} {self.disk}.old; fsfreeze -u {self.data}")
+        return Path(f"{self.disk}.old")
+
     def power_on(self) -> None:
         self.boot()
         self.start()

@@ -65,6 +65,8 @@ internal sealed class MirroredCluster
         Apply(Make.Envelope(envelope => envelope.ReportNode = report));
     }
 
+    public void LoseData() => Apply(ComponentCommandBuilder.Status("id1", Assignment, "data_lost", homeMade: true));
+
     public void KillHome()
     {
         Apply(Make.State("n1", "ready", "unreachable"));

@@ -53,6 +53,22 @@ public sealed class MirroredFailoverTests
                 .Any();
     }
 
+    [Theory]
+    [InlineData(true, 0)]
+    [InlineData(false, 120)]
+    public void Lost_data_is_replaced_at_once_only_by_a_standby_that_is_in_sync(bool inSync, int expectedSeconds)
+    {
+        Record(inSync);
+        _cluster.LoseData();
+
+        Assert.Equal(expectedSeconds, Enumerable.Range(0, 200).First(IsDue));
+
+        bool IsDue(int seconds) =>
+            AutomaticFailovers
+                .Due(_cluster.State, _ => TimeSpan.Zero, _ => Copy, _cluster.State.TimeMs + (seconds * 1_000L))
+                .Any();
+    }
+
     [Fact]
     public void A_failover_without_a_delay_ends_if_the_standby_falls_behind()
     {

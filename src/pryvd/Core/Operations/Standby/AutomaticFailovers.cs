@@ -72,13 +72,15 @@ public static class AutomaticFailovers
         var lastWriteMs = timeMs - (long)silence.TotalMilliseconds + state.Running.Graces.GetValueOrDefault(node.Id);
         var sync = assignment.History.Sync;
         var wasCurrent = sync.IsMirrored ? sync.InSync : lastWriteMs - copy?.SnapshotTimeMs <= Standbys.MaxContinuousLagMs;
-        return silence
-            >= (wasCurrent ? Standbys.ShortestFailoverDelay(state, assignment) : Standbys.FailoverDelay(state, assignment));
+        return silence >= DelayOf(state, assignment, wasCurrent);
     }
 
     private static bool HasLostData(ClusterState state, Assignment assignment, long timeMs) =>
         state.Running.StatusOf(assignment) is { State: InstanceState.DataLost } lost
-        && timeMs - state.PastMs(lost.SinceMs) >= Standbys.FailoverDelay(state, assignment).TotalMilliseconds;
+        && timeMs - state.PastMs(lost.SinceMs) >= DelayOf(state, assignment, assignment.History.Sync.InSync).TotalMilliseconds;
+
+    private static TimeSpan DelayOf(ClusterState state, Assignment assignment, bool isStandbyCurrent) =>
+        isStandbyCurrent ? Standbys.ShortestFailoverDelay(state, assignment) : Standbys.FailoverDelay(state, assignment);
 
     /// <summary>
     /// Whether a failover may start now. It may not while another job works on the instance, unless that job can be aborted.
