@@ -35,12 +35,32 @@ public sealed partial class LeaderLoop
     private static readonly TimeSpan AutoStartInterval = TimeSpan.FromSeconds(1);
 
     private TimeSpan _lastAutoStart;
+    private NodeTable? _countedNodes;
+    private int _deadNodes;
     private bool _jobWaitsForLease;
     private TimeSpan _handedOverAt;
     private int _handOvers;
 
+    /// <summary>A failover should not wait for the next check.</summary>
+    private void CheckJobsIfNodeHasDied()
+    {
+        if (ReferenceEquals(_state.Nodes, _countedNodes))
+        {
+            return;
+        }
+
+        var dead = _state.Nodes.Active.Count(node => node.State == NodeState.Dead);
+        if (dead > _deadNodes)
+        {
+            _lastAutoStart = _now - AutoStartInterval;
+        }
+
+        (_countedNodes, _deadNodes) = (_state.Nodes, dead);
+    }
+
     private void DriveJobs()
     {
+        CheckJobsIfNodeHasDied();
         if ((_state.Jobs.IsEmpty && _now - _lastAutoStart < AutoStartInterval) || !HaveAllNodesReported())
         {
             return;
