@@ -42,6 +42,9 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
     // Number of containers that are about to join each network.
     private static readonly Dictionary<string, int> _joining = [];
 
+    // Containers that start together share one description of their network, because podman inspects all containers for it.
+    private static readonly Dictionary<string, JsonElement> _joined = [];
+
     /// <summary>
     /// Whether the network belongs to an isolated clone of a component. Such a network has no route to the outside.
     /// </summary>
@@ -66,6 +69,7 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
     {
         lock (_gate)
         {
+            _joined.Remove(name);
             if (--_joining[name] == 0)
             {
                 _joining.Remove(name);
@@ -83,12 +87,20 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
     {
         lock (_gate)
         {
-            if (Find() is { } previous && IsInternal(previous) != IsIsolated)
+            var existing = _joined.TryGetValue(name, out var known) ? known : Find();
+            _joined.Remove(name);
+            if (existing is { } previous && IsInternal(previous) != IsIsolated)
             {
                 engine.Delete($"/networks/{name}");
+                existing = null;
             }
 
-            var found = requested.Range.Length > 0 ? WithRange(requested, component) : Find() ?? Create(requested.Mtu);
+            var found = requested.Range.Length > 0 ? WithRange(requested, component) : existing ?? Create(requested.Mtu);
+            if (requested.Range.Length == 0)
+            {
+                _joined[name] = found;
+            }
+
             var range = RangeOf(found);
             BridgeAddress.Pin(range.Gateway);
             var first = BinaryPrimitives.ReadUInt32BigEndian(IPNetwork.Parse(range.Subnet).BaseAddress.GetAddressBytes()) + 1;
