@@ -417,6 +417,29 @@ def busy_machine(notes: Notes) -> None:
     assert notes.instance()["node"] == notes.home.name
 
 
+def line_is_added_during_a_sync(notes: Notes) -> None:
+    """Over this link, the sync would need half an hour."""
+    def standby() -> dict[str, Any]:
+        return notes.any.api("Components/GetComponent", name="late")["component"]["instances"][0]["standby"]
+
+    def apply(**keys: str) -> None:
+        spec = {"component": "late", "command": ["sh", "-c", "head -c 200M /dev/urandom >file; exec sleep infinity"]}
+        notes.any.pryvd("component", "apply", "-", "--yes", text=json.dumps(spec | keys))
+
+    apply()
+    rule = "type filter hook input priority -300; meta l4proto tcp th dport != 7414 ct bytes > 5000000 limit rate over 100 kbytes/second drop;"
+    for machine in notes.machines:
+        machine.shell(f"nft 'table inet slow {{ chain input {{ {rule} }}; }}'")
+    apply(standby="1m")
+    until("the sync runs", lambda: any(machine.shell(f"find {machine.data}/pryvd/homes -path '*/late/0.standby/*' -size +2M || true") for machine in notes.machines))
+    assert not int(standby().get("momentMs", 0)), "the sync was not slow"
+    apply(standby="continuous")
+    until("the mirror is in sync", lambda: standby().get("inSync"))
+    for machine in notes.machines:
+        machine.shell("nft delete table inet slow")
+    notes.pryvd("component", "delete", "late", "--purge", "--yes")
+
+
 def network_outage(notes: Notes) -> None:
     half_dead.separate(notes.machines, notes.wait_for_writes)
 
@@ -469,7 +492,7 @@ def purge(notes: Notes) -> None:
 
 FAULTS = [machine_dies, power_cut_damages_containers, standby_dies, all_machines_die, daemon_hangs, all_daemons_hang, sender_crashes, sender_hangs, receiver_crashes, receiver_hangs]
 FAULTS += [standby_returns_with_old_disk, home_returns_with_old_disk, failover_in_namespace]
-OPERATIONS = [replace_daemons, history, history_after_failover, history_after_move, backup, backup_during_failover, scrub, rollback_with_data]
+OPERATIONS = [line_is_added_during_a_sync, replace_daemons, history, history_after_failover, history_after_move, backup, backup_during_failover, scrub, rollback_with_data]
 HALF_DEAD = [*map(half_dead_step, half_dead.FAULTS), standby_disk_hangs, forced_failover, busy_machine, network_outage, cut_off_proxy]
 STEPS = {step.__name__: step for step in [upgrade, *FAULTS, port_is_closed, standby_is_full, *OPERATIONS, without_fuse, *HALF_DEAD]}
 

@@ -371,7 +371,7 @@ internal sealed class StandbyScheduler(AgentContext context)
         if (!assignment.History.Sync.IsMirrored)
         {
             _mirrors.TryRemove(assignment.Instance, out _);
-            await SyncAsync(state, assignment, folder, cancel);
+            await SyncUntilMirroredAsync(state, assignment, folder, cancel);
             folder.DeleteMirrored();
             return;
         }
@@ -388,6 +388,30 @@ internal sealed class StandbyScheduler(AgentContext context)
         {
             throw new WorkException(error);
         }
+    }
+
+    /// <summary>A first copy can take hours. A mirror that is mounted meanwhile must not wait for it, because it copies by itself.</summary>
+    private async Task SyncUntilMirroredAsync(
+        ClusterState state,
+        Assignment assignment,
+        StandbyFolder folder,
+        CancellationToken cancel
+    )
+    {
+        using var replaced = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        var sync = SyncAsync(state, assignment, folder, replaced.Token);
+        while (await Task.WhenAny(sync, Task.Delay(PollInterval, TimeProvider.System, CancellationToken.None)) != sync)
+        {
+            if (State.Running.Assignments.Find(assignment.Instance) is { History.Sync.IsMirrored: true })
+            {
+                await replaced.CancelAsync();
+                await sync.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                cancel.ThrowIfCancellationRequested();
+                throw new WorkException("it is switching from syncs to the mirror");
+            }
+        }
+
+        await sync;
     }
 
     private async Task SyncAsync(ClusterState state, Assignment assignment, StandbyFolder folder, CancellationToken cancel)
