@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Text;
-using Pryvd.Guard.Native;
 
 namespace Pryvd.Hosting;
 
@@ -24,6 +23,8 @@ internal sealed record ProcessResult(int ExitCode, string Output, string Errors)
 /// </summary>
 internal sealed record ChildProcess(params IReadOnlyList<string> Command)
 {
+    private const int InterruptSignal = 2;
+
     /// <summary>A process that waits for a hung disk does not exit even when it is killed.</summary>
     private static readonly TimeSpan KillTimeout = TimeSpan.FromSeconds(5);
 
@@ -45,7 +46,7 @@ internal sealed record ChildProcess(params IReadOnlyList<string> Command)
     {
         if (OperatingSystem.IsLinux() && !process.HasExited)
         {
-            _ = Sys.Kill(process.Id, PosixSignals.Interrupt);
+            _ = Libc.Kill(process.Id, InterruptSignal);
             await WaitAsync(process, grace);
         }
 

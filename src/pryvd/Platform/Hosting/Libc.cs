@@ -60,6 +60,9 @@ internal static class Libc
     [DllImport(Library, EntryPoint = "syncfs", SetLastError = true)]
     public static extern int FlushAll(SafeFileHandle file);
 
+    [DllImport(Library, EntryPoint = "kill")]
+    public static extern int Kill(int pid, int signal);
+
     [DllImport(Library, EntryPoint = "renameat2", SetLastError = true)]
     public static extern int Rename(
         int fromFolder,
