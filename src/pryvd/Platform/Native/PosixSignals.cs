@@ -4,7 +4,6 @@ namespace Pryvd.Guard.Native;
 internal static class PosixSignals
 {
     public const int HangUp = 1;
-    public const int Interrupt = 2;
     public const int Kill = 9;
     public const int Terminate = 15;
     public const int Continue = 18;
