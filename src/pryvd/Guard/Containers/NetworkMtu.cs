@@ -35,8 +35,10 @@ internal static class NetworkMtu
         where columns is [_, "00000000", _, _, _, _, _, "00000000", ..]
         select columns[0];
 
+    /// <summary>podman has no such option. It would inspect all containers for the answer, which delays a failover.</summary>
     private static string? ReadDefaultBridgeMtu(Engine engine) =>
-        engine.Find("/networks/bridge") is { } bridge
+        !engine.IsPodman()
+        && engine.Find("/networks/bridge") is { } bridge
         && bridge.TryGetProperty("Options", out var options)
         && options.ValueKind == JsonValueKind.Object
         && options.TryGetProperty(Option, out var mtu)
