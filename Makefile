@@ -108,14 +108,14 @@ dpkg-deb: linux
 rpmbuild: linux
 	@command -v $@ >/dev/null || { echo "$@ is missing: 'apt-get install rpm' or 'dnf install rpm-build'" >&2; exit 1; }
 
-# Builds the packages for the tests below. MADE=1 reuses existing packages.
+# Builds the packages for the tests below, without the symbols for a debugger. MADE=1 reuses existing packages.
 packages: new-packages old-package
 
 new-packages:
 ifndef MADE
 	sh tests/machines/install.sh
 	rm -rf $(MACHINES)/new
-	$(MAKE) --no-print-directory deb rpm OUT=$(MACHINES)/new
+	$(MAKE) --no-print-directory deb rpm OUT=$(MACHINES)/new PUBLISH=-p:NativeDebugSymbols=false
 endif
 
 # The same sources with a lower version, as a managed build, which saves minutes.
