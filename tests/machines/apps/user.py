@@ -13,6 +13,7 @@ import json
 import pathlib
 import socket
 import ssl
+import subprocess
 import sys
 import threading
 import time
@@ -107,11 +108,18 @@ def repeat(action: Callable[[str], None], interval: float) -> None:
 
 
 def pages(path: str, size: int) -> Iterator[dict]:
-    for page in itertools.count(1):
-        items = call("GET", path.format(size=size, page=page, offset=(page - 1) * size))
+    for offset in itertools.count(0, size):
+        items = call("GET", path.format(size=size, offset=offset))
         yield from items
         if len(items) < size:
             return
+
+
+def list_issues() -> list[list[str]]:
+    """Returns each issue's title, and the name and id of its file. Gitea's API would need minutes for thousands of issues."""
+    query = "select issue.name, attachment.name, uuid from issue left join attachment on issue_id = issue.id"
+    command = ["pryvd", "exec", "-T", "gitea/db", "--", "psql", "-U", "gitea", "-Atc", query]
+    return [line.split("|") for line in subprocess.check_output(command, stdin=subprocess.DEVNULL, text=True).splitlines()]
 
 
 def opens(name: str, url: str) -> bool:
@@ -128,10 +136,10 @@ def check(since: float) -> dict[str, list[str]]:
         media = pages("/?rest_route=/wp/v2/media&_fields=source_url&orderby=id&order=asc&per_page={size}&offset={offset}", 100)
         urls = {item["source_url"].split("/")[-1]: item["source_url"] for item in media}
     else:
-        issues = list(pages(REPOSITORY + "/issues?limit={size}&page={page}", 50))
-        found["row"] = [issue["title"] for issue in issues]
+        issues = list_issues()
+        found["row"] = [title for title, _, _ in issues]
         found["commit"] = [item["path"] for item in call("GET", f"{REPOSITORY}/git/trees/main")["tree"]]
-        urls = {asset["name"]: asset["browser_download_url"] for issue in issues for asset in issue["assets"]}
+        urls = {name: f"/attachments/{uuid}" for _, name, uuid in issues if name}
     broken = [name for name, url in urls.items() if int(name[1:14]) >= since * 1000 and not opens(name, url)]
     return found | {"file": [name for name in urls if name not in broken], "broken": broken}
 
