@@ -11,7 +11,7 @@ from contextlib import AbstractContextManager, contextmanager
 from dataclasses import dataclass
 
 from alerts import find_alerts
-from lab import HERE, HOMES_DISK, Machine, attempt, run, say, until
+from lab import HOMES_DISK, Machine, attempt, run, say, until
 
 ENGINE = "^(podman .*system service|dockerd)"
 GUARD = "^[^ ]*pryvd(-guard)? guard "
@@ -31,9 +31,6 @@ class Workload:
 
 @dataclass(frozen=True)
 class Fault:
-    """One row of the table in protection.md."""
-
-    row: str
     inject: Callable[[Workload], AbstractContextManager[None]]
     alert: str
 
@@ -110,13 +107,13 @@ def other_guard_hangs(work: Workload) -> Iterator[None]:
 
 
 FAULTS = [
-    Fault("Its disk hangs or returns errors", disk_hangs, "machine_fault" if HOMES_DISK else "machine_fault|node_dead"),
-    Fault("Its disk hangs or returns errors", disk_fails, "machine_fault" if HOMES_DISK else "machine_fault|node_dead"),
-    Fault("Its disk is full", disk_is_full, "disk_problem"),
-    Fault("Its container engine dies or hangs", engine_dies, "machine_fault"),
-    Fault("Its container engine dies or hangs", engine_hangs, "machine_fault"),
-    Fault("Its machine is lost or cut off while a guard is frozen", guard_hangs, "node_dead"),
-    Fault("Its machine is lost or cut off while a guard is frozen", other_guard_hangs, "node_dead"),
+    Fault(disk_hangs, "machine_fault" if HOMES_DISK else "machine_fault|node_dead"),
+    Fault(disk_fails, "machine_fault" if HOMES_DISK else "machine_fault|node_dead"),
+    Fault(disk_is_full, "disk_problem"),
+    Fault(engine_dies, "machine_fault"),
+    Fault(engine_hangs, "machine_fault"),
+    Fault(guard_hangs, "node_dead"),
+    Fault(other_guard_hangs, "node_dead"),
 ]
 
 
@@ -125,7 +122,6 @@ def alerts_of(machine: Machine) -> str:
 
 
 def check(fault: Fault, work: Workload) -> None:
-    assert f"| {fault.row}" in (HERE / "../../docs/concepts/protection.md").read_text(), "the manual lacks this row"
     started = time.monotonic()
     with fault.inject(work):
         work.await_failover()

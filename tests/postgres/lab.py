@@ -101,8 +101,11 @@ class Machine:
             return ["docker", "-H", f"unix://{self.folder}/engine.sock"]
         return ["podman", f"--root={self.folder}/engine", f"--network-config-dir={self.folder}/networks"]
 
-    def boot(self) -> None:
+    def await_disks(self) -> None:
         until("the disk is released", lambda: not any(run("losetup", "-j", image) for image in self.disks.values()))
+
+    def boot(self) -> None:
+        self.await_disks()
         own = self.folder
         for name in ("ready", "engine.sock", "sock"):
             (own / name).unlink(missing_ok=True)
@@ -177,6 +180,13 @@ class Machine:
         self.shell(f"fsfreeze -f {self.data}; cp --sparse=always {self.disk} {self.disk}.old; fsfreeze -u {self.data}")
         return Path(f"{self.disk}.old")
 
+    def erase(self) -> None:
+        """Turns a machine that is off into a new one."""
+        self.await_disks()
+        for image in self.disks.values():
+            run("mkfs.ext4", "-qF", "-m0", image)
+        run("rm", "-rf", self.folder / "engine", self.folder / "networks")
+
     def power_on(self) -> None:
         self.boot()
         self.start()
@@ -198,6 +208,10 @@ class Machine:
 
     def pryvd(self, *arguments: object, text: str = "") -> str:
         return run(*self.command(*arguments), text=text)
+
+    def join(self, member: "Machine") -> None:
+        until("the daemon listens", self.socket.exists)
+        self.pryvd("join", f"{member.address}:7411", "--token-file", "-", text=member.pryvd("token", "create").split("\n")[0])
 
     def api(self, method: str, **body: object) -> Any:
         options = ["-sm5", "--unix-socket", self.socket, "--json", json.dumps(body)]
@@ -231,9 +245,8 @@ def create_cluster(machines: list[Machine]) -> None:
     first = machines[0]
     for machine in machines:
         machine.start()
-    for machine in machines:
-        until("the daemon listens", machine.socket.exists)
+    until("the daemon listens", first.socket.exists)
     first.pryvd("init", "--cluster", "lab")
     for machine in machines[1:]:
-        machine.pryvd("join", f"{first.address}:7411", "--token-file", "-", text=first.pryvd("token", "create").split("\n")[0])
+        machine.join(first)
     first.pryvd("network", "enable", "--yes")

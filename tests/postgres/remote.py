@@ -21,13 +21,15 @@ def on_laptop(*arguments: object) -> str:
 def start_sshd(machine: Machine) -> str:
     """Returns the machine's address. The lab has no systemd and starts the daemon itself, so systemctl does nothing."""
     own, ssh = machine.folder, Path("laptop/ssh")
-    run("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", own / "key")
-    (own / "known").write_text(f"{machine.address} {(own / 'key.pub').read_text()}")
-    write_program(ssh, f'exec {shutil.which("ssh")} -F none -i {own}/key -o UserKnownHostsFile={own}/known "$@"')
+    key, known = Path("ssh-key").resolve(), Path("known-hosts").resolve()
+    if not key.exists():
+        run("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key)
+    known.write_text(f"* {key.with_suffix('.pub').read_text()}")
+    write_program(ssh, f'exec {shutil.which("ssh")} -F none -i {key} -o UserKnownHostsFile={known} "$@"')
     write_program(own / "bin/systemctl", "echo systemd 252")
     write_program(own / "bin/pryvd", f'DOTNET_ROOT={os.environ.get("DOTNET_ROOT", "")} exec {PRYVD} "$@"')
     (own / "sshd.conf").write_text(
-        f"HostKey {own}/key\nAuthorizedKeysFile {own}/key.pub\nStrictModes no\nSetEnv PATH={own}/bin:{os.environ['PATH']}\n"
+        f"HostKey {key}\nAuthorizedKeysFile {key}.pub\nStrictModes no\nSetEnv PATH={own}/bin:{os.environ['PATH']}\n"
     )
     mounts = "mount -t tmpfs own /run; mount -t tmpfs own /var/log; mkdir -p /run/sshd /run/systemd/system"
     machine.spawn("sshd", "unshare", "--mount", "sh", "-ec", f"{mounts}; exec /usr/sbin/sshd -Def {own}/sshd.conf")

@@ -63,6 +63,7 @@ SUITES = {
     "observers": Suite("Category=Observers30"),
     "parts": Suite(classes("Components.PartsTests", "Components.TakeOverTests", "Components.ProjectChangesTests")),
     "places": Suite(classes("PlaceTests")),
+    "protection": Suite(setup="tests/protection/run.py ${ARGS:-}"),
     "pryv": Suite(classes("PryvTests"), setup=PRYV),
     "standby": Suite(classes("StandbyFaultTests", *([] if SEED else ["Components.StandbyTests"])), setup=seeds("STANDBY", 0, 500)),
     "trees": Suite(unit_tests=classes("ChangingTreeTests", "TreeCopyTests"), setup=seeds("TREE", 1, 200)),
