@@ -7,6 +7,7 @@ the jobs that passed in the previous run are not repeated. ONLY="NAME..." runs o
 'HttpsTests-Long'. The packages are built again for each commit, unless MADE=1.
 """
 
+import dataclasses
 import os
 import pathlib
 import shutil
@@ -15,7 +16,7 @@ import sys
 import time
 
 from runner import jobs, schedule, suites, totals
-from runner.job_runner import CPUS, Job, JobRunner, report
+from runner.job_runner import CPUS, Job, JobRunner, Stage, report
 from runner.records import Outcome, Records
 
 # A job that hangs must not use up the time of the whole CI run.
@@ -42,17 +43,20 @@ class Run:
         """The tests with real daemons can be listed only after the build, so a run has two stages."""
         setup = jobs.SETUP.get(self._tier, [])
         checks = jobs.CHECKS if self._tier == "ci" else []
-        self._runner.run(setup + [job for job in checks if not self._only or job.name in self._only])
-        if not self._runner.passed.issuperset(job.name for job in setup):
-            return
+        first = setup + [job for job in checks if not self._only or job.name in self._only]
+        if setup and not self._only and jobs.is_root_on_debian():
+            # The build leaves a CPU idle for much of its time.
+            first += [dataclasses.replace(job, after=(jobs.INSTALL.name,)) for job in (jobs.MACHINES, jobs.RELEASE)]
+        self._runner.run(first, Stage(tuple(job.name for job in setup), lambda: self._list_tests({job.name for job in first})))
 
+    def _list_tests(self, first_stage: set[str]) -> list[Job]:
         tests = list(jobs.TIERS[self._tier]())
-        known = {short_name(job.name) for job in setup + checks + jobs.with_preparations(tests)}
+        known = first_stage | {short_name(job.name) for job in jobs.with_preparations(tests)}
         if unknown := self._only - known:
             sys.exit(f"There is no job {', '.join(sorted(unknown))}. The jobs are: {' '.join(sorted(known))}")
         needed = jobs.with_preparations([job for job in jobs.with_preparations(tests) if self._is_wanted(job)])
         self._runner.passed.update(job.name for job in needed if self._is_current_package(job))
-        self._runner.run([job for job in needed if job.name not in self._runner.passed])
+        return [job for job in needed if job.name not in self._runner.passed | first_stage]
 
     def _is_wanted(self, job: Job) -> bool:
         if self._only:

@@ -25,7 +25,7 @@ def main() -> None:
         if name.startswith("test_")
     }
     chosen = [name for name in tests if any(part in name for part in sys.argv[1:] or [""])]
-    results = []
+    results, failures = [], []
     for seed in range(first, first + int(os.environ.get("SEEDS") or 1)):
         for name in chosen:
             started = time.monotonic()
@@ -36,9 +36,10 @@ def main() -> None:
                 print(missing)
                 results.append("skipped")
             except Exception:
-                traceback.print_exc(file=sys.stdout)
+                failures.append(f"{traceback.format_exc()}in {name}, seed {seed}\n")
                 results.append("failed")
             print(f"{results[-1]} {name}, seed {seed}, {time.monotonic() - started:.0f} s", flush=True)
+    print(*failures, sep="", end="")
     print(", ".join(f"{results.count(kind)} {kind}" for kind in ("passed", "failed", "skipped")))
     sys.exit(not results or "failed" in results)
 

@@ -12,6 +12,7 @@ import pathlib
 import signal
 import subprocess
 import time
+from collections.abc import Callable
 from dataclasses import dataclass
 
 from .records import Outcome, Records
@@ -57,6 +58,16 @@ class Job:
     limit: Limit | None = None
     # Why the job cannot run on this machine, or empty.
     skip_reason: str = ""
+    # Other jobs wait for this one, so it gets a full share of the CPUs even in the background.
+    is_urgent: bool = False
+
+
+@dataclass(frozen=True)
+class Stage:
+    """Jobs that can be listed only when the jobs named in `after` have passed."""
+
+    after: tuple[str, ...]
+    list_jobs: Callable[[], list[Job]]
 
 
 class CpuUsage:
@@ -83,7 +94,7 @@ class RunningJob:
         for cgroup in self._cgroups.values():
             cgroup.mkdir(exist_ok=True)
         if "cpu" in self._cgroups:
-            (self._cgroups["cpu"] / "cpu.shares").write_text("50" if job.mode is Mode.BACKGROUND else "1024")
+            (self._cgroups["cpu"] / "cpu.shares").write_text("50" if job.mode is Mode.BACKGROUND and not job.is_urgent else "1024")
         self._cpu_at_start = self._cgroup_cpu_seconds()
         self.cpu_seconds = 0.0
         with log.open("w") as output:
@@ -137,20 +148,25 @@ class JobRunner:
         self._running: list[RunningJob] = []
         self._last_start = 0.0
 
-    def run(self, jobs: list[Job]) -> None:
+    def run(self, jobs: list[Job], next_stage: Stage | None = None) -> None:
         """Starts the jobs in the given order as far as possible."""
         waiting = list(jobs)
         usage = CpuUsage()
         try:
-            while waiting or self._running:
+            while True:
                 self._collect_finished()
+                if next_stage and self.passed.issuperset(next_stage.after):
+                    waiting += next_stage.list_jobs()
+                    next_stage = None
                 while skipped := next(filter(self._skip_reason, waiting), None):
                     waiting.remove(skipped)
                     self._skip(skipped)
                 if job := self._next(waiting, usage.sample()):
                     waiting.remove(job)
                     self._start(job)
-                assert self._running or not waiting, f"{waiting[0].name} waits for a job that is not part of this run"
+                if not self._running:
+                    assert not waiting, f"{waiting[0].name} waits for a job that is not part of this run"
+                    return
                 time.sleep(SAMPLE_SECONDS)
         finally:
             for running in self._running:

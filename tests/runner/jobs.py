@@ -1,6 +1,5 @@
 """The jobs of each tier of tests. docs/contributing/hacking.md describes the tiers."""
 
-import dataclasses
 import os
 import random
 import re
@@ -16,6 +15,8 @@ from .suites import SUITES
 PACKAGED = 'export PRYVD_PROGRAM="$PWD/out/machines/new/publish/pryvd"'
 POSTGRES = 'PRYVD="$PWD/out/machines/new/publish/pryvd" tests/postgres/run.py'
 MIRROR = 'PRYVD="$PWD/out/machines/new/publish/pryvd" tests/mirror'
+PROTECTION = 'PRYVD="$PWD/out/machines/new/publish/pryvd" tests/protection/run.py'
+PROTECTION_GROUPS = ("processes", "machines", "disks", "losses")
 PROJECT_STEPS = "create_with_files use_service_names clone_project set_up_backups restore_one_moment undo_migration test_restore fail_two_databases"
 ADMINISTRATION_STEPS = (
     "create drop_role override_settings block_replay expire_role raise_limit stall_replication_client set_up_backups "
@@ -35,8 +36,8 @@ BOOTED_MACHINES = Limit("booted machines", CPUS)
 # Each of these projects uses all CPUs by itself.
 UNIT_TESTS = Limit("unit tests", 1)
 UNIT_PROJECTS = ("Pryvd.Core.Tests", "Pryv.Consensus.Tests", "Pryvd.Tests")
-# CI runs a third of this project's slow classes.
-SAMPLED_PROJECT = "Pryvd.Tests"
+# CI runs a third of the slow classes of these projects.
+SAMPLED_PROJECTS = ("Pryvd.Core.Tests", "Pryvd.Tests", "Simulation")
 
 ORDINARY = "Category!=Observers30&Category!=Systemd&Length!=Long"
 QUICK = f"{ORDINARY}&Length!=Slow&Category!=Fuzz&Category!=Mutation&Category!=Containers"
@@ -83,7 +84,7 @@ CHECKS = [
 ]
 
 # The native compiler runs beside the unit tests. Without the sync, the first log flushes of later tests would wait for its files.
-PACKAGES = Job("packages", "make new-packages; sync", Mode.BACKGROUND)
+PACKAGES = Job("packages", "make new-packages; sync", Mode.BACKGROUND, is_urgent=True)
 OLD_PACKAGE = Job("old-package", "make old-package", after=(PACKAGES.name,))
 MACHINES = preparation("machine-trees", "bare images")
 RELEASE = preparation("release", "released", "" if schedule.git("cat-file", "-t", PREVIOUS_RELEASE) else f"this clone lacks commit {PREVIOUS_RELEASE}")
@@ -121,20 +122,22 @@ def slow_jobs(planted_bugs: str, *builds: Job, is_sampled: bool = False) -> Iter
         slow += "|Category=Containers"
     else:
         yield Job("containers", "", skip_reason="it requires root, podman and runc (make needs)")
-    for project in UNIT_PROJECTS:
-        test_filter = f"{ORDINARY}&({slow})"
-        if is_sampled and project == SAMPLED_PROJECT:
+
+    def slow_job(project: str, mode: Mode) -> Job:
+        test_filter = f"{ORDINARY}&Category!=Mutation&({slow})" if project == "Simulation" else f"{ORDINARY}&({slow})"
+        if is_sampled and project in SAMPLED_PROJECTS:
             classes = schedule.list_classes(dotnet.assembly(project), test_filter)
             chosen = schedule.select_share(classes, schedule.changed_files(), schedule.commit_seed())
             test_filter += f"&({dotnet.classes(*(name + '.' for name in chosen))})"
-        yield test_job(f"{project}-Slow", project, test_filter, Mode.ALONE)
+        return test_job(f"{project}-Slow", project, test_filter, mode)
+
+    yield from (slow_job(project, Mode.ALONE) for project in UNIT_PROJECTS)
 
     # The planted bugs get a compiler server of their own, which inherits their low priority.
     mutations = dotnet.test("Simulation", planted_bugs, "mutations")
     command = f"SharedCompilationId=mutations {mutations} -- xUnit.ParallelizeTestCollections=false"
     yield Job("mutations", command, Mode.BACKGROUND, tuple(job.name for job in builds))
-    simulations = test_job("Simulation-Slow", "Simulation", f"{ORDINARY}&Category!=Mutation&({slow})", Mode.BACKGROUND)
-    yield dataclasses.replace(simulations, after=tuple(job.name for job in builds))
+    yield slow_job("Simulation", Mode.BACKGROUND)
 
 
 def mutation_of_commit() -> str:
@@ -168,6 +171,7 @@ def unpackaged_jobs() -> list[Job]:
 def ci_jobs() -> Iterator[Job]:
     yield from quick_jobs()
     yield Job("runner", "cd tests; python3 -m unittest runner.test_runner")
+    yield Job("protection-table", "tests/protection/run.py --list")
     if not is_root_on_debian():
         yield from unpackaged_jobs()
         return
@@ -218,6 +222,10 @@ def all_jobs(is_soak: bool = False) -> Iterator[Job]:
     yield Job("mirror-cluster", f"{MIRROR}/cluster.py", Mode.ALONE, (PACKAGES.name,))
     for name, command in (("mirror", f"{MIRROR}/cluster.py"), ("postgres", f"{POSTGRES} create")):
         yield Job(f"{name}-half-dead", f"HOMES_DISK=1 TIME_LIMITS=1 {command} {HALF_DEAD_STEPS}", Mode.EXCLUSIVE, (PACKAGES.name,))
+    for group in PROTECTION_GROUPS:
+        yield Job(f"protection-{group}", f"{PROTECTION} {group}", after=(PACKAGES.name,))
+    if is_soak:
+        yield Job("protection-Speed", f"TIME_LIMITS=1 {PROTECTION}", Mode.EXCLUSIVE, (PACKAGES.name,))
     upgrade = f'RELEASED="$PWD/out/machines/released/pryvd" {MIRROR}/cluster.py upgrade machine_dies'
     yield Job("mirror-upgrade", upgrade, Mode.ALONE, (PACKAGES.name, RELEASE.name))
     if is_soak:

@@ -9,7 +9,7 @@ import tempfile
 import unittest
 
 from . import totals
-from .job_runner import Job, JobRunner, Mode
+from .job_runner import Job, JobRunner, Mode, Stage
 from .records import Records
 from .schedule import ROOT, select_share
 
@@ -20,11 +20,11 @@ class RunnerTests(unittest.TestCase):
         self.addCleanup(folder.cleanup)
         self.folder = pathlib.Path(folder.name)
 
-    def run_jobs(self, *jobs: Job, timeout_seconds: float = 120) -> tuple[int, str]:
+    def run_jobs(self, *jobs: Job, timeout_seconds: float = 120, next_stage: Stage | None = None) -> tuple[int, str]:
         """Returns the exit code and the last line."""
         self.records = Records(self.folder, "abc")
         with contextlib.redirect_stdout(io.StringIO()) as output:
-            JobRunner(self.records, 4, timeout_seconds).run(list(jobs))
+            JobRunner(self.records, 4, timeout_seconds).run(list(jobs), next_stage)
             code = totals.print_summary(self.folder, self.records.latest)
         return code, output.getvalue().splitlines()[-1]
 
@@ -46,6 +46,17 @@ class RunnerTests(unittest.TestCase):
     def test_an_exclusive_job_waits_for_background_jobs(self) -> None:
         exclusive = Job("a", f"test -e {self.folder}/done", Mode.EXCLUSIVE)
         self.assertEqual(0, self.run_jobs(exclusive, Job("b", f"sleep 2; touch {self.folder}/done", Mode.BACKGROUND))[0])
+
+    def test_the_summary_has_the_output_of_a_job_without_a_report(self) -> None:
+        self.run_jobs(Job("a", "echo the cause; false"))
+        self.assertEqual(["the cause"], [result.message for result in totals.results_of(self.folder, "a", self.records.all["a"])])
+
+    def test_the_next_stage_waits_only_for_the_jobs_that_it_needs(self) -> None:
+        other = Job("other", f"until test -e {self.folder}/done; do sleep 0.1; done", Mode.BACKGROUND)
+        stage = Stage(("build",), lambda: [Job("test", f"touch {self.folder}/done")])
+        self.assertEqual(1, self.run_jobs(Job("build", "false"), next_stage=stage)[0])
+        self.assertNotIn("test", self.records.all)
+        self.assertEqual(0, self.run_jobs(Job("build", "true"), other, next_stage=stage)[0])
 
     def test_each_share_has_the_changed_classes_and_the_seeds_reach_all_others(self) -> None:
         classes = [f"Tests.{letter}Tests" for letter in "ABCDEFGHIJKL"]

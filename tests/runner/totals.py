@@ -11,6 +11,7 @@ from .records import Outcome, Record, reports_of
 
 TRX_OUTCOMES = {"Passed": Outcome.PASSED, "NotExecuted": Outcome.SKIPPED}
 MAX_LISTED = 15
+MAX_MESSAGE_LENGTH = 1000
 
 
 @dataclasses.dataclass(frozen=True)
@@ -39,7 +40,8 @@ def results_of(folder: pathlib.Path, job: str, record: Record) -> list[Result]:
     if reports and not results:
         return [Result(job, Outcome.FAILED, message="The job ran no test.")]
     if record.outcome != Outcome.PASSED and all(result.outcome != record.outcome for result in results):
-        results.append(Result(job, record.outcome, message=f"See {job}.log."))
+        output = (folder / f"{job}.log").read_text(errors="replace") if record.outcome == Outcome.FAILED else ""
+        results.append(Result(job, record.outcome, message=output[-MAX_MESSAGE_LENGTH:].strip()))
     return results
 
 
@@ -54,7 +56,7 @@ def print_summary(folder: pathlib.Path, records: dict[str, Record]) -> int:
     for result in sorted(results, key=lambda result: -result.seconds)[:MAX_LISTED]:
         print(f"{result.seconds:4.0f} s  {result.name[:150]}")
     for result in failed:
-        print("FAILED", result.name, "\n" + textwrap.indent(result.message[:1000], "       "))
+        print("FAILED", result.name, "\n" + textwrap.indent(result.message[:MAX_MESSAGE_LENGTH], "       "))
     # The names are repeated, because CI keeps only the end of a long log.
     for result in failed:
         print("FAILED", result.name[:150])
