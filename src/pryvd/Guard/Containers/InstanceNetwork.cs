@@ -2,7 +2,6 @@ using System.Buffers.Binary;
 using System.Globalization;
 using System.Net;
 using System.Security.Cryptography;
-using System.Text.Json;
 using System.Text.Json.Nodes;
 using Pryv.Internal.V1;
 
@@ -42,9 +41,6 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
     // Number of containers that are about to join each network.
     private static readonly Dictionary<string, int> _joining = [];
 
-    // Containers that start together share one description of their network, because podman inspects all containers for it.
-    private static readonly Dictionary<string, JsonElement> _joined = [];
-
     /// <summary>
     /// Whether the network belongs to an isolated clone of a component. Such a network has no route to the outside.
     /// </summary>
@@ -69,7 +65,6 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
     {
         lock (_gate)
         {
-            _joined.Remove(name);
             if (--_joining[name] == 0)
             {
                 _joining.Remove(name);
@@ -87,20 +82,14 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
     {
         lock (_gate)
         {
-            var existing = _joined.TryGetValue(name, out var known) ? known : Find();
-            _joined.Remove(name);
-            if (existing is { } previous && IsInternal(previous) != IsIsolated)
+            var existing = Find();
+            if (existing is not null && existing.IsInternal != IsIsolated)
             {
                 engine.Delete($"/networks/{name}");
                 existing = null;
             }
 
             var found = requested.Range.Length > 0 ? WithRange(requested, component) : existing ?? Create(requested.Mtu);
-            if (requested.Range.Length == 0)
-            {
-                _joined[name] = found;
-            }
-
             var range = RangeOf(found);
             BridgeAddress.Pin(range.Gateway);
             var first = BinaryPrimitives.ReadUInt32BigEndian(IPNetwork.Parse(range.Subnet).BaseAddress.GetAddressBytes()) + 1;
@@ -126,7 +115,7 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
                 parts[part] = requested.Alternates.Contains(part) ? address : parts[part];
             }
 
-            return (NameOf(found), parts, range.Gateway);
+            return (found.Name, parts, range.Gateway);
         }
     }
 
@@ -143,14 +132,14 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
         }
     }
 
-    private JsonElement? Find()
+    private EngineNetwork? Find()
     {
-        if (engine.Find($"/networks/{name}") is not { } found)
+        if (EngineNetwork.Find(engine, name) is not { } found)
         {
             return null;
         }
 
-        return LabelOf(found, ContainerRequests.Label) == guard
+        return found.Labels.GetValueOrDefault(ContainerRequests.Label) == guard
             ? found
             : throw new EngineException(
                 $"A network named {name} already exists that was not created by this guard. Rename or remove it."
@@ -160,7 +149,7 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
     /// <summary>
     /// Finds or creates the network with the requested subnet, which contains the fixed addresses of the instance's containers.
     /// </summary>
-    private JsonElement WithRange(GuardNetwork requested, string component)
+    private EngineNetwork WithRange(GuardNetwork requested, string component)
     {
         if (Find() is { } found)
         {
@@ -182,7 +171,7 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
         try
         {
             engine.Post("/networks/create", CreateBody(IpamConfig(requested.Range, gateway), requested.Mtu));
-            return Find()!.Value;
+            return Find()!;
         }
         catch (EngineException) when (FindOverlapping(requested.Range) is { } other)
         {
@@ -190,66 +179,27 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
                 ? other
                 : throw new EngineException(
                     $"The parts have fixed addresses in {requested.Range}, but the unrelated container network "
-                        + $"{NameOf(other)} already uses {RangeOf(other).Subnet}. Remove that network if it is unused "
-                        + $"('docker network rm {NameOf(other)}'), or change or remove the parts' 'address'."
+                        + $"{other.Name} already uses {RangeOf(other).Subnet}. Remove that network if it is unused "
+                        + $"('docker network rm {other.Name}'), or change or remove the parts' 'address'."
                 );
         }
     }
 
     /// <summary>Returns a network whose subnet overlaps this range, or null.</summary>
-    private JsonElement? FindOverlapping(string range)
-    {
-        var wanted = IPNetwork.Parse(range);
-        var id = ListNetworks()
-            .Where(network => SubnetsOf(network).Any(subnet => Subnets.Overlap(subnet, wanted)))
-            .Select(network => network.GetProperty("Id").GetString())
-            .FirstOrDefault();
-        return id is null ? null : engine.Find($"/networks/{id}");
-    }
-
-    private List<JsonElement> ListNetworks() => [.. engine.Find("/networks")?.EnumerateArray().AsEnumerable() ?? []];
-
-    private static IEnumerable<IPNetwork> SubnetsOf(JsonElement network)
-    {
-        if (network.GetProperty("IPAM").TryGetProperty("Config", out var config) && config.ValueKind == JsonValueKind.Array)
-        {
-            foreach (var item in config.EnumerateArray())
-            {
-                if (item.TryGetProperty("Subnet", out var text) && IPNetwork.TryParse(text.GetString(), out var subnet))
-                {
-                    yield return subnet;
-                }
-            }
-        }
-    }
+    private EngineNetwork? FindOverlapping(string range) =>
+        EngineNetwork
+            .List(engine)
+            .Find(network => network.Subnets.Any(subnet => Subnets.Overlap(subnet.Range, IPNetwork.Parse(range))));
 
     /// <summary>
     /// Whether this network was created by the Docker Compose project that the component replaced, and has no unrelated
     /// containers. Such a network is reused, because two networks cannot have the same subnet. It must not be deleted, because
     /// the project needs it again if the migration to pryvd is undone.
     /// </summary>
-    private bool IsFromComposeProject(string project, JsonElement network, string range)
-    {
-        var inside =
-            network.TryGetProperty("Containers", out var containers) && containers.ValueKind == JsonValueKind.Object
-                ? containers.EnumerateObject().Select(item => item.Value.GetProperty("Name").GetString()!)
-                : [];
-        return LabelOf(network, ProjectLabel) == project
-            && RangeOf(network).Subnet == range
-            && inside.All(container => container.StartsWith($"{name}-", StringComparison.Ordinal));
-    }
-
-    private static string? LabelOf(JsonElement network, string label) =>
-        network.TryGetProperty("Labels", out var labels)
-        && labels.ValueKind == JsonValueKind.Object
-        && labels.TryGetProperty(label, out var value)
-            ? value.GetString()
-            : null;
-
-    private static bool IsInternal(JsonElement network) =>
-        network.TryGetProperty("Internal", out var value) && value.ValueKind == JsonValueKind.True;
-
-    private static string NameOf(JsonElement network) => network.GetProperty("Name").GetString()!;
+    private bool IsFromComposeProject(string project, EngineNetwork network, string range) =>
+        network.Labels.GetValueOrDefault(ProjectLabel) == project
+        && RangeOf(network).Subnet == range
+        && network.ListContainers(engine).All(container => container.StartsWith($"{name}-", StringComparison.Ordinal));
 
     private static JsonObject IpamConfig(string subnet, string gateway) =>
         new() { ["Config"] = new JsonArray(new JsonObject { ["Subnet"] = subnet, ["Gateway"] = gateway }) };
@@ -258,13 +208,13 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
     /// docker allows fixed addresses only in an explicitly specified subnet. So let the engine pick a free subnet, then recreate
     /// the network with a part of that subnet. Later networks take the other parts, because docker has only 30 subnets.
     /// </summary>
-    private JsonElement Create(int requestedMtu)
+    private EngineNetwork Create(int requestedMtu)
     {
         // Each further call would delay a failover. podman gives an isolated network no gateway by itself.
         if (engine.IsPodman() && !IsIsolated)
         {
             CreateAnywhere(requestedMtu);
-            return Find()!.Value;
+            return Find()!;
         }
 
         for (var tries = 1; ; tries++)
@@ -274,7 +224,7 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
             try
             {
                 engine.Post("/networks/create", CreateBody(IpamConfig($"{subnet}", gateway), requestedMtu, block));
-                return Find()!.Value;
+                return Find()!;
             }
             catch (EngineException) when (tries < MaxAttempts)
             {
@@ -285,21 +235,24 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
 
     private (IPNetwork Block, IPNetwork Subnet)? FindFreeSubnet()
     {
-        // podman hands out small subnets anyway. Listing its networks takes many seconds on a node with many containers.
+        // podman hands out small subnets anyway.
         if (engine.IsPodman())
         {
             return null;
         }
 
-        var networks = ListNetworks();
-        var blocks = networks.Select(network => LabelOf(network, BlockLabel)).OfType<string>().Distinct();
-        return Subnets.FindFree(blocks.Select(block => IPNetwork.Parse(block)), [.. networks.SelectMany(SubnetsOf)]);
+        var networks = EngineNetwork.List(engine);
+        var blocks = networks.Select(network => network.Labels.GetValueOrDefault(BlockLabel)).OfType<string>().Distinct();
+        return Subnets.FindFree(
+            blocks.Select(block => IPNetwork.Parse(block)),
+            [.. networks.SelectMany(network => network.Subnets).Select(subnet => subnet.Range)]
+        );
     }
 
     private (IPNetwork Block, IPNetwork Subnet) ReserveBlock()
     {
         CreateAnywhere(requestedMtu: null);
-        var block = IPNetwork.Parse(RangeOf(Find()!.Value).Subnet);
+        var block = IPNetwork.Parse(RangeOf(Find()!).Subnet);
         engine.Delete($"/networks/{name}");
         return (block, Subnets.Split(block).First());
     }
@@ -368,22 +321,13 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
         return System.Text.Encoding.UTF8.GetBytes(body.ToJsonString());
     }
 
-    private static (string Subnet, string Gateway) RangeOf(JsonElement network)
+    private static (string Subnet, string Gateway) RangeOf(EngineNetwork network)
     {
-        var range = network
-            .GetProperty("IPAM")
-            .GetProperty("Config")
-            .EnumerateArray()
-            .First(item => !item.GetProperty("Subnet").GetString()!.Contains(':', StringComparison.Ordinal));
-        var subnet = range.GetProperty("Subnet").GetString()!;
-
-        // For an internal network without a DNS server, podman reports the gateway as the text "<nil>".
-        if (range.TryGetProperty("Gateway", out var gateway) && IPAddress.TryParse(gateway.GetString(), out var address))
-        {
-            return (subnet, $"{address}");
-        }
-
-        return (subnet, TextOf(BinaryPrimitives.ReadUInt32BigEndian(IPNetwork.Parse(subnet).BaseAddress.GetAddressBytes()) + 1));
+        var (range, gateway) = network.Subnets[0];
+        return (
+            $"{range}",
+            gateway?.ToString() ?? TextOf(BinaryPrimitives.ReadUInt32BigEndian(range.BaseAddress.GetAddressBytes()) + 1)
+        );
     }
 
     private static string TextOf(uint address)
