@@ -138,6 +138,10 @@ class Machine:
     def pull_the_plug(self):
         """Kills all of the machine's processes. Its data disk loses the writes that were not flushed."""
         if self._data_disk:
+            # Without power, no service could notice that the disk has stopped.
+            for pid in map(int, pathlib.Path(f"/proc/{self._leader}/task/{self._leader}/children").read_text().split()):
+                with contextlib.suppress(ProcessLookupError):
+                    os.kill(pid, signal.SIGSTOP)
             self._data_disk.cut_power()
         os.kill(self._leader, signal.SIGKILL)
         self._gone()
