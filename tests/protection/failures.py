@@ -22,6 +22,8 @@ class Fault:
     row: str
     # The fault lasts at least this many seconds, and until all failovers have ended.
     seconds: int = 0
+    # The projects run for this many seconds before the fault, so that their copies are as old as in normal operation.
+    lead_time: int = 0
     # The row to which "As without that fault" refers.
     other_row: str = ""
     # A restore also undoes the writes that were made after the fault.
@@ -183,8 +185,8 @@ GROUPS = {
         Fault(on_home(half_dead.engine_hangs), BROKEN_ENGINE),
     ],
     "losses": [
-        Fault(machine_is_lost, LOST),
-        Fault(mistake, "Data is deleted by mistake, and you notice within an hour", 60, undoes_later_writes=True),
+        Fault(machine_is_lost, LOST, lead_time=100),
+        Fault(mistake, "Data is deleted by mistake, and you notice within an hour", 60, lead_time=100, undoes_later_writes=True),
         Fault(on_home(half_dead.other_guard_hangs), FROZEN_GUARD, other_row=LOST),
         Fault(all_are_lost, "All machines are lost"),
     ],

@@ -73,6 +73,7 @@ def play(site: Installation, fault: Fault, promises: dict[str, Promise]) -> Time
     def ledgers(recovery: Recovery) -> list[Ledger]:
         return [site.ledgers[column] for column, promise in promises.items() if promise.recovery is recovery]
 
+    time.sleep(fault.lead_time)
     for ledger in site.ledgers.values():
         until(f"{ledger.name} runs steadily", lambda: len({write.process for write in ledger.since(time.time() - START_TIME)}) == 1)
     old_processes = {ledger: ledger.writes[-1].process for ledger in site.ledgers.values()}
