@@ -78,7 +78,7 @@ def program_crashes(site: Installation) -> Iterator[None]:
 def drain(site: Installation) -> Iterator[None]:
     site.pryvd("node", "drain", site.home.name, "--yes")
     yield
-    site.pryvd("node", "undrain", site.home.name)
+    site.pryvd("node", "restore", site.home.name)
 
 
 @contextmanager

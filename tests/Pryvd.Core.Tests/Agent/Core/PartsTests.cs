@@ -151,6 +151,21 @@ public sealed class PartsTests
         );
     }
 
+    /// <summary>A busy engine can take longer than 'healthy_for', and the update to a version that exits would then succeed.</summary>
+    [Theory]
+    [InlineData("web")]
+    [InlineData("db")]
+    public void A_container_is_not_healthy_while_the_engine_has_yet_to_report_its_exit(string part)
+    {
+        var core = Running().Core;
+        InstanceRuntime Runtime() => core.Instances.First(instance => instance.Instance == Part(part));
+        Assert.Equal(InstanceState.Healthy, Runtime().Status!.State);
+
+        core.Step(new AgentEvent.RunChanged(Runtime().Current! with { HasProcessExited = true }), 1_000_000);
+        Assert.Equal(InstanceState.Starting, Runtime().Status!.State);
+        Assert.False(Runtime().Serves);
+    }
+
     [Fact]
     public void Only_the_part_that_crashes_is_restarted()
     {

@@ -258,6 +258,11 @@ public static class LocalDiff
     public static LocalStep Running(InstanceRuntime runtime, DriverInstance run, long nowMs)
     {
         var step = RunStatus(runtime, run, nowMs);
+        if (step.State == InstanceState.Healthy && run.HasProcessExited && !RunOnce.AppliesTo(runtime.Assignment!.Spec))
+        {
+            return LocalStep.Status(InstanceState.Starting, "the process has exited; waiting for its exit code");
+        }
+
         if (step.State != InstanceState.Healthy || !runtime.DeleteHook.IsNeeded)
         {
             return AfterThaw(runtime, run, step, nowMs);
