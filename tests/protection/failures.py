@@ -168,7 +168,7 @@ GROUPS = {
         Fault(all_daemons_fail, "All daemons hang, crash or stay stopped", LONG),
         Fault(daemon_hangs, ONE_DAEMON),
         Fault(daemon_is_stopped, ONE_DAEMON),
-        Fault(guard_hangs, FROZEN_GUARD, other_row=CUT_OFF),
+        Fault(guard_hangs, FROZEN_GUARD, LONG, other_row=CUT_OFF),
     ],
     "machines": [
         Fault(machine_is_cut_off, CUT_OFF),

@@ -17,8 +17,9 @@ WRITE_INTERVAL = 0.5
 FILES_IMAGE = "localhost/files:1"
 # The name of the process is outside the volume, and changes with each start.
 SERVER = "cat /proc/sys/kernel/random/uuid >/process; exec httpd -f -h /www"
+# Each entry needs a new block, so it fails on a full disk.
 APPEND = """#!/bin/sh -e
-echo " $QUERY_STRING." | dd of=/data/ledger oflag=append conv=notrunc,fsync status=none
+printf "%4096s" "$QUERY_STRING." | dd bs=4096 of=/data/ledger oflag=append conv=notrunc,fsync status=none
 printf 'Content-Type: text/plain\\r\\n\\r\\nstored by %s' "$(cat /process)"
 """
 # Stores a number, and returns a name of the server's process. Raises OSError unless the write was acknowledged.
@@ -125,7 +126,7 @@ class FileLedger(Ledger):
         yield store
 
     def read(self, machine: Machine) -> set[int]:
-        return {int(word[:-1]) for word in self.execute(machine, "cat", "/data/ledger").split() if word.endswith(".")}
+        return {int(word[:-1]) for word in self.execute(machine, "sh", "-c", "tr -s ' ' </data/ledger").split() if word.endswith(".")}
 
     def delete_data(self, machine: Machine) -> None:
         self.execute(machine, "rm", "/data/ledger")

@@ -223,7 +223,7 @@ def all_jobs(is_soak: bool = False) -> Iterator[Job]:
     for name, command in (("mirror", f"{MIRROR}/cluster.py"), ("postgres", f"{POSTGRES} create")):
         yield Job(f"{name}-half-dead", f"HOMES_DISK=1 TIME_LIMITS=1 {command} {HALF_DEAD_STEPS}", Mode.EXCLUSIVE, (PACKAGES.name,))
     for group in PROTECTION_GROUPS:
-        yield Job(f"protection-{group}", f"{PROTECTION} {group}", after=(PACKAGES.name,))
+        yield Job(f"protection-{group}", f"{PROTECTION} {group}", after=(PACKAGES.name,), limit=BOOTED_MACHINES)
     if is_soak:
         yield Job("protection-Speed", f"TIME_LIMITS=1 {PROTECTION}", Mode.EXCLUSIVE, (PACKAGES.name,))
     upgrade = f'RELEASED="$PWD/out/machines/released/pryvd" {MIRROR}/cluster.py upgrade machine_dies'
