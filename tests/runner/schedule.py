@@ -111,7 +111,7 @@ def write_durations(durations: dict[str, int]) -> None:
 def list_classes(assembly, condition):
     command = ["dotnet", "test", "--nologo", assembly, "--list-tests", "--filter", f"{ELIGIBLE}&{condition}"]
     listing = subprocess.run(command, capture_output=True, text=True, check=True).stdout
-    return sorted(set(re.findall(rf"^ +({re.escape(pathlib.Path(assembly).stem)}(?:\.\w+)+)\.\w+", listing, re.MULTILINE)))
+    return sorted(set(re.findall(r"^ +(\w+(?:\.\w+)+)\.\w+", listing, re.MULTILINE)))
 
 
 def file_of(name):
