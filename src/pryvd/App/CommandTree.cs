@@ -69,6 +69,7 @@ internal static class CommandTree
         ("man", ManVerb.Create),
         ("version", VersionVerb.Create),
         ("stream", StreamVerb.Create),
+        (RenewCertificatesVerb.Name, RenewCertificatesVerb.Create),
         (SshPipe.Verb, ConnectVerb.Create),
         (BackupTaskSpec.Verb, globals =>
             globals.HasDaemon ? BackupWorkVerb.Create(globals) : Verb.LinuxOnly(BackupTaskSpec.Verb)

@@ -121,7 +121,7 @@ internal static class HttpsStatus
         return name.ExpiresMs > call.Terminal.Clock.GetUtcNow().ToUnixTimeMilliseconds() ? "valid" : "expired";
     }
 
-    private static string Note(CertificateStatus name) =>
+    public static string Note(CertificateStatus name) =>
         name.State switch
         {
             CertificateStatus.Ok => "",

@@ -39,6 +39,8 @@ public sealed record CertificateStatus(string Host, string State, long ExpiresMs
             Detail = Detail,
         };
 
+    internal string ToLine() => $"{Host} {State} {ExpiresMs / 1000} {Detail}".TrimEnd();
+
     /// <summary>Parses the certificate statuses, one per line. Malformed lines are skipped.</summary>
     public static IEnumerable<CertificateStatus> Parse(string text)
     {
