@@ -9,30 +9,15 @@ from collections.abc import Iterable, Iterator
 
 from . import dotnet, schedule
 from .job_runner import CPUS, Job, Limit, Mode
+from .scenarios import SCENARIOS
 from .schedule import PREVIOUS_RELEASE
 from .suites import SUITES
 
 PACKAGED = 'export PRYVD_PROGRAM="$PWD/out/machines/new/publish/pryvd"'
-POSTGRES = 'PRYVD="$PWD/out/machines/new/publish/pryvd" tests/postgres/run.py'
-MIRROR = 'PRYVD="$PWD/out/machines/new/publish/pryvd" tests/mirror'
-PROTECTION = 'PRYVD="$PWD/out/machines/new/publish/pryvd" tests/protection/run.py'
-PROTECTION_GROUPS = ("processes", "machines", "disks", "losses")
-PROJECT_STEPS = "create_with_files use_service_names clone_project set_up_backups restore_one_moment undo_migration test_restore fail_two_databases"
-ADMINISTRATION_STEPS = (
-    "create drop_role override_settings block_replay expire_role raise_limit stall_replication_client set_up_backups "
-    "switch_without_repository restore_dropped_database"
-)
-HALF_DEAD_STEPS = "disk_hangs disk_fails disk_is_full engine_dies engine_hangs guard_hangs other_guard_hangs network_outage"
-POSTGRES_CASES = {
-    "archive": "create set_up_backups restore_random_seconds close_gap",
-    "alone": "--nodes 1 create_plain add_archive restart_with_archive restore_to_second reset_disk_with_archive roll_back_password",
-    "cases": "create_with_bad_init use_pooler exceed_memory change_collation set_up_backups damage_page keep_logical_slot own_access_rules",
-    "images": "create_with_wrapper upgrade",
-}
+PACKAGED_FOR_SCRIPTS = 'export PRYVD="$PWD/out/machines/new/publish/pryvd"'
 # This many seeds kill every participant of a standby sync at every step.
 ALL_STANDBY_FAULTS = 28
-STANDBY_FAULTS = "EndToEnd.Components.StandbyFaultTests"
-BOOTED_MACHINES = Limit("booted machines", CPUS)
+MACHINE_CLUSTERS = Limit("clusters of machines", CPUS)
 # Each of these projects uses all CPUs by itself.
 UNIT_TESTS = Limit("unit tests", 1)
 UNIT_PROJECTS = ("Pryvd.Core.Tests", "Pryv.Consensus.Tests", "Pryvd.Tests")
@@ -46,11 +31,17 @@ SMOKE_TESTS = "EndToEnd.StoryTests"
 STORY = "test_story.Story"
 APPS = "test_apps.Apps"
 OTHER_DISTRIBUTIONS = ("test_systems.Debian13", "test_systems.DebianSid")
+# Only 'make soak' runs these classes. Each of their modules has another class that 'make test-all' runs.
+LONG_MACHINE_TESTS = (
+    *OTHER_DISTRIBUTIONS, "test_restore.RestoringTheShop", "test_setup.CreatingWithObstacles", "test_setup.UpgradingWithObstacles",
+    "test_network.Firewalls", "test_network.Moves", "test_network.Failovers", "test_machines.Rolling",
+)
 CI_STORY_STEPS = "deploy pulled_plug"
 # The sum of the durations of the groups with real daemons in CI.
 CI_DAEMON_SECONDS = 600
 # The steps that have time limits.
 TIMED_STEPS = {STORY: "failing_orders network_outage reboots dropped_table pulled_plug replacement loss_of_all_machines", APPS: "pulled_plug"}
+SHORT_STEPS = {STORY: CI_STORY_STEPS, APPS: "pulled_plug"}
 PLANTING = dotnet.classes("Each_bug_can_be_planted")
 ALL_MUTATIONS = "Category=Mutation"
 
@@ -82,6 +73,7 @@ CHECKS = [
     Job("analyzers", "! grep warning out/warnings.txt", after=(BUILD.name,)),
     Job("docs", f"make docs PRYVD=src/pryvd/bin/{dotnet.CONFIGURATION}/net10.0/pryvd", after=(BUILD.name,)),
 ]
+SCRIPT_TESTS = [Job("runner", "cd tests; python3 -m unittest runner.test_runner"), Job("protection-table", "tests/protection/run.py --list")]
 
 # The native compiler runs beside the unit tests. Without the sync, the first log flushes of later tests would wait for its files.
 PACKAGES = Job("packages", "make new-packages; sync", Mode.BACKGROUND, is_urgent=True)
@@ -99,7 +91,7 @@ def environment_of(tier: str) -> dict[str, str]:
     """The defaults of the variables that choose the length and the seeds of tests."""
     seed = str(schedule.commit_seed())
     common = {"PRYVD_REQUIRE_ALL": "1", "UseSharedCompilation": "true", "SIM_FIRST": seed, "CHAOS_SEED": seed}
-    short = {**common, "SIM_SEEDS": "250", "SIM_MUTATIONS": "1", "SIM_MUTANT": seed, "CHAOS_MINUTES": "2", "DAEMON_OUTAGE": "90"}
+    short = {**common, "SIM_SEEDS": "250", "SIM_MUTATIONS": "1", "SIM_MUTANT": seed, "CHAOS_MINUTES": "2"}
     long = {**common, "SIM_SEEDS": "5000", "SIM_MUTATIONS": "1", "CHAOS_MINUTES": "20", "FUZZ_SECONDS": "60", "BUSY_SECONDS": "600",
             "STANDBY_SEEDS": str(ALL_STANDBY_FAULTS)}
     return {"ci": short, "test-all": short, "soak": long}.get(tier, {})
@@ -115,7 +107,7 @@ def quick_jobs() -> list[Job]:
     return [test_job("smoke", "EndToEnd", dotnet.classes(SMOKE_TESTS)), test_job("Simulation", "Simulation", f"({QUICK})|{PLANTING}"), *projects]
 
 
-def slow_jobs(planted_bugs: str, *builds: Job, is_sampled: bool = False) -> Iterator[Job]:
+def slow_jobs(planted_bugs: str, *builds: Job, sampled: tuple[str, ...] = ()) -> Iterator[Job]:
     """The planted bugs copy the build output, so they wait for the builds that change it."""
     slow = "Length=Slow|Category=Fuzz"
     if os.environ.get("PRYVD_REQUIRE_ALL") == "1" or (os.geteuid() == 0 and shutil.which("podman") and shutil.which("runc")):
@@ -125,7 +117,7 @@ def slow_jobs(planted_bugs: str, *builds: Job, is_sampled: bool = False) -> Iter
 
     def slow_job(project: str, mode: Mode) -> Job:
         test_filter = f"{ORDINARY}&Category!=Mutation&({slow})" if project == "Simulation" else f"{ORDINARY}&({slow})"
-        if is_sampled and project in SAMPLED_PROJECTS:
+        if project in sampled:
             classes = schedule.list_classes(dotnet.assembly(project), test_filter)
             chosen = schedule.select_share(classes, schedule.changed_files(), schedule.commit_seed())
             test_filter += f"&({dotnet.classes(*(name + '.' for name in chosen))})"
@@ -160,7 +152,7 @@ def daemon_jobs(groups: Iterable[schedule.Group], limit: Limit | None = None) ->
 def machine_job(test: str, mode: Mode, *after: Job, name: str = "", variables: str = "") -> Job:
     name = name or test
     command = f'cd tests/machines; {variables} /usr/bin/python3 run.py "$RESULTS/{name}.numbers" {test}'
-    return Job(name, command, mode, tuple(job.name for job in (PACKAGES, *after)), BOOTED_MACHINES)
+    return Job(name, command, mode, tuple(job.name for job in (PACKAGES, *after)), MACHINE_CLUSTERS)
 
 
 def unpackaged_jobs() -> list[Job]:
@@ -170,15 +162,14 @@ def unpackaged_jobs() -> list[Job]:
 
 def ci_jobs() -> Iterator[Job]:
     yield from quick_jobs()
-    yield Job("runner", "cd tests; python3 -m unittest runner.test_runner")
-    yield Job("protection-table", "tests/protection/run.py --list")
+    yield from SCRIPT_TESTS
     if not is_root_on_debian():
         yield from unpackaged_jobs()
         return
-    yield from slow_jobs(mutation_of_commit(), PACKAGES, is_sampled=True)
+    yield from slow_jobs(mutation_of_commit(), PACKAGES, sampled=SAMPLED_PROJECTS)
     groups = schedule.select(schedule.list_groups(dotnet.assembly("EndToEnd")), int(os.environ.get("TEST_SECONDS", CI_DAEMON_SECONDS)))
     yield from daemon_jobs(groups, Limit("groups with real daemons", 3))
-    yield Job("mirror", f"CUTS=6 {MIRROR}/run.py rules. model. power_cuts. sqlite", after=(PACKAGES.name,))
+    yield Job("mirror", f"{PACKAGED_FOR_SCRIPTS}; CUTS=6 tests/mirror/run.py rules. model. power_cuts. sqlite", after=(PACKAGES.name,))
     yield machine_job("test_packages", Mode.SHARED)
     yield machine_job("test_power", Mode.SHARED, MACHINES)
     yield machine_job("test_machines.Installing", Mode.SHARED, MACHINES)
@@ -190,57 +181,48 @@ def machine_jobs(is_soak: bool) -> Iterator[Job]:
     for test, *marks in map(str.split, listing.splitlines()):
         if test in TIMED_STEPS:
             needs = (MACHINES, APP_IMAGES) if test == APPS else (MACHINES,)
-            yield machine_job(test, Mode.ALONE, RELEASE, *needs)
-            yield machine_job(test, Mode.EXCLUSIVE, *needs, name=f"{test}-Speed", variables=f'TIME_LIMITS=1 STEPS="{TIMED_STEPS[test]}"')
-        elif test not in OTHER_DISTRIBUTIONS:
-            yield machine_job(test, schedule.mode_of(marks), OLD_PACKAGE, MACHINES, RELEASE, MORE_MACHINES)
-        elif is_soak:
-            yield machine_job(test, schedule.mode_of(marks), OLD_PACKAGE, DISTRIBUTIONS)
+            steps = (TIMED_STEPS if is_soak else SHORT_STEPS)[test]
+            yield machine_job(test, Mode.EXCLUSIVE, *needs, name=f"{test}-Speed", variables=f'TIME_LIMITS=1 STEPS="{steps}"')
+            if is_soak:
+                yield machine_job(test, Mode.ALONE, RELEASE, *needs)
+        elif is_soak or test not in LONG_MACHINE_TESTS:
+            needs = (DISTRIBUTIONS,) if test in OTHER_DISTRIBUTIONS else (MACHINES, RELEASE, MORE_MACHINES)
+            yield machine_job(test, schedule.mode_of(marks), OLD_PACKAGE, *needs)
+
+
+def scenario_jobs(is_soak: bool) -> Iterator[Job]:
+    for scenario in SCENARIOS:
+        if command := scenario.long if is_soak else scenario.short:
+            mode, variables = (Mode.EXCLUSIVE, "TIME_LIMITS=1") if scenario.checks_time_limits else (Mode.SHARED, "")
+            missing = "micromamba is missing" if scenario.needs_micromamba and not shutil.which("micromamba") else ""
+            yield Job(scenario.name, f"{PACKAGED_FOR_SCRIPTS} {variables}\n{command}", mode, (PACKAGES.name, RELEASE.name), MACHINE_CLUSTERS, missing)
+
+
+def suite_job(name: str, mode: Mode, skip_reason: str = "") -> Job:
+    return Job(name, f"{PACKAGED}\n{SUITES[name].script(name)}", mode, (PACKAGES.name,), skip_reason=skip_reason)
 
 
 def all_jobs(is_soak: bool = False) -> Iterator[Job]:
     yield from quick_jobs()
+    yield from SCRIPT_TESTS
+    yield from scenario_jobs(is_soak)
     yield from machine_jobs(is_soak)
-    no_archive = "" if os.environ.get("PRYV_CORE") else "PRYV_CORE does not name an archive of Pryv.io"
-    yield Job("pryv", f"{PACKAGED}\n{SUITES['pryv'].script('pryv')}", Mode.ALONE, (PACKAGES.name,), skip_reason=no_archive)
-    for name, mode in (("deploy", Mode.ALONE), ("docker", Mode.SHARED), ("observers", Mode.ALONE)):
-        yield Job(name, f"{PACKAGED}\n{SUITES[name].script(name)}", mode, (PACKAGES.name,))
-    yield Job("postgres", POSTGRES, Mode.ALONE, (PACKAGES.name,))
-    yield Job("postgres-administration", f"{POSTGRES} {ADMINISTRATION_STEPS}", Mode.ALONE, (PACKAGES.name,))
-    yield Job("postgres-projects", f"{POSTGRES} {PROJECT_STEPS}", Mode.ALONE, (PACKAGES.name,))
-    checks = "create report_idle full_connections hung_engines hung_postmaster"
-    yield Job("postgres-checks", f"{POSTGRES} {checks}", Mode.ALONE, (PACKAGES.name,))
-    for name, steps in POSTGRES_CASES.items():
-        yield Job(f"postgres-{name}", f"{POSTGRES} {steps}", Mode.ALONE, (PACKAGES.name,))
-    if shutil.which("micromamba"):
-        yield Job("postgres-providers", POSTGRES.replace("run.py", "providers.sh"), Mode.ALONE, (PACKAGES.name,))
-        yield Job("compose", f'export PRYVD="$PWD/out/machines/new/publish/pryvd"\n{SUITES["compose"].script()}', Mode.ALONE, (PACKAGES.name,))
-    on_docker = f'tests/docker.sh out/docker; PATH="$PWD/out/docker:$PATH" ENGINE=docker {POSTGRES}'
-    yield Job("postgres-user", f"{on_docker} create_with_own_user cut_primary", Mode.ALONE, (PACKAGES.name,))
+    yield suite_job("pryv", Mode.TIMED, "" if os.environ.get("PRYV_CORE") else "PRYV_CORE does not name an archive of Pryv.io")
+    yield suite_job("deploy", Mode.TIMED)
+    yield suite_job("docker", Mode.SHARED)
+    yield suite_job("observers", Mode.ALONE)
     lengths = "CUTS=0 ROUNDS=20 SEEDS=3" if is_soak else ""
-    yield Job("mirror", f"SEED={schedule.commit_seed()} {lengths} {MIRROR}/run.py", after=(PACKAGES.name,))
-    yield Job("mirror-cluster", f"{MIRROR}/cluster.py", Mode.ALONE, (PACKAGES.name,))
-    for name, command in (("mirror", f"{MIRROR}/cluster.py"), ("postgres", f"{POSTGRES} create")):
-        yield Job(f"{name}-half-dead", f"HOMES_DISK=1 TIME_LIMITS=1 {command} {HALF_DEAD_STEPS}", Mode.EXCLUSIVE, (PACKAGES.name,))
-    for group in PROTECTION_GROUPS:
-        yield Job(f"protection-{group}", f"{PROTECTION} {group}", after=(PACKAGES.name,), limit=BOOTED_MACHINES)
-    if is_soak:
-        yield Job("protection-Speed", f"TIME_LIMITS=1 {PROTECTION}", Mode.EXCLUSIVE, (PACKAGES.name,))
-    upgrade = f'RELEASED="$PWD/out/machines/released/pryvd" {MIRROR}/cluster.py upgrade machine_dies'
-    yield Job("mirror-upgrade", upgrade, Mode.ALONE, (PACKAGES.name, RELEASE.name))
-    if is_soak:
-        yield Job("mirror-planted", "tests/mirror/planted.py", after=(PACKAGES.name,))
-    days = 365 if is_soak else 40
-    for name in ("years", "crowd"):
-        yield Job(name, f'export ARGS="--days {days}" PRYVD="$PWD/out/machines/new/publish/pryvd"\n{SUITES[name].script()}', Mode.ALONE, (PACKAGES.name,))
-    if is_soak:
-        yield Job("copies", f"{PACKAGED}; make e2e-copies MADE=1", after=(PACKAGES.name, DISTRIBUTIONS.name))
+    yield Job("mirror", f"{PACKAGED_FOR_SCRIPTS}; SEED={schedule.commit_seed()} {lengths} tests/mirror/run.py", after=(PACKAGES.name,))
 
     groups = schedule.list_groups(dotnet.assembly("EndToEnd"))
-    for job in sorted(daemon_jobs(groups), key=lambda job: job.name != STANDBY_FAULTS):
-        seeds = f"export STANDBY_SEEDS=${{STANDBY_SEEDS:-{ALL_STANDBY_FAULTS}}}; " if job.name == STANDBY_FAULTS else ""
-        yield Job(job.name, seeds + job.command, job.mode, job.after)
-    yield from slow_jobs(ALL_MUTATIONS, PACKAGES)
+    if is_soak:
+        yield Job("mirror-planted", "tests/mirror/planted.py", after=(PACKAGES.name,))
+        yield Job("copies", f"{PACKAGED}; make e2e-copies MADE=1", after=(PACKAGES.name, DISTRIBUTIONS.name))
+        yield from daemon_jobs(groups)
+        yield from slow_jobs(ALL_MUTATIONS, PACKAGES, OLD_PACKAGE)
+    else:
+        yield from daemon_jobs(schedule.short_forms(groups))
+        yield from slow_jobs(mutation_of_commit(), PACKAGES, OLD_PACKAGE, sampled=("Simulation",))
 
 
 def with_preparations(jobs: list[Job]) -> list[Job]:

@@ -28,6 +28,7 @@ PREVIOUS_RELEASE = "30206804"
 DEFAULT_SECONDS = 90
 LONG_SECONDS = 300
 MODES = {"timed": Mode.TIMED, "alone": Mode.ALONE}
+SOAK = "soak"
 
 # These tests need 4 GB of memory, systemd as process 1, docker or an archive of Pryv.io, or 'make test' runs them.
 ELIGIBLE = "Category!=Observers30&Category!=Systemd&Category!=Docker&Category!=Pryv&FullyQualifiedName!~EndToEnd.StoryTests"
@@ -41,6 +42,7 @@ class Group:
     file: str = ""
     folders: tuple = ()
     mode: Mode = Mode.SHARED
+    is_soak_only: bool = False
 
     @property
     def cost(self):
@@ -94,8 +96,8 @@ def read_table():
         if not line or line.startswith("#"):
             continue
         name, seconds, *names = line.split()
-        folders = tuple(path for folder in names if folder not in MODES for path in find_folders(folder))
-        table[name] = (int(seconds), folders, mode_of(names))
+        folders = tuple(path for folder in names if folder not in (*MODES, SOAK) for path in find_folders(folder))
+        table[name] = (int(seconds), folders, mode_of(names), SOAK in names)
     return table
 
 
@@ -123,12 +125,16 @@ def list_groups(assembly):
     groups = []
     for condition, suffix, default_seconds in (("Length!=Long", "", DEFAULT_SECONDS), ("Length=Long", "-Long", LONG_SECONDS)):
         for name in list_classes(assembly, condition):
-            seconds, folders, mode = table.get(name.split(".")[-1] + suffix, (default_seconds, (), Mode.SHARED))
+            seconds, *options = table.get(name.split(".")[-1] + suffix, (default_seconds,))
             test_filter = f"{ELIGIBLE}&{condition}&FullyQualifiedName~{name}."
-            groups.append(Group(name + suffix, test_filter, seconds, file_of(name), folders, mode))
+            groups.append(Group(name + suffix, test_filter, seconds, file_of(name), *options))
     if not groups:
         sys.exit(f"{assembly} contains no tests. Run 'make build' first.")
     return groups
+
+
+def short_forms(groups: list[Group]) -> list[Group]:
+    return [UPGRADE, *(group for group in groups if not group.is_soak_only)]
 
 
 def select_share(classes: list[str], changed: set[str], seed: int) -> list[str]:

@@ -1,13 +1,14 @@
 #!/usr/bin/python3
 """years: compresses three years on three machines, and fails if the third year has left more behind than the second.
 outage: a node joins right after 40 days without power.
-projects: one node runs 100 small projects, and their deletion leaves nothing in the engine.
+projects: one node runs 100 small projects, or PROJECTS, and their deletion leaves nothing in the engine.
 
 Requires root. ENGINE=docker selects docker, and PRYVD another build.
 """
 
 import argparse
 import json
+import os
 import time
 from pathlib import Path
 
@@ -16,13 +17,14 @@ from cluster import DAY, IMAGE, MINUTE, Clock, Node, lab
 
 IDLE = """[sh, -c, 'trap "exit 0" TERM; echo started; sleep 100000 & wait']"""
 PREVIEWS = 3
-PROJECTS = 100
+PROJECTS = int(os.environ.get("PROJECTS", "100"))
 # The shorter timeout makes the nodes report their clocks twice a second. Weekly restore tests would never end.
 # The other settings shorten the bounds.
 SETTINGS = """dead_timeout_ms=2500 backup.test=0s component.max_versions=2 component.deleted_hours=1 history.max_versions=2
 events.max_age_hours=24"""
+# The job runs in each half of a short year, too. Its first container after a power cut adds the engine's own firewall rules.
 JOB = f"""component: report
-schedule: "0 3 1 * *"
+schedule: "0 3 1,16 * *"
 constraints: [{{ tag: node, is: n2 }}]
 parts: {{ report: {{ image: {IMAGE}, command: [sh, -c, "echo done"], run: once }} }}
 """

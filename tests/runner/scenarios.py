@@ -1,0 +1,58 @@
+"""The tests that play steps on a cluster. 'make test-all' runs their short forms, and 'make soak' their long ones."""
+
+from dataclasses import dataclass
+
+from .suites import SUITES
+
+POSTGRES = "tests/postgres/run.py"
+MIRROR = "tests/mirror/cluster.py"
+PROTECTION = "tests/protection/run.py"
+ON_DOCKER = 'PATH="$PWD/out/docker:$PATH" ENGINE=docker'
+HALF_DEAD = "disk_hangs disk_fails disk_is_full engine_dies engine_hangs guard_hangs other_guard_hangs network_outage"
+
+
+@dataclass(frozen=True)
+class Scenario:
+    name: str
+    long: str
+    # Empty if only 'make soak' runs the scenario.
+    short: str = ""
+    checks_time_limits: bool = False
+    needs_micromamba: bool = False
+
+
+def with_steps(name: str, command: str, short: str, more: str = "") -> Scenario:
+    return Scenario(name, f"{command} {short} {more}", f"{command} {short}")
+
+
+def suite(name: str, short: str, needs_micromamba: bool = False) -> Scenario:
+    """`short` sets the variables that shorten the suite."""
+    return Scenario(name, SUITES[name].script(), f"export {short}\n{SUITES[name].script()}", needs_micromamba=needs_micromamba)
+
+
+SCENARIOS = [
+    suite("years", 'ARGS="--days 40"'),
+    suite("compose", 'ARGS="files mastodon shuffled failover"', needs_micromamba=True),
+    # Docker's own address pools are used up after about 30 networks.
+    suite("crowd", "PROJECTS=40"),
+    Scenario("protection", PROTECTION, f"{PROTECTION} program_crashes daemon_hangs machine_is_lost"),
+    Scenario("protection-Speed", PROTECTION, checks_time_limits=True),
+    Scenario("mirror-cluster", MIRROR, f"{MIRROR} standby_dies sender_crashes backup"),
+    Scenario("mirror-half-dead", f"HOMES_DISK=1 {MIRROR} {HALF_DEAD}", f"HOMES_DISK=1 {MIRROR} disk_hangs engine_dies", checks_time_limits=True),
+    with_steps("mirror-upgrade", f'RELEASED="$PWD/out/machines/released/pryvd" {MIRROR}', "upgrade machine_dies"),
+    Scenario("postgres", POSTGRES, POSTGRES),
+    with_steps("postgres-user", f"{ON_DOCKER} {POSTGRES}", "create_with_own_user cut_primary"),
+    with_steps("postgres-alone", f"{POSTGRES} --nodes 1", "create_plain add_archive restart_with_archive restore_to_second",
+               "reset_disk_with_archive roll_back_password"),
+    Scenario("postgres-providers", "tests/postgres/providers.sh", "tests/postgres/providers.sh use_s3 restore_cluster", needs_micromamba=True),
+    Scenario("postgres-administration", f"{POSTGRES} create drop_role override_settings block_replay expire_role raise_limit "
+             "stall_replication_client set_up_backups switch_without_repository restore_dropped_database"),
+    Scenario("postgres-projects", f"{POSTGRES} create_with_files use_service_names clone_project set_up_backups restore_one_moment "
+             "undo_migration test_restore fail_two_databases"),
+    Scenario("postgres-checks", f"{POSTGRES} create report_idle full_connections hung_engines hung_postmaster"),
+    Scenario("postgres-archive", f"{POSTGRES} create set_up_backups restore_random_seconds close_gap"),
+    Scenario("postgres-cases", f"{POSTGRES} create_with_bad_init use_pooler exceed_memory change_collation set_up_backups damage_page "
+             "keep_logical_slot own_access_rules"),
+    Scenario("postgres-images", f"{POSTGRES} create_with_wrapper upgrade"),
+    Scenario("postgres-half-dead", f"HOMES_DISK=1 {POSTGRES} create {HALF_DEAD}", checks_time_limits=True),
+]
