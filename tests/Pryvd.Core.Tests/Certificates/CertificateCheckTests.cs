@@ -1,4 +1,5 @@
-using FsCheck.Xunit;
+using FsCheck;
+using FsCheck.Fluent;
 using Pryvd.Model;
 
 namespace Pryvd.Tests.Certificates;
@@ -108,9 +109,12 @@ public sealed class CertificateCheckTests
         Assert.True(_authority.IsServed("shop.test"));
     }
 
+    [Fact]
+    public void An_accepted_name_is_served_at_every_step_of_the_next_renewal() =>
+        Prop.ForAll<byte[]>(RenewWithRefusals).QuickCheckThrowOnFailure();
+
     /// <summary>The bits of each number choose the names that the authority refuses in one renewal.</summary>
-    [Property]
-    public void An_accepted_name_is_served_at_every_step_of_the_next_renewal(byte[] renewals)
+    private static void RenewWithRefusals(byte[] renewals)
     {
         string[] names = ["a.test", "b.test", "c.test", "d.test"];
         string[] accepted = [];

@@ -276,17 +276,36 @@ public sealed class ContainerDriverTests(EngineFixture fixture) : RunContract, I
         Assert.Single(Engine.Run("ps", "--quiet").Split('\n'));
     }
 
-    [Fact]
-    public async Task An_engine_that_restarts_loses_no_output_and_no_exit_code()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task An_engine_that_restarts_loses_no_output_and_no_exit_code(bool exitsMeanwhile)
     {
-        var request = Lab.Shell("i=0; while [ $i -lt 200 ]; do echo line $i; i=$((i+1)); sleep 0.01; done; exit 4");
-        await Lab.StartAsync(request);
-        await DriverLab.Until("it has begun to speak", () => Lab.Output(request).Length > 20);
+        var request = Lab.Shell(
+            "cd $OUT; after() { until [ -e $1 ]; do sleep 0.02; done; }; "
+                + "echo first; after stopped; echo second; : >written; after exit; echo third; exit 4"
+        );
+        var run = await Lab.StartAsync(request);
+        await DriverLab.Until("the first line is copied", () => Lab.Output(request).Length > 0);
         Engine.Stop();
+        await File.WriteAllTextAsync($"{Lab.Folder}/stopped", "");
+        await DriverLab.Until("the second line is written", () => File.Exists($"{Lab.Folder}/written"));
+        if (exitsMeanwhile)
+        {
+            await File.WriteAllTextAsync($"{Lab.Folder}/exit", "");
+            await DriverLab.Until("it has ended", () => !DriverLab.IsAlive(run.Pid));
+        }
+
         Engine.Start();
+        Engine.Run("ps");
+        await File.WriteAllTextAsync($"{Lab.Folder}/exit", "");
 
         Assert.Equal(4, (await Lab.EndOf(request)).ExitCode);
-        Assert.Equal(Enumerable.Range(0, 200).Select(i => $"line {i}"), Lab.Output(request));
+
+        // Docker itself may discard the unread output of a container that exits while dockerd is down.
+        string[] lines = ["first", "second", "third"];
+        var output = Lab.Output(request);
+        Assert.Equal(exitsMeanwhile && Engine is Docker ? lines.Take(output.Length) : lines, output);
     }
 
     [Fact]
