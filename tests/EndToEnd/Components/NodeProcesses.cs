@@ -28,7 +28,9 @@ internal static class NodeProcesses
             .FirstOrDefault();
 
     /// <summary>Simulates a power loss: kills the daemon, the guard and the instances.</summary>
-    public static void KillAll(Node node)
+    public static void KillAll(Node node) => KillAll(node, leaders: []);
+
+    private static void KillAll(Node node, HashSet<int> leaders)
     {
         if (node.IsRunning)
         {
@@ -40,7 +42,7 @@ internal static class NodeProcesses
             Signals.Send(guard, Signals.Kill);
         }
 
-        foreach (var pid in InstanceProcesses(node))
+        foreach (var pid in InstanceProcesses(node, leaders))
         {
             Signals.Send(pid, Signals.Kill);
         }
@@ -52,11 +54,13 @@ internal static class NodeProcesses
     /// </summary>
     public static void KillAllAndWait(Node node)
     {
+        // A process that is started just before its parent is killed can be found only by its session.
+        HashSet<int> leaders = [];
         var isEmpty = SpinWait.SpinUntil(
             () =>
             {
-                KillAll(node);
-                return Guard(node) is null && InstanceProcesses(node).Count == 0;
+                KillAll(node, leaders);
+                return Guard(node) is null && !InstanceProcesses(node, leaders).Exists(IsAlive);
             },
             Until.DefaultTimeout
         );
@@ -67,15 +71,13 @@ internal static class NodeProcesses
     /// Returns the instances and all processes that they started. Also searches the arguments, because some programs, such as
     /// nginx, overwrite their environment.
     /// </summary>
-    private static List<int> InstanceProcesses(Node node)
+    /// <param name="leaders">The instances that earlier calls have found. The current ones are added.</param>
+    private static List<int> InstanceProcesses(Node node, HashSet<int> leaders)
     {
-        var leaders = Components(node)
-            .Concat(
-                ProcFiles
-                    .Pids()
-                    .Where(pid => ProcFiles.Read(pid, "cmdline").Contains($"{node.DataDir}/", StringComparison.Ordinal))
-            )
-            .ToHashSet();
+        leaders.UnionWith(Components(node));
+        leaders.UnionWith(
+            ProcFiles.Pids().Where(pid => ProcFiles.Read(pid, "cmdline").Contains($"{node.DataDir}/", StringComparison.Ordinal))
+        );
         return [.. ProcFiles.Pids().Where(pid => leaders.Contains(pid) || leaders.Contains(SessionOf(pid)))];
     }
 
