@@ -2,8 +2,11 @@
 """Compares pryvd with Debian's Patroni in synchronous mode on the same machines: make bench ARGS=patroni."""
 
 import argparse
+import collections
+import contextlib
 import glob
 import json
+import os
 import re
 import statistics
 import time
@@ -11,6 +14,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
+from backups import set_up_backups
 from history import SCHEMA, History, connect
 from lab import TIMEOUT, Machine, attempt, enter, run, say, until
 from shop import Shop
@@ -64,12 +68,14 @@ class Patroni:
         etcd = f"etcd --name {machine.name} --data-dir {machine.data}/etcd --initial-cluster {peers} --listen-peer-urls {peer}"
         machine.spawn("etcd", *etcd.split(), "--initial-advertise-peer-urls", peer, "--advertise-client-urls", client)
         address = self.tunnel.connect(machine) if self.tunnel else machine.address
+        saved = f"{machine.data}/postgres/%f.gz"
+        archiving = {"archive_mode": "on", "archive_timeout": 30, "archive_command": f"gzip -1 <%p >{saved} && sync {saved}"}
         settings = {
             "scope": "shop",
             "name": machine.name,
             "restapi": {"listen": f"{machine.address}:8008", "connect_address": f"{machine.address}:8008"},
             "etcd3": {"host": "127.0.0.1:2379"},
-            "bootstrap": {"dcs": {**self.timers, "synchronous_mode": True, "postgresql": {"use_pg_rewind": True}}, "initdb": []},
+            "bootstrap": {"dcs": {**self.timers, "synchronous_mode": True, "postgresql": {"use_pg_rewind": True}}, "initdb": ["data-checksums"]},
             "postgresql": {
                 "listen": "0.0.0.0:5432",
                 "connect_address": f"{address}:5432",
@@ -77,7 +83,7 @@ class Patroni:
                 "pgpass": f"{machine.data}/postgres/pgpass",
                 "bin_dir": PROGRAMS,
                 "pg_hba": ["host all,replication all all md5"],
-                "parameters": {"shared_buffers": "32MB", "unix_socket_directories": "/run"},
+                "parameters": {"shared_buffers": "32MB", "unix_socket_directories": "/run", **archiving},
                 "authentication": {
                     "superuser": {"username": "shop", "password": "secret"},
                     "replication": {"username": "follower", "password": "secret"},
@@ -113,6 +119,7 @@ class Pryvd(Shop):
         super().__init__(machines, [PROGRAMS])
         self.others = ""
         self.apply(line="replicas: 3")
+        set_up_backups(self)
 
     @staticmethod
     def start(machine: Machine) -> None:
@@ -134,13 +141,27 @@ def pause_of(product: Patroni | Pryvd, event: Callable[[], None]) -> float:
     return product.history.longest_gap(started)
 
 
+def cpu_seconds_by_program() -> collections.Counter[str]:
+    """The time of a process that has exited counts for its parent."""
+    seconds: collections.Counter[str] = collections.Counter()
+    for stat in Path("/proc").glob("[0-9]*/stat"):
+        with contextlib.suppress(OSError):
+            name, fields = stat.read_text().split("(", 1)[1].rsplit(")", 1)
+            seconds[name] += sum(map(int, fields.split()[11:15])) / os.sysconf("SC_CLK_TCK")
+    return seconds
+
+
 def throughput(product: Patroni | Pryvd) -> float:
     product.settle()
     product.history.writing.clear()
     primary = product.primary
     target = f"host={product.host_of(primary)} user=shop password=secret target_session_attrs=read-write"
     run(*primary.inside, f"{PROGRAMS}/pgbench", "-i", "-s4", target)
-    output = run(*primary.inside, f"{PROGRAMS}/pgbench", "-c4", "-T10", target)
+    # The first run covers the archiving of the load. The second one is as long as the interval between pryvd's uploads.
+    run(*primary.inside, f"{PROGRAMS}/pgbench", "-c4", "-T5", target)
+    before = cpu_seconds_by_program()
+    output = run(*primary.inside, f"{PROGRAMS}/pgbench", "-c4", "-T30", target)
+    say("CPU seconds: " + ", ".join(f"{name} {seconds:.1f}" for name, seconds in (cpu_seconds_by_program() - before).most_common(8)))
     product.history.writing.set()
     return float(re.findall(r"tps = ([\d.]+)", output)[0])
 
