@@ -34,7 +34,8 @@ OTHER_DISTRIBUTIONS = ("test_systems.Debian13", "test_systems.DebianSid")
 # Only 'make soak' runs these classes. Each of their modules has another class that 'make test-all' runs.
 LONG_MACHINE_TESTS = (
     *OTHER_DISTRIBUTIONS, "test_restore.RestoringTheShop", "test_setup.CreatingWithObstacles", "test_setup.UpgradingWithObstacles",
-    "test_network.Firewalls", "test_network.Moves", "test_network.Failovers", "test_machines.Rolling",
+    "test_setup.OperatingFromLaptop", "test_network.Traffic", "test_network.Firewalls", "test_network.Moves", "test_network.Failovers",
+    "test_machines.Rolling", "test_machines.Upgrading",
 )
 CI_STORY_STEPS = "deploy pulled_plug"
 # The sum of the durations of the groups with real daemons in CI.

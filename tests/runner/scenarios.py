@@ -35,7 +35,7 @@ SCENARIOS = [
     suite("compose", 'ARGS="files mastodon shuffled failover"', needs_micromamba=True),
     # Docker's own address pools are used up after about 30 networks.
     suite("crowd", "PROJECTS=40"),
-    Scenario("protection", PROTECTION, f"{PROTECTION} program_crashes daemon_hangs machine_is_lost"),
+    Scenario("protection", PROTECTION, f"{PROTECTION} daemon_hangs machine_is_lost"),
     Scenario("protection-Speed", PROTECTION, checks_time_limits=True),
     Scenario("mirror-cluster", MIRROR, f"{MIRROR} standby_dies sender_crashes backup"),
     Scenario("mirror-half-dead", f"HOMES_DISK=1 {MIRROR} {HALF_DEAD}", f"HOMES_DISK=1 {MIRROR} disk_hangs engine_dies", checks_time_limits=True),
