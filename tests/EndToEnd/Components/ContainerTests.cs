@@ -84,6 +84,7 @@ public sealed class ContainerTests(ITestOutputHelper output) : ClusterTest(outpu
             command: [sh, -c, 'echo "$VERSION $PRYVD_NODE $(id -u)" | tee /data/life; exec sleep 1000']
             home: anywhere
             stop: { grace: 100ms }
+            update: { rollback: false }   # an automatic rollback would conflict with the next apply
             checks:
               - command: [test, -s, /data/life]
                 every: 200ms
