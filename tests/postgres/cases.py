@@ -131,6 +131,7 @@ def fail_two_databases(shop: Shop) -> None:
     def primary_of_stats() -> str:
         return next(item["node"] for item in shop.instances() if "shop.stats/" in item["id"] and item["role"] == "primary")
 
+    uploads = sql(shop, "shop/db", "select name from uploads order by 1").split()
     old = next(machine for machine in shop.machines if machine.name == primary_of_stats())
     if shop.primary != old:
         shop.any.pryvd("component", "switchover", "shop/db", "--to", old.name)
@@ -141,7 +142,7 @@ def fail_two_databases(shop: Shop) -> None:
     shop.history.await_commits()
     old.power_on()
     shop.settle()
-    check_uploads(shop, "shop", "a")
+    check_uploads(shop, "shop", *uploads)
 
 
 def change_collation(shop: Shop) -> None:
