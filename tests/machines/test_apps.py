@@ -108,10 +108,9 @@ class Apps(Scenario):
         return Allowed()
 
     def restart(self) -> Allowed:
-        """Measures how long the applications need to start. If they share a machine, they start together, as after its failure."""
-        share_machine = len({self.site.instance(app)["node"] for app in APPS}) == 1
-        with concurrent.futures.ThreadPoolExecutor(len(APPS) if share_machine else 1) as pool:
-            list(pool.map(lambda app: self.laptop.pryvd("component", "restart", f"{app}/0", "--yes"), APPS))
+        """Measures how long the applications need to start."""
+        for app in APPS:
+            self.laptop.pryvd("component", "restart", f"{app}/0", "--yes")
         return Allowed()
 
     def pulled_plug(self) -> Allowed:
