@@ -50,6 +50,8 @@ def test_flushes_wait_until_the_cluster_records_that_the_standby_is_behind(base:
         pair.sync()
         pair.has_leader = False
         pair.receiver.process.send_signal(signal.SIGSTOP)
+        # The other threads keep acknowledging until the one that takes the signal has run.
+        os.waitid(os.P_PID, pair.receiver.process.pid, os.WSTOPPED)
         assert_blocked(pair, writers)
         pair.has_leader = True
         assert [writer.wait(30) for writer in writers] == [0] * len(writers) and not pair.record["InSync"]
