@@ -12,6 +12,7 @@ public sealed class LabDisk : IDisposable
     // EXT4_IOC_SHUTDOWN with EXT4_GOING_FLAGS_NOLOGFLUSH discards everything that was not flushed.
     private const nuint Shutdown = 0x8004587D;
     private const uint DropUnflushed = 2;
+    private const int NoSpace = 28;
 
     private readonly string _folder = Directory.CreateTempSubdirectory("pryvd-disk-").FullName;
 
@@ -91,9 +92,16 @@ public sealed class LabDisk : IDisposable
     {
         var surplus = FreeInodes - count;
         Directory.CreateDirectory(Ballast + "3");
-        for (var i = 1; i < surplus; i++)
+        try
         {
-            File.WriteAllBytes(Path.Combine(Ballast + "3", Text(i)), []);
+            for (var i = 1; i < surplus; i++)
+            {
+                File.WriteAllBytes(Path.Combine(Ballast + "3", Text(i)), []);
+            }
+        }
+        catch (IOException failure) when (failure.HResult == NoSpace && count == 0)
+        {
+            // A running daemon has taken some inodes since they were counted.
         }
     }
 
