@@ -1,4 +1,6 @@
 using System.Text;
+using EndToEnd.Harness;
+using Pryvd.Identity;
 using Xunit.Abstractions;
 
 namespace EndToEnd;
@@ -52,5 +54,24 @@ public sealed class SecretTests(ITestOutputHelper output) : ClusterTest(output)
         Assert.All(files, file =>
             Assert.True(File.ReadAllBytes(file).AsSpan().IndexOf(Encoding.UTF8.GetBytes(Secret)) < 0, $"{file} holds the secret")
         );
+    }
+
+    /// <summary>A late notice of an earlier demotion deletes the keys in the same way.</summary>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_voter_that_has_deleted_the_clusters_keys_gets_them_again(bool isLeader)
+    {
+        await Nodes.FormThreeAsync();
+        (await Nodes[0].CliWithInput(Secret, "var", "set", "--secret", "api_key=-")).Ok();
+        var leader = await Nodes.LeaderAsync();
+        var voter = isLeader ? leader : Nodes.Others(leader).First();
+        var keys = new IdentityFolder(Path.Combine(voter.DataDir, "identity")).KeyStore;
+        Assert.True(keys.Exists);
+
+        Directory.Move(Path.Combine(voter.DataDir, "identity", "custody"), voter.PathOf("deleted"));
+
+        await Until.Holds("the voter has the keys again", () => Task.FromResult(keys.Exists));
+        Assert.Equal(Secret, (await voter.Cli("var", "get", "api_key", "--reveal")).Ok().Out.Trim());
     }
 }

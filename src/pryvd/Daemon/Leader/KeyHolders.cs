@@ -6,9 +6,9 @@ namespace Pryvd.Leader;
 
 /// <summary>
 /// Tracks which Raft members store the cluster keys. A member is added when this leader sends it the keys, and removed when it
-/// stops being a voter.
+/// stops being a voter or reports that it has no keys.
 /// </summary>
-/// <param name="self">The leader's member id. The leader always stores the cluster's private keys.</param>
+/// <param name="self">The leader's member id.</param>
 internal sealed class KeyHolders(MemberId self)
 {
     private ImmutableHashSet<MemberId> _voters = [];
@@ -29,4 +29,6 @@ internal sealed class KeyHolders(MemberId self)
     }
 
     public void Add(IEnumerable<MemberId> members) => Known = Known.Union(members);
+
+    public void Remove(MemberId member) => Known = Known.Remove(member);
 }

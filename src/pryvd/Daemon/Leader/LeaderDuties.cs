@@ -56,6 +56,7 @@ internal sealed class LeaderDuties(
     private readonly RespreadDuty _respreading = new(session, () => leaderLoop.Input);
     private readonly KeyRotationDuty _keyRotation = new(host, session, leaderLoop.HasCaughtUp);
     private readonly KeyHolders _keys = new(session.LogIdentity.Member);
+    private readonly KeyPresenceCheck _keyCheck = new(host, session);
     private AutopilotPolicy? _policy;
 
     /// <summary>Runs the leader's housekeeping tasks until this node stops running as a Raft member.</summary>
@@ -111,6 +112,7 @@ internal sealed class LeaderDuties(
         _keys.Update(session.Term, session.Configuration);
         SetPolicy(state);
         await TryAsync("a new epoch", () => BeginEpochAsync(state, cluster));
+        await TryAsync("checking that the voters have the cluster keys", () => _keyCheck.RunAsync(_keys, IsResponsive));
         await TryAsync("sending the cluster keys to new voters", () => SendKeysAsync(state));
         await TryAsync("key rotation", () => _keyRotation.RunAsync(ResendKeysAsync));
         await TryAsync("marking nodes as ready", () => ReadyNodesAsync(state));
