@@ -13,6 +13,14 @@ work=$(mktemp -d) && cd "$work" && trap 'rm -rf "$work"' EXIT
 same() { [ "$1" = "$2" ] || { echo "$site: '$1' instead of '$2'" >&2; exit 1; }; }
 ask() { curl -sS --max-time 100 "$@"; }
 
+wait_until() {
+  local deadline=$((SECONDS + 50))
+  until "$@"; do
+    [ $SECONDS -lt $deadline ] || { echo "$site: timed out: $*" >&2; exit 1; }
+    sleep 0.1
+  done
+}
+
 files() {
   same "$(ask -w ' %{http_version} %{http_code}' -r 0-9 -o /dev/null "https://$site/large")" " 2 206"
   ask -r 0-9999999 -o large "https://$site/large"
@@ -80,12 +88,17 @@ asyncio.run(talk())
 END
 }
 
+has_first_half() { [ "$(ask "https://$site/arrived")" -ge 1000000 ]; }
+
 events() {
   ask -N "https://$site/events" >told & told=$!
   ask "https://$site/poll" >polled & polled=$!
-  { head -c 1000000 /dev/zero; sleep 5; head -c 1000000 /dev/zero; } | ask -T - "https://$site/" >sent & sent=$!
-  for _ in $(seq 40); do [ "$(ask "https://$site/arrived")" -ge 1000000 ] && [ -s told ] && break; sleep 0.1; done
+  # The second half is sent only after the first has arrived, which it cannot if the proxy buffers the request.
+  { head -c 1000000 /dev/zero; wait_until test -e checked; head -c 1000000 /dev/zero; } | ask -T - "https://$site/" >sent & sent=$!
+  wait_until has_first_half
+  wait_until test -s told
   same "$(wc -l <told) $(cat sent)" "2 "
+  touch checked
   wait $sent $told $polled
   same "$(cat sent) $(wc -l <told) $(cat polled)" "2000000 4 news"
   same "$(head -c 1000000 /dev/zero | ask -T - https://ana.example.com/)" 3000000
