@@ -107,6 +107,7 @@ public sealed class TroubleTests(ITestOutputHelper output) : ClusterTest(output)
         await Nodes.FormOneAsync();
         await StartBystanderAsync("n1");
         var started = Nodes[0].PathOf("started");
+        List<int> Children() => [.. File.ReadAllLines(started).Select(line => int.Parse(line, CultureInfo.InvariantCulture))];
 
         await ApplyAsync(
             "hanging",
@@ -117,13 +118,15 @@ public sealed class TroubleTests(ITestOutputHelper output) : ClusterTest(output)
             """
         );
         await FailedAsync("hanging", "Prepare step 1 of 1 (sh) did not finish within 1000 ms", Nodes[0].DataDir);
-        await Until.Holds("it is tried again", () => Task.FromResult(File.ReadAllLines(started).Length >= 2), Timeout);
+        await Until.Holds("it is tried again", () => Task.FromResult(Children().Count >= 2), Timeout);
+        Assert.False(NodeProcesses.IsAlive(Children()[0]), "the child of the first attempt has outlived its timeout");
         await AssertOthersUnaffectedAsync(Nodes[0]);
 
         await ApplyAsync("hanging", "prepare: [[\"true\"]]");
         await HealthyAsync("hanging");
-        var strays = File.ReadAllLines(started).Select(line => int.Parse(line, CultureInfo.InvariantCulture));
-        Assert.DoesNotContain(strays, NodeProcesses.IsAlive);
+
+        // The new version can be healthy before the last attempt of the old one has timed out.
+        await Until.Holds("all children are killed", () => Task.FromResult(!Children().Exists(NodeProcesses.IsAlive)), Timeout);
         await AssertOthersUnaffectedAsync(Nodes[0]);
     }
 
