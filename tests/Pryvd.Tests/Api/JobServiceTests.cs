@@ -33,11 +33,11 @@ public sealed class JobServiceTests(OneNode cluster) : IClassFixture<OneNode>
         var draining = (await Node.Nodes.GetNodeAsync(new GetNodeRequest { Node = "n1" }, TestCalls.WithDeadline)).Node;
         Assert.Equal(("draining", false), (draining.State, draining.Drained));
 
-        Assert.Contains(
-            $"Job {id} (drain) is running",
-            Assert.Single(NodeStatus.Create(Node.Host).Notices),
-            StringComparison.Ordinal
+        // The node has no agent, so it is also reported as unreachable after the dead timeout.
+        var notice = Assert.Single(NodeStatus.Create(Node.Host).Notices, text =>
+            !text.StartsWith("n1 does not report", StringComparison.Ordinal)
         );
+        Assert.Contains($"Job {id} (drain) is running", notice, StringComparison.Ordinal);
 
         using var watch = Node.Jobs.WatchJob(new WatchJobRequest { Id = id }, TestCalls.WithDeadline);
         var states = new List<Job>();
