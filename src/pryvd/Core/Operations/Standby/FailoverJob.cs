@@ -40,7 +40,6 @@ public static class FailoverJob
     private static readonly JobField<bool> Replaced = JobField.Flag("replaced");
 
     private const string Name = "failover";
-    private const long MaxPrecedenceMs = 60_000;
 
     /// <summary>
     /// The id of the instance. Set only once the instance has been reassigned to the node with its standby copy.
@@ -89,12 +88,6 @@ public static class FailoverJob
             .Jobs.Values.Where(job => job is { Kind: Name, State: JobState.Running, Step: "take" } && job.Get(Force))
             .Select(job => state.Running.Assignments.Find(MoveJob.InstanceOf(job))?.Node)
             .FirstOrDefault();
-
-    /// <summary>Whether any instance is failing over, so that work that can wait should leave it the disks and CPUs.</summary>
-    public static bool IsAnyUnderWay(ClusterState state, long nowMs) =>
-        state.Jobs.Values.Any(job =>
-            job is { Kind: Name, IsOpen: true } && nowMs - state.PastMs(job.ChangedMs) < MaxPrecedenceMs
-        );
 
     public static bool IsUnderWay(ClusterState state, Assignment assignment) =>
         state.Jobs.Values.Any(job =>

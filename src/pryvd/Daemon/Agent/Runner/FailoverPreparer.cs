@@ -8,6 +8,7 @@ using Pryvd.Hosting;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Projects;
+using Pryvd.Operations;
 using Pryvd.Planning;
 
 namespace Pryvd.Agent.Runner;
@@ -49,7 +50,7 @@ internal sealed class FailoverPreparer(AgentContext context)
         _images.Keys.Except(wanted.Keys).ToList().ForEach(key => _images.Remove(key));
         foreach (var (key, spec) in wanted)
         {
-            if (Pryvd.Operations.FailoverJob.IsAnyUnderWay(context.Session.Store.Read().State, context.Session.Time.NowMs))
+            if (FailoverPriority.FindRecovering(context.Session.Store.Read().State, context.Session.Time.NowMs).Any())
             {
                 return;
             }

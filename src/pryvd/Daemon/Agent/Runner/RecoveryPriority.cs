@@ -22,7 +22,7 @@ internal sealed class RecoveryPriority(AgentContext context, NetworkTools tools)
     private async Task RunAsync(CancellationToken cancel)
     {
         if (
-            FailoverJob.IsAnyUnderWay(context.Session.Store.Read().State, context.Session.Time.NowMs)
+            FailoverPriority.FindRecovering(context.Session.Store.Read().State, context.Session.Time.NowMs).Any()
             && await Task.Run(() => ProcessTable.Pids().SelectMany(ThreadsIfBackup).ToList(), cancel) is [_, ..] threads
         )
         {

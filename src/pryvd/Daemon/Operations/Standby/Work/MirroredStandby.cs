@@ -179,7 +179,7 @@ internal sealed class MirroredStandby(AgentContext context, InstanceId instance,
         var mayGetSeed =
             Directory.Exists(paths.Home(instance))
             || (Directory.Exists(paths.MovedAway(instance, assignment.HomeJob)) && !state.Running.IsServing(assignment));
-        var isStarting = FailoverJob.IsUnderWay(state, assignment) && !state.Running.IsServing(assignment);
+        var isStarting = FailoverPriority.FindRecovering(state, context.Session.Time.NowMs).Contains(instance);
         if ((mayGetSeed || isStarting) && !_firstCopyDeadline.IsExpired)
         {
             return false;
