@@ -50,6 +50,7 @@ public sealed class SimulationTests(ITestOutputHelper output)
     [InlineData(2843, "as 1975")]
     [InlineData(3035, "as 1076")]
     [InlineData(4044, "a proposal was answered with the result of another leader's entry")]
+    [InlineData(6926277, "the simulated operator kept asking to remove the only voter beside two witnesses")]
     public void A_seed_that_once_failed_passes(int seed, string found)
     {
         output.WriteLine(found);

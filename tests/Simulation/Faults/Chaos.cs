@@ -132,15 +132,15 @@ public sealed class Chaos
 
     private void Wipe()
     {
-        if (PickExpendable() is var (machine, member))
+        if (PickExpendable() is var (machine, member, settled))
         {
-            Lose(machine, member);
+            Lose(machine, member, settled);
         }
     }
 
     private void FlipBit()
     {
-        if (PickExpendable() is not var (machine, member))
+        if (PickExpendable() is not var (machine, member, settled))
         {
             return;
         }
@@ -151,14 +151,14 @@ public sealed class Chaos
         }
         else
         {
-            Lose(machine, member);
+            Lose(machine, member, settled);
         }
     }
 
     /// <summary>
     /// Picks a member whose disk may be lost without losing a majority of disks. That case needs forced recovery.
     /// </summary>
-    private (Machine Machine, Member Member)? PickExpendable()
+    private (Machine Machine, Member Member, Configuration Settled)? PickExpendable()
     {
         if (_cluster.Operator.IsBusy || _cluster.SettledConfiguration() is not { } settled)
         {
@@ -168,12 +168,14 @@ public sealed class Chaos
         var member = settled.Members.Values.ElementAt(Random.Next(settled.Members.Count));
         return settled.Voters.Count() < 3 && (member.Votes || member.Wanted == WantedRole.Voter)
             ? null
-            : (_cluster.Machines.First(m => m.Member == member.Id), member);
+            : (_cluster.Machines.First(m => m.Member == member.Id), member, settled);
     }
 
-    private void Lose(Machine machine, Member member)
+    private void Lose(Machine machine, Member member, Configuration settled)
     {
-        if (Random.Next(2) == 0)
+        // A change that leaves only witnesses is refused, so the last ordinary voter must stay until its successor votes.
+        var hasOtherVoter = settled.Voters.Any(voter => voter.Id != member.Id && voter.Role == MemberRole.Voter);
+        if (Random.Next(2) == 0 && hasOtherVoter)
         {
             _cluster.Operator.Rejoin(machine, member);
         }
