@@ -5,6 +5,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 
 # The release's own Makefile builds it. Trimming and the native compiler are left out, because they take minutes.
+# So is the composite image, for which the whole framework would be compiled again.
 build() {
   local version=$1 commit=$2 out=$3
   if ! git cat-file -e "$commit^{commit}" 2>/dev/null; then
@@ -15,7 +16,7 @@ build() {
   trap 'rm -rf "$sources"' EXIT
   git archive "$commit" | tar -x -C "$sources"
   MAKEFLAGS='' PRYVD_VERSION=$version.0 SOURCE_DATE_EPOCH=$(git log -1 --format=%ct "$commit") \
-    make -C "$sources" deb OUT="$out" MANAGED=1 PUBLISH="-p:RunAnalyzers=false -p:PublishTrimmed=false"
+    make -C "$sources" deb OUT="$out" MANAGED=1 PUBLISH="-p:RunAnalyzers=false -p:PublishTrimmed=false -p:PublishReadyToRunComposite=false"
   ln "$out/publish/pryvd" "$out/pryvd"
 }
 
