@@ -210,7 +210,7 @@ def all_jobs(is_soak: bool = False) -> Iterator[Job]:
     yield from machine_jobs(is_soak)
     yield suite_job("pryv", Mode.ALONE, "" if os.environ.get("PRYV_CORE") else "PRYV_CORE does not name an archive of Pryv.io")
     yield suite_job("deploy", Mode.TIMED)
-    yield suite_job("docker", Mode.SHARED)
+    yield suite_job("docker", Mode.TIMED)
     yield suite_job("observers", Mode.ALONE)
     lengths = "CUTS=0 ROUNDS=20 SEEDS=3" if is_soak else ""
     yield Job("mirror", f"{PACKAGED_FOR_SCRIPTS}; SEED={schedule.commit_seed()} {lengths} tests/mirror/run.py", after=(PACKAGES.name,))
