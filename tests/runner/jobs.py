@@ -5,7 +5,7 @@ import random
 import re
 import shutil
 import subprocess
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Mapping
 
 from . import dotnet, schedule
 from .job_runner import CPUS, Job, Limit, Mode
@@ -21,8 +21,9 @@ MACHINE_CLUSTERS = Limit("clusters of machines", CPUS)
 # Each of these projects uses all CPUs by itself.
 UNIT_TESTS = Limit("unit tests", 1)
 UNIT_PROJECTS = ("Pryvd.Core.Tests", "Pryv.Consensus.Tests", "Pryvd.Tests")
-# CI runs a third of the slow classes of these projects.
-SAMPLED_PROJECTS = ("Pryvd.Core.Tests", "Pryvd.Tests", "Simulation")
+SLOW_PROJECTS = {**dict.fromkeys(UNIT_PROJECTS, Mode.ALONE), "Simulation": Mode.BACKGROUND}
+# Chooses among test classes, given the changed files and a seed.
+Selection = Callable[[list[str], set[str], int], list[str]]
 
 ORDINARY = "Category!=Observers30&Category!=Systemd&Length!=Long"
 QUICK = f"{ORDINARY}&Length!=Slow&Category!=Fuzz&Category!=Mutation&Category!=Containers"
@@ -108,29 +109,31 @@ def quick_jobs() -> list[Job]:
     return [test_job("smoke", "EndToEnd", dotnet.classes(SMOKE_TESTS)), test_job("Simulation", "Simulation", f"({QUICK})|{PLANTING}"), *projects]
 
 
-def slow_jobs(planted_bugs: str, *builds: Job, sampled: tuple[str, ...] = ()) -> Iterator[Job]:
-    """The planted bugs copy the build output, so they wait for the builds that change it."""
+def slow_jobs(selections: Mapping[str, Selection]) -> Iterator[Job]:
+    """A project without a selection runs all its slow classes."""
     slow = "Length=Slow|Category=Fuzz"
     if os.environ.get("PRYVD_REQUIRE_ALL") == "1" or (os.geteuid() == 0 and shutil.which("podman") and shutil.which("runc")):
         slow += "|Category=Containers"
     else:
         yield Job("containers", "", skip_reason="it requires root, podman and runc (make needs)")
 
-    def slow_job(project: str, mode: Mode) -> Job:
+    for project, mode in SLOW_PROJECTS.items():
         test_filter = f"{ORDINARY}&Category!=Mutation&({slow})" if project == "Simulation" else f"{ORDINARY}&({slow})"
-        if project in sampled:
+        if select := selections.get(project):
             classes = schedule.list_classes(dotnet.assembly(project), test_filter)
-            chosen = schedule.select_share(classes, schedule.changed_files(), schedule.commit_seed())
+            chosen = select(classes, schedule.changed_files(), schedule.commit_seed())
+            if not chosen:
+                continue
             test_filter += f"&({dotnet.classes(*(name + '.' for name in chosen))})"
-        return test_job(f"{project}-Slow", project, test_filter, mode)
+        yield test_job(f"{project}-Slow", project, test_filter, mode)
 
-    yield from (slow_job(project, Mode.ALONE) for project in UNIT_PROJECTS)
 
-    # The planted bugs get a compiler server of their own, which inherits their low priority.
+def mutation_job(planted_bugs: str, *builds: Job) -> Job:
+    """The planted bugs copy the build output, so they wait for the builds that change it."""
     mutations = dotnet.test("Simulation", planted_bugs, "mutations")
+    # They get a compiler server of their own, which inherits their low priority.
     command = f"SharedCompilationId=mutations {mutations} -- xUnit.ParallelizeTestCollections=false"
-    yield Job("mutations", command, Mode.BACKGROUND, tuple(job.name for job in builds))
-    yield slow_job("Simulation", Mode.BACKGROUND)
+    return Job("mutations", command, Mode.BACKGROUND, tuple(job.name for job in builds))
 
 
 def mutation_of_commit() -> str:
@@ -158,7 +161,8 @@ def machine_job(test: str, mode: Mode, *after: Job, name: str = "", variables: s
 
 def unpackaged_jobs() -> list[Job]:
     """The tests after 'make test' that need no packages and no booted machines."""
-    return [*slow_jobs(ALL_MUTATIONS), test_job("EndToEnd", "EndToEnd", f"{ORDINARY}&FullyQualifiedName!~{SMOKE_TESTS}", Mode.ALONE)]
+    daemons = test_job("EndToEnd", "EndToEnd", f"{ORDINARY}&FullyQualifiedName!~{SMOKE_TESTS}", Mode.ALONE)
+    return [mutation_job(ALL_MUTATIONS), *slow_jobs({}), daemons]
 
 
 def ci_jobs() -> Iterator[Job]:
@@ -167,7 +171,7 @@ def ci_jobs() -> Iterator[Job]:
     if not is_root_on_debian():
         yield from unpackaged_jobs()
         return
-    yield from slow_jobs(mutation_of_commit(), PACKAGES, sampled=SAMPLED_PROJECTS)
+    yield from slow_jobs(dict.fromkeys(SLOW_PROJECTS, schedule.select_changed))
     groups = schedule.select(schedule.list_groups(dotnet.assembly("EndToEnd")), int(os.environ.get("TEST_SECONDS", CI_DAEMON_SECONDS)))
     yield from daemon_jobs(groups, Limit("groups with real daemons", 3))
     yield Job("mirror", f"{PACKAGED_FOR_SCRIPTS}; CUTS=6 tests/mirror/run.py rules. model. power_cuts. sqlite", after=(PACKAGES.name,))
@@ -220,10 +224,12 @@ def all_jobs(is_soak: bool = False) -> Iterator[Job]:
         yield Job("mirror-planted", "tests/mirror/planted.py", after=(PACKAGES.name,))
         yield Job("copies", f"{PACKAGED}; make e2e-copies MADE=1", after=(PACKAGES.name, DISTRIBUTIONS.name))
         yield from daemon_jobs(groups)
-        yield from slow_jobs(ALL_MUTATIONS, PACKAGES, OLD_PACKAGE)
+        yield mutation_job(ALL_MUTATIONS, PACKAGES, OLD_PACKAGE)
+        yield from slow_jobs({})
     else:
         yield from daemon_jobs(schedule.short_forms(groups))
-        yield from slow_jobs(mutation_of_commit(), PACKAGES, OLD_PACKAGE, sampled=("Simulation",))
+        yield mutation_job(mutation_of_commit(), PACKAGES, OLD_PACKAGE)
+        yield from slow_jobs({"Simulation": schedule.select_share})
 
 
 def with_preparations(jobs: list[Job]) -> list[Job]:

@@ -137,11 +137,21 @@ def short_forms(groups: list[Group]) -> list[Group]:
     return [UPGRADE, *(group for group in groups if not group.is_soak_only)]
 
 
-def select_share(classes: list[str], changed: set[str], seed: int) -> list[str]:
-    """Returns a third of the classes. Those come first whose own file or tested class has changed, and the seed orders the rest."""
+def has_changed(test_class: str, changed: set[str]) -> bool:
+    """Whether the file of this class, or of the class that it tests, is among the changed files."""
     stems = {pathlib.Path(file).name.split(".")[0].removesuffix("Tests") for file in changed}
+    return test_class.split(".")[-1].removesuffix("Tests") in stems
+
+
+def select_share(classes: list[str], changed: set[str], seed: int) -> list[str]:
+    """Returns a third of the classes. The changed ones come first, and the seed orders the rest."""
     shuffled = random.Random(seed).sample(classes, len(classes))
-    return sorted(shuffled, key=lambda name: name.split(".")[-1].removesuffix("Tests") not in stems)[:len(classes) // 3 + 1]
+    return sorted(shuffled, key=lambda name: not has_changed(name, changed))[:len(classes) // 3 + 1]
+
+
+def select_changed(classes: list[str], changed: set[str], seed: int) -> list[str]:
+    """Returns the changed classes, but at most a third of all."""
+    return [name for name in select_share(classes, changed, seed) if has_changed(name, changed)]
 
 
 def select(groups, budget):

@@ -11,7 +11,7 @@ import unittest
 from . import totals
 from .job_runner import Job, JobRunner, Mode, Stage
 from .records import Records
-from .schedule import ROOT, select_share
+from .schedule import ROOT, select_changed, select_share
 
 
 class RunnerTests(unittest.TestCase):
@@ -63,6 +63,13 @@ class RunnerTests(unittest.TestCase):
         shares = [set(select_share(classes, {"src/K.cs", "tests/BTests.More.cs"}, seed)) for seed in range(30)]
         self.assertEqual({"Tests.BTests", "Tests.KTests"}, set.intersection(*shares))
         self.assertEqual(set(classes), set.union(*shares))
+
+    def test_ci_selects_only_changed_classes_and_not_too_many(self) -> None:
+        letters = "ABCDEFGHIJKL"
+        classes = [f"Tests.{letter}Tests" for letter in letters]
+        self.assertEqual([], select_changed(classes, {"README.md"}, 1))
+        self.assertCountEqual(["Tests.BTests", "Tests.KTests"], select_changed(classes, {"src/K.cs", "tests/BTests.More.cs"}, 1))
+        self.assertEqual(5, len(select_changed(classes, {f"src/{letter}.cs" for letter in letters}, 1)))
 
     def test_the_cache_builds_again_only_for_another_key_or_after_a_failure(self) -> None:
         def build(key: str, content: str, code: int = 0) -> str:
