@@ -292,8 +292,26 @@ public sealed class DataHistoryTests
         Assert.True(CopyPolicy.ProvesOldDisk(State, CurrentAssignment.Node, Db, homesMs: Make.StartMs, standbyMs: LaterMs));
 
         Apply(Make.Envelope(envelope => envelope.PassTime = new PassTime()).At(LaterMs));
-        RecordOldDisk(Make.StartMs);
+        RecordOldDisk(Make.StartMs, standbyMs: LaterMs);
         Assert.False(CopyPolicy.ProvesOldDisk(State, CurrentAssignment.Node, Db, homesMs: Make.StartMs, standbyMs: LaterMs));
+
+        // An operator adopts the older data.
+        Decide(JobDecision.Replace);
+        Apply(ComponentCommandBuilder.Status("id1", CurrentAssignment, "healthy", homeMade: true));
+        Assert.Equal(0, CurrentAssignment.HomeFrom);
+        Assert.False(CopyPolicy.ProvesOldDisk(State, CurrentAssignment.Node, Db, homesMs: Make.StartMs, standbyMs: LaterMs));
+    }
+
+    [Fact]
+    public void A_sync_that_the_leader_did_not_know_of_still_proves_an_older_disk()
+    {
+        Apply(Make.Envelope(envelope => envelope.PassTime = new PassTime()).At(LaterMs));
+        RecordOldDisk(Make.StartMs, standbyMs: Make.StartMs);
+        Assert.Equal(0, CurrentAssignment.HomeFrom);
+
+        Assert.True(CopyPolicy.ProvesOldDisk(State, CurrentAssignment.Node, Db, homesMs: Make.StartMs, standbyMs: LaterMs));
+        RecordOldDisk(Make.StartMs, standbyMs: LaterMs);
+        Assert.Equal(_records.Applied.Value, CurrentAssignment.HomeFrom);
     }
 
     private StepInput Input(StandbyCopy? copy) =>
@@ -340,15 +358,15 @@ public sealed class DataHistoryTests
         Decide("place", node);
     }
 
-    /// <summary>The present standby node, if there is one, reports that it has no complete copy.</summary>
-    private void RecordOldDisk(long diskMs) =>
+    /// <summary>By default the standby node, if there is one, reports that it has no complete copy.</summary>
+    private void RecordOldDisk(long diskMs, long standbyMs = 0) =>
         Apply(
             Make.Envelope(envelope =>
                 envelope.RecordOldDisk = new RecordOldDisk
                 {
                     NodeId = "id1",
                     DiskMs = diskMs,
-                    Standbys = { ["db/0"] = 0 },
+                    Standbys = { ["db/0"] = standbyMs },
                 }
             )
         );

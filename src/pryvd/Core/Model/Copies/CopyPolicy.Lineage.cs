@@ -127,14 +127,22 @@ public static partial class CopyPolicy
     {
         var disk = new OldDisk(homesMs, 0, default);
         var isAlreadyRecorded = state.Nodes.Find(node)?.OldDisk?.SinceMs >= standbyMs;
-        if (!disk.IsBefore(standbyMs) || isAlreadyRecorded)
+        if (!disk.IsBefore(standbyMs))
         {
             return false;
         }
 
         if (state.Running.Assignments.Find(instance) is not { } assignment)
         {
-            return state.Running.OrphanedHomes.GetValueOrDefault(instance) is { From: 0 } orphaned && orphaned.Node == node;
+            return !isAlreadyRecorded
+                && state.Running.OrphanedHomes.GetValueOrDefault(instance) is { From: 0 } orphaned
+                && orphaned.Node == node;
+        }
+
+        // The record of the old disk is not enough, because the leader may not have known of the standby's last sync.
+        if (isAlreadyRecorded && assignment.History.ReplacedMs >= standbyMs)
+        {
+            return false;
         }
 
         // Ignore a standby sync that happened before the instance moved to this node. That sync was recorded on the previous
