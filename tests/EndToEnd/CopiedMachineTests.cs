@@ -169,13 +169,7 @@ public sealed class CopiedMachineTests(ITestOutputHelper output) : ClusterTest(o
         await Until.Holds("db writes", () => Task.FromResult(Rows(home) > 0));
         await CopyAsync(home, old);
         var copied = Rows(old);
-        await Until.Holds("the standby has more than the copy", () =>
-            Task.FromResult(
-                Directory
-                    .GetFiles(Path.Combine(other.DataDir, "homes/db"), "rows", SearchOption.AllDirectories)
-                    .Any(file => File.ReadLines(file).Count() > copied + 20)
-            )
-        );
+        await Until.Holds("the standby has more than the copy", () => Task.FromResult(StandbyRows(other) > copied + 20));
         (await n1.Cli("component", "stop", "db")).Ok();
         (await n1.Cli("var", "set", "meanwhile=1")).Ok();
         NodeProcesses.KillAll(home);
@@ -266,20 +260,29 @@ public sealed class CopiedMachineTests(ITestOutputHelper output) : ClusterTest(o
     private static async Task<JsonElement> InstanceAsync(Node apiNode) =>
         (await apiNode.CliJson("component", "show", "db")).Ok().Json.GetProperty("component").GetProperty("instances")[0];
 
-    /// <summary>The rows of the larger one of the standby's two trees.</summary>
-    private static int StandbyRows(Node standbyNode) =>
-        "ab".Max(tree =>
+    /// <summary>The rows of the standby's last complete sync. A sync that is interrupted does not count.</summary>
+    private static int StandbyRows(Node standbyNode)
+    {
+        var folder = Path.Combine(standbyNode.DataDir, "homes/db/0.standby");
+        try
         {
-            try
+            while (true)
             {
-                return File.ReadLines(Path.Combine(standbyNode.DataDir, $"homes/db/0.standby/{tree}/rows")).Count();
+                var state = File.ReadAllText($"{folder}/whole");
+                using var json = JsonDocument.Parse(state);
+                var rows = File.ReadLines($"{folder}/{json.RootElement.GetProperty("Tree")}/rows").Count();
+                if (File.ReadAllText($"{folder}/whole") == state)
+                {
+                    return rows;
+                }
             }
-            catch (IOException)
-            {
-                // A round has not made this tree yet, or is replacing the file.
-                return 0;
-            }
-        });
+        }
+        catch (IOException)
+        {
+            // No sync has copied the file yet.
+            return 0;
+        }
+    }
 
     private static async Task<IReadOnlyList<Copy>> CopiesAsync(Node apiNode) =>
         [
