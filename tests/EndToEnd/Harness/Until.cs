@@ -20,15 +20,24 @@ public static class Until
         while (true)
         {
             var probeStarted = Stopwatch.GetTimestamp();
-            if (await probe() is { } found)
+            var missingFile = "";
+            try
             {
-                return found;
+                if (await probe() is { } found)
+                {
+                    return found;
+                }
+            }
+            catch (IOException missing) when (missing is FileNotFoundException or DirectoryNotFoundException)
+            {
+                // The daemons create, rename and delete files while a probe reads them.
+                missingFile = $". {missing.Message}";
             }
 
             var waited = Stopwatch.GetElapsedTime(started);
             Assert.True(
                 waited < (timeout ?? DefaultTimeout),
-                $"timed out after {waited.TotalSeconds:F1} s waiting until: {what}"
+                $"timed out after {waited.TotalSeconds:F1} s waiting until: {what}{missingFile}"
             );
             await Task.Delay(interval ?? PollInterval(waited, Stopwatch.GetElapsedTime(probeStarted)));
         }
