@@ -97,7 +97,8 @@ class Disk:
         run("mount", "-o", "loop", self.image, self.path)
 
     def unmount(self) -> None:
-        if self.path.is_mount():
+        # After a power cut XFS fails every stat, so ask the mount table.
+        if str(self.path) in run("findmnt", "--list", "-no", "TARGET").splitlines():
             run("umount", "--lazy", self.path)
 
     def cut_power(self, keeps: int = KEEP_NOTHING) -> None:
