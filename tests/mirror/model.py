@@ -41,8 +41,20 @@ def overflow_queue(pair: Pair) -> None:
 
 
 def test_random_operations_equal_a_plain_folder_and_reach_the_standby(base: Path, seed: int) -> None:
+    check_random_operations(base, seed, "ext4", "ext4")
+
+
+def test_a_standby_on_xfs_equals_its_home_on_ext4(base: Path, seed: int) -> None:
+    check_random_operations(base, seed, "ext4", "xfs")
+
+
+def test_a_standby_on_ext4_equals_its_home_on_xfs(base: Path, seed: int) -> None:
+    check_random_operations(base, seed, "xfs", "ext4")
+
+
+def check_random_operations(base: Path, seed: int, *kinds: str) -> None:
     dice = random.Random(seed)
-    with Pair(base, standby_kind=dice.choice(["ext4", "ext4", "xfs"])) as pair:
+    with Pair(base, kinds=kinds) as pair:
         model = pair.home_disk.path / "model"
         points: dict[int, Tree] = {}
         pair.sync()

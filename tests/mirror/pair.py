@@ -70,7 +70,9 @@ def describe(root: Path, with_times: bool = True) -> Tree:
             content = status.st_size, hashlib.sha1(Path(path).read_bytes()).hexdigest()
         elif stat.S_ISLNK(status.st_mode):
             content = os.readlink(path)
-        attributes = {key: os.getxattr(path, key, follow_symlinks=False) for key in os.listxattr(path, follow_symlinks=False)}
+        # XFS lists every ACL under a second name.
+        keys = [key for key in os.listxattr(path, follow_symlinks=False) if not key.startswith("trusted.SGI_ACL_")]
+        attributes = {key: os.getxattr(path, key, follow_symlinks=False) for key in keys}
         owner, link = (status.st_uid, status.st_gid), first_names.setdefault(status.st_ino, name)
         tree[name] = (oct(status.st_mode), owner, content, attributes, link, with_times and status.st_mtime_ns)
     return tree
@@ -163,11 +165,11 @@ class Process:
 
 
 class Pair:
-    def __init__(self, base: Path, size: str | None = "2G", standby_size: str | None = None, standby_kind: str = "ext4") -> None:
+    def __init__(self, base: Path, size: str | None = "2G", standby_size: str | None = None, kinds: Sequence[str] = ("ext4", "ext4")) -> None:
         self.base = Path(tempfile.mkdtemp(dir=base))
         self.base.chmod(0o755)
-        self.home_disk = Disk(self.base / "first", size)
-        self.standby_disk = Disk(self.base / "second", standby_size or size, standby_kind)
+        self.home_disk = Disk(self.base / "first", size, kinds[0])
+        self.standby_disk = Disk(self.base / "second", standby_size or size, kinds[1])
         self.home, self.tree = self.home_disk.path / "home", self.standby_disk.path / "tree"
         self.home.mkdir()
         run("sync", "-f", self.home)

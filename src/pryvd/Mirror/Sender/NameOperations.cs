@@ -80,6 +80,10 @@ internal sealed class NameOperations(NodeTable nodes, Outbox outbox)
             using var folder = nodes.OpenForChange(parent);
             using var newFolder = nodes.OpenForChange(newParent);
             using var staysOpen = other is null ? null : nodes.OpenForRemoval(other);
+
+            // XFS changes the modification time of a folder that is exchanged.
+            using var exchanged = flags == Exchange && node.Kind.IsFolder ? nodes.OpenForChange(node) : null;
+            using var otherExchanged = flags == Exchange && other is { Kind.IsFolder: true } ? nodes.OpenForChange(other) : null;
             folder.Rename(name, newFolder, newName, flags);
             if (other == node)
             {
@@ -96,12 +100,14 @@ internal sealed class NameOperations(NodeTable nodes, Outbox outbox)
                 {
                     nodes.Attach(parent, name, other);
                     outbox.MarkChanged(other);
+                    Touch(other, otherExchanged);
                 }
 
                 nodes.DropIfUnused(other);
             }
 
             nodes.Attach(newParent, newName, node);
+            Touch(node, exchanged);
             Touch(parent, folder);
             Touch(newParent, newFolder);
         }
@@ -218,9 +224,9 @@ internal sealed class NameOperations(NodeTable nodes, Outbox outbox)
 
     private string PathOf(Node parent, string name) => TreePath.Join(nodes.PathOf(parent)!, name);
 
-    private void Touch(Node parent, Descriptor folder)
+    private void Touch(Node node, Descriptor? folder)
     {
-        if (nodes.PathOf(parent) is { } path)
+        if (folder is not null && nodes.PathOf(node) is { } path)
         {
             outbox.Append(new Change(ChangeKind.Touch, path) { Modified = folder.Stat().Modified }, changed: null);
         }

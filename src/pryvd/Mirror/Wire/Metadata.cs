@@ -90,7 +90,8 @@ internal sealed record Metadata(
         file.SetTimes(accessed: null, Modified);
     }
 
-    /// <summary>Each machine labels its files for SELinux itself.</summary>
+    /// <summary>Each machine labels its files for SELinux itself, and XFS lists every ACL under a second name.</summary>
     private static IEnumerable<string> MirroredNames(Descriptor file) =>
-        file.AttributeNames().Where(name => name != "security.selinux");
+        file.AttributeNames()
+            .Where(name => name is not ("security.selinux" or "trusted.SGI_ACL_FILE" or "trusted.SGI_ACL_DEFAULT"));
 }
