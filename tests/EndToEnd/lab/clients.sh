@@ -93,8 +93,9 @@ has_first_half() { [ "$(ask "https://$site/arrived")" -ge 1000000 ]; }
 events() {
   ask -N "https://$site/events" >told & told=$!
   ask "https://$site/poll" >polled & polled=$!
-  # The second half is sent only after the first has arrived, which it cannot if the proxy buffers the request.
-  { head -c 1000000 /dev/zero; wait_until test -e checked; head -c 1000000 /dev/zero; } | ask -T - "https://$site/" >sent & sent=$!
+  # The upload ends only after its first half has arrived, which it cannot if the proxy buffers the request.
+  # curl gets more than that half, because it can hold back its last buffer while it waits for input.
+  { head -c 1500000 /dev/zero; wait_until test -e checked; head -c 500000 /dev/zero; } | ask -T - "https://$site/" >sent & sent=$!
   wait_until has_first_half
   wait_until test -s told
   same "$(wc -l <told) $(cat sent)" "2 "
