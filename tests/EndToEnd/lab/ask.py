@@ -14,6 +14,8 @@ import time
 
 host, rate, authority, *addresses = sys.argv[1:]
 trusted = ssl.create_default_context(cafile=authority)
+# Some systems prefer P-384, with which 100 handshakes per second can use up two cores.
+trusted.set_ecdh_curve("prime256v1")
 
 
 def request(number):
