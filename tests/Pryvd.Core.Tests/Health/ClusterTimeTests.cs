@@ -53,6 +53,29 @@ public sealed class ClusterTimeTests
         Assert.Equal(Start + (3 * Hour), After(Hour));
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(40)]
+    [InlineData(499)]
+    public void Time_that_is_slightly_ahead_does_not_fall_behind_the_clocks(int aheadMs)
+    {
+        After(0, -aheadMs);
+        Assert.Equal(Start + 1_000 - aheadMs, _time.NowMs(TimeSpan.FromSeconds(1)));
+    }
+
+    [Fact]
+    public void A_followers_lower_bound_holds_however_the_clocks_vary()
+    {
+        var (random, follower) = (new Random(1), _time);
+        for (var step = 0; step < 10_000; step++)
+        {
+            var leaderMs = After(2 * random.Next(500), random.Next(-2_000, 2_000));
+            var passed = TimeSpan.FromMilliseconds(_passed);
+            Assert.InRange(follower.MinNowMs(passed), follower.AtMs, leaderMs);
+            follower = random.Next(4) == 0 ? new ClusterTime(leaderMs, passed) : follower;
+        }
+    }
+
     [Fact]
     public void Time_that_clocks_contradict_for_an_hour_is_to_be_set_back()
     {

@@ -42,7 +42,17 @@ public sealed record ClusterTime(
     /// </summary>
     private static readonly long _firstMs = new DateTimeOffset(2026, 1, 1, 0, 0, 0, TimeSpan.Zero).ToUnixTimeMilliseconds();
 
-    public long NowMs(TimeSpan passed) => AtMs + (long)((passed - Passed).TotalMilliseconds * (IsAhead ? 0.5 : 1));
+    /// <summary>The time on the nodes' clocks at <see cref="Passed"/>, if the cluster time was ahead of them.</summary>
+    private long ClocksMs { get; init; }
+
+    public long NowMs(TimeSpan passed)
+    {
+        var elapsedMs = (long)(passed - Passed).TotalMilliseconds;
+        return IsAhead ? Math.Max(MinNowMs(passed), ClocksMs + elapsedMs) : AtMs + elapsedMs;
+    }
+
+    /// <summary>Returns the time that has been reached even if it has advanced at half speed since it was recorded.</summary>
+    public long MinNowMs(TimeSpan passed) => AtMs + (long)((passed - Passed).TotalMilliseconds / 2);
 
     /// <summary>Returns the cluster time after comparing it with the nodes' clocks.</summary>
     /// <param name="clocksMs">The current time on the clocks of all nodes, including this one.</param>
@@ -63,7 +73,7 @@ public sealed record ClusterTime(
         var hasLasted = passed - since >= LeapConfirmationTime;
         return (clock < now, isApart && !hasLasted) switch
         {
-            (true, _) => new ClusterTime(now, passed, IsAhead: true, since, hasLasted ? clock : null),
+            (true, _) => new ClusterTime(now, passed, IsAhead: true, since, hasLasted ? clock : null) { ClocksMs = clock },
             (_, true) => new ClusterTime(now, passed, IsAhead: false, since),
             _ => new ClusterTime(clock, passed),
         };

@@ -33,7 +33,10 @@ public sealed class ClusterClock
 
     public long NowMs => _time.NowMs(Elapsed);
 
-    /// <summary>An upper bound of the time on the leader. <see cref="NowMs"/> is a lower bound.</summary>
+    /// <summary>A lower bound of the time on the leader, which may have slowed down since its last reply.</summary>
+    public long MinNowMs => _time.MinNowMs(Elapsed);
+
+    /// <summary>An upper bound of the time on the leader. It falls when a quick reply follows a slow one.</summary>
     public long MaxNowMs => NowMs + Volatile.Read(ref _maxLagMs);
 
     public DateTimeOffset Now => DateTimeOffset.FromUnixTimeMilliseconds(NowMs);

@@ -44,11 +44,10 @@ internal sealed class RestorePointStream(AgentContext context, InstanceId instan
         var isStandby = assignment.Standby == context.Self.Node;
         if (isStandby && CopyPolicy.HistoryMs(state) > 0 && history.OldestMs(instance) > 0)
         {
-            await SnapshotAsync(history, await SyncAsync());
+            var snapshot = await SnapshotAsync(history, await SyncAsync());
 
             // A snapshot counts only for a deploy after its latest possible time.
-            var latestMs = time.MaxNowMs;
-            await UntilAsync(() => time.NowMs > latestMs);
+            await UntilLeaderIsPastAsync(snapshot.LatestTimeMs);
         }
         else if (BackupNodeOf(state, assignment) == context.Self.Node)
         {
@@ -63,17 +62,18 @@ internal sealed class RestorePointStream(AgentContext context, InstanceId instan
     /// <returns>The time of the call, up to which the standby now has all writes.</returns>
     private async Task<long> SyncAsync()
     {
-        var sinceMs = context.Session.Time.NowMs;
+        var sinceMs = context.Session.Time.MaxNowMs;
+        await UntilLeaderIsPastAsync(sinceMs);
         context.Standbys.RequestRounds(instance, rounds: 1);
         await UntilAsync(() => context.Standbys.Find(instance)?.SnapshotTimeMs >= sinceMs);
         return sinceMs;
     }
 
-    private async Task SnapshotAsync(StandbyHistory history, long sinceMs)
+    private async Task<DataCopy> SnapshotAsync(StandbyHistory history, long sinceMs)
     {
         using var storage = await context.Storage.UseAsync(instance.Component, cancel);
         using var instanceLock = await context.UserLocks.EnterAsync(instance, StandbyScheduler.LockKey, cancel);
-        if (history.NewestMs(instance) < sinceMs)
+        if (history.FindSince(instance, sinceMs) is null)
         {
             await history.RecordAsync(
                 instance,
@@ -83,11 +83,11 @@ internal sealed class RestorePointStream(AgentContext context, InstanceId instan
             );
         }
 
-        if (history.NewestMs(instance) < sinceMs)
-        {
-            throw Errors.Conflict("no snapshot could be taken; check the free space there");
-        }
+        return history.FindSince(instance, sinceMs)
+            ?? throw Errors.Conflict("no snapshot could be taken; check the free space there");
     }
+
+    private Task UntilLeaderIsPastAsync(long timeMs) => UntilAsync(() => context.Session.Time.MinNowMs > timeMs);
 
     private async Task UntilAsync(Func<bool> condition)
     {

@@ -96,12 +96,13 @@ internal sealed class StandbyHistory(AgentContext context)
     }
 
     /// <summary>Returns the time of the oldest retained snapshot of the instance's data, or 0 if there is none.</summary>
-    public long OldestMs(InstanceId instance) => TimesOf(instance).DefaultIfEmpty().Min();
+    public long OldestMs(InstanceId instance) => SnapshotsOf(instance).Select(copy => copy.TimeMs).DefaultIfEmpty().Min();
 
-    public long NewestMs(InstanceId instance) => TimesOf(instance).DefaultIfEmpty().Max();
+    /// <summary>Returns a snapshot with all writes before the given time, or null.</summary>
+    public DataCopy? FindSince(InstanceId instance, long timeMs) => SnapshotsOf(instance).Find(copy => copy.TimeMs >= timeMs);
 
     /// <summary>A folder that cannot be read counts as empty.</summary>
-    private List<long> TimesOf(InstanceId instance)
+    private List<DataCopy> SnapshotsOf(InstanceId instance)
     {
         var paths = context.Self.Paths;
         var prefix = paths.Home(instance) + CopyPolicy.HistorySuffix;
@@ -112,8 +113,7 @@ internal sealed class StandbyHistory(AgentContext context)
                 .. Directory
                     .EnumerateDirectories(Path.GetDirectoryName(prefix)!, $"{Path.GetFileName(prefix)}*")
                     .Select(folder => CopyCatalog.Classify(context.Self.Node, Path.GetRelativePath(paths.Homes, folder)))
-                    .Where(copy => copy.Role == CopyRole.History)
-                    .Select(copy => copy.TimeMs),
+                    .Where(copy => copy.Role == CopyRole.History),
             ];
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
