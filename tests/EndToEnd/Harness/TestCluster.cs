@@ -172,6 +172,7 @@ public sealed class TestCluster : IDisposable
             afterNodes();
         }
 
+        Orphans.KillUsersOf(_folder);
         Directory.Delete(_folder, recursive: true);
         Assert.True(crashed.Count == 0, $"exited unexpectedly: {string.Join(", ", crashed)}");
     }
