@@ -172,9 +172,28 @@ public sealed class TestCluster : IDisposable
             afterNodes();
         }
 
-        Orphans.KillUsersOf(_folder);
+        KillUsersOfFolder();
         Directory.Delete(_folder, recursive: true);
         Assert.True(crashed.Count == 0, $"exited unexpectedly: {string.Join(", ", crashed)}");
+    }
+
+    /// <summary>
+    /// Kills the processes whose arguments or environment name a path in the cluster's folder, and waits for them. A child of a
+    /// killed daemon, such as restic, would write there while the folder is deleted.
+    /// </summary>
+    private void KillUsersOfFolder()
+    {
+        bool Names(int pid, string file) => ProcFiles.Read(pid, file).Contains($"{_folder}/", StringComparison.Ordinal);
+        var isUnused = SpinWait.SpinUntil(
+            () =>
+            {
+                var users = ProcFiles.Pids().Where(pid => Names(pid, "cmdline") || Names(pid, "environ")).ToList();
+                users.ForEach(pid => Signals.Send(pid, Signals.Kill));
+                return users.Count == 0;
+            },
+            Until.DefaultTimeout
+        );
+        Assert.True(isUnused, $"processes that use {_folder} do not exit");
     }
 
     private void StopNodes()
