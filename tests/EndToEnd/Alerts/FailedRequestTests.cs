@@ -29,6 +29,9 @@ public sealed class FailedRequestTests(ITestOutputHelper output) : AlertClusterT
             Assert.Single(Curl("--cookie", "", url).Split('\n').Distinct());
         }
 
+        // A rollback needs a previous version that has been healthy for 'healthy_for' and has answered ten counted requests.
+        Assert.Equal(30, Curl("--rate", "10/s", $"https://{Site}/[1-30]").Split('\n').Count(line => int.TryParse(line, out _)));
+
         using var visitor = Process.Start(
             "nsenter",
             CurlArguments("--rate", "10/s", "-o", "/dev/null", $"https://{Site}/[1-9999]")
