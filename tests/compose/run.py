@@ -22,7 +22,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("sequences", nargs="*", default=list(SEQUENCES), help=", ".join(SEQUENCES))
     parser.add_argument("--seed", type=int, default=random.randrange(10_000))
-    parser.add_argument("--folder", type=Path, default=Path(f"/tmp/pryvd-compose-{int(time.time())}"))
+    parser.add_argument("--folder", type=Path, default=Path(f"/tmp/pryvd-compose-{time.time_ns() // 1000}"))
     options = parser.parse_args()
     failed = []
     with machines(options.folder, 3 if "failover" in options.sequences else 1) as (reference, nodes):

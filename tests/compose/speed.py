@@ -53,7 +53,7 @@ def measure(pair: Pair, pryvd_first: bool) -> dict[str, tuple[float, float]]:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--pairs", type=int, default=3, help="how many times each figure is measured on each side")
-    parser.add_argument("--folder", type=Path, default=Path(f"/tmp/pryvd-compose-{int(time.time())}"))
+    parser.add_argument("--folder", type=Path, default=Path(f"/tmp/pryvd-compose-{time.time_ns() // 1000}"))
     options = parser.parse_args()
     figures = collections.defaultdict(list)
     with machines(options.folder, 1) as (reference, nodes):

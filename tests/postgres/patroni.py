@@ -172,7 +172,7 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--no-tunnel", action="store_true", help="Patroni's replicas stream without encryption")
     options = parser.parse_args()
-    enter(Path(f"/tmp/pryvd-patroni-{int(time.time())}"))
+    enter(Path(f"/tmp/pryvd-patroni-{time.time_ns() // 1000}"))
     machines = [Machine(number, 8) for number in (1, 2, 3)]
     try:
         tunnel = None if options.no_tunnel else Tunnel(machines)

@@ -190,7 +190,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("scenario", choices=scenarios)
     parser.add_argument("--days", type=int, default=365, help="length of a year")
-    parser.add_argument("--folder", type=Path, default=Path(f"/tmp/pryvd-years-{int(time.time())}"))
+    parser.add_argument("--folder", type=Path, default=Path(f"/tmp/pryvd-years-{time.time_ns() // 1000}"))
     options = parser.parse_args()
     lab.enter(options.folder)
     lab.say(f"logs in {options.folder}")
