@@ -187,6 +187,7 @@ files:
         }
         ssl_certificate {{ instance.files }}/{{ main_pem }};
         ssl_certificate_key {{ instance.files }}/{{ main_pem }};
+        ssl_protocols TLSv1.2 TLSv1.3;
         ssl_session_cache shared:tls:10m;
         server {
           {{- listen }}

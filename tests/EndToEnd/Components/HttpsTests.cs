@@ -56,6 +56,7 @@ public sealed class HttpsTests(ITestOutputHelper output) : ClusterTest(output)
                 Timeout
             );
             Measured("from the first command to an answer over HTTPS", Stopwatch.GetElapsedTime(began));
+            Assert.StartsWith("nginx on n", Fetch("/", "--tlsv1.3"), StringComparison.Ordinal);
             await Until.Holds(
                 "the path leads to the other component",
                 () =>
@@ -167,11 +168,12 @@ public sealed class HttpsTests(ITestOutputHelper output) : ClusterTest(output)
         return client;
     }
 
-    private string Fetch(string path) =>
+    private string Fetch(string path, string minVersion = "--tlsv1.2") =>
         RunOn(
             Authority,
             "curl",
             "-sS",
+            minVersion,
             "--max-time",
             "5",
             "--cacert",
