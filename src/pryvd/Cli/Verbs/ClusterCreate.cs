@@ -83,6 +83,6 @@ internal static class ClusterCreate
             yield return $"  A lost cluster cannot be restored without it. {RecoveryFileUpdate.KeepCopy}";
         }
 
-        yield return "Next: 'pryvd https enable EMAIL', 'pryvd component apply compose.yaml' and 'pryvd backup setup LOCATION'.";
+        yield return "Next: 'pryvd https enable EMAIL', 'pryvd up' in a project's folder, and 'pryvd backup setup LOCATION'.";
     }
 }
