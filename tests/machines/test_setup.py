@@ -27,9 +27,13 @@ class FromLaptop(OnMachines):
         self.assertEqual("first\n", laptop.fetch("notes.example.com", "-d", "first"))
 
     def three_commands(self, site, laptop):
+        for machine in site:
+            machine.sh("rm -f /dev/fuse")
+        site[1].sh("mknod /dev/fuse c 10 229")
         start = time.monotonic()
-        laptop.pryvd("cluster", "create", "prod", "root@n1", "root@n2", "root@n3", "--yes")
+        created = laptop.pryvd("cluster", "create", "prod", "root@n1", "root@n2", "root@n3", "--yes")
         self.measured("cluster create", f"{seconds_since(start):.0f} s")
+        self.assertEqual(["n1", "n3"], re.findall(r"(\w+): warning: /dev/fuse is missing", created))
         self.assertEqual("", site[0].run("dpkg-query", "--show", "linux-image-*", check=False).stdout, "a kernel was installed")
         self.deploy(site, laptop)
         self.measured("from bare machines to an answer over HTTPS", f"{seconds_since(start):.0f} s")

@@ -73,6 +73,16 @@ internal static partial class MachineChecks
         }
     }
 
+    /// <summary>Returns what limits a machine as a node, but does not stop its setup.</summary>
+    public static IEnumerable<string> Warnings(MachineSurvey machine)
+    {
+        if (machine.IsFuseMissing)
+        {
+            yield return "/dev/fuse is missing, so 'standby: continuous' cannot mirror writes here, and a failover loses the "
+                + "latest ones. Run 'modprobe fuse', or enable FUSE for the container that the machine runs in.";
+        }
+    }
+
     public static string NoPackage(MachineSurvey machine)
     {
         var kind = machine.PackageManager == "apt-get" ? "deb" : "rpm";

@@ -61,6 +61,11 @@ internal sealed class MachineSetup(Call call, SetupOptions options) : IDisposabl
                 var node = await SurveyAsync(machine);
                 _nodes.Add(node);
                 Report(machine.Host, $"found {node.Survey.System} on {node.Survey.Architecture}, named {node.Name}");
+                foreach (var warning in MachineChecks.Warnings(node.Survey))
+                {
+                    Report(machine.Host, $"warning: {warning}");
+                }
+
                 _problems.AddRange(findProblems(node.Survey).Select(text => $"{machine.Host}: {text}"));
             }
             catch (CliException failure)

@@ -24,6 +24,7 @@ internal sealed class MachineSurvey
         # The package podman-docker installs a script named docker, which is no engine.
         if has docker && ! grep -qsI podman "$(command -v docker)"; then echo program=docker; fi
         if [ -d /sys/module/wireguard ] || modprobe -n wireguard 2>/dev/null; then echo program=kernel-wireguard; fi
+        [ -c /dev/fuse ] || echo fuse=missing
         ip -4 -o address show scope global 2>/dev/null | while read -r _ link _ address _; do
           case $link in docker* | podman* | br-* | cni* | virbr* | pryvd*) ;; *) echo "address=${address%/*}" ;; esac
         done
@@ -93,6 +94,8 @@ internal sealed class MachineSurvey
     public string? PackageManager => Array.Find(["apt-get", "dnf", "zypper"], Has);
 
     public bool IsPeerPortTaken => Fact("peer_port") == "taken";
+
+    public bool IsFuseMissing => Fact("fuse") == "missing";
 
     public bool IsPryvdInstalled => Has("pryvd") && Fact("package") != "incomplete";
 
