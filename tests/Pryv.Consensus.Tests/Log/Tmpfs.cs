@@ -13,7 +13,7 @@ internal sealed class Tmpfs : IDisposable
 
     public void Dispose()
     {
-        Run("umount", _folder.Path);
+        Run("umount", "--lazy", _folder.Path);
         _folder.Dispose();
     }
 

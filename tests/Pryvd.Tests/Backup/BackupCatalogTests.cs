@@ -118,7 +118,7 @@ public sealed partial class BackupCatalogTests : IDisposable
         }
         finally
         {
-            await RunAsync(_folder.Path, "umount disk");
+            await RunAsync(_folder.Path, "umount --lazy disk");
         }
     }
 
@@ -727,7 +727,7 @@ public sealed partial class BackupCatalogTests : IDisposable
         }
         finally
         {
-            await RunAsync(_folder.Path, "umount disk");
+            await RunAsync(_folder.Path, "umount --lazy disk");
         }
     }
 
@@ -748,7 +748,7 @@ public sealed partial class BackupCatalogTests : IDisposable
         }
         finally
         {
-            await RunAsync(_folder.Path, "umount place");
+            await RunAsync(_folder.Path, "umount --lazy place");
         }
     }
 

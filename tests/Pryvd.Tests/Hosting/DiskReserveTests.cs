@@ -20,7 +20,7 @@ public sealed class DiskReserveTests : IDisposable
     public void Dispose()
     {
         DiskReserve.Current = null;
-        SmallDisk.Run("umount", _disk.Path);
+        SmallDisk.Run("umount", "--lazy", _disk.Path);
         _disk.Dispose();
     }
 

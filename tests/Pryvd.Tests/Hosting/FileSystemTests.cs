@@ -48,7 +48,7 @@ public sealed class FileSystemTests
         }
         finally
         {
-            SmallDisk.Run("umount", folder.Path);
+            SmallDisk.Run("umount", "--lazy", folder.Path);
         }
     }
 }

@@ -220,7 +220,7 @@ public sealed class DamageTests : IDisposable
         }
         finally
         {
-            SmallDisk.Run("umount", disk.Path);
+            SmallDisk.Run("umount", "--lazy", disk.Path);
         }
     }
 

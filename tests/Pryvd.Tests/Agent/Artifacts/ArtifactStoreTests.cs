@@ -108,7 +108,7 @@ public sealed class ArtifactStoreTests : IDisposable
         }
         finally
         {
-            await System.Diagnostics.Process.Start("umount", [disk]).WaitForExitAsync();
+            await System.Diagnostics.Process.Start("umount", ["--lazy", disk]).WaitForExitAsync();
         }
     }
 

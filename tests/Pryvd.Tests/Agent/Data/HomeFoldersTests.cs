@@ -227,7 +227,7 @@ public sealed class HomeFoldersTests : IDisposable
         }
         finally
         {
-            Sh.Run($"umount {Home}");
+            Sh.Run($"umount --lazy {Home}");
         }
     }
 
@@ -316,7 +316,7 @@ public sealed class HomeFoldersTests : IDisposable
         }
         finally
         {
-            Sh.Run($"umount {outside.Path}");
+            Sh.Run($"umount --lazy {outside.Path}");
         }
     }
 
