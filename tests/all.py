@@ -12,6 +12,7 @@ import os
 import pathlib
 import shutil
 import signal
+import subprocess
 import sys
 import time
 
@@ -96,7 +97,17 @@ def run_tier(tier: str) -> int:
     return totals.print_summary(results, run.records.latest)
 
 
+def enter_own_mount_namespace() -> None:
+    """Restarts this script, so that the machine never sees what the tests mount, even if they are killed."""
+    if os.environ.get("TEST_MOUNT_NAMESPACE") or not shutil.which("unshare"):
+        return
+    # A user who may not create the namespace may not mount either.
+    if subprocess.run(["unshare", "--mount", "true"], stderr=subprocess.DEVNULL).returncode == 0:
+        os.execvpe("unshare", ["unshare", "--mount", sys.executable, *sys.argv], {**os.environ, "TEST_MOUNT_NAMESPACE": "1"})
+
+
 def main() -> int | str:
+    enter_own_mount_namespace()
     os.chdir(schedule.ROOT)
     match sys.argv[1:]:
         case ["e2e", name]:
