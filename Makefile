@@ -70,7 +70,7 @@ publish:
 	@[ -n "$(MANAGED)" ] || command -v $(TOOLCHAIN)gcc >/dev/null || { echo "The linker $(TOOLCHAIN)gcc is missing:" \
 	  "'apt-get install $(if $(TOOLCHAIN),crossbuild-essential-$(subst x64,amd64,$(RUNTIME:linux-%=%)),build-essential)'." \
 	  "Or add MANAGED=1 for a slower program that needs no linker." >&2; exit 1; }
-	@echo "Compiling pryvd for $(RUNTIME). This takes up to ten minutes on two cores."
+	@echo "Compiling pryvd for $(RUNTIME). This takes about 15 minutes on two cores."
 	rm -f $(OUT)/$(TO)/pryvd-guard
 	for project in src/pryvd $(if $(MANAGED),,src/pryvd/GuardProgram); do \
 	  $(COMPILER) publish $$project --nologo -v quiet -c Release -r $(RUNTIME) -o $(OUT)/$(TO) $(WITHOUT_ANALYZERS) \
