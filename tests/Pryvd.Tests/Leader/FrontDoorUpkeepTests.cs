@@ -13,20 +13,6 @@ namespace Pryvd.Tests.Leader;
 public sealed class FrontDoorUpkeepTests
 {
     [Theory]
-    [InlineData("0.7.0", false)]
-    [InlineData("0.8.0", true)]
-    [InlineData("0.10.1", true)]
-    public void The_components_call_only_commands_that_every_node_has(string version, bool hasCommand)
-    {
-        var certificates = Specs.Files.One(FrontDoorFile.ReadFor(["0.8.0", version]).Split("\n---\n")[1]);
-
-        Assert.Equal(
-            hasCommand,
-            certificates.Files.Any(file => file.Template.Contains("pryvd renew-certificates", StringComparison.Ordinal))
-        );
-    }
-
-    [Theory]
     [InlineData(false)]
     [InlineData(true)]
     public async Task Components_of_an_earlier_version_are_upgraded_only_if_they_are_unchanged(bool isChanged)

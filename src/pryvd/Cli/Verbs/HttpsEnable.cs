@@ -45,9 +45,7 @@ internal static class HttpsEnable
         }.WithAction(globals, async call =>
         {
             var settings = await SettingsAsync(call, call.Value(email), call.Value(server), call.Value(serverCa));
-            var nodes = await call.Read(options => call.Daemon.Nodes.ListNodesAsync(new ListNodesRequest(), options));
-            var yaml = FrontDoorFile.ReadFor(nodes.Nodes.Select(node => node.Version));
-            var file = new ComponentFile { Name = FrontDoorFile.Name, Yaml = yaml };
+            var file = new ComponentFile { Name = FrontDoorFile.Name, Yaml = FrontDoorFile.Read() };
             var request = new PlanComponentsRequest { Files = { file } };
             var plan = await call.Read(options => call.Daemon.Components.PlanComponentsAsync(request, options));
             if (!call.Value(replace))

@@ -18,28 +18,13 @@ internal static class FrontDoorFile
 
     public static readonly IReadOnlyList<string> Components = [Proxy, Certificates];
 
-    public static string Read() => ReadResource(Name);
-
-    /// <summary>
-    /// Returns the file for a cluster with these versions of pryvd. Nodes before 0.8 lack 'renew-certificates', and get the script of
-    /// 0.7. The leader replaces it after the upgrade.
-    /// </summary>
-    public static string ReadFor(IEnumerable<string> nodeVersions)
+    public static string Read()
     {
-        const string separator = "\n---\n";
-        var hasOldNode = nodeVersions.Any(text =>
-            Version.TryParse(Prerequisite.VersionIn(text), out var version) && version < new Version(0, 8)
-        );
-        return hasOldNode ? Read().Split(separator)[0] + separator + ReadResource("certificates-0.7.yaml") : Read();
+        using var reader = new StreamReader(typeof(FrontDoorFile).Assembly.GetManifestResourceStream(Name)!);
+        return reader.ReadToEnd().ReplaceLineEndings("\n");
     }
 
     /// <param name="specs">The component specs as JSON, in the order of <see cref="Components"/>.</param>
     public static string Fingerprint(IEnumerable<string> specs) =>
         Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\n', specs))));
-
-    private static string ReadResource(string name)
-    {
-        using var reader = new StreamReader(typeof(FrontDoorFile).Assembly.GetManifestResourceStream(name)!);
-        return reader.ReadToEnd().ReplaceLineEndings("\n");
-    }
 }
