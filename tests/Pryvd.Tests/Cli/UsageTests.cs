@@ -149,6 +149,18 @@ public sealed class UsageTests
     }
 
     [Fact]
+    public async Task The_help_gives_each_command_one_short_line()
+    {
+        var help = (await CliRun.RunAsync(null, "help")).Out.ToString();
+
+        var commands = help[
+            help.IndexOf("Begin:", StringComparison.Ordinal)..help.IndexOf("Options for", StringComparison.Ordinal)
+        ];
+        Assert.Contains("  exec  ", commands, StringComparison.Ordinal);
+        Assert.All(commands.Split('\n'), line => Assert.InRange(line.Length, 0, 100));
+    }
+
+    [Fact]
     public void Every_verb_has_a_description_and_an_example()
     {
         foreach (var verb in Tree.Verbs())

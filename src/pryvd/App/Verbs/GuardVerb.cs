@@ -31,7 +31,7 @@ internal static class GuardVerb
         };
         return new Verb(
             "guard",
-            "Run the guard process, which supervises this node's instances and keeps running when the daemon restarts. "
+            "Run the guard process, which supervises this node's instances. It keeps running when the daemon restarts. "
                 + "The daemon starts it automatically. --socket sets the guard's own socket",
             "pryvd guard --data-dir /var/lib/pryvd"
         )

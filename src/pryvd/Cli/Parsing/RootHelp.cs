@@ -27,7 +27,7 @@ internal static class RootHelp
             output.WriteLine($"\n{title}:");
             foreach (var command in root.Subcommands.Where(command => names.Contains(command.Name)))
             {
-                output.WriteLine($"  {command.Name, -14}{command.Description}");
+                output.WriteLine($"  {command.Name, -14}{Summary(command)}");
             }
         }
 
@@ -40,6 +40,9 @@ internal static class RootHelp
         output.WriteLine(ExitCodes);
         return ExitCode.Done;
     }
+
+    /// <summary>The first sentence or clause of the description. The command's own help has the rest.</summary>
+    private static string Summary(Command command) => (command.Description ?? "").Split([". ", "; "], StringSplitOptions.None)[0];
 
     private static string ExitCodes
     {

@@ -29,7 +29,7 @@ internal static class TrafficVerb
         });
         return new Verb(
             "traffic",
-            "Show the requests that the cluster's proxies logged in the last minute, by host name and instance",
+            "Show the proxies' requests of the last minute, by host name and instance",
             "pryvd traffic",
             "pryvd traffic --since 1h",
             "pryvd traffic -o json"
