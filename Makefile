@@ -6,6 +6,7 @@ TEST = dotnet test --nologo -c $(CONFIGURATION) --no-build
 RUNNER = @CONFIGURATION=$(CONFIGURATION) python3 tests/all.py
 OUT = out
 TO = publish
+PUBLISH_TIME = about 15 minutes
 MACHINES = out/machines
 PREPARE = tests/machines/prepare.sh $(MACHINES)
 ON_MACHINES = cd tests/machines && PRYVD_MACHINES=$(abspath $(MACHINES)) /usr/bin/python3 run.py $(abspath $(MACHINES))/$@.numbers
@@ -17,8 +18,9 @@ TOOLCHAIN = $(if $(filter $(HOST_RUNTIME),$(RUNTIME)),,$(if $(filter %-arm64,$(R
 WITHOUT_ANALYZERS = $(if $(CI),,-p:RunAnalyzers=false)
 # The compilers run too briefly to gain from instrumented code, and collect garbage less often with a larger first generation.
 COMPILER = DOTNET_TieredPGO=0 DOTNET_gcServer=0 DOTNET_gcConcurrent=0 DOTNET_GCgen0size=10000000 dotnet
+QUIET_BUILD = $(COMPILER) build --nologo -v quiet -clp:ErrorsOnly -c $(CONFIGURATION) -p:RunAnalyzers=false
 
-.PHONY: build format lint dev dev-parts install publish client docs picture deb rpm release linux dpkg-deb rpmbuild packages new-packages old-package packages-test e2e-machines e2e-disks e2e-setup e2e-mesh e2e-systems e2e-copies e2e-story e2e-apps e2e-restore e2e-defaults e2e-release e2e-kernel reproducible test test-rest test-all soak sim sim-long e2e observers chaos fuzz bench clean needs
+.PHONY: build format lint demo dev dev-parts install publish client docs picture deb quick-deb rpm release linux dpkg-deb rpmbuild packages new-packages old-package quick-package packages-test e2e-machines e2e-disks e2e-setup e2e-mesh e2e-systems e2e-copies e2e-story e2e-apps e2e-restore e2e-defaults e2e-tutorial e2e-release e2e-kernel reproducible test test-rest test-all soak sim sim-long e2e observers chaos fuzz bench clean needs
 
 .DEFAULT_GOAL := build
 
@@ -36,15 +38,21 @@ lint:
 build:
 	$(COMPILER) build Pryvd.sln --nologo -v quiet -c $(CONFIGURATION) $(BUILD)
 
+# Kills the node of a service while a client writes, checks each write, and cleans up. Fails if a promise was broken.
+demo: linux
+	@echo "Building pryvd. The first build takes about two minutes."
+	@$(QUIET_BUILD) src/pryvd
+	@DOTNET_EnableDiagnostics=0 exec src/pryvd/bin/$(CONFIGURATION)/net10.0/pryvd dev --demo
+
 # Runs three daemons and the example services on this machine until Ctrl-C. Builds only the projects needed, without analyzers.
 # make dev ARGS="--nodes 5"
 dev: dev-parts
-	@exec src/pryvd/bin/$(CONFIGURATION)/net10.0/pryvd dev $(ARGS)
+	@DOTNET_EnableDiagnostics=0 exec src/pryvd/bin/$(CONFIGURATION)/net10.0/pryvd dev $(ARGS)
 
 dev-parts:
 	@echo "Building the daemon and the examples. The first build takes a minute or two."
 	@for project in src/pryvd examples/core examples/registry; do \
-	  echo "  $$project"; $(COMPILER) build $$project --nologo -v quiet -clp:ErrorsOnly -c $(CONFIGURATION) -p:RunAnalyzers=false || exit 1; \
+	  echo "  $$project"; $(QUIET_BUILD) $$project || exit 1; \
 	done
 
 # Builds the manual as a site in out/site, and fails on a broken link. PRYVD=PROGRAM uses an existing build for the command reference.
@@ -69,8 +77,8 @@ install: linux publish
 publish:
 	@[ -n "$(MANAGED)" ] || command -v $(TOOLCHAIN)gcc >/dev/null || { echo "The linker $(TOOLCHAIN)gcc is missing:" \
 	  "'apt-get install $(if $(TOOLCHAIN),crossbuild-essential-$(subst x64,amd64,$(RUNTIME:linux-%=%)),build-essential)'." \
-	  "Or add MANAGED=1 for a slower program that needs no linker." >&2; exit 1; }
-	@echo "Compiling pryvd for $(RUNTIME). This takes about 15 minutes on two cores."
+	  "Or run 'make quick-deb' for a slower program that needs no linker." >&2; exit 1; }
+	@echo "Compiling pryvd for $(RUNTIME). This takes $(PUBLISH_TIME) on two cores."
 	rm -f $(OUT)/$(TO)/pryvd-guard
 	for project in src/pryvd $(if $(MANAGED),,src/pryvd/GuardProgram); do \
 	  $(COMPILER) publish $$project --nologo -v quiet -c Release -r $(RUNTIME) -o $(OUT)/$(TO) $(WITHOUT_ANALYZERS) \
@@ -88,6 +96,15 @@ client: publish
 # make deb RUNTIME=linux-arm64 builds for another architecture.
 deb: dpkg-deb publish
 	packaging/deb/build.sh $(OUT)/publish/pryvd $(OUT)
+
+# Builds $(OUT)/quick/pryvd and its deb without the native compiler and without trimming. The program is larger and starts slower.
+# The version sorts just before that of 'make deb', so that 'pryvd cluster upgrade' and apt replace this package with that one.
+quick-deb: TO = quick
+quick-deb: dpkg-deb
+	export PRYVD_VERSION="$$(packaging/version.sh)~quick"; \
+	$(MAKE) --no-print-directory publish TO=$(TO) MANAGED=1 PUBLISH_TIME="a few minutes" \
+	  PUBLISH="-p:PublishTrimmed=false -p:PublishReadyToRunComposite=false $(PUBLISH)" && \
+	packaging/deb/build.sh $(OUT)/$(TO)/pryvd $(OUT)
 
 rpm: rpmbuild publish
 	packaging/rpm/build.sh $(OUT)/publish/pryvd $(OUT)
@@ -125,11 +142,17 @@ ifndef MADE
 	PRYVD_VERSION=0.0.9 $(MAKE) --no-print-directory deb OUT=$(MACHINES)/old MANAGED=1 PUBLISH=-p:PublishReadyToRun=false
 endif
 
+quick-package:
+ifndef MADE
+	rm -rf $(MACHINES)/quick
+	$(MAKE) --no-print-directory quick-deb OUT=$(MACHINES)/quick TO=publish
+endif
+
 # Checks the contents of the packages.
 packages-test: new-packages
 	$(ON_MACHINES) test_packages
 
-# The main test: the README's installation runs a shop through its bad days, on booted machines. Requires root.
+# The main test: the tutorial's installation runs a shop through its bad days, on booted machines. Requires root.
 # make e2e ONLY=story STEPS="deploy reboots"
 # make e2e ONLY=apps does the same for Gitea and WordPress.
 # make e2e ONLY=restore tests more cases of 'cluster restore' on the same machines.
@@ -138,6 +161,11 @@ packages-test: new-packages
 e2e-story e2e-apps e2e-restore e2e-defaults: new-packages
 	$(PREPARE) bare images released $(if $(filter e2e-apps,$@),apps)
 	$(ON_MACHINES) test_$(@:e2e-%=%)$(addprefix .,$(ONLY))
+
+# Follows the tutorial with the quick package, and replaces that with the native one. Requires root.
+e2e-tutorial: new-packages quick-package
+	$(PREPARE) bare images
+	$(ON_MACHINES) test_tutorial
 
 # Installs and upgrades a booted machine from the signed repository and with the client of a release. Requires root.
 e2e-release: new-packages
@@ -225,7 +253,7 @@ sim: build
 ifeq ($(ONLY),)
 e2e: build
 	$(TEST) tests/EndToEnd --filter "Category!=Observers30&Length!=Long" --logger "console;verbosity=normal"
-else ifneq ($(filter machines disks setup mesh systems copies story apps restore defaults release kernel,$(ONLY)),)
+else ifneq ($(filter machines disks setup mesh systems copies story apps restore defaults tutorial release kernel,$(ONLY)),)
 e2e:
 	@$(MAKE) --no-print-directory e2e-$(ONLY) ONLY=$(CLASS)
 else

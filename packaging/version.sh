@@ -22,7 +22,7 @@ version() {
 
 case ${1:-deb} in
   deb) version ;;
-  program) version | sed 's/~/-/' ;;
+  program) version | sed 's/~/-/g' ;;
   epoch) echo "${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || echo 0)}" ;;
   *) echo "usage: version.sh [deb|program|epoch]" >&2; exit 2 ;;
 esac

@@ -65,7 +65,7 @@ class Run:
         return job not in jobs.PREPARATIONS and not self.records.has_passed(job.name)
 
     def _is_current_package(self, job: Job) -> bool:
-        return job in (jobs.PACKAGES, jobs.OLD_PACKAGE) and (self._keeps_packages or self.records.is_current(job.name))
+        return job in (jobs.PACKAGES, jobs.OLD_PACKAGE, jobs.QUICK_PACKAGE) and (self._keeps_packages or self.records.is_current(job.name))
 
 
 def run_tier(tier: str) -> int:

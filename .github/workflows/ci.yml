@@ -25,7 +25,7 @@ jobs:
         include:
           - targets: lint build docs
             packages: shellcheck pyflakes3 mkdocs mkdocs-material
-          - targets: test
+          - targets: test demo
             packages: libsqlite3-0 sqlite3
           - targets: deb rpm
             packages: rpm
@@ -44,7 +44,7 @@ jobs:
           global-json-file: global.json
       - run: sudo apt-get update -q && sudo apt-get install -y -q ${{ matrix.packages }}
       - run: make ${{ matrix.targets }}
-      - if: failure() && matrix.targets == 'test'
+      - if: failure() && matrix.targets == 'test demo'
         uses: actions/upload-artifact@v4
         with:
           name: test-logs

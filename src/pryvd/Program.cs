@@ -3,6 +3,7 @@ using Pryvd.Agent.Exec;
 using Pryvd.Agent.Storage;
 using Pryvd.Cli;
 using Pryvd.Guard;
+using Pryvd.Hosting;
 using Pryvd.Membership;
 using Pryvd.Mirror;
 using Pryvd.Operations.Work;
@@ -26,6 +27,7 @@ if (args is [CopyProcess.Verb, .. var copyArguments])
 
 if (args is [MirrorProgram.Verb, .. var mirrorArguments])
 {
+    BundledAssemblies.LoadReferencesOf(typeof(MirrorProgram).Assembly);
     return MirrorProgram.Run(mirrorArguments);
 }
 

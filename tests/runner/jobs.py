@@ -31,6 +31,7 @@ SMOKE_TESTS = "EndToEnd.StoryTests"
 # Its machines and containers need more than one CPU.
 STORY = "test_story.Story"
 APPS = "test_apps.Apps"
+TUTORIAL = "test_tutorial.Tutorial"
 OTHER_DISTRIBUTIONS = ("test_systems.Debian13", "test_systems.DebianSid")
 # Only 'make soak' runs these classes. Each of their modules has another class that 'make test-all' runs.
 LONG_MACHINE_TESTS = (
@@ -38,6 +39,7 @@ LONG_MACHINE_TESTS = (
     "test_setup.OperatingFromLaptop", "test_network.Traffic", "test_network.Firewalls", "test_network.Moves", "test_network.Failovers",
     "test_machines.Rolling", "test_machines.Upgrading",
 )
+CI_DEMO_CASES = "user without_fuse lost_write"
 CI_STORY_STEPS = "deploy pulled_plug"
 # The sum of the durations of the groups with real daemons in CI.
 CI_DAEMON_SECONDS = 600
@@ -80,13 +82,14 @@ SCRIPT_TESTS = [Job("runner", "cd tests; python3 -m unittest runner.test_runner"
 # The native compiler runs beside the unit tests. Without the sync, the first log flushes of later tests would wait for its files.
 PACKAGES = Job("packages", "make new-packages; sync", Mode.BACKGROUND, is_urgent=True)
 OLD_PACKAGE = Job("old-package", "make old-package", after=(PACKAGES.name,))
+QUICK_PACKAGE = Job("quick-package", "make quick-package", after=(OLD_PACKAGE.name,))
 MACHINES = preparation("machine-trees", "bare images")
 RELEASE = preparation("release", "released", "" if schedule.git("cat-file", "-t", PREVIOUS_RELEASE) else f"this clone lacks commit {PREVIOUS_RELEASE}")
 RELEASES = Job("releases", "tests/releases.sh out/releases", after=(RELEASE.name,))
 MORE_MACHINES = preparation("other-trees", "bookworm networked")
 DISTRIBUTIONS = preparation("distributions", "trixie sid")
 APP_IMAGES = preparation("app-images", "apps", "" if shutil.which("micromamba") else "micromamba is missing, which fetches Gitea")
-PREPARATIONS = (PACKAGES, OLD_PACKAGE, MACHINES, RELEASE, RELEASES, MORE_MACHINES, DISTRIBUTIONS, APP_IMAGES)
+PREPARATIONS = (PACKAGES, OLD_PACKAGE, QUICK_PACKAGE, MACHINES, RELEASE, RELEASES, MORE_MACHINES, DISTRIBUTIONS, APP_IMAGES)
 
 
 def environment_of(tier: str) -> dict[str, str]:
@@ -159,6 +162,11 @@ def machine_job(test: str, mode: Mode, *after: Job, name: str = "", variables: s
     return Job(name, command, mode, tuple(job.name for job in (PACKAGES, *after)), MACHINE_CLUSTERS)
 
 
+def demo_job(cases: str = "") -> Job:
+    """The demo runs on the development build, as 'make demo' does. Its three daemons compile their code while they start."""
+    return Job("demo", f"tests/demo.py {cases}", Mode.TIMED)
+
+
 def unpackaged_jobs() -> list[Job]:
     """The tests after 'make test' that need no packages and no booted machines."""
     daemons = test_job("EndToEnd", "EndToEnd", f"{ORDINARY}&FullyQualifiedName!~{SMOKE_TESTS}", Mode.ALONE)
@@ -175,6 +183,7 @@ def ci_jobs() -> Iterator[Job]:
     groups = schedule.select(schedule.list_groups(dotnet.assembly("EndToEnd")), int(os.environ.get("TEST_SECONDS", CI_DAEMON_SECONDS)))
     yield from daemon_jobs(groups, Limit("groups with real daemons", 3))
     yield Job("mirror", f"{PACKAGED_FOR_SCRIPTS}; CUTS=6 tests/mirror/run.py rules. model. power_cuts. sqlite", after=(PACKAGES.name,))
+    yield demo_job(CI_DEMO_CASES)
     yield machine_job("test_packages", Mode.SHARED)
     yield machine_job("test_power", Mode.SHARED, MACHINES)
     yield machine_job("test_machines.Installing", Mode.SHARED, MACHINES)
@@ -190,6 +199,8 @@ def machine_jobs(is_soak: bool) -> Iterator[Job]:
             yield machine_job(test, Mode.EXCLUSIVE, *needs, name=f"{test}-Speed", variables=f'TIME_LIMITS=1 STEPS="{steps}"')
             if is_soak:
                 yield machine_job(test, Mode.ALONE, RELEASE, *needs)
+        elif test == TUTORIAL:
+            yield machine_job(test, Mode.ALONE, MACHINES, QUICK_PACKAGE)
         elif is_soak or test not in LONG_MACHINE_TESTS:
             needs = (DISTRIBUTIONS,) if test in OTHER_DISTRIBUTIONS else (MACHINES, RELEASE, MORE_MACHINES)
             yield machine_job(test, schedule.mode_of(marks), OLD_PACKAGE, *needs)
@@ -213,6 +224,7 @@ def all_jobs(is_soak: bool = False) -> Iterator[Job]:
     yield from scenario_jobs(is_soak)
     yield from machine_jobs(is_soak)
     yield suite_job("pryv", Mode.ALONE, "" if os.environ.get("PRYV_CORE") else "PRYV_CORE does not name an archive of Pryv.io")
+    yield demo_job()
     yield suite_job("deploy", Mode.TIMED)
     yield suite_job("docker", Mode.TIMED)
     yield suite_job("observers", Mode.ALONE)
@@ -224,11 +236,11 @@ def all_jobs(is_soak: bool = False) -> Iterator[Job]:
         yield Job("mirror-planted", "tests/mirror/planted.py", after=(PACKAGES.name,))
         yield Job("copies", f"{PACKAGED}; make e2e-copies MADE=1", after=(PACKAGES.name, DISTRIBUTIONS.name))
         yield from daemon_jobs(groups)
-        yield mutation_job(ALL_MUTATIONS, PACKAGES, OLD_PACKAGE)
+        yield mutation_job(ALL_MUTATIONS, PACKAGES, OLD_PACKAGE, QUICK_PACKAGE)
         yield from slow_jobs({})
     else:
         yield from daemon_jobs(schedule.short_forms(groups))
-        yield mutation_job(mutation_of_commit(), PACKAGES, OLD_PACKAGE)
+        yield mutation_job(mutation_of_commit(), PACKAGES, OLD_PACKAGE, QUICK_PACKAGE)
         yield from slow_jobs({"Simulation": schedule.select_share})
 
 

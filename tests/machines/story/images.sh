@@ -40,7 +40,7 @@ echo '#!/bin/sh' >"$root/bin/pip"
 chmod 755 "$root/bin/pip"
 
 begin redis
-programs /usr/bin/redis-server
+programs /usr/bin/redis-server /usr/bin/redis-cli
 mkdir "$root/data"
 
 bash "$postgres/image.sh" "$(dirname "$(find /usr/lib/postgresql -name initdb | sort | tail -n 1)")" "$out/postgres.tar"

@@ -39,6 +39,8 @@ FIRST_DEPLOY = command("tutorial.md", "up")
 # The previous release has no 'up'.
 APPLY = command("guides/deploying.md", "component apply")
 SET_UP_BACKUPS = command("tutorial.md", "backup setup", without="/mnt/nas/backups")
+SET_DRINK = command("tutorial.md", "set drink", without="tea")
+GET_DRINK = command("tutorial.md", "get drink")
 UPGRADE = command("guides/upgrading.md", "cluster upgrade")
 DEPLOY = command("guides/deploying.md", "up")
 REHEARSE = command("guides/deploying.md", "--rehearse")

@@ -25,10 +25,11 @@ internal sealed class DevCluster(string folder, IReadOnlyList<DevNode> nodes) : 
     public IReadOnlyList<DevNode> Nodes { get; } = nodes;
 
     /// <summary>Starts the daemons. Existing data in the folder is reused.</summary>
-    public static DevCluster Start(string folder, int nodes)
+    public static DevCluster Start(string folder, int nodes, DevAddresses addresses)
     {
         DevFolder.Create(folder, Environment.IsPrivilegedProcess);
-        return new DevCluster(folder, [.. Enumerable.Range(1, nodes).Select(n => DevNode.Start(n, folder))]);
+        DevSwitch.SwitchAllOn(folder);
+        return new DevCluster(folder, [.. Enumerable.Range(1, nodes).Select(n => DevNode.Start(n, folder, addresses))]);
     }
 
     /// <summary>Removes the data of a previous development cluster, and nothing else in the folder.</summary>
@@ -58,7 +59,7 @@ internal sealed class DevCluster(string folder, IReadOnlyList<DevNode> nodes) : 
         }
     }
 
-    /// <summary>Restarts daemons that have exited, as systemd would, until cancelled.</summary>
+    /// <summary>Switches nodes off and on as requested, and restarts exited daemons as systemd would, until cancelled.</summary>
     public async Task SuperviseAsync(CancellationToken stop)
     {
         var since = new Dictionary<DevNode, long>();
@@ -66,7 +67,20 @@ internal sealed class DevCluster(string folder, IReadOnlyList<DevNode> nodes) : 
         using var ending = stop.Register(timer.Dispose);
         while (await timer.WaitForNextTickAsync(CancellationToken.None))
         {
-            foreach (var node in Nodes.Where(node => node.HasExited))
+            foreach (var node in Nodes.Where(node => node.IsSwitchedOff != DevSwitch.IsOff(node.DataDir)))
+            {
+                since.Remove(node);
+                if (node.IsSwitchedOff)
+                {
+                    node.Restart();
+                }
+                else
+                {
+                    await node.SwitchOffAsync();
+                }
+            }
+
+            foreach (var node in Nodes.Where(node => node is { HasExited: true, IsSwitchedOff: false }))
             {
                 since.TryAdd(node, Stopwatch.GetTimestamp());
                 if (Stopwatch.GetElapsedTime(since[node]) > RestartDelay)
@@ -112,10 +126,14 @@ internal sealed class DevCluster(string folder, IReadOnlyList<DevNode> nodes) : 
         }
     }
 
+    /// <summary>Kills whatever runs on any node.</summary>
+    public Task SwitchOffAsync() => Task.WhenAll(Nodes.Select(node => node.SwitchOffAsync()));
+
     public async ValueTask DisposeAsync()
     {
         await Task.WhenAll(Nodes.Select(n => n.StopAsync()));
         await Task.WhenAll(Nodes.Select(n => GuardShutdown.RunAsync(n.DataDir)));
+        await SwitchOffAsync();
         foreach (var node in Nodes)
         {
             node.Dispose();
@@ -158,5 +176,5 @@ internal sealed class DevCluster(string folder, IReadOnlyList<DevNode> nodes) : 
     }
 }
 
-/// <summary>The development cluster failed to start. The message names the node and the cause.</summary>
+/// <summary>The development cluster or its demo failed. The message names the node and the cause.</summary>
 public sealed class DevException(string message) : Exception(message);

@@ -16,6 +16,11 @@ internal sealed record DevExample(string Name, string File, string Missing)
 /// </summary>
 internal sealed class DevExamples(IReadOnlyList<DevExample> all)
 {
+    public const string NotesName = "notes";
+
+    public const string WithoutFuse =
+        "FUSE cannot be mounted here, so notes gets a standby with an interval instead of a mirror. A failover loses the last writes.";
+
     private const string Folder = "examples";
 
     /// <summary>Exit code of 'component apply' when the component already exists.</summary>
@@ -26,20 +31,31 @@ internal sealed class DevExamples(IReadOnlyList<DevExample> all)
     public IReadOnlyList<DevExample> All { get; } = all;
 
     /// <summary>
-    /// Finds the examples folder by searching upwards from this program's folder. Returns an empty set if no examples are found.
+    /// Finds the examples folder by searching upwards from this program's folder. Returns null if there is none.
     /// </summary>
-    public static DevExamples Find()
+    public static string? FindFolder()
     {
         for (var at = new DirectoryInfo(AppContext.BaseDirectory); at is not null; at = at.Parent)
         {
             var examples = Path.Combine(at.FullName, Folder);
             if (File.Exists(Path.Combine(examples, "core", "core.yaml")))
             {
-                return In(examples);
+                return examples;
             }
         }
 
-        return None;
+        return null;
+    }
+
+    /// <summary>The service with protected data. A failover needs a majority without one node, and so three nodes.</summary>
+    public static DevExample Notes(string folder, int nodes, bool canMirror)
+    {
+        var notes = Installed(folder, NotesName, "python3", "python3");
+        return notes with
+        {
+            File = canMirror ? notes.File : Path.Combine(folder, NotesName, "interval.yaml"),
+            Missing = nodes < 3 ? "it needs three nodes" : notes.Missing,
+        };
     }
 
     /// <summary>Applies the examples that can run on this machine and reports the others.</summary>
@@ -52,12 +68,21 @@ internal sealed class DevExamples(IReadOnlyList<DevExample> all)
 
         foreach (var example in All.Where(e => e.Missing.Length == 0))
         {
-            progress(await ApplyAsync(node, example, stop));
+            var (exitCode, error) = await ApplyAsync(node, example, stop);
+            progress(
+                exitCode switch
+                {
+                    0 => $"{example.Name} is applied",
+                    Conflict => $"{example.Name} already exists and is left unchanged",
+                    _ => $"{example.Name} could not be applied: {error}",
+                }
+            );
         }
     }
 
-    private static DevExamples In(string folder) =>
+    public static DevExamples In(string folder, DevExample notes) =>
         new([
+            notes,
             Built(folder, "core"),
             Built(folder, "registry"),
             Installed(folder, "redis", "redis-server", "redis-server") with
@@ -88,8 +113,8 @@ internal sealed class DevExamples(IReadOnlyList<DevExample> all)
     private static string[] PathFolders =>
         [.. (Environment.GetEnvironmentVariable("PATH") ?? "").Split(':'), "/usr/sbin", "/sbin"];
 
-    /// <summary>Applies one example and returns a result message. A component that already exists is left unchanged.</summary>
-    private static async Task<string> ApplyAsync(DevNode node, DevExample example, CancellationToken stop)
+    /// <summary>Applies one example. A component that already exists is left unchanged.</summary>
+    public static async Task<(int ExitCode, string Error)> ApplyAsync(DevNode node, DevExample example, CancellationToken stop)
     {
         var (exitCode, error) = example.Password is null
             ? (0, "")
@@ -100,12 +125,7 @@ internal sealed class DevExamples(IReadOnlyList<DevExample> all)
             (exitCode, error) = await RunAsync(node, apply, stop);
         }
 
-        return exitCode switch
-        {
-            0 => $"{example.Name} is applied",
-            Conflict => $"{example.Name} already exists and is left unchanged",
-            _ => $"{example.Name} could not be applied: {error.Trim()}",
-        };
+        return (exitCode, error);
     }
 
     private static async Task<(int ExitCode, string Error)> RunAsync(DevNode node, string[] arguments, CancellationToken stop)

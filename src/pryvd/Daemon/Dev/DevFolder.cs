@@ -9,6 +9,7 @@ namespace Pryvd.Dev;
 internal static class DevFolder
 {
     private const string Name = "pryvd-dev";
+    private const string LockName = "dev.lock";
     private const UnixFileMode Owner = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
     private const UnixFileMode Traversable = UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
 
@@ -61,8 +62,20 @@ internal static class DevFolder
     public static LockFile Acquire(string folder)
     {
         Create(folder, Environment.IsPrivilegedProcess);
-        return LockFile.TryAcquire(Path.Combine(folder, "dev.lock"), out var holder)
+        return LockFile.TryAcquire(Path.Combine(folder, LockName), out var holder)
             ?? throw new DevException($"Another 'pryvd dev' is running with the data in {folder}, as process {holder}.");
+    }
+
+    public static bool IsInUse(string folder)
+    {
+        var path = Path.Combine(folder, LockName);
+        if (!File.Exists(path))
+        {
+            return false;
+        }
+
+        using var free = LockFile.TryAcquire(path, out _);
+        return free is null;
     }
 
     /// <summary>Returns the topmost folder on the path that other users cannot enter, or null if there is none.</summary>

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Grpc.Net.Client;
 using Pryv.V1;
+using Pryvd.Agent.Drivers;
 using Pryvd.Guard;
 using Pryvd.Guard.Protocol;
 using Pryvd.Hosting;
@@ -15,7 +16,6 @@ namespace Pryvd.Dev;
 /// </summary>
 internal sealed class DevNode : IDisposable
 {
-    private const int PeerPort = 7411;
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(15);
 
     // The script of the helper shell that stops the daemon. Before sending a signal, it checks in /proc/self/status that the
@@ -33,7 +33,7 @@ internal sealed class DevNode : IDisposable
         exec "$@" >>"$log" 2>&1 </dev/null 3<&-
         """;
 
-    private readonly string _folder;
+    private readonly DevAddresses _addresses;
     private readonly GrpcChannel _channel;
 
     /// <summary>
@@ -43,12 +43,13 @@ internal sealed class DevNode : IDisposable
     private readonly List<Process> _exited = [];
     private Process _process;
 
-    private DevNode(int number, string folder)
+    private DevNode(int number, string folder, DevAddresses addresses)
     {
-        (Number, _folder, _process) = (number, folder, Launch(number, folder));
-        Socket = SocketOf(folder, number);
-        LogFile = Path.Combine(folder, $"n{number}.log");
-        DataDir = DataOf(folder, number);
+        (Number, _addresses) = (number, addresses);
+        DataDir = Path.Combine(folder, Name);
+        Socket = $"{DataDir}.sock";
+        LogFile = $"{DataDir}.log";
+        _process = Launch();
         _channel = GrpcChannel.ForAddress(
             "http://localhost",
             new GrpcChannelOptions { HttpHandler = GrpcTransport.UnixSocket(Socket), DisposeHttpClient = true }
@@ -59,10 +60,10 @@ internal sealed class DevNode : IDisposable
 
     public string Name => $"n{Number}";
 
-    public string Address => AddressOf(Number);
+    public string Address => _addresses.PeerOf(Number);
 
     /// <summary>URL of the dashboard.</summary>
-    public string Dashboard => $"http://{HttpOf(Number)}/";
+    public string Dashboard => $"http://{_addresses.HttpOf(Number)}/";
 
     public string Socket { get; }
 
@@ -71,6 +72,10 @@ internal sealed class DevNode : IDisposable
     public string DataDir { get; }
 
     public bool HasExited => _process.HasExited;
+
+    public bool IsSwitchedOff { get; private set; }
+
+    public Raft.RaftClient Raft => new(_channel);
 
     public Cluster.ClusterClient Cluster => new(_channel);
 
@@ -82,18 +87,27 @@ internal sealed class DevNode : IDisposable
     /// Whether Unix socket paths in this folder fit the length limit. Only the longest one, that of the guard process, is
     /// checked.
     /// </summary>
-    public static bool Fits(string folder) => GuardSocket.Fits(GuardFolder.In(DataOf(folder, 1)).DefaultSocket);
+    public static bool Fits(string folder) => GuardSocket.Fits(GuardFolder.In(Path.Combine(folder, "n1")).DefaultSocket);
 
-    public static DevNode Start(int number, string folder) => new(number, folder);
+    public static DevNode Start(int number, string folder, DevAddresses addresses) => new(number, folder, addresses);
 
-    /// <summary>Starts the daemon again after it has exited.</summary>
+    /// <summary>Starts the daemon again after it has exited or was switched off.</summary>
     public void Restart()
     {
         _exited.Add(_process);
-        _process = Launch(Number, _folder);
+        (_process, IsSwitchedOff) = (Launch(), false);
     }
 
-    private static Process Launch(int number, string folder)
+    /// <summary>Kills the daemon, the guard, the instances and the mirrors without notice. The files stay as they are.</summary>
+    public async Task SwitchOffAsync()
+    {
+        IsSwitchedOff = true;
+        await new NodeProcesses(DataDir).KillAllAsync();
+        _process.Kill();
+        await _process.WaitForExitAsync();
+    }
+
+    private Process Launch()
     {
         string[] run =
         [
@@ -101,23 +115,22 @@ internal sealed class DevNode : IDisposable
             "--config",
             "/dev/null",
             "--name",
-            $"n{number}",
+            Name,
             "--data-dir",
-            DataOf(folder, number),
+            DataDir,
             "--socket",
-            SocketOf(folder, number),
+            Socket,
             "--listen",
-            AddressOf(number),
+            Address,
             "--http",
-            HttpOf(number),
+            _addresses.HttpOf(Number),
             "--log-format",
             "json",
         ];
-        var log = Path.Combine(folder, $"n{number}.log");
 
         // Create the log with owner-only permissions, because other users may enter the folder.
         File.Open(
-                log,
+                LogFile,
                 new FileStreamOptions
                 {
                     Mode = FileMode.OpenOrCreate,
@@ -133,12 +146,16 @@ internal sealed class DevNode : IDisposable
             "-c",
             WatchScript,
             "sh",
-            log,
-            DataOf(folder, number),
+            LogFile,
+            DataDir,
             SelfCommand[0],
             SelfCommand.ElementAtOrDefault(1) ?? "",
         ];
-        return new ChildProcess(["setsid", .. shell, .. SelfCommand, .. run]).Start(Pipes.Input);
+        return new ChildProcess(["setsid", .. shell, .. SelfCommand, .. run])
+        {
+            // A killed .NET process would leave its diagnostic sockets in the temporary folder.
+            Variables = [KeyValuePair.Create("DOTNET_EnableDiagnostics", "0")],
+        }.Start(Pipes.Input);
     }
 
     /// <summary>Returns the daemon's status, or null if the daemon does not answer.</summary>
@@ -175,11 +192,12 @@ internal sealed class DevNode : IDisposable
     /// <summary>
     /// Returns the instances of all components as this node knows them, or an empty list if it does not respond.
     /// </summary>
-    public async Task<IReadOnlyList<Instance>> InstancesAsync()
+    /// <param name="isStale">A stale answer needs no leader, but lacks the times of standbys.</param>
+    public async Task<IReadOnlyList<Instance>> InstancesAsync(bool isStale = true)
     {
         try
         {
-            var request = new ListComponentsRequest { Mode = new ReadMode { Stale = true } };
+            var request = new ListComponentsRequest { Mode = new ReadMode { Stale = isStale } };
             var reply = await Components.ListComponentsAsync(request, deadline: DateTime.UtcNow.AddSeconds(1)).ResponseAsync;
             return [.. reply.Components.SelectMany(c => c.Instances)];
         }
@@ -210,12 +228,4 @@ internal sealed class DevNode : IDisposable
 
     /// <summary>The command line that starts this program, for use in printed hints.</summary>
     public static string SelfCommandLine => string.Join(' ', SelfCommand);
-
-    private static string DataOf(string folder, int number) => Path.Combine(folder, $"n{number}");
-
-    private static string SocketOf(string folder, int number) => Path.Combine(folder, $"n{number}.sock");
-
-    private static string AddressOf(int number) => $"127.0.0.{number}:{PeerPort}";
-
-    private static string HttpOf(int number) => $"127.0.0.{number}:{DaemonOptions.DefaultHttpPort}";
 }

@@ -35,7 +35,7 @@ internal sealed class DevScreen(DevCluster cluster, TextWriter output)
                     .Select(s =>
                         s.Status is { } status
                             ? $"{s.Node.Name}: {status.Role}, term {status.Term}, leader {(status.Leader.Length > 0 ? status.Leader : "none")}"
-                            : $"{s.Node.Name}: down"
+                            : $"{s.Node.Name}: {DownText(s.Node)}"
                     )
                     .Concat(
                         (await InstancesAsync()).Select(i => $"{i.Id}: {i.State}{(i.Node.Length > 0 ? " on " + i.Node : "")}")
@@ -98,7 +98,7 @@ internal sealed class DevScreen(DevCluster cluster, TextWriter output)
         {
             table.AddRow(
                 status is null
-                    ? [node.Name, node.Address, "[red]down[/]", "", "", "", ""]
+                    ? [node.Name, node.Address, $"[red]{DownText(node)}[/]", "", "", "", ""]
                     :
                     [
                         node.Name,
@@ -114,6 +114,8 @@ internal sealed class DevScreen(DevCluster cluster, TextWriter output)
 
         return table.Caption("A daemon that exits is restarted after 10 s; Ctrl-C stops the cluster and keeps its data");
     }
+
+    private static string DownText(DevNode node) => node.IsSwitchedOff ? "off" : "down";
 
     private static async Task DelayAsync(CancellationToken stop)
     {

@@ -158,6 +158,12 @@ internal static unsafe class Posix
     [DllImport(Library, SetLastError = true)]
     public static extern uint umask(uint mask);
 
+    [DllImport(Library)]
+    public static extern uint geteuid();
+
+    [DllImport(Library)]
+    public static extern uint getegid();
+
     [DllImport(Library, SetLastError = true)]
     private static extern nint syscall(nint number, nint file, byte* buffer, nint size);
 }

@@ -24,7 +24,7 @@ internal sealed unsafe class FuseMount
         const long noAccessTimes = 1_024;
         _folder = folder;
         var options =
-            $"fd={_device.Number},rootmode=40000,user_id=0,group_id=0,allow_other,default_permissions,max_read={MaxTransferBytes}";
+            $"fd={_device.Number},rootmode=40000,user_id={Posix.geteuid()},group_id={Posix.getegid()},allow_other,default_permissions,max_read={MaxTransferBytes}";
         var flags = (nuint)((disk.Flags & noSuidDevExec) | noAccessTimes);
         Posix.Check(
             Posix.mount(Posix.Text("pryvd"), Posix.Text(folder), Posix.Text(TypeName), flags, Posix.Text(options)),

@@ -16,10 +16,24 @@ public static class GuardShutdown
     private static readonly StopPolicy Stop = new("SIGTERM", 3_000);
 
     /// <summary>
-    /// Stops all instance processes and then the guard process that supervises them. Does nothing if no guard is running. Returns
-    /// a warning if a process may still be running, and otherwise null.
+    /// Stops all instance processes, then the guard process that supervises them, and then their mirrors. Returns a warning if a
+    /// process may still be running, and otherwise null.
     /// </summary>
     public static async Task<string?> RunAsync(string dataDir)
+    {
+        var warning = await StopGuardAsync(dataDir);
+        try
+        {
+            await new NodeProcesses(dataDir).KillMirrorsAsync();
+            return warning;
+        }
+        catch (IOException failure)
+        {
+            return warning ?? failure.Message;
+        }
+    }
+
+    private static async Task<string?> StopGuardAsync(string dataDir)
     {
         var folder = GuardFolder.In(dataDir);
         using var timeout = new CancellationTokenSource(Timeout);

@@ -1,0 +1,75 @@
+"""The tutorial with the quick package: the installation, a mirrored failover, and the upgrade to the native package."""
+
+import contextlib
+import re
+
+from on_machines import OnMachines
+from story import manual
+from story.stage import REPOSITORY, Stage, until
+
+
+class Tutorial(OnMachines):
+    MEASURES = True
+
+    def test_the_quick_package_fails_over_and_is_replaced_by_the_native_one(self) -> None:
+        with contextlib.ExitStack() as cleanup:
+            self.stage = Stage(cleanup)
+            self.laptop = self.stage.laptop
+            try:
+                self.install()
+                self.mirror_redis()
+                self.pull_the_plug("tea")
+                self.upgrade()
+                self.pull_the_plug("coffee")
+            except Exception:
+                self.stage.save_evidence()
+                raise
+
+    def install(self) -> None:
+        self.laptop.install("quick")
+        self.laptop.pryvd(*manual.CREATE, "--yes")
+        self.laptop.pryvd(*manual.ENABLE_HTTPS, *self.stage.authority_options, "--yes")
+        self.laptop.folder = self.stage.project
+        self.laptop.pryvd(*manual.FIRST_DEPLOY, "--yes")
+        self.laptop.pryvd(*manual.SET_UP_BACKUPS, REPOSITORY)
+        self.stage.wait_until_served()
+
+    def mirror_redis(self) -> None:
+        command = re.findall(r"command: redis-server.*", (manual.DOCS / "tutorial.md").read_text())[0]
+        compose = self.stage.project / "compose.yaml"
+        # The published image of Redis is built without protected mode.
+        text = compose.read_text().replace("x-pryvd: { cache: true }", f"{command} --protected-mode no")
+        compose.write_text(text.replace("\nx-pryvd:\n", "\nx-pryvd:\n  standby: continuous\n"))
+        self.laptop.pryvd(*manual.FIRST_DEPLOY, "--yes")
+
+    def protected_node(self) -> str:
+        def find() -> str:
+            instances = self.laptop.json("component", "show", "shop")["component"]["instances"]
+            return next((item["node"] for item in instances if (item["standby"] or {}).get("in_sync")), "")
+
+        self.stage.wait_until_healthy()
+        self.stage.wait_for_followers()
+        return until("the standby is in sync", find)
+
+    def pull_the_plug(self, drink: str) -> None:
+        self.laptop.pryvd(*manual.SET_DRINK, drink)
+        node = self.protected_node()
+        machine = next(machine for machine in self.stage.machines if machine.name == node)
+        self.stage.provider.pull_the_plug(machine)
+        self.assertEqual(drink, until("Redis answers", lambda: self.laptop.pryvd(*manual.GET_DRINK)).strip())
+        self.stage.provider.power_on(machine)
+        self.stage.wait_until_served()
+        self.assertNotEqual(node, self.protected_node())
+
+    def upgrade(self) -> None:
+        def mirror_processes() -> list[str]:
+            return [machine.sh("grep -ls 'mirror-[p]rocess' /proc/[0-9]*/cmdline || true").stdout for machine in self.stage.machines]
+
+        before = mirror_processes()
+        self.laptop.install("new")
+        self.laptop.folder = self.laptop.home
+        self.assertEqual(3, len(self.laptop.json(*manual.UPGRADE, "--yes")["upgraded"]))
+        self.assertEqual([self.laptop.json("version")["version"]] * 3, [machine.json("version")["version"] for machine in self.stage.machines])
+        self.protected_node()
+        self.assertTrue(any(before))
+        self.assertEqual(before, mirror_processes())
