@@ -62,7 +62,7 @@ try
     await tab.GoToAsync($"{page}#{view}");
     await ShowsAsync(
         tab,
-        "!document.querySelector('#list .mark:not(.good)') && /Standby\\s+\\d/.test(document.body.innerText) "
+        "!document.querySelector('#list .mark:not(.good)') && /Standby\\s+in sync/.test(document.body.innerText) "
             + "&& [...document.querySelectorAll('#list .u')].filter(usage => usage.innerText.includes('MB')).length >= 5"
     );
     await tab.ScreenshotAsync(file);

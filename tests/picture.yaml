@@ -27,8 +27,7 @@ ports:
   http: { part: web }
   sql: { part: db }
 routes: { shop.example: http }
-home: standby
-standby: 15s
+standby: continuous
 ---
 component: blog
 command: [sh, -c, 'exec python3 -m http.server --bind "$PRYVD_BIND" --directory "$PRYVD_DATA" "$PRYVD_PORT_HTTP"']

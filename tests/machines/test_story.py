@@ -1,4 +1,4 @@
-"""The README's installation runs examples/shop through its bad days, while a customer orders.
+"""The tutorial's installation runs examples/shop through its bad days, while a customer orders.
 
 The operator types the commands of the tutorial and the guides on a laptop (story/manual.py).
 story/exceptions.py lists what differs from a real installation.

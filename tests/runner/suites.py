@@ -16,7 +16,7 @@ DOCKER = 'tests/docker.sh out/docker; export PRYVD_DOCKER="$PWD/out/docker"'
 COMPOSE = f"""{DOCKER}; export PATH="$PRYVD_DOCKER:$PATH"
 [ -d out/compose ] || micromamba create -q -y -p "$PWD/out/compose" -c conda-forge docker-compose"""
 PRYV = """if [ ! -f "${PRYV_CORE:-}" ]; then
-  echo "Build Pryv.io as examples/pryv.io/README.md describes, then run: make e2e ONLY=pryv PRYV_CORE=core.tar.gz" >&2
+  echo "Make the archive that examples/pryv.io/README.md describes, then run: make e2e ONLY=pryv PRYV_CORE=core.tar.gz" >&2
   exit 1
 fi
 PRYV_CORE=$(realpath "$PRYV_CORE")"""
