@@ -194,4 +194,22 @@ def reset_disk_with_archive(shop: Shop) -> None:
         assert ask("select to_regclass('undone'), to_regclass('kept')") == ["|kept"]
 
 
-ALL = [restore_random_seconds, close_gap, add_archive, restart_with_archive, reset_disk_with_archive]
+def lose_folder_with_archive(shop: Shop) -> None:
+    """The command that is advised for a lost data folder returns every archived commit."""
+    [machine] = shop.machines
+    shop.history.await_commits()
+    shop.history.writing.clear()
+    pass_second()
+    second = pass_second()
+    until("the archive has all commits", lambda: newest(shop, "archive") > second, 150)
+    machine.cut_power()
+    machine.boot()
+    machine.shell(f"rm -r {machine.data}/pryvd/homes/shop.db/0")
+    machine.start()
+    advice = "pryvd backup restore shop.db/0"
+    until("the advice", lambda: advice in attempt(*machine.command("component", "explain", "shop.db/0")).stdout)
+    machine.pryvd(*advice.split()[1:], "--yes")
+    shop.history.writing.set()
+
+
+ALL = [lose_folder_with_archive, restore_random_seconds, close_gap, add_archive, restart_with_archive, reset_disk_with_archive]

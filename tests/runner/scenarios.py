@@ -43,7 +43,7 @@ SCENARIOS = [
     Scenario("postgres", POSTGRES, POSTGRES),
     with_steps("postgres-user", f"{ON_DOCKER} {POSTGRES}", "create_with_own_user cut_primary"),
     with_steps("postgres-alone", f"{POSTGRES} --nodes 1", "create_plain add_archive restart_with_archive restore_to_second",
-               "reset_disk_with_archive roll_back_password"),
+               "reset_disk_with_archive lose_folder_with_archive roll_back_password"),
     Scenario("postgres-providers", "tests/postgres/providers.sh", "tests/postgres/providers.sh use_s3 restore_cluster", needs_micromamba=True),
     Scenario("postgres-administration", f"{POSTGRES} create drop_role override_settings block_replay expire_role raise_limit "
              "stall_replication_client set_up_backups switch_without_repository restore_dropped_database"),

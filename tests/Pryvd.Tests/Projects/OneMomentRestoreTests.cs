@@ -63,7 +63,35 @@ public sealed class OneMomentRestoreTests
         Add(Database, 100, logUntil: 5_000);
         Add(Files, 1_000);
 
-        Assert.Equal([1_000_000, 1_000_000], Plan("shop", at: null).Copies.Select(copy => copy.TimeMs));
+        var plan = Plan("shop", at: null);
+
+        Assert.Equal([1_000_000, 1_000_000], plan.Copies.Select(copy => copy.TimeMs));
+        Assert.Equal(RestoreCodes.LaterCommits, Assert.Single(plan.Warnings).Code);
+    }
+
+    [Theory]
+    [InlineData(Database)]
+    [InlineData("shop/db")]
+    public void Without_a_time_a_database_gets_every_archived_commit(string target)
+    {
+        Add(Database, 200, logUntil: 5_000);
+        Add(Database, 100, logUntil: 5_000);
+
+        var plan = Plan(target, at: null);
+
+        Assert.Equal("00000000@5000000", Assert.Single(plan.Copies).Id);
+        Assert.DoesNotContain(plan.Warnings, warning => warning.Code == RestoreCodes.LaterCommits);
+    }
+
+    [Fact]
+    public void A_named_backup_is_restored_as_it_was_stored_with_a_warning_about_later_commits()
+    {
+        Add(Database, 100, logUntil: 5_000);
+
+        var plan = Plan(Database, at: null, copy: "00000000");
+
+        Assert.Equal("00000000", Assert.Single(plan.Copies).Id);
+        Assert.Contains(plan.Warnings, warning => warning.Code == RestoreCodes.LaterCommits);
     }
 
     [Fact]
@@ -140,9 +168,9 @@ public sealed class OneMomentRestoreTests
             }
         );
 
-    private RestorePlan Plan(string target, long? at)
+    private RestorePlan Plan(string target, long? at, string copy = "")
     {
-        var request = new RestoreDataRequest { Target = Targets.ForRestore(State.Running, target) };
+        var request = new RestoreDataRequest { Target = Targets.ForRestore(State.Running, target), Copy = copy };
         if (at is { } seconds)
         {
             request.AtMs = seconds * 1_000;

@@ -34,20 +34,18 @@ internal sealed class BackupChoice
         return request;
     }
 
-    /// <summary>Chooses from a list with the daemon's rule, and prints the warnings.</summary>
+    /// <summary>Chooses a backup to download or verify as it was stored, with the daemon's rule, and prints the warnings.</summary>
     /// <exception cref="CliException">No backup matches, or backups of several clusters match.</exception>
     public StoredBackup Choose(Call call, BackupListing backups, string subject)
     {
-        var candidates = backups
-            .All.Where(backup => backup.Subject == subject)
-            .Select(backup => RestoreCandidate.From(backup, backups.OwnCluster));
-        var query = new RestoreQuery(
-            call.Terminal.Clock.GetUtcNow().ToUnixTimeMilliseconds(),
-            AtMs(call),
-            call.Value(From) ?? ""
-        );
-        var (chosen, codes) = CopyPolicy.ChooseForRestore([.. candidates], query);
-        if (chosen is null)
+        var candidates = backups.All.Where(backup => backup.Subject == subject);
+        var query = new RestoreQuery(call.Terminal.Clock.GetUtcNow().ToUnixTimeMilliseconds(), AtMs(call), call.Value(From) ?? "")
+        {
+            ReplaysLog = false,
+        };
+        var choice = CopyPolicy.ChooseForRestore(candidates, backups.OwnCluster, onNodes: [], query);
+        var codes = choice.Codes;
+        if (choice.Backup is null)
         {
             throw RestoreFlow.ErrorOf(
                 RestorePlanner.Notice(codes[0], subject, RestoreCodes.Explain(codes[0], subject)),
@@ -60,7 +58,7 @@ internal sealed class BackupChoice
             Report.Note(call.Terminal, RestoreCodes.Explain(code, subject));
         }
 
-        return backups.All.First(backup => backup.Id == chosen.Id);
+        return choice.Backup;
     }
 
     private long? AtMs(Call call) => call.Value(At) is { } text ? ParseTime(call, text).ToUnixTimeMilliseconds() : null;

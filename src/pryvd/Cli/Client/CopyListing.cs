@@ -108,7 +108,9 @@ internal sealed class CopyListing(Call call)
     {
         if (copy.Role == BackupMessages.Role)
         {
-            return $"the backup of {copy.Instance} from {call.Output.Time(copy.TimeMs)}";
+            return RecoveryPoint.Parse(copy.Id).UntilMs is null
+                ? $"the backup of {copy.Instance} from {call.Output.Time(copy.TimeMs)}"
+                : $"the backup of {copy.Instance} and its archived commits up to {call.Output.Time(copy.TimeMs)}";
         }
 
         var subject = copy.Instance.Length > 0 ? $" of {copy.Instance}" : "";

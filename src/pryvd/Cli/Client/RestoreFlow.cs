@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Pryv.V1;
+using Pryvd.Backup;
 using Pryvd.Cli.Formatting;
 using Pryvd.Model.Copies;
 using Pryvd.Operations;
@@ -90,6 +91,14 @@ internal sealed class RestoreFlow(Call call, RestoreDataRequest request)
         var lines = plan
             .Copies.Select(copy => $"The data of {copy.Instance} is replaced with {_listing.Describe(copy)}.")
             .ToList();
+        if (
+            request is { HasAtMs: false, Lost: false }
+            && plan.Copies.Any(copy => RecoveryPoint.Parse(copy.Id).UntilMs is not null)
+        )
+        {
+            lines.Add("To leave out the commits of a mistake, name an earlier time with --at.");
+        }
+
         await Question.Confirm(
             call,
             yes,

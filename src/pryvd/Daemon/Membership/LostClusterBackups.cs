@@ -43,7 +43,6 @@ internal sealed record LostClusterBackups(
         var warnings = new List<string>();
         var newest = (await catalog.ListAsync(cancel))
             .Where(backup => backup.Cluster == label)
-            .Select(backup => RecoveryPoint.RollForward(backup, query.AtMs))
             .GroupBy(backup => backup.Subject)
             .Select(series => Choose([.. series], query, warnings))
             .OfType<StoredBackup>()
@@ -71,16 +70,13 @@ internal sealed record LostClusterBackups(
 
     private static StoredBackup? Choose(List<StoredBackup> series, RestoreQuery query, List<string> warnings)
     {
-        var choice = CopyPolicy.ChooseForRestore(
-            series.ConvertAll(backup => RestoreCandidate.From(backup, backup.Cluster)),
-            query
-        );
+        var choice = CopyPolicy.ChooseForRestore(series, series[0].Cluster, onNodes: [], query);
         if (choice.Copy is not null && InstanceId.TryParse(series[0].Subject, out _))
         {
             warnings.AddRange(choice.Codes.Select(code => RestoreCodes.Explain(code, series[0].Subject)));
         }
 
-        return series.Find(backup => backup.Id == choice.Copy?.Id);
+        return choice.Backup;
     }
 
     private static Dictionary<string, string> SettingsOf(RestoreClusterRequest request, string self)

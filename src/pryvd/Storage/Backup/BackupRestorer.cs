@@ -102,10 +102,11 @@ internal sealed class BackupRestorer(Repository repository, Action<string> repor
 
     private async Task<string> ChooseAsync(BackupTaskSpec task, CancellationToken cancel)
     {
-        var candidates = (await new BackupCatalog(repository).ListAsync(cancel))
-            .Where(backup => backup.Cluster == task.Cluster && backup.Subject == task.Subject)
-            .Select(backup => RestoreCandidate.From(backup, task.Cluster));
-        return CopyPolicy.ChooseForRestore([.. candidates], new RestoreQuery(task.TimeMs, AtMs: null)).Copy?.Id
+        var candidates = (await new BackupCatalog(repository).ListAsync(cancel)).Where(backup =>
+            backup.Cluster == task.Cluster && backup.Subject == task.Subject
+        );
+        var query = new RestoreQuery(task.TimeMs, AtMs: null) { ReplaysLog = false };
+        return CopyPolicy.ChooseForRestore(candidates, task.Cluster, onNodes: [], query).Copy?.Id
             ?? throw new ResticException(RestoreCodes.Explain(RestoreCodes.NoCopy, task.Subject));
     }
 

@@ -8,6 +8,20 @@ public static partial class CopyPolicy
     /// <summary>A backup dated further in the future was made with a wrong clock, and is chosen last.</summary>
     private const long MaxClockSkewMs = 3_600_000;
 
+    /// <summary>Chooses among the backups of one subject, each as far as its archived log reaches, and its copies on nodes.</summary>
+    /// <param name="ownCluster">The name under which this cluster stores backups, or null outside a cluster.</param>
+    public static RestoreChoice ChooseForRestore(
+        IEnumerable<StoredBackup> backups,
+        string? ownCluster,
+        IEnumerable<RestoreCandidate> onNodes,
+        RestoreQuery query
+    )
+    {
+        var points = backups.Select(backup => query.ReplaysLog ? RecoveryPoint.RollForward(backup, query.AtMs) : backup).ToList();
+        var choice = ChooseForRestore([.. onNodes, .. points.Select(point => RestoreCandidate.From(point, ownCluster))], query);
+        return choice with { Backup = points.Find(point => point.Id == choice.Copy?.Id) };
+    }
+
     /// <summary>
     /// Chooses the newest consistent copy without a write from after the requested time. An inconsistent backup is chosen only if
     /// nothing else matches, another cluster's only if this cluster has none, and an incomplete one only by its id.

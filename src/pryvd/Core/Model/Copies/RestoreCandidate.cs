@@ -31,7 +31,14 @@ public sealed record RestoreQuery(long NowMs, long? AtMs, string Id = "")
 {
     /// <summary>The known times at which the data was replaced, for example by an earlier restore.</summary>
     public IReadOnlyList<long> ReplacedMs { get; init; } = [];
+
+    /// <summary>Whether the archived log counts. An id without a time stands for the backup as it was stored.</summary>
+    public bool ReplaysLog { get; init; } = Id.Length == 0 || AtMs is not null;
 }
 
 /// <param name="Codes">The warnings about the copy, or the reason why there is none.</param>
-public sealed record RestoreChoice(RestoreCandidate? Copy, IReadOnlyList<string> Codes);
+public sealed record RestoreChoice(RestoreCandidate? Copy, IReadOnlyList<string> Codes)
+{
+    /// <summary>The chosen copy if it is a backup, with the id and the time of its <see cref="RecoveryPoint"/>.</summary>
+    public StoredBackup? Backup { get; init; }
+}

@@ -21,12 +21,13 @@ public static class RestoreCodes
     public const string DifferentMoments = "different_moments";
     public const string EarlierMoment = "earlier_moment";
     public const string ArchiveGap = "archive_gap";
+    public const string LaterCommits = "later_commits";
     public const string Partial = "partial";
 
     /// <summary>Whether a copy with this warning is restored only if the caller accepts warnings.</summary>
     public static bool NeedsConsent(string code) => code is Incomplete or Inconsistent or Replaced or OtherCluster;
 
-    /// <summary>Explains a code of <see cref="CopyPolicy.ChooseForRestore"/>.</summary>
+    /// <summary>Explains a code of a <see cref="RestoreChoice"/>.</summary>
     public static string Explain(string code, string subject) =>
         code switch
         {

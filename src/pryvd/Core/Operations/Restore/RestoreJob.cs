@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using Pryvd.Backup;
 using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Components;
@@ -211,7 +212,7 @@ public static class RestoreJob
     /// <summary>
     /// Whether the text is a backup id. Backup ids are hexadecimal, unlike the ids of other data that can be restored.
     /// </summary>
-    private static bool IsBackupId(string copy) => copy.All(char.IsAsciiHexDigit);
+    private static bool IsBackupId(string copy) => RecoveryPoint.Parse(copy).Backup.All(char.IsAsciiHexDigit);
 
     /// <summary>The instance may have started on its current data during the download, and accepted new writes.</summary>
     private static StepResult StopUnlessWaived(Job job, StepInput input) => WithAssignment(job, input, assignment =>

@@ -9,7 +9,7 @@ using Component = Pryv.V1.Component;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Applies <see cref="CopyPolicy.ChooseForRestore"/> to all instances of a request.
+/// Applies the choice of <see cref="CopyPolicy"/> to all instances of a request.
 /// </summary>
 public sealed class RestorePlanner(
     RestoreDataRequest request,
@@ -68,7 +68,10 @@ public sealed class RestorePlanner(
                     )
             );
             var project = ProjectRestore.Create(Running, component.Name, [.. instances.Select(replicas => replicas.Key)]);
-            var moment = request.Lost || request.Copy.Length > 0 ? null : project.FindMoment(AtMs, ChooseWithLog);
+            var moment =
+                request.Lost || request.Copy.Length > 0
+                    ? null
+                    : project.FindMoment(AtMs, (instance, atMs) => Choose(instance, QueryOf(instance, atMs)).Copy);
             if (request.HasAtMs && moment is not null && project.FindObstacle(moment) is { } obstacle)
             {
                 plan.Obstacles.Add(obstacle);
@@ -133,9 +136,6 @@ public sealed class RestorePlanner(
         }
     }
 
-    private RestoreCandidate? ChooseWithLog(string instance, long? atMs) =>
-        CopyPolicy.ChooseForRestore([.. CandidatesOf(instance, atMs, replaysLog: true).Keys], QueryOf(instance, atMs)).Copy;
-
     private void AddInstance(RestorePlan plan, string instance, Instance? lost, long? atMs)
     {
         if (lost is not null && LostData.DescribeNewerData(lost, ClusterTimeText.Format) is { } newer)
@@ -155,8 +155,7 @@ public sealed class RestorePlanner(
             plan.Warnings.Add(Notice(RestoreCodes.NewerData, instance, $"For {lost.Id}, newer data exists: {newer}."));
         }
 
-        var candidates = CandidatesOf(instance, atMs, replaysLog: atMs is not null || request.Lost);
-        var choice = CopyPolicy.ChooseForRestore([.. candidates.Keys], QueryOf(instance, atMs));
+        var choice = Choose(instance, QueryOf(instance, atMs));
         var (fromMs, toMs) = (choice.Copy?.TimeMs ?? 0, atMs ?? long.MaxValue);
         if (
             !request.OnlyBackups
@@ -169,7 +168,7 @@ public sealed class RestorePlanner(
 
         if (choice.Copy is null || (!request.AcceptWarnings && choice.Codes.Any(RestoreCodes.NeedsConsent)))
         {
-            plan.Obstacles.Add(Notice(choice.Codes[0], instance, ExplainObstacle(choice.Codes[0], instance, candidates.Keys)));
+            plan.Obstacles.Add(Notice(choice.Codes[0], instance, ExplainObstacle(choice.Codes[0], instance)));
             return;
         }
 
@@ -180,15 +179,15 @@ public sealed class RestorePlanner(
             plan.Warnings.Add(Notice(RestoreCodes.ArchiveGap, instance, gap));
         }
 
-        plan.Copies.Add(candidates[choice.Copy]);
+        WarnOfLaterCommits(plan, instance, fromMs);
+        plan.Copies.Add(CopyOf(instance, choice));
         plan.Warnings.Add(choice.Codes.Select(code => Notice(code, instance, RestoreCodes.Explain(code, instance))));
     }
 
     private bool IsArchiveBehind(string instance) =>
         nowMs - AtMs is >= 0 and < MaxArchiveDelayMs
-        && backups
-            .Where(backup => backup.Subject == instance && backup.Series.Length > 0)
-            .Select(backup => IdleLogs.Extend(backup, onNodes.IdleLogs))
+        && BackupsOf(instance)
+            .Where(backup => backup.Series.Length > 0)
             .Max(backup => (long?)(backup.IdleUntil ?? backup.LogUntil ?? backup.Time).ToUnixTimeMilliseconds()) < AtMs;
 
     /// <summary>Whether the instance has archived its log both before and after that time.</summary>
@@ -199,26 +198,34 @@ public sealed class RestorePlanner(
         return own.Exists(backup => backup.Time < time) && own.Exists(backup => backup.Time > time || backup.HasLogGap);
     }
 
-    private Dictionary<RestoreCandidate, CopyInfo> CandidatesOf(string instance, long? atMs, bool replaysLog)
+    /// <summary>A restore without a time is expected to return the newest data, so it names the commits that it leaves out.</summary>
+    private void WarnOfLaterCommits(RestorePlan plan, string instance, long chosenMs)
     {
-        var candidates = new Dictionary<RestoreCandidate, CopyInfo>();
-        foreach (var copy in request.OnlyBackups ? [] : FixedCopiesOf(instance).Where(copy => !copy.Damaged))
+        var endMs = Choose(instance, new RestoreQuery(nowMs, AtMs: null)).Backup?.LogUntil?.ToUnixTimeMilliseconds() ?? 0;
+        if (!request.HasAtMs && endMs - chosenMs >= RestoreMoment.ResolutionMs)
         {
-            candidates[new RestoreCandidate(copy.Id, copy.TimeMs) { LatestTimeMs = Math.Max(copy.TimeMs, copy.LatestTimeMs) }] =
-                copy;
+            var message =
+                $"The archive of {instance} continues until {ClusterTimeText.Format(endMs)}, but this restore leaves out the "
+                + $"commits after {ClusterTimeText.Format(chosenMs)}. 'pryvd backup restore {instance}' restores all of them.";
+            plan.Warnings.Add(Notice(RestoreCodes.LaterCommits, instance, message));
         }
-
-        foreach (var stored in backups.Where(backup => backup.Subject == instance))
-        {
-            var backup = replaysLog ? RecoveryPoint.RollForward(IdleLogs.Extend(stored, onNodes.IdleLogs), atMs) : stored;
-            candidates[RestoreCandidate.From(backup, onNodes.Backups?.Cluster)] = new CopyInfo(BackupMessages.ToCopy(backup))
-            {
-                Id = backup.Id,
-            };
-        }
-
-        return candidates;
     }
+
+    private RestoreChoice Choose(string instance, RestoreQuery query) =>
+        CopyPolicy.ChooseForRestore(BackupsOf(instance), onNodes.Backups?.Cluster, NodeCandidatesOf(instance), query);
+
+    private IEnumerable<StoredBackup> BackupsOf(string instance) =>
+        backups.Where(backup => backup.Subject == instance).Select(backup => IdleLogs.Extend(backup, onNodes.IdleLogs));
+
+    private IEnumerable<RestoreCandidate> NodeCandidatesOf(string instance) =>
+        from copy in FixedCopiesOf(instance)
+        where !request.OnlyBackups && !copy.Damaged
+        select new RestoreCandidate(copy.Id, copy.TimeMs) { LatestTimeMs = Math.Max(copy.TimeMs, copy.LatestTimeMs) };
+
+    private CopyInfo CopyOf(string instance, RestoreChoice choice) =>
+        choice.Backup is { } backup
+            ? new CopyInfo(BackupMessages.ToCopy(backup)) { Id = backup.Id }
+            : FixedCopiesOf(instance).First(copy => (copy.Id, copy.TimeMs) == (choice.Copy!.Id, choice.Copy.TimeMs));
 
     private IEnumerable<CopyInfo> FixedCopiesOf(string instance) =>
         onNodes.Copies.Where(copy =>
@@ -233,20 +240,26 @@ public sealed class RestorePlanner(
     private RestoreQuery QueryOf(string instance, long? atMs)
     {
         var replaced = FixedCopiesOf(instance).Where(copy => copy.Reason == CopyCodes.Format(CopyReason.Replaced));
-        return new RestoreQuery(nowMs, atMs, request.Copy)
+        var query = new RestoreQuery(nowMs, atMs, request.Copy);
+        return query with
         {
+            ReplaysLog = query.ReplaysLog || request.Lost,
             ReplacedMs = [.. replaced.Select(copy => copy.TimeMs), onNodes.ReplacedMs.GetValueOrDefault(instance)],
         };
     }
 
-    private string ExplainObstacle(string code, string instance, IEnumerable<RestoreCandidate> candidates)
+    private string ExplainObstacle(string code, string instance)
     {
         if (!request.HasAtMs)
         {
             return RestoreCodes.Explain(code, instance);
         }
 
-        var oldestMs = candidates.Select(copy => copy.LatestTimeMs).DefaultIfEmpty().Min();
+        var oldestMs = NodeCandidatesOf(instance)
+            .Select(copy => copy.LatestTimeMs)
+            .Concat(BackupsOf(instance).Select(backup => backup.Time.ToUnixTimeMilliseconds()))
+            .DefaultIfEmpty()
+            .Min();
         var reason =
             oldestMs > request.AtMs
                 ? $"The oldest copy is from {ClusterTimeText.Format(oldestMs)}."
