@@ -71,6 +71,14 @@ internal static class AlertSituations
             world.Set(BackupSettings.ToKey, "\"n3:/backups\"");
             world.SetState("n3", NodeState.Dead);
         }),
+        ["backup_damaged"] = world =>
+        {
+            world.Set(BackupSettings.ToKey, "\"/backups\"");
+            return world.State with
+            {
+                Backups = world.State.Backups.Add(Pryvd.Operations.RepositoryDamage.FoundKey, world.State.TimeMs + 1),
+            };
+        },
         ["restore_test_failed"] = world =>
         {
             world.Set(SettingRule.RestoreTest.Key, "\"7d\"");

@@ -34,6 +34,7 @@ internal static class DataProtectionAlerts
             .Concat(StartingAfterFailover(state, nowMs, downtime))
             .Concat(UnfinishedRestore(state))
             .Concat(UnreachableRepository(state))
+            .Concat(DamagedRepository(state))
             .Concat(UntestedRestores(state, nowMs))
             .Concat(TestedRestores.Failed(state).Select(name => FailedRestoreTest(state, name)))
             .Concat(MissingStandbys(state, nowMs))
@@ -118,6 +119,25 @@ internal static class DataProtectionAlerts
                 $"Backups cannot be made or restored: they are stored on {name}, which is dead or was removed. "
                 + "Start that node, or choose another repository with 'pryvd backup setup'.";
             yield return new Notice(AlertCode.BackupNodeDown, "cluster/repository", text);
+        }
+    }
+
+    private static IEnumerable<Notice> DamagedRepository(ClusterState state)
+    {
+        if (RepositoryDamage.IsIncomplete(state))
+        {
+            const string text =
+                "The backup repository is damaged. The next backup stores the current data again. If this alert stays, older "
+                + "backups lack data: find them with 'pryvd backup verify', and delete them with 'pryvd backup forget'.";
+            yield return new Notice(AlertCode.BackupDamaged, "cluster/repository", text);
+        }
+
+        foreach (var instance in RepositoryDamage.Unreadable(state))
+        {
+            var text =
+                $"A backup of {instance} is damaged. Make a new one, and check it with 'pryvd backup verify {instance}'. If "
+                + "that fails too, choose a new repository with 'pryvd backup setup'.";
+            yield return new Notice(AlertCode.BackupDamaged, $"instance/{instance}", text);
         }
     }
 

@@ -63,6 +63,12 @@ public sealed partial record BackupTaskSpec
     /// </summary>
     public string ParentFile { get; init; } = "";
 
+    /// <summary>Whether to remove missing files from the repository's index before the backup.</summary>
+    public bool RepairsIndex { get; init; }
+
+    /// <summary>Whether unchanged files are read too, because the repository may have lost their data.</summary>
+    public bool ReadsAllFiles { get; init; }
+
     /// <summary>The cluster time of the data in Unix milliseconds, if it is an older snapshot. Otherwise 0.</summary>
     public long DataTimeMs { get; init; }
 

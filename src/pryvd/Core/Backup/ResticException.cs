@@ -12,6 +12,9 @@ public sealed class ResticException(string message) : Exception(message)
     /// <summary>True if another process has locked the repository. Nothing was changed.</summary>
     public bool IsLocked { get; init; }
 
+    /// <summary>True if the repository lacks data that a backup needs, or that data has changed.</summary>
+    internal bool IsDamaged { get; init; }
+
     /// <summary>True if the restored data does not fit on the local disk.</summary>
     public bool LacksSpace { get; init; }
 }

@@ -6,6 +6,7 @@ using Pryvd.Membership;
 using Pryvd.Model;
 using Pryvd.Model.Copies;
 using Pryvd.Model.Namespaces;
+using Pryvd.Operations.Work;
 
 namespace Pryvd.Api;
 
@@ -67,6 +68,11 @@ internal sealed class ClusterBackups(NodeHost host, LeaderCalls leader)
         }
         catch (ResticException failure)
         {
+            if (failure.IsDamaged)
+            {
+                await DamageCheck.StartAsync(host.RequireSession(), leader, CancellationToken.None);
+            }
+
             throw RepositoryError.From(failure);
         }
     }

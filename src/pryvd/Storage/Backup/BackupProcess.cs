@@ -31,6 +31,8 @@ public static class BackupProcess
     /// <summary>The exit code if <see cref="BackupTaskSpec.SkipsUnchanged"/> applied.</summary>
     public const int UnchangedExitCode = 5;
 
+    internal const int DamagedExitCode = 6;
+
     /// <param name="environment">Reads this process's environment, which holds the task, the repository and its key.</param>
     /// <param name="report">Prints a line.</param>
     /// <param name="hooks">The component's hooks, or null if it has none.</param>
@@ -100,7 +102,12 @@ public static class BackupProcess
         catch (Exception failure) when (failure is ResticException or IOException or UnauthorizedAccessException or JsonException)
         {
             report(failure.Message);
-            return failure is ResticException { LacksSpace: true } ? NoSpaceExitCode : 1;
+            return failure switch
+            {
+                ResticException { LacksSpace: true } => NoSpaceExitCode,
+                ResticException { IsDamaged: true } => DamagedExitCode,
+                _ => 1,
+            };
         }
         catch (OperationCanceledException)
         {
@@ -122,6 +129,11 @@ public static class BackupProcess
     )
     {
         await writer.WaitAsync(cancel);
+        if (task.RepairsIndex)
+        {
+            await writer.RepairIndexAsync(cancel);
+        }
+
         var reason = "";
         if (hooks is not null && task.Beside.Length > 0)
         {

@@ -26,6 +26,22 @@ internal sealed class BackupWriter(Repository repository, Action<string> report)
     public Task WaitAsync(CancellationToken cancel) =>
         new Restic(repository) { ReportWaiting = report, RunTimeout = Restic.OpenTimeout }.WaitAsync(cancel);
 
+    /// <summary>Makes restic forget the files that the repository has lost. It does not store data that its index lists.</summary>
+    public async Task RepairIndexAsync(CancellationToken cancel)
+    {
+        report("repairing the index of the repository");
+        try
+        {
+            // Restic 0.16 calls this 'repair index', and still accepts the old name.
+            await new Restic(repository) { ReportWaiting = report }.QueryAsync(["rebuild-index"], cancel);
+        }
+        catch (ResticException failure)
+        {
+            // New data is still worth saving, and the alert stays.
+            report($"the index was not repaired: {failure.Message}");
+        }
+    }
+
     /// <param name="folder">The directory to which the task's paths are relative.</param>
     /// <param name="parentId">
     /// Id of an earlier backup (restic's "parent"). Files with the same inode, size and mtime as in that backup are not read
@@ -152,6 +168,11 @@ internal sealed class BackupWriter(Repository repository, Action<string> report)
     /// </summary>
     private async Task<string[]> ParentOptionsAsync(BackupTaskSpec task, string? parentId, CancellationToken cancel)
     {
+        if (task.ReadsAllFiles)
+        {
+            return ["--force"];
+        }
+
         if (parentId is null)
         {
             // Without a parent, restic would read the records of all backups to find one. The export of a user is a new file anyway.

@@ -81,7 +81,9 @@ internal sealed partial class PruneRounds(Repository repository, Action<string> 
                 return await RunRoundAsync(maxUnused, maxBytes, cancel);
             }
             catch (ResticException failure)
-                when (attempt < MaxAttempts && failure is { IsLocked: false, IsReadOnly: false, IsMissing: false })
+                when (attempt < MaxAttempts
+                    && failure is { IsLocked: false, IsReadOnly: false, IsMissing: false, IsDamaged: false }
+                )
             {
                 report($"trying again: {failure.Message}");
                 await Task.Delay(Pause, TimeProvider.System, cancel);

@@ -136,13 +136,16 @@ internal sealed class Restic(Repository repository)
         using var ssh = SshIdentity.Open(repository);
         using var process = Start([.. repository.Options, .. ssh?.Options ?? [], .. arguments], folder);
         var (errors, isReadOnly, isUnreadable, timeout) = (new StringBuilder(), false, false, RunTimeout);
-        var (isDeletionRefused, isDisconnected) = (false, false);
+        var (isDeletionRefused, isDisconnected, isDamaged) = (false, false, false);
         var reading = Output is null
             ? ReadAsync(process.StandardOutput, onOutput)
             : process.StandardOutput.BaseStream.CopyToAsync(Output, callerToken);
         var listening = Task.WhenAll(reading, ReadAsync(process.StandardError, line =>
             {
                 AppendError(errors, line);
+
+                // Without a lock, a cleanup may just have moved the data.
+                isDamaged |= TakesLock(arguments) && ResticOutput.IsDamage(line);
                 isDeletionRefused |= arguments[0] is "forget" or "prune" && ResticOutput.IsDeletionRefused(line);
 
                 // Stop restic as soon as it reports that the repository is read-only. Otherwise it would retry the failed write
@@ -234,6 +237,10 @@ internal sealed class Restic(Repository repository)
             _ when isDeletionRefused => throw DeletionRefused(errors.ToString()),
             0 => "",
             IncompleteExitCode when arguments[0] == "backup" => errors.ToString(),
+            _ when isDamaged => throw new ResticException(ResticOutput.Damaged(errors.ToString(), repository.Location))
+            {
+                IsDamaged = true,
+            },
             _ => throw Failure(errors.ToString()),
         };
     }

@@ -124,6 +124,21 @@ internal static partial class ResticOutput
 
     public static bool IsLocked(string errors) => errors.Contains(Locked, StringComparison.Ordinal);
 
+    /// <summary>Whether an error line says that data of a backup is missing from the repository, or has changed there.</summary>
+    public static bool IsDamage(string line) =>
+        DamagePattern().IsMatch(line) || (After("Load(<data/", line) is { } reason && NotFoundPattern().IsMatch(reason));
+
+    public static string Damaged(string errors, string location) =>
+        $"The backups at {location} are damaged. Run 'pryvd backup create' to store the current data again, and then "
+        + $"'pryvd backup verify'. restic said: {BackupSettings.MaskPasswords(Tail(errors))}";
+
+    [GeneratedRegex(
+        "packs from index missing|index is not complete|pack size does not match|not found in (the )?(repository|index)"
+            + "|unknown blob|ciphertext verification failed|invalid data returned|wrong data returned",
+        RegexOptions.IgnoreCase | RegexOptions.CultureInvariant
+    )]
+    private static partial Regex DamagePattern();
+
     /// <summary>Returns whether the location responds but contains no repository.</summary>
     public static bool IsMissing(string errors) =>
         (After(NoConfig, errors) is { } reason && NotFoundPattern().IsMatch(reason)) || IsBucketMissing(errors);

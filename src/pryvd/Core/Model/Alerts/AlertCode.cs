@@ -431,6 +431,15 @@ public sealed record AlertCode(
         "pryvd node list"
     );
 
+    internal static readonly AlertCode BackupDamaged = Register(
+        "backup_damaged",
+        NoticeKind.Backup,
+        AlertSeverity.Critical,
+        "A cleanup, a restore or a test found that data in the backup repository is missing or has changed.",
+        "Some backups cannot be restored.",
+        "pryvd backup create"
+    );
+
     public static readonly AlertCode RestoreTestFailed = Register(
         "restore_test_failed",
         NoticeKind.Backup,

@@ -11,6 +11,9 @@ public sealed record WorkResult(string Id, WorkState State, string Detail)
     /// <summary>The <see cref="Code"/> of a download that did not fit on the disk.</summary>
     public const string NoSpace = "no_space";
 
+    /// <summary>The <see cref="Code"/> of work that failed because the backup repository is damaged.</summary>
+    internal const string DamagedRepository = "damaged_repository";
+
     /// <summary>
     /// A code that gives the job more detail about the result. Usually empty, and always empty from nodes running 0.4.
     /// </summary>

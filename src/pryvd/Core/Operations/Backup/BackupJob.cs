@@ -29,6 +29,7 @@ public static class BackupJob
     private static readonly JobField<string> Inconsistent = JobField.Text("torn");
     private static readonly JobField<bool> AwaitsNode = JobField.Flag("awaits_node");
     private static readonly JobField<bool> IsScheduled = JobField.Flag("scheduled");
+    private static readonly JobField<bool> Repairs = JobField.Flag("repairs");
 
     /// <summary>
     /// One character per finished backup, giving its result. Unlike <see cref="Failures"/> and <see cref="Inconsistent"/>, this
@@ -74,7 +75,9 @@ public static class BackupJob
             Subjects = waits ? [] : [SubjectOf(ordered[0])],
             Values = ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal),
             Step = Kind.Steps[0].Name,
-        }.With(SubjectNames, ordered);
+        }
+            .With(SubjectNames, ordered)
+            .With(Repairs, RepositoryDamage.Exists(state));
 
         bool IsDatabase(string name) =>
             InstanceId.TryParse(name, out var instance) && SourceAssignment(state, instance) is { Spec.HasLog: true };
@@ -88,6 +91,13 @@ public static class BackupJob
     /// for the default time (null), because a cluster that shares the repository may hold a lock at this time every night.
     /// </summary>
     public static TimeSpan? PruneLockTimeout(Job job) => job.Get(IsScheduled) ? null : TimeSpan.FromSeconds(20);
+
+    /// <summary>Whether the job started on a damaged repository, and therefore relies on no earlier backup.</summary>
+    internal static bool IsRepair(Job job) => job.Kind == Name && job.Get(Repairs);
+
+    /// <summary>The index is repaired once, before the job's first backup. That deletes the old index files.</summary>
+    internal static bool RepairsIndexNow(Job job, ClusterState state) =>
+        IsRepair(job) && ResultsOf(job).All(result => result == FailedResult) && !BackupSettings.From(state.Vars).IsAppendOnly;
 
     /// <summary>Whether the cluster may delete from its repository, and no backup job is about to.</summary>
     public static bool AllowsUpkeep(ClusterState state) =>
@@ -371,11 +381,19 @@ public static class BackupJob
         InstanceId.TryParse(name, out var instance)
         && SourceAssignment(state, instance) is { Standby: not null } or { Spec.IsReplicated: true };
 
-    /// <summary>Deletes old backups. A failure does not fail the job, because leftover backups are harmless.</summary>
+    /// <summary>
+    /// Deletes old backups. A failure does not fail the job, because leftover backups are harmless. Newly found damage does,
+    /// because the job's own backups may rely on the missing data.
+    /// </summary>
     private static StepResult Prune(Job job, StepInput input)
     {
         var result = job.Work is { } work ? input.ResultOf(work) : null;
         var settings = BackupSettings.From(input.State.Vars);
+
+        if (result?.Code == WorkResult.DamagedRepository && !IsRepair(job))
+        {
+            return End(job, $", but these backups may not be complete. {result.Detail}") with { Outcome = StepOutcome.Fail };
+        }
 
         // Deleting locks the whole repository, so a deploy leaves it to the next scheduled backup.
         if (
@@ -386,7 +404,9 @@ public static class BackupJob
             || (job.Work is { } current && IsDeadOrRemoved(input, current.Node))
         )
         {
-            return End(
+            // The cluster never cleans up an append-only repository, so its new backups are the only sign of a repair.
+            var isComplete = result is { State: WorkState.Done } || settings.IsAppendOnly;
+            var end = End(
                 job,
                 result switch
                 {
@@ -398,6 +418,12 @@ public static class BackupJob
                     _ => $"; old backups were not deleted: {result.Detail}",
                 }
             );
+            return isComplete && RepositoryDamage.IsIncomplete(input.State)
+                ? end with
+                {
+                    Saved = [RepositoryDamage.EndedKey],
+                }
+                : end;
         }
 
         var doing = StepResult.Wait("deleting old backups");

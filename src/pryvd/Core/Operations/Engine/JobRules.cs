@@ -73,7 +73,13 @@ public static class JobRules
             );
         }
 
-        return job.State == JobState.Running ? Forward(kind, stepIndex, job, input) : Backward(kind, stepIndex, job, input);
+        var change = job.State == JobState.Running ? Forward(kind, stepIndex, job, input) : Backward(kind, stepIndex, job, input);
+        return change is not null && RepositoryDamage.FindKey(job, input) is { } damage
+            ? change with
+            {
+                Saved = [.. change.Saved, damage],
+            }
+            : change;
     }
 
     /// <summary>Starts the rollback. Steps are undone one at a time, in reverse order.</summary>

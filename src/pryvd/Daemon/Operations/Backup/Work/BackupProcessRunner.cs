@@ -78,7 +78,14 @@ internal sealed class BackupProcessRunner(AgentContext context)
             async template =>
             {
                 var prepared = await prepare(cancel);
-                var (command, environment) = await BuildCommandAsync(prepared.Request, cancel);
+                var (command, environment) = await BuildCommandAsync(
+                    prepared.Request with
+                    {
+                        ReadsAllFiles = BackupJob.IsRepair(request.Job),
+                        RepairsIndex = BackupJob.RepairsIndexNow(request.Job, State),
+                    },
+                    cancel
+                );
                 return template with
                 {
                     Command = command,
@@ -111,6 +118,11 @@ internal sealed class BackupProcessRunner(AgentContext context)
         if (exit.ExitCode == BackupProcess.NoSpaceExitCode)
         {
             request.ResultCode = WorkResult.NoSpace;
+        }
+
+        if (exit.ExitCode == BackupProcess.DamagedExitCode)
+        {
+            request.ResultCode = WorkResult.DamagedRepository;
         }
 
         return exit.ExitCode == 0 ? lastLine : throw new WorkException(lastLine);

@@ -47,6 +47,10 @@ internal sealed class RepositoryUpkeep(AgentContext context, BackupProcessRunner
             await new BackupPruner(repository).RunAsync(BackupLocations.NameOf(state.Cluster!), keep: "", now, cancel);
             _settledIndexFiles = await catalog.CountIndexFilesAsync(cancel);
         }
+        catch (ResticException failure) when (failure.IsDamaged)
+        {
+            await DamageCheck.StartAsync(context.Session, context.Leader, cancel);
+        }
         catch (Exception failure) when (failure is ResticException or WorkException or RpcException)
         {
             // The cleanup after a backup job does the same work, and reports its failures.

@@ -1,0 +1,64 @@
+using System.Security.Cryptography;
+using EndToEnd.Faults.Lab;
+using EndToEnd.Harness;
+using Xunit.Abstractions;
+
+namespace EndToEnd.Components;
+
+/// <summary>A damaged backup repository raises an alert, and the next backup stores the missing data again.</summary>
+public sealed class DamagedRepositoryTests(ITestOutputHelper output) : ClusterTest(output)
+{
+    private const string Db = """
+        component: db
+        command: [sleep, '100000']
+        update: { healthy_for: 0s }
+        """;
+
+    [LabFact("restic")]
+    public async Task A_lost_file_fails_the_backup_that_relies_on_it_and_the_next_backup_is_complete()
+    {
+        File.Delete(await BackUpAsync());
+
+        (await Nodes[0].Cli("backup", "create", "db")).Refused(1, "are damaged");
+        await Until.Holds("an alert is raised", HasAlertAsync);
+
+        (await Nodes[0].Cli("backup", "create", "db")).Ok();
+        (await Nodes[0].Cli("backup", "verify", "db")).Ok();
+        await Until.Holds("the alert ends", async () => !await HasAlertAsync());
+    }
+
+    [LabFact("restic")]
+    public async Task Changed_bytes_raise_the_alert_until_a_backup_of_the_instance_is_verified()
+    {
+        var pack = await BackUpAsync();
+        var content = await File.ReadAllBytesAsync(pack);
+        File.Delete(pack);
+        content[content.Length / 2] ^= 1;
+        await File.WriteAllBytesAsync(pack, content);
+
+        (await Nodes[0].Cli("backup", "verify", "db")).Refused(1, "are damaged");
+        await Until.Holds("an alert is raised", HasAlertAsync);
+
+        File.Delete(pack);
+        (await Nodes[0].Cli("backup", "create", "db")).Ok();
+        Assert.True(await HasAlertAsync());
+        (await Nodes[0].Cli("backup", "verify", "db")).Ok();
+        await Until.Holds("the alert ends", async () => !await HasAlertAsync());
+    }
+
+    /// <returns>The file of the repository that has the instance's data.</returns>
+    private async Task<string> BackUpAsync()
+    {
+        await Nodes.FormAsync([new Habitat()]);
+        var node = Nodes[0];
+        (await node.CliWithInput(Db, "component", "apply", "-", "--yes")).Ok();
+        await File.WriteAllBytesAsync($"{node.DataDir}/homes/db/0/photo", RandomNumberGenerator.GetBytes(3 << 20));
+        (await node.Cli("backup", "setup", node.PathOf("backups"), "--schedule", "0 3 1 1 *")).Ok();
+        (await node.Cli("backup", "create")).Ok();
+        return Directory
+            .GetFiles(node.PathOf("backups/data"), "*", SearchOption.AllDirectories)
+            .MaxBy(file => new FileInfo(file).Length)!;
+    }
+
+    private async Task<bool> HasAlertAsync() => (await Nodes[0].StatusAsync()).Needs.Any(need => need.Code == "backup_damaged");
+}
