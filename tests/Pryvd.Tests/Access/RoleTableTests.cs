@@ -59,6 +59,7 @@ public sealed class RoleTableTests(TenantCluster cluster) : IClassFixture<Tenant
         Components/WatchComponents     | view          | 'names':['$C']
         Components/WatchInstances      | view          | | synced
         Components/WatchInstances      | view          | 'component':'$C'
+        DataCopies/CompareFiles        | deploy        | 'component':'$C'
         DataCopies/CreateClone         | deploy        | 'component':'$C','name':'_staging_copy','requestId':'!'
         DataCopies/CreateClone         | deploy        | 'component':'_staging_shop','name':'$C-copy','requestId':'!'
         DataCopies/CreateNamespaceCopy | cluster admin | 'component':'$C','namespace':'staging','requestId':'!'

@@ -53,6 +53,7 @@ internal sealed class FakeDaemon : IAsyncDisposable
             RequestId = $"id-{daemon.RequestsOf<NewRequestIdRequest>().Count}",
         });
         daemon.On<CompareSecretsRequest>(_ => new CompareSecretsReply());
+        daemon.On<CompareFilesRequest>(_ => new CompareFilesReply());
         await daemon.Start();
         return daemon;
     }

@@ -29,6 +29,9 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
     /// <summary>Whether to refuse a project whose services would miss the data that a node has at a mounted path.</summary>
     public bool RequiresData { get; init; }
 
+    /// <summary>Whether skipping the confirmation also lets local edits replace the changes of a project's programs.</summary>
+    public bool ReplacesLiveChanges { get; init; } = true;
+
     private IEnumerable<string> StartLines => Start?.Lines ?? [];
 
     private string Namespace =>
@@ -45,6 +48,7 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
     public async Task Run(bool yes, bool isDetached, long? ifVersion)
     {
         var plan = await Plan();
+        await new LiveFileCheck(call, files).RequireAsync(replacesSent: yes && ReplacesLiveChanges);
         var report = await ShortReportAsync(plan);
         if (!yes)
         {

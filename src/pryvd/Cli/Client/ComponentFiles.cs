@@ -16,6 +16,8 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
     /// <summary>Secrets to store together with the components. Empty unless a compose file is imported.</summary>
     public ProjectSecrets Secrets { get; init; } = ProjectSecrets.None;
 
+    public IReadOnlyList<LocalBundle.Packed> Bundles { get; init; } = [];
+
     public static readonly ComponentFiles None = new([], new Dictionary<string, string>());
 
     private const int MaxBytes = 512 * 1024;
@@ -98,6 +100,7 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
         var files = new List<ComponentFile>();
         var images = new List<(ComponentFile File, string Image)>();
         var uploads = new Dictionary<string, string>(StringComparer.Ordinal);
+        var bundles = new List<LocalBundle.Packed?>();
         foreach (var (path, yaml) in sources)
         {
             var file = new ComponentFile { Name = path, Yaml = yaml };
@@ -105,7 +108,12 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
             {
                 if (content.BundlePath is { } bundle)
                 {
-                    await LocalBundle.AddAsync(file, content.Name, ResolvePath(path, bundle), uploads, call.Stop);
+                    var folder = ResolvePath(path, bundle);
+                    var record =
+                        FetchRecord.ExistsFor(folder) && ComponentsIn(yaml).FirstOrDefault() is { } project
+                            ? await FetchRecord.ForAsync(call, call.Qualify(project))
+                            : null;
+                    bundles.Add(await LocalBundle.AddAsync(file, content.Name, folder, record, uploads, call.Stop));
                 }
                 else if (content.IsFile)
                 {
@@ -130,7 +138,7 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
         }
 
         await ResolveImages(call, files, images, resolver ?? new ImageResolver(call));
-        return new ComponentFiles(files, uploads);
+        return new ComponentFiles(files, uploads) { Bundles = [.. bundles.OfType<LocalBundle.Packed>()] };
     }
 
     /// <summary>

@@ -18,6 +18,9 @@ internal sealed class FileArchive(Action<string> reportSkipped, CancellationToke
 
     public long Bytes { get; private set; }
 
+    /// <summary>The paths that were unpacked, relative to the target. Each is empty or begins with a separator.</summary>
+    public List<string> Unpacked { get; } = [];
+
     /// <param name="name">The name of the source in the archive, or empty for only the content of a folder.</param>
     public void Pack(string source, string name, Stream output)
     {
@@ -240,8 +243,10 @@ internal sealed class FileArchive(Action<string> reportSkipped, CancellationToke
                     break;
                 default:
                     reportSkipped(entry.Name);
-                    break;
+                    continue;
             }
+
+            Unpacked.Add(path[target.Length..]);
         }
 
         await input.CopyToAsync(Stream.Null, cancel);

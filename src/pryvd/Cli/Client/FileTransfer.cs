@@ -148,6 +148,7 @@ internal sealed class FileTransfer(Call call, string service, string user)
                 input => Archive.UnpackAsync(input, name, target),
                 forwardsFailure: true
             );
+            await new FetchRecorder(call, service).RunAsync(source, target, Archive.Unpacked);
             return target;
         }
 

@@ -39,23 +39,25 @@ internal static partial class LocalBundle
     /// Hashes a bundle (a local folder or file that is packed into an archive) and schedules its upload. A missing bundle is
     /// skipped here, and the daemon later reports it with its line number in the component file.
     /// </summary>
-    public static async Task AddAsync(
+    public static async Task<Packed?> AddAsync(
         ComponentFile file,
         string name,
         string path,
+        FetchRecord? record,
         Dictionary<string, string> uploads,
         CancellationToken stop
     )
     {
         if (!Path.Exists(path))
         {
-            return;
+            return null;
         }
 
-        await using var archive = Pack(path);
+        await using var archive = Pack(path, record);
         var sha256 = Convert.ToHexStringLower(await SHA256.HashDataAsync(archive, stop));
         file.Artifacts[name] = new ArtifactContent { Sha256 = sha256, Size = archive.Length };
-        uploads[sha256] = ContentReference.BundlePrefix + path;
+        uploads[sha256] = $"{ContentReference.BundlePrefix}{record?.Owner}:{path}";
+        return new Packed(path, sha256, record);
     }
 
     /// <summary>
@@ -64,8 +66,37 @@ internal static partial class LocalBundle
     /// </summary>
     public static FileStream OpenUpload(string upload) =>
         upload.StartsWith(ContentReference.BundlePrefix, StringComparison.Ordinal)
-            ? Pack(upload[ContentReference.BundlePrefix.Length..])
+        && upload.Split(':', 3) is [_, var owner, var path]
+            ? Pack(path, owner.Length > 0 ? new FetchRecord(owner) : null)
             : File.OpenRead(upload);
+
+    /// <summary>Lists the content of a bundle as the node will see it.</summary>
+    public static IEnumerable<BundleFile> FilesOf(Packed bundle)
+    {
+        var fetched = bundle.Record?.Read(bundle.Path) ?? [];
+        return from item in Entries(bundle.Path).Skip(1)
+            let path = item.Name[BundleSpec.RootEntry.Length..]
+            select new BundleFile
+            {
+                Path = path,
+                Fingerprint = FingerprintOf(item.Entry),
+                Fetched = fetched.GetValueOrDefault(path, ""),
+            };
+    }
+
+    /// <summary>Returns the fingerprint that a file, link or folder has on the node.</summary>
+    public static string FingerprintOf(FileSystemInfo entry)
+    {
+        if (entry.LinkTarget is { } target)
+        {
+            return MountedFile.FingerprintOfLink(ComposeFolder.ToComposePath(target));
+        }
+
+        using var content = OpenContent(entry);
+        return entry is DirectoryInfo
+            ? MountedFile.Folder
+            : MountedFile.FingerprintOfFile(SHA256.HashData(content ?? Stream.Null), ModeOf(entry));
+    }
 
     /// <summary>Summarizes the content of a folder or file. Stops at the first problem found.</summary>
     public static LocalContent Inspect(string path)
@@ -103,7 +134,7 @@ internal static partial class LocalBundle
 
     /// <summary>Returns the archive as a temporary file that is deleted when it is closed.</summary>
     /// <exception cref="CliException">A file cannot be read.</exception>
-    internal static FileStream Pack(string path)
+    internal static FileStream Pack(string path, FetchRecord? record = null)
     {
         var archive = new FileStream(
             Path.GetTempFileName(),
@@ -117,10 +148,17 @@ internal static partial class LocalBundle
         {
             using (var writer = new TarWriter(archive, TarEntryFormat.Gnu, leaveOpen: true))
             {
+                var (known, fetched) = (record?.Read(path) ?? [], new Dictionary<string, string>());
                 foreach (var (name, entry) in Entries(path))
                 {
                     Write(writer, name, entry);
+                    if (known.TryGetValue(name[BundleSpec.RootEntry.Length..], out var fingerprint))
+                    {
+                        fetched[name[BundleSpec.RootEntry.Length..]] = fingerprint;
+                    }
                 }
+
+                WriteFetched(writer, fetched);
             }
 
             archive.Position = 0;
@@ -133,6 +171,30 @@ internal static partial class LocalBundle
         }
     }
 
+    private static void WriteFetched(TarWriter writer, Dictionary<string, string> fetched)
+    {
+        if (fetched.Count == 0)
+        {
+            return;
+        }
+
+        using var content = new MemoryStream(Model.StringMapJson.Format(fetched));
+        writer.WriteEntry(
+            new GnuTarEntry(TarEntryType.RegularFile, BundleSpec.FetchedEntry)
+            {
+                ModificationTime = DateTimeOffset.UnixEpoch,
+                DataStream = content,
+            }
+        );
+    }
+
+    private static UnixFileMode ModeOf(FileSystemInfo source) =>
+        OperatingSystem.IsWindows() || source.LinkTarget is not null ? DefaultMode : source.UnixFileMode & Permissions;
+
+    /// <summary>A pipe or a socket has no length and is packed as an empty file, because opening it could block.</summary>
+    private static FileStream? OpenContent(FileSystemInfo source) =>
+        source is FileInfo { LinkTarget: null, Length: > 0 } file ? file.OpenRead() : null;
+
     private static void Write(TarWriter writer, string name, FileSystemInfo source)
     {
         var type = source switch
@@ -141,18 +203,13 @@ internal static partial class LocalBundle
             DirectoryInfo => TarEntryType.Directory,
             _ => TarEntryType.RegularFile,
         };
-        var entry = new GnuTarEntry(type, name)
-        {
-            Mode = OperatingSystem.IsWindows() || source.LinkTarget is not null ? DefaultMode : source.UnixFileMode & Permissions,
-            ModificationTime = DateTimeOffset.UnixEpoch,
-        };
+        var entry = new GnuTarEntry(type, name) { Mode = ModeOf(source), ModificationTime = DateTimeOffset.UnixEpoch };
         if (source.LinkTarget is { } target)
         {
             entry.LinkName = ComposeFolder.ToComposePath(target);
         }
 
-        // A pipe or a socket has no length and is packed as an empty file, because opening it could block.
-        using var content = source is FileInfo { LinkTarget: null, Length: > 0 } file ? file.OpenRead() : null;
+        using var content = OpenContent(source);
         if (content is not null)
         {
             entry.DataStream = content;
@@ -176,7 +233,11 @@ internal static partial class LocalBundle
         {
             yield return next;
             var children = next.Entry is DirectoryInfo { LinkTarget: null } folder ? folder.GetFileSystemInfos() : [];
-            foreach (var child in children.OrderByDescending(child => child.Name, StringComparer.Ordinal))
+            foreach (
+                var child in children
+                    .Where(child => child.Name != FetchRecord.FolderName)
+                    .OrderByDescending(child => child.Name, StringComparer.Ordinal)
+            )
             {
                 pending.Push(($"{next.Name}/{child.Name}", child));
             }
@@ -188,4 +249,7 @@ internal static partial class LocalBundle
         RegexOptions.CultureInvariant
     )]
     private static partial Regex SecretFileName();
+
+    /// <param name="Record">The record of fetched files that belongs to the archive, or null.</param>
+    internal sealed record Packed(string Path, string Sha256, FetchRecord? Record);
 }

@@ -139,6 +139,7 @@ internal static class ComposeRun
         await converted.Applied.ConfirmAsync(call, deployer.Yes, deployer.WithoutData);
         var files = await converted.ToFilesAsync([service], deployed, deployer.Images);
         await new ApplyFlow(call, files) { RequiresData = !deployer.WithoutData }.Plan();
+        await new LiveFileCheck(call, files) { IsOneOff = true }.RequireAsync(replacesSent: deployer.Yes);
         await new ArtifactUpload(call).Upload(files.Uploads);
         var image = converted.Details([service])[0].Image;
         await converted.StageRunAsync(image, files.Files[0].Artifacts.GetValueOrDefault(image)?.ImageId);

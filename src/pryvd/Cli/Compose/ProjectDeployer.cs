@@ -41,6 +41,7 @@ internal sealed record ProjectDeployer(LocalProject Project, ImageOptions Images
             IsVerbose = false,
             Start = start,
             RequiresData = !WithoutData,
+            ReplacesLiveChanges = Yes,
         };
         await flow.Run(yes: true, isDetached: false, ifVersion: null);
         return before;

@@ -123,6 +123,7 @@ internal static class AccessRules
             ["DataCopies/Restore"] = Deploy.On<RestoreDataRequest>(CheckRestore),
             ["DataCopies/RestoreCopy"] = Deploy.On<RestoreCopyRequest>((may, r) => may.Copy(r.Id)),
             ["DataCopies/DeleteCopy"] = Admin.On<DeleteCopyRequest>((may, r) => may.Copy(r.Id)),
+            ["DataCopies/CompareFiles"] = Deploy.On<CompareFilesRequest>((may, r) => may.Operate(r.Component)),
             ["DataCopies/FindLostFiles"] = Deploy.On<LostFilesRequest>((may, r) => may.Operate(r.Instance)),
             ["DataCopies/TakeFiles"] = Deploy.On<TakeFilesRequest>((may, r) => may.Operate(r.Instance)),
             ["DataCopies/PlanNamespaceCopy"] = ClusterAdmin,

@@ -34,7 +34,7 @@ internal static class AuditedCalls
             // These calls are recorded when they begin.
             ("RunProgram" or "ForwardPort" or "ReadLogs", _) => null,
             ("SaveSnapshot" or "TakeBackup" or "TakeFiles", _) => AuditKinds.Exported,
-            ("FindLogs" or "CompareSecrets", _) => AuditKinds.Read,
+            ("FindLogs" or "CompareSecrets" or "CompareFiles", _) => AuditKinds.Read,
             _ => AuditKinds.Changed,
         };
 

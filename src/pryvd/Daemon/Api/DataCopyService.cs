@@ -105,6 +105,9 @@ internal sealed class DataCopyService(
         ServerCallContext context
     ) => new FileDownload(host.RequireSession(), backups, responseStream, context).RunAsync(request);
 
+    public override Task<CompareFilesReply> CompareFiles(CompareFilesRequest request, ServerCallContext context) =>
+        new LiveFileComparer(host).RunAsync(request, context);
+
     public static async Task<ListCopiesReply> ListOnNodesAsync(
         ClusterSession session,
         ListCopiesRequest request,

@@ -232,6 +232,12 @@ internal sealed class PeerService(NodeHost host, LeaderCalls leader, ArtifactSto
         return new MachineInspection(host).InspectHereAsync(request);
     }
 
+    public override Task<Pryv.V1.CompareFilesReply> CompareFiles(Pryv.V1.CompareFilesRequest request, ServerCallContext context)
+    {
+        access.RequireOperator(context, request);
+        return new LiveFileComparer(host).RunHereAsync(request);
+    }
+
     public override Task<Pryv.V1.RestartPartReply> RestartPart(Pryv.V1.RestartPartRequest request, ServerCallContext context)
     {
         access.RequireOperator(context, request);

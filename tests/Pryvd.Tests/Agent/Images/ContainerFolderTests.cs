@@ -114,6 +114,32 @@ public sealed class ContainerFolderTests : IDisposable
     }
 
     [Fact]
+    public void A_restart_does_not_revert_a_writable_file_that_another_service_has_updated()
+    {
+        Directory.CreateDirectory(_folder.In("files"));
+        Directory.CreateDirectory(_folder.In("home"));
+
+        Start("worker", "old", new("web", "old", IsNewer: false));
+        Start("web", "new", new("worker", "old", IsNewer: false));
+        Start("worker", "old", new("web", "new", IsNewer: true));
+
+        Assert.Equal("new", File.ReadAllText(_folder.In("home/state.json")));
+
+        void Start(string service, string content, ContentSenders.Other other)
+        {
+            File.WriteAllText(_folder.In("files/state.json"), content);
+            var request = Request with
+            {
+                Files = _folder.In("files"),
+                WritableFiles = ["state.json"],
+                Folders = new Dictionary<string, string> { ["/state.json"] = "state.json" },
+                Senders = new Dictionary<string, ContentSenders> { ["/state.json"] = new(service, content, [other]) },
+            };
+            NodeImages.FolderOf(request, "/state.json", ImageWithUser(0));
+        }
+    }
+
+    [Fact]
     public void A_folder_within_another_one_is_a_mount_of_its_own() =>
         Assert.Equal(
             ["/files", "/files/in", "/files/own"],

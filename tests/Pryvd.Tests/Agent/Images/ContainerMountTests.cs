@@ -110,6 +110,36 @@ public sealed class ContainerMountTests : IDisposable
     }
 
     [RootFact]
+    public void Fetched_files_are_sent_only_after_an_edit_and_another_checkout_does_not_delete_them()
+    {
+        var (local, other, data) = (_folder.In("mine/app"), _folder.In("other/app"), $"{Home}/app");
+        var record = new FetchRecord("shop");
+        Sh.Run($"mkdir -p {local}/dir {other} {data}; echo 1 >{other}/own");
+        Sh.Run($"cd {local}; for f in both changed dir/deleted edited same; do echo 1 >$f; done; cp -r . {data}");
+        record.Add(_folder.In("mine"), Directory.GetFileSystemEntries(local, "*", SearchOption.AllDirectories));
+        Sh.Run($"cd {data}; echo p >both; echo p >changed; rm -r dir; cd {local}; echo 2 >both; echo 2 >edited");
+
+        StartWithBundle(local, record);
+        Assert.Equal("both=p changed=p edited=2 same=1", Files(data));
+        Assert.False(Path.Exists($"{data}/dir"));
+
+        StartWithBundle(other);
+        Assert.Equal("both=p changed=p own=1 same=1", Files(data));
+    }
+
+    [RootFact]
+    public void A_new_folder_also_gets_the_files_that_were_fetched()
+    {
+        var (local, record) = (_folder.In("mine/app"), new FetchRecord("shop"));
+        Sh.Run($"mkdir -p {local}; echo 1 >{local}/page");
+        record.Add(_folder.In("mine"), [$"{local}/page"]);
+
+        StartWithBundle(local, record);
+
+        Assert.Equal("page=1", Files($"{Home}/app"));
+    }
+
+    [RootFact]
     public void A_link_that_replaces_a_checked_folder_is_not_followed()
     {
         var (local, outside) = (_folder.In("local"), Directory.CreateDirectory(_folder.In("outside")).FullName);
@@ -181,11 +211,11 @@ public sealed class ContainerMountTests : IDisposable
                 .Select(mount => $"{mount.Target}={Path.GetRelativePath(Home, mount.Source)}")
         );
 
-    private void StartWithBundle(string local)
+    private void StartWithBundle(string local, FetchRecord? record = null)
     {
         var (request, image) = (Request("/app=app"), new ImageInfo("id", 7, 7, [], [], IsOurs: false));
         var (archive, sha256) = (_folder.In("archive"), Guid.NewGuid().ToString("N"));
-        using (var packed = LocalBundle.Pack(local))
+        using (var packed = LocalBundle.Pack(local, record))
         using (var stored = File.Create(archive))
         {
             packed.CopyTo(stored);

@@ -103,6 +103,9 @@ public sealed record ContainerRequest(string Version, string Home, IReadOnlyList
     /// <summary>The file bundles for the container. They are unpacked in the folder of the component version.</summary>
     public IReadOnlyList<BundleSpec> Bundles { get; init; } = [];
 
+    /// <summary>The services that bring content for a data folder or a written file, keyed by its path in the container.</summary>
+    internal IReadOnlyDictionary<string, ContentSenders> Senders { get; init; } = new Dictionary<string, ContentSenders>();
+
     /// <summary>The container's network, or null to use the node's network.</summary>
     public ContainerNetwork? Network { get; init; }
 

@@ -1,12 +1,13 @@
 using System.Security.Cryptography;
 using Pryvd.Agent.Data;
 using Pryvd.Hosting;
+using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Images;
 
 /// <summary>
-/// Copies a bundle of files into a data folder that containers also write to. Only the changes since the previous bundle are
-/// applied, so files that the container created are preserved.
+/// Copies a bundle of files into a data folder that containers also write to. Only local changes are applied, as
+/// <see cref="MountedFile"/> finds them, so files that the container created are preserved.
 /// </summary>
 /// <param name="homePath">The target subfolder within the instance's data folder, with a leading slash.</param>
 /// <param name="account">The Unix account that the container runs as, or null for root.</param>
@@ -17,10 +18,30 @@ internal sealed class BundleCopy(string home, string homePath, UserAccount? acco
     /// </summary>
     private const string BundleKey = "";
 
-    private const string FolderFingerprint = "folder";
-
     private readonly string _folder = home + homePath;
     private readonly string _manifest = HomeState.PathOf(home, "bundles", homePath);
+
+    /// <summary>The fetched states that no longer count, because a later state of the file has been sent.</summary>
+    private readonly string _superseded = HomeState.PathOf(home, "superseded", homePath);
+
+    /// <summary>Whether a bundle has nothing to change, because it was applied last.</summary>
+    public bool IsApplied(string sha256) => HomeState.Read(_manifest)?.GetValueOrDefault(BundleKey) == sha256;
+
+    /// <summary>Has the next update send all files. A new folder lacks those that were fetched from its predecessor.</summary>
+    public void IgnoreFetched(string source)
+    {
+        if (UnpackedBundle.FetchedOf(source) is { Count: > 0 } fetched)
+        {
+            HomeState.Write(_superseded, fetched);
+        }
+    }
+
+    /// <summary>Returns what an update would find for each local file, and changes nothing.</summary>
+    public List<FileComparison> Compare(IEnumerable<(string Path, string Local, string? Fetched)> files)
+    {
+        var (sent, superseded) = (HomeState.Read(_manifest) ?? [], HomeState.Read(_superseded) ?? []);
+        return [.. files.Select(file => Compare(file.Path, Describe(file.Path, file.Local, file.Fetched, sent, superseded)))];
+    }
 
     /// <param name="source">The unpacked bundle.</param>
     /// <exception cref="IOException">A file could not be written. The next call completes the copy.</exception>
@@ -50,15 +71,61 @@ internal sealed class BundleCopy(string home, string homePath, UserAccount? acco
             RemoveIfUnchanged(path, fingerprint);
         }
 
-        foreach (var (path, fingerprint) in next.Where(entry => previous.GetValueOrDefault(entry.Key) != entry.Value))
+        var (fetched, superseded) = (UnpackedBundle.FetchedOf(source), HomeState.Read(_superseded) ?? []);
+        var sent = previous.Where(entry => next.ContainsKey(entry.Key)).ToDictionary();
+        foreach (var (path, fingerprint) in next)
         {
-            Put(source + path, path, fingerprint, previous.GetValueOrDefault(path));
+            var file = Describe(path, fingerprint, fetched.GetValueOrDefault(path), previous, superseded);
+            var comparison = Compare(path, file);
+
+            // Without a fetched state, the command has stopped at a conflict, or the bundle belongs to a component file.
+            if (comparison == FileComparison.NoLocalChange || (comparison == FileComparison.Conflict && file.Fetched is not null))
+            {
+                continue;
+            }
+
+            if (comparison != FileComparison.Equal)
+            {
+                Put(source + path, path, fingerprint, savesLive: comparison != FileComparison.LocalChange);
+            }
+
+            sent[path] = fingerprint;
+            if (file.Fetched is not null)
+            {
+                superseded[path] = file.Fetched;
+            }
         }
 
         DurableFile.FlushAll(_folder);
-        next[BundleKey] = sha256;
-        HomeState.Write(_manifest, next);
+        if (fetched.Count > 0)
+        {
+            HomeState.Write(_superseded, superseded);
+        }
+
+        sent[BundleKey] = sha256;
+        HomeState.Write(_manifest, sent);
     }
+
+    private static MountedFile Describe(
+        string path,
+        string local,
+        string? fetched,
+        Dictionary<string, string> sent,
+        Dictionary<string, string> superseded
+    ) => new(local, sent.GetValueOrDefault(path), superseded.GetValueOrDefault(path) == fetched ? null : fetched);
+
+    private FileComparison Compare(string path, MountedFile file) =>
+        file.Compare(() =>
+        {
+            using var pinned = PinnedPath.Open(home, homePath + path);
+            if (pinned is null)
+            {
+                return null;
+            }
+
+            // A database is never replaced, so it need not be read and causes no conflict.
+            return IsDatabase(pinned.Path) ? file.Local : FingerprintOf(pinned.Path);
+        });
 
     /// <summary>Lists the paths below a folder, each folder before its content.</summary>
     private static IEnumerable<string> Entries(string root, string path) =>
@@ -79,16 +146,15 @@ internal sealed class BundleCopy(string home, string homePath, UserAccount? acco
             case null:
                 return null;
             case { IsFolder: true }:
-                return FolderFingerprint;
+                return MountedFile.Folder;
             case { IsFile: true } stat:
                 using (var content = OpenFile(path))
                 {
-                    var isExecutable = stat.Mode.HasFlag(UnixFileMode.UserExecute);
-                    return $"{(isExecutable ? "program" : "file")} {Convert.ToHexStringLower(SHA256.HashData(content))}";
+                    return MountedFile.FingerprintOfFile(SHA256.HashData(content), stat.Mode);
                 }
 
             default:
-                return $"link {new FileInfo(path).LinkTarget}";
+                return MountedFile.FingerprintOfLink(new FileInfo(path).LinkTarget);
         }
     }
 
@@ -107,7 +173,7 @@ internal sealed class BundleCopy(string home, string homePath, UserAccount? acco
             return;
         }
 
-        if (fingerprint != FolderFingerprint)
+        if (fingerprint != MountedFile.Folder)
         {
             File.Delete(target);
         }
@@ -117,7 +183,7 @@ internal sealed class BundleCopy(string home, string homePath, UserAccount? acco
         }
     }
 
-    private void Put(string source, string path, string fingerprint, string? previousFingerprint)
+    private void Put(string source, string path, string fingerprint, bool savesLive)
     {
         // Checks the parent folders. The container may have removed one, or replaced it with a link that points outside the data
         // folder.
@@ -129,18 +195,12 @@ internal sealed class BundleCopy(string home, string homePath, UserAccount? acco
 
         using var pinned = Pin(path);
         var target = pinned.Path;
-        var present = FingerprintOf(target);
-        if (present == fingerprint || IsDatabase(target))
-        {
-            return;
-        }
-
-        if (present != previousFingerprint || present == FolderFingerprint || fingerprint == FolderFingerprint)
+        if (savesLive || IsFolder(target) || fingerprint == MountedFile.Folder)
         {
             SetAside(path);
         }
 
-        if (fingerprint == FolderFingerprint)
+        if (fingerprint == MountedFile.Folder)
         {
             CreateFolder(source, path);
             return;
@@ -184,7 +244,7 @@ internal sealed class BundleCopy(string home, string homePath, UserAccount? acco
         }
 
         var kept = $"{home}/{HomeState.Folder}/.replaced/{Uri.EscapeDataString(homePath[1..] + path)}";
-        if (Path.GetFileName(kept).Length > Model.Components.SpecLimits.FileNameCharacters)
+        if (Path.GetFileName(kept).Length > SpecLimits.FileNameCharacters)
         {
             kept = HomeState.PathOf(home, "replaced", homePath + path);
         }

@@ -95,13 +95,20 @@ internal sealed class ContainerFolders(ContainerRequest container, ImageInfo ima
 
     private string FolderOf(ContainerRequest located, string target)
     {
-        var bundle = container.Bundles.FirstOrDefault(bundle => bundle.Mount == target);
-        var folder = NodeImages.FolderOf(located, target, image, isFilled: bundle is null);
-        if (bundle is not null)
+        if (container.Bundles.FirstOrDefault(bundle => bundle.Mount == target) is not { } bundle)
         {
-            new BundleCopy(container.Home, located.HomePathOf(target), image.Account).Update(PathOf(bundle), bundle.Sha256);
+            return NodeImages.FolderOf(located, target, image);
         }
 
+        var copy = new BundleCopy(container.Home, located.HomePathOf(target), image.Account);
+        var isNew = !Directory.Exists(container.Home + located.HomePathOf(target));
+        if (isNew)
+        {
+            copy.IgnoreFetched(PathOf(bundle));
+        }
+
+        var folder = NodeImages.FolderOf(located, target, image, isFilled: false);
+        SharedContent.Update(located, target, isNew, () => copy.Update(PathOf(bundle), bundle.Sha256));
         return folder;
     }
 

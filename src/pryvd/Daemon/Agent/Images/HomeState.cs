@@ -1,6 +1,5 @@
-using System.Text.Json;
-using System.Text.Json.Serialization;
 using Pryvd.Hosting;
+using Pryvd.Model;
 
 namespace Pryvd.Agent.Images;
 
@@ -8,7 +7,7 @@ namespace Pryvd.Agent.Images;
 /// Stores small tables of metadata about a container's folders. The tables are files in the instance's data folder, so they are
 /// moved and restored together with the data. They lie outside every mount, so containers do not see them.
 /// </summary>
-internal static partial class HomeState
+internal static class HomeState
 {
     public const string Folder = ".pryvd-files";
 
@@ -23,30 +22,12 @@ internal static partial class HomeState
     }
 
     /// <summary>Reads a metadata table from a file. Returns null if the file does not exist or is damaged.</summary>
-    public static Dictionary<string, string>? Read(string path)
-    {
-        try
-        {
-            return File.Exists(path)
-                ? JsonSerializer.Deserialize(File.ReadAllBytes(path), TableFormat.Default.DictionaryStringString)
-                : null;
-        }
-        catch (JsonException)
-        {
-            return null;
-        }
-    }
+    public static Dictionary<string, string>? Read(string path) =>
+        File.Exists(path) ? StringMapJson.Parse(File.ReadAllBytes(path)) : null;
 
     public static void Write(string path, Dictionary<string, string> table)
     {
         Directory.CreateDirectory(Path.GetDirectoryName(path)!);
-        DurableFile.Write(
-            path,
-            JsonSerializer.SerializeToUtf8Bytes(table, TableFormat.Default.DictionaryStringString),
-            UnixFileMode.UserRead | UnixFileMode.UserWrite
-        );
+        DurableFile.Write(path, StringMapJson.Format(table), UnixFileMode.UserRead | UnixFileMode.UserWrite);
     }
-
-    [JsonSerializable(typeof(Dictionary<string, string>))]
-    private sealed partial class TableFormat : JsonSerializerContext;
 }

@@ -187,9 +187,9 @@ internal sealed class NodeImages(string? enginePath)
         if (container.WritableFiles.Contains(homePath[1..], StringComparer.Ordinal))
         {
             EnsureParent(folder, image);
-            new WritableFile(folder, $"{container.Home}/{HomeState.Folder}/{homePath[1..].Replace('/', '~')}").Update(
-                $"{container.Files}{homePath}",
-                path => image.Account?.Chown(path, recursive: false)
+            var file = new WritableFile(folder, $"{container.Home}/{HomeState.Folder}/{homePath[1..].Replace('/', '~')}");
+            SharedContent.Update(container, target, isNew: !File.Exists(folder), () =>
+                file.Update($"{container.Files}{homePath}", path => image.Account?.Chown(path, recursive: false))
             );
             return folder;
         }

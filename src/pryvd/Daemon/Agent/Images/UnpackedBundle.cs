@@ -8,9 +8,17 @@ namespace Pryvd.Agent.Images;
 internal static class UnpackedBundle
 {
     private const UnixFileMode Permissions = (UnixFileMode)0b111_111_111;
+    private const int MaxFetchedBytes = 256 << 20;
 
     /// <summary>Returns the path at which an uploaded folder or file is unpacked.</summary>
     public static string PathOf(string version, string sha256) => $"{FolderOf(version, sha256)}/{BundleSpec.RootEntry}";
+
+    /// <summary>Returns the fingerprints of the files that the sending checkout had fetched from the data folder.</summary>
+    /// <param name="content">The result of <see cref="PathOf"/>.</param>
+    public static Dictionary<string, string> FetchedOf(string content) =>
+        Model.StringMapJson.Parse(
+            Hosting.RegularFile.Read($"{Path.GetDirectoryName(content)}/{BundleSpec.FetchedEntry}", MaxFetchedBytes) ?? []
+        ) ?? [];
 
     /// <summary>
     /// Unpacks a bundle of files and makes the container's user their owner. Symbolic links in the bundle may point anywhere,

@@ -1,0 +1,94 @@
+using EndToEnd.Harness;
+using Pryvd.Tests.Agent.Drivers.Containers;
+using Xunit.Abstractions;
+
+namespace EndToEnd.Components;
+
+/// <summary>A deploy sends only the local changes of a mounted folder, and a restart sends nothing.</summary>
+public sealed class MountedFolderTests(ITestOutputHelper output) : ClusterTest(output)
+{
+    private const string Service =
+        "{ image: 'localhost/tiny:1', command: [sleep, '1000'], stop_grace_period: 100ms, volumes: ['./data:/data'] }";
+
+    private string Folder => Nodes[0].PathOf("shop");
+
+    private string LiveFolder => Path.Combine(Nodes[0].DataDir, "homes/shop/0/data");
+
+    [ContainerFact]
+    public async Task Fetched_files_are_not_sent_back_and_a_conflict_stops_the_deploy()
+    {
+        await CreateAsync("web");
+        (await ComposeAsync("up", "-d")).Ok();
+        Write(LiveFolder, "edited=1 erased=1 page=1");
+        (await ComposeAsync("cp", "web:/data/.", $"{Folder}/data")).Ok();
+        Write(LiveFolder, "list=live page=2");
+        File.Delete($"{LiveFolder}/erased");
+        Write($"{Folder}/data", "edited=2 list=local new=1");
+
+        (await ComposeAsync("up", "-d", "--yes")).Refused(5, "./data/list");
+        Assert.Equal("edited=1 list=live page=2", LiveFiles());
+
+        (await ComposeAsync("cp", "web:/data/list", $"{Folder}/data/list")).Ok();
+        (await ComposeAsync("up", "-d")).Ok();
+        Assert.Equal("edited=2 list=live new=1 page=2", LiveFiles());
+
+        Write(LiveFolder, "new=live");
+        Write($"{Folder}/data", "edited=1 new=local");
+        (await ComposeAsync("up", "-d")).Refused(5, "./data/new");
+        (await ComposeAsync("up", "-d", "--yes")).Ok();
+        Assert.Equal("edited=1 list=live new=local page=2", LiveFiles());
+    }
+
+    [ContainerFact]
+    public async Task A_restart_keeps_what_another_service_or_a_run_has_sent()
+    {
+        await CreateAsync("web", "worker");
+        Write($"{Folder}/data", "settings=1");
+        (await ComposeAsync("up", "-d")).Ok();
+        Write($"{Folder}/data", "plugin=1 settings=2");
+        (await ComposeAsync("up", "-d", "web")).Ok();
+
+        (await ComposeAsync("restart", "worker")).Ok();
+        Assert.Equal("plugin=1 settings=2", LiveFiles());
+
+        Write($"{Folder}/data", "settings=3");
+        (await ComposeAsync("run", "-T", "web", "sh", "-c", "exit 0")).Ok();
+        (await ComposeAsync("restart", "web")).Ok();
+        Assert.Equal("plugin=1 settings=3", LiveFiles());
+    }
+
+    private static void Write(string folder, string files)
+    {
+        foreach (var file in files.Split(' ').Select(file => file.Split('=')))
+        {
+            File.WriteAllText($"{folder}/{file[0]}", file[1]);
+        }
+    }
+
+    private string LiveFiles() =>
+        string.Join(
+            ' ',
+            Directory
+                .GetFiles(LiveFolder)
+                .Order(StringComparer.Ordinal)
+                .Select(file => $"{Path.GetFileName(file)}={File.ReadAllText(file)}")
+        );
+
+    private Task<CommandResult> ComposeAsync(params string[] arguments) =>
+        PryvdProgram.RunAsync(["--socket", Nodes[0].Socket, "compose", "-f", $"{Folder}/compose.yaml", .. arguments]);
+
+    private async Task CreateAsync(params string[] services)
+    {
+        var podman = Own(ContainerEngine.New());
+        await Nodes.FormAsync(
+            new Habitat { Environment = new Dictionary<string, string> { ["PRYVD_CONTAINER_ENGINE"] = podman.Socket } }
+        );
+        TinyImage.Write(Nodes[0].PathOf("tiny.tar"), "localhost/tiny:1");
+        podman.Run("load", "-i", Nodes[0].PathOf("tiny.tar"));
+        Directory.CreateDirectory($"{Folder}/data");
+        await File.WriteAllTextAsync(
+            $"{Folder}/compose.yaml",
+            $"x-pryvd: {{ update: {{ healthy_for: 0s }} }}\nservices:\n{string.Concat(services.Select(name => $"  {name}: {Service}\n"))}"
+        );
+    }
+}
