@@ -73,6 +73,42 @@ public sealed class ClusterRestoreTests(ITestOutputHelper output) : AlertCluster
         Assert.Empty(restore.Outdated);
     }
 
+    [ResticFact]
+    public async Task Data_that_a_restore_has_replaced_does_not_return_with_the_cluster()
+    {
+        await Nodes.FormOneAsync();
+        await StartComponentsAsync(Component("notes", LogsStarts));
+        var request = await SetUpBackupsAsync();
+        (await Nodes[0].Cli("backup", "create", "notes", "--timeout", "90s")).Ok();
+        var good = Assert.Single(await BackupIdsAsync("notes"));
+        (await Nodes[0].Cli("backup", "create", "--timeout", "90s")).Ok();
+        (await Nodes[0].Cli("backup", "restore", "notes/0", "--from", good, "--yes", "--timeout", "90s")).Ok();
+        await Until.Holds(
+            "the state is backed up",
+            async () => (await BackupIdsAsync("cluster")).Count > 1,
+            TimeSpan.FromMinutes(2)
+        );
+        await Until.Holds("the job has ended", async () =>
+            !(await Nodes[0].Cli("job", "list")).Ok().Out.Contains("running", StringComparison.Ordinal)
+        );
+        var spare = await Nodes.StartAsync("a");
+        NodeProcesses.KillAllAndWait(Nodes[0]);
+
+        await RestoreStateAsync(spare, request);
+
+        var restore = await spare.Restores.GetRestoreAsync(new GetRestoreRequest());
+        Assert.StartsWith(good, Assert.Single(restore.Instances).Backup, StringComparison.Ordinal);
+    }
+
+    private async Task<List<string>> BackupIdsAsync(string subject) =>
+        [
+            .. (await Nodes[0].CliJson("backup", "list", subject))
+                .Ok()
+                .Json.GetProperty("backups")
+                .EnumerateArray()
+                .Select(backup => backup.GetProperty("id").GetString()!),
+        ];
+
     /// <summary>Counts the starts that each data folder has seen. The follower's folder is new, so it has seen one.</summary>
     private static List<int> CountStarts(params Node[] nodes) =>
         [

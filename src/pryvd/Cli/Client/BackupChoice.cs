@@ -43,7 +43,7 @@ internal sealed class BackupChoice
         {
             ReplaysLog = false,
         };
-        var choice = CopyPolicy.ChooseForRestore(candidates, backups.OwnCluster, onNodes: [], query);
+        var choice = CopyPolicy.ChooseForRestore([.. candidates], backups.OwnCluster, onNodes: [], query);
         var codes = choice.Codes;
         if (choice.Backup is null)
         {

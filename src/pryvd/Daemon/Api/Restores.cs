@@ -77,7 +77,11 @@ internal sealed class Restores(NodeHost host, LeaderCalls leader, Writes writes,
         var components = state
             .Running.Components.Values.Where(item => request.Lost ? item.Spec.Kind == MemberKind.Main : item.Name == name)
             .Select(item => reports.Add(state, ComponentMessages.ToProto(state, item), reported));
-        return new RestorePlanner(request, onNodes, stored, session.Time.NowMs) { Running = state.Running }.Plan(components);
+        return new RestorePlanner(request, onNodes, stored, session.Time.NowMs)
+        {
+            Running = state.Running,
+            RestoredFrom = instance => RestoreJob.RestoredFrom(state, instance),
+        }.Plan(components);
     }
 
     public async Task<RestoreDataReply> StartAsync(RestoreDataRequest request, ServerCallContext context)

@@ -3,6 +3,7 @@ using Pryvd.Backup;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
+using Pryvd.Operations;
 using Pryvd.Rpc;
 
 namespace Pryvd.Membership;
@@ -13,8 +14,8 @@ internal sealed record LostClusterBackups(
     BackupCatalog Catalog,
     IReadOnlyDictionary<string, string> Settings,
     StoredBackup State,
-    IReadOnlyList<StoredBackup> Instances,
-    IReadOnlyList<string> Warnings
+    IReadOnlyList<StoredBackup> All,
+    RestoreQuery Query
 )
 {
     /// <param name="self">The name of this node.</param>
@@ -40,44 +41,50 @@ internal sealed record LostClusterBackups(
         var catalog = new BackupCatalog(repository);
         var label = BackupLocations.NameOf(request.Cluster, request.ClusterId);
         var query = new RestoreQuery(now.ToUnixTimeMilliseconds(), request.AtMs == 0 ? null : request.AtMs);
-        var warnings = new List<string>();
-        var newest = (await catalog.ListAsync(cancel))
-            .Where(backup => backup.Cluster == label)
-            .GroupBy(backup => backup.Subject)
-            .Select(series => Choose([.. series], query, warnings))
-            .OfType<StoredBackup>()
-            .ToList();
+        var all = (await catalog.ListAsync(cancel)).Where(backup => backup.Cluster == label).ToList();
         var limit = request.AtMs == 0 ? "" : " up to that time";
-        var state = newest.Find(backup => backup.Subject == StoredBackup.ClusterSubject)
+        var states = all.FindAll(backup => backup.Subject == StoredBackup.ClusterSubject);
+        var state = CopyPolicy.ChooseForRestore(states, label, onNodes: [], query).Backup
             ?? throw Errors.NotFound($"{location} has no backup of the state of cluster {label}{limit}.");
-        return new LostClusterBackups(
-            catalog,
-            settings,
-            state,
-            newest.FindAll(backup => InstanceId.TryParse(backup.Subject, out _)),
-            warnings
-        );
+        return new LostClusterBackups(catalog, settings, state, all, query);
+    }
+
+    /// <summary>Returns the backup for each instance.</summary>
+    /// <param name="saved">The content of <see cref="State"/>, which knows the data that restores have replaced.</param>
+    public List<StoredBackup> ChooseInstances(ClusterState saved, Action<string> reportWarning)
+    {
+        var chosen = new List<StoredBackup>();
+        foreach (var series in All.GroupBy(backup => backup.Subject))
+        {
+            if (!InstanceId.TryParse(series.Key, out var instance))
+            {
+                continue;
+            }
+
+            var query = Query with
+            {
+                ReplacedMs = [BackupJob.SourceAssignment(saved, instance)?.History.ReplacedMs ?? 0],
+                RestoredFrom = RestoreJob.RestoredFrom(saved, instance),
+            };
+            var choice = CopyPolicy.ChooseForRestore([.. series], State.Cluster, onNodes: [], query);
+            if (choice.Backup is { } backup)
+            {
+                chosen.Add(backup);
+                choice.Codes.ToList().ForEach(code => reportWarning(RestoreCodes.Explain(code, series.Key)));
+            }
+        }
+
+        return chosen;
     }
 
     /// <summary>Returns the components that have backups, but were created after the state was saved.</summary>
-    public IReadOnlyList<string> FindUnknown(ClusterState saved) =>
+    public IReadOnlyList<string> FindUnknown(ClusterState saved, IEnumerable<StoredBackup> chosen) =>
         [
-            .. Instances
+            .. chosen
                 .Where(backup => backup.Time > State.Time)
                 .Select(backup => backup.Subject.Split('/')[0])
                 .Except(saved.Running.Components.Keys),
         ];
-
-    private static StoredBackup? Choose(List<StoredBackup> series, RestoreQuery query, List<string> warnings)
-    {
-        var choice = CopyPolicy.ChooseForRestore(series, series[0].Cluster, onNodes: [], query);
-        if (choice.Copy is not null && InstanceId.TryParse(series[0].Subject, out _))
-        {
-            warnings.AddRange(choice.Codes.Select(code => RestoreCodes.Explain(code, series[0].Subject)));
-        }
-
-        return choice.Backup;
-    }
 
     private static Dictionary<string, string> SettingsOf(RestoreClusterRequest request, string self)
     {

@@ -32,11 +32,6 @@ internal sealed class RestoreFlow(NodeHost host, RestoreClusterRequest request, 
     {
         using var recovery = RecoveryKey.Read(request.RecoveryKey);
         var source = await LostClusterBackups.OpenAsync(request, host.Options.Name, host.Clock.GetUtcNow(), cancel);
-        foreach (var warning in source.Warnings)
-        {
-            report($"warning: {warning}");
-        }
-
         try
         {
             report(
@@ -66,7 +61,8 @@ internal sealed class RestoreFlow(NodeHost host, RestoreClusterRequest request, 
         {
             store.InstallSnapshot(Path.Combine(Download, "backup", StoredBackup.StateFile));
             var lost = await RequireRestorableAsync(store.Read().State, cancel);
-            if (source.FindUnknown(store.Read().State) is { Count: > 0 } unknown)
+            var chosen = source.ChooseInstances(store.Read().State, warning => report($"warning: {warning}"));
+            if (source.FindUnknown(store.Read().State, chosen) is { Count: > 0 } unknown)
             {
                 report(
                     $"warning: the backups of {Clip.To(string.Join(", ", unknown), MaxNamesLength)} are not restored, because "
@@ -78,7 +74,7 @@ internal sealed class RestoreFlow(NodeHost host, RestoreClusterRequest request, 
             var keys = ring.All[0];
             FinishResealing(store, ring, keys);
             identity = CreateIdentity(lost, keys);
-            BeginLog(store, DataFolder.Create(scratch.Path, null), CreateCommand(identity, source, keys));
+            BeginLog(store, DataFolder.Create(scratch.Path, null), CreateCommand(identity, source, chosen, keys));
         }
 
         MoveArtifacts();
@@ -136,7 +132,12 @@ internal sealed class RestoreFlow(NodeHost host, RestoreClusterRequest request, 
         };
     }
 
-    private BeginRestore CreateCommand(BootstrapCluster identity, LostClusterBackups source, ClusterKeys keys)
+    private BeginRestore CreateCommand(
+        BootstrapCluster identity,
+        LostClusterBackups source,
+        List<StoredBackup> chosen,
+        ClusterKeys keys
+    )
     {
         var command = new BeginRestore
         {
@@ -144,7 +145,7 @@ internal sealed class RestoreFlow(NodeHost host, RestoreClusterRequest request, 
             StateMs = source.State.Time.ToUnixTimeMilliseconds(),
             DrillOf = request.Drill ? source.State.Cluster : "",
         };
-        foreach (var backup in source.Instances)
+        foreach (var backup in chosen)
         {
             command.Backups.Add(
                 new InstanceBackup

@@ -106,7 +106,7 @@ internal sealed class BackupRestorer(Repository repository, Action<string> repor
             backup.Cluster == task.Cluster && backup.Subject == task.Subject
         );
         var query = new RestoreQuery(task.TimeMs, AtMs: null) { ReplaysLog = false };
-        return CopyPolicy.ChooseForRestore(candidates, task.Cluster, onNodes: [], query).Copy?.Id
+        return CopyPolicy.ChooseForRestore([.. candidates], task.Cluster, onNodes: [], query).Copy?.Id
             ?? throw new ResticException(RestoreCodes.Explain(RestoreCodes.NoCopy, task.Subject));
     }
 

@@ -11,7 +11,7 @@ public static partial class CopyPolicy
     /// <summary>Chooses among the backups of one subject, each as far as its archived log reaches, and its copies on nodes.</summary>
     /// <param name="ownCluster">The name under which this cluster stores backups, or null outside a cluster.</param>
     public static RestoreChoice ChooseForRestore(
-        IEnumerable<StoredBackup> backups,
+        IReadOnlyList<StoredBackup> backups,
         string? ownCluster,
         IEnumerable<RestoreCandidate> onNodes,
         RestoreQuery query
@@ -19,7 +19,32 @@ public static partial class CopyPolicy
     {
         var points = backups.Select(backup => query.ReplaysLog ? RecoveryPoint.RollForward(backup, query.AtMs) : backup).ToList();
         var choice = ChooseForRestore([.. onNodes, .. points.Select(point => RestoreCandidate.From(point, ownCluster))], query);
-        return choice with { Backup = points.Find(point => point.Id == choice.Copy?.Id) };
+        choice = choice with { Backup = points.Find(point => point.Id == choice.Copy?.Id) };
+        if (query.RestoredFrom.Length == 0 || !IsReplaced(choice, query))
+        {
+            return choice;
+        }
+
+        var (id, untilMs) = RecoveryPoint.Parse(query.RestoredFrom);
+        var restored = ChooseForRestore(backups, ownCluster, [], new RestoreQuery(query.NowMs, untilMs, id));
+        if (restored.Copy is null)
+        {
+            return choice;
+        }
+
+        return restored.Copy.Id == choice.Copy!.Id
+            ? restored
+            : restored with
+            {
+                Codes = [.. restored.Codes, RestoreCodes.NewerReplaced],
+            };
+    }
+
+    /// <summary>The time of a backup is rounded down, so one from just after a restore needs a closer look.</summary>
+    private static bool IsReplaced(RestoreChoice choice, RestoreQuery query)
+    {
+        var fractionMs = choice.Backup is { } backup && RecoveryPoint.Parse(backup.Id).UntilMs is null ? backup.Millisecond : 0;
+        return choice.Codes.Contains(RestoreCodes.Replaced) && choice.Copy!.TimeMs + fractionMs <= query.ReplacedMs.Max();
     }
 
     /// <summary>

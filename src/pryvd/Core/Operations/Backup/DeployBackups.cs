@@ -5,7 +5,7 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Decides when the cluster state and the images are backed up because a component was applied or deleted. Archived logs and
+/// Decides when the cluster state and the images are backed up because a component was applied, deleted or restored. Archived logs and
 /// backups of single components would otherwise be newer than the code that a restore can start.
 /// </summary>
 public static class DeployBackups
@@ -41,9 +41,11 @@ public static class DeployBackups
 
         var saved = jobs.FindLast(job => BackupJob.HasSaved(job, BackupJob.Cluster));
         var savedMs = state.PastMs(saved?.StartedMs ?? state.Backups.GetValueOrDefault(BackupJob.Cluster));
+        var restoredMs = LastRestoreMs(state);
         var firstUnsavedMs = Deployed(state)
             .SelectMany(component => state.Running.Versions.ForComponent(component.Name))
             .Select(version => (long?)state.PastMs(version.TimeMs))
+            .Append(restoredMs)
             .Where(timeMs => timeMs > Math.Max(savedMs, setupMs))
             .Min();
 
@@ -51,6 +53,7 @@ public static class DeployBackups
         var hasChanged = saved?.Get(Fingerprint) is { Length: > 0 } fingerprint
             ? fingerprint != FingerprintOf(state)
             : firstUnsavedMs is not null;
+        hasChanged |= restoredMs > Math.Max(savedMs, setupMs);
 
         // Frequent backups cannot be restored without a backup of the state, and only a backup job frees their space.
         var isMissing = savedMs <= setupMs || (settings.Schedule.Length == 0 && nowMs > savedMs + UnscheduledIntervalMs);
@@ -64,6 +67,21 @@ public static class DeployBackups
         var components = Deployed(state).ToList();
         return FormattableString.Invariant($"{components.Count}-{components.Sum(item => item.Created + item.Version)}");
     }
+
+    /// <summary>
+    /// Returns when a restore has last replaced data of which no newer backup exists. Only the state tells a rebuilt cluster that
+    /// the backups have the replaced data.
+    /// </summary>
+    private static long? LastRestoreMs(ClusterState state) =>
+        (
+            from assignment in state.Running.Assignments.All
+            let backupMs = state.Backups.GetValueOrDefault($"{assignment.Instance}")
+            where backupMs > 0 && backupMs <= assignment.History.ReplacedMs
+            where state.Cluster?.Restoration?.Backups.GetValueOrDefault(assignment.Instance).TimeMs != backupMs
+            let job = RestoreJob.LastRestoreOf(state, assignment.Instance)
+            where job is { IsOpen: false }
+            select (long?)state.PastMs(job.ChangedMs)
+        ).Max();
 
     private static bool IsTooSoon(ClusterState state, List<Job> jobs, long nowMs)
     {

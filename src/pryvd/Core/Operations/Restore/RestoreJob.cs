@@ -132,6 +132,24 @@ public static class RestoreJob
     /// </summary>
     public static CopySource? SourceOf(Job job) => job.Kind == Name ? CopySource.Parse(job.Get(Copy)) : null;
 
+    /// <summary>Returns the restore job that has replaced the instance's data last, unless something else has replaced it since.</summary>
+    internal static Job? LastRestoreOf(ClusterState state, InstanceId instance)
+    {
+        var replacedMs = BackupJob.SourceAssignment(state, instance)?.History.ReplacedMs;
+        return state.Jobs.Values.LastOrDefault(job =>
+            job.Kind == Name
+            && job.StartedMs <= replacedMs
+            && replacedMs <= job.ChangedMs
+            && job.Get(Swapped)
+            && !IsUndone(job)
+            && JobRules.InstanceOf(job.Subjects[0])?.First == instance.First
+        );
+    }
+
+    /// <summary>Returns the <see cref="RecoveryPoint"/> that the instance's current data comes from, or an empty string.</summary>
+    internal static string RestoredFrom(ClusterState state, InstanceId instance) =>
+        LastRestoreOf(state, instance) is { } job && !IsNamespaceCopy(job) && IsBackupId(job.Get(Copy)) ? job.Get(Copy) : "";
+
     /// <summary>Whether the job was created by <see cref="NamespaceCopy"/>.</summary>
     public static bool IsNamespaceCopy(Job job) => job.Kind == Name && job.Get(Job.CloneOf).Length > 0;
 

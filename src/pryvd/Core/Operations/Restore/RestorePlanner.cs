@@ -30,6 +30,9 @@ public sealed class RestorePlanner(
     /// <summary>Tells which instances belong to one project, and must therefore return to one moment.</summary>
     public ComponentTables Running { get; init; } = ComponentTables.Empty;
 
+    /// <inheritdoc cref="RestoreJob.RestoredFrom"/>
+    internal Func<InstanceId, string> RestoredFrom { get; init; } = _ => "";
+
     private long? AtMs => request.HasAtMs ? request.AtMs : null;
 
     public static RestoreSource SourceOf(CopyInfo copy) =>
@@ -155,7 +158,9 @@ public sealed class RestorePlanner(
             plan.Warnings.Add(Notice(RestoreCodes.NewerData, instance, $"For {lost.Id}, newer data exists: {newer}."));
         }
 
-        var choice = Choose(instance, QueryOf(instance, atMs));
+        // With the data in place, a user may want to return to the backups that the last restore has replaced.
+        var restoredFrom = lost is not null && InstanceId.TryParse(instance, out var id) ? RestoredFrom(id) : "";
+        var choice = Choose(instance, QueryOf(instance, atMs) with { RestoredFrom = restoredFrom });
         var (fromMs, toMs) = (choice.Copy?.TimeMs ?? 0, atMs ?? long.MaxValue);
         if (
             !request.OnlyBackups
@@ -179,7 +184,11 @@ public sealed class RestorePlanner(
             plan.Warnings.Add(Notice(RestoreCodes.ArchiveGap, instance, gap));
         }
 
-        WarnOfLaterCommits(plan, instance, fromMs);
+        if (!choice.Codes.Contains(RestoreCodes.NewerReplaced))
+        {
+            WarnOfLaterCommits(plan, instance, fromMs);
+        }
+
         plan.Copies.Add(CopyOf(instance, choice));
         plan.Warnings.Add(choice.Codes.Select(code => Notice(code, instance, RestoreCodes.Explain(code, instance))));
     }
@@ -212,7 +221,7 @@ public sealed class RestorePlanner(
     }
 
     private RestoreChoice Choose(string instance, RestoreQuery query) =>
-        CopyPolicy.ChooseForRestore(BackupsOf(instance), onNodes.Backups?.Cluster, NodeCandidatesOf(instance), query);
+        CopyPolicy.ChooseForRestore([.. BackupsOf(instance)], onNodes.Backups?.Cluster, NodeCandidatesOf(instance), query);
 
     private IEnumerable<StoredBackup> BackupsOf(string instance) =>
         backups.Where(backup => backup.Subject == instance).Select(backup => IdleLogs.Extend(backup, onNodes.IdleLogs));
