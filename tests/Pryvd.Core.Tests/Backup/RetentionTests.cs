@@ -142,6 +142,29 @@ public sealed class RetentionTests
         );
     }
 
+    [Fact]
+    public void A_new_component_does_not_displace_the_last_backup_of_a_purged_one_with_its_name()
+    {
+        var subjects = new BackupSubjects(["shop/0-0"], []) { EmptyFrom = new Dictionary<string, long> { ["shop"] = 5 } };
+        var last = Copy("shop/0", Now.AddHours(-4));
+        StoredBackup[] copies =
+        [
+            last,
+            Copy("shop/0", Now.AddHours(-3)) with
+            {
+                Generation = 7,
+            },
+            Copy("shop/0", Now.AddHours(-2)) with
+            {
+                Generation = 7,
+            },
+            Copy(StoredBackup.ClusterSubject, Now.AddHours(-1)),
+        ];
+
+        Assert.Equal([copies[1]], Retention.Expired("last=1", copies, subjects, Now));
+        Assert.Contains(last, Retention.Expired("last=1", copies, subjects, Now.AddDays(31)));
+    }
+
     private static StoredBackup Copy(string subject, DateTimeOffset time) =>
         new($"{Guid.NewGuid():N}", subject, "prod", "n1", 1, time, null);
 

@@ -22,6 +22,22 @@ public sealed record BackupSubjects(IReadOnlyList<string> Scheduled, IReadOnlyLi
     public static BackupSubjects Create(IEnumerable<InstanceId> scheduled, IEnumerable<InstanceId> unscheduled) =>
         new(Ranges(scheduled), Ranges(unscheduled));
 
+    /// <summary>The <see cref="ComponentTables.EmptyFrom"/> of the components whose name was purged before. Null from older releases.</summary>
+    public IReadOnlyDictionary<string, long>? EmptyFrom { get; init; }
+
+    internal BackupSubjects WithPurges(ComponentTables running) =>
+        this with
+        {
+            EmptyFrom = running
+                .Components.Values.Where(item => item.EmptyFrom > 0)
+                .ToDictionary(item => item.Name, item => item.EmptyFrom),
+        };
+
+    /// <summary>Whether a backup belongs to a purged component whose name is in use again.</summary>
+    internal bool IsOfPredecessor(StoredBackup backup) =>
+        InstanceId.TryParse(backup.Subject, out var instance)
+        && backup.Generation < EmptyFrom?.GetValueOrDefault(instance.Component);
+
     /// <summary>Returns whether a backed-up instance or user still exists and is included in scheduled backups.</summary>
     /// <param name="subject">The instance or user whose backups are examined, as in <see cref="StoredBackup.Subject"/>.</param>
     public SubjectStatus StatusOf(string subject)

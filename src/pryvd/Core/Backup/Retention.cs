@@ -35,7 +35,7 @@ public static class Retention
             :
             [
                 .. AllSeries(keep, copies, subjects).SelectMany(series => series.Thin(now)),
-                .. FrequentRetention.Expired(copies, now),
+                .. copies.GroupBy(subjects.IsOfPredecessor).SelectMany(life => FrequentRetention.Expired(life, now)),
             ];
 
     /// <summary>Predicts when each backup will be deleted, by simulating the future scheduled backups.</summary>
@@ -53,7 +53,10 @@ public static class Retention
     {
         var times = new Dictionary<string, DateTimeOffset>(StringComparer.Ordinal);
         var open = settings.Keep.Length == 0 ? [] : AllSeries(settings.Keep, copies, subjects);
-        var frequent = settings.Keep.Length == 0 ? [] : FrequentRetention.Expiries(copies).ToList();
+        var frequent =
+            settings.Keep.Length == 0
+                ? []
+                : copies.GroupBy(subjects.IsOfPredecessor).SelectMany(FrequentRetention.Expiries).ToList();
         foreach (var time in BackupSchedule.After(settings, now).Take(MaxSimulatedBackups))
         {
             if (open.Count == 0 && frequent.Count == 0)
@@ -83,9 +86,13 @@ public static class Retention
             .Where(copy => !copy.IsIncomplete && !copy.IsAfterDeploy)
             .ToLookup(copy => copy.Subject, copy => copy.Time);
         var all = new List<BackupSeries>();
-        foreach (var group in copies.GroupBy(copy => (copy.Subject, copy.IsIncomplete, copy.IsAfterDeploy)))
+        foreach (
+            var group in copies.GroupBy(copy =>
+                (copy.Subject, copy.IsIncomplete, copy.IsAfterDeploy, IsPurged: subjects.IsOfPredecessor(copy))
+            )
+        )
         {
-            var status = subjects.StatusOf(group.Key.Subject);
+            var status = group.Key.IsPurged ? SubjectStatus.Deleted : subjects.StatusOf(group.Key.Subject);
             var isRemoved = status is SubjectStatus.ScaledDown or SubjectStatus.Deleted;
 
             // Retention rules delete old backups only as new ones are added, so without new backups the old ones would never

@@ -80,7 +80,13 @@ internal sealed class DataCopyService(
         if (request.WithBackups && reply.Backups is not null)
         {
             (var stored, reply.BackupError) = await backups.TryListAsync(context);
-            BackupMessages.AddTo(reply, request.Component, stored, DateTimeOffset.FromUnixTimeMilliseconds(session.Time.NowMs));
+            BackupMessages.AddTo(
+                reply,
+                request.Component,
+                stored,
+                session.Store.Read().State.Running,
+                DateTimeOffset.FromUnixTimeMilliseconds(session.Time.NowMs)
+            );
         }
 
         reply.IdleLogs.Clear();

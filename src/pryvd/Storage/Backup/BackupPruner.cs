@@ -26,7 +26,10 @@ internal sealed class BackupPruner(Repository repository)
         var own = (await copies.ListAsync(cancel)).Where(copy => copy.Cluster == cluster).ToList();
         if (keep.Length == 0)
         {
-            await ForgetAsync(FrequentRetention.Expired(own, now), cancel);
+            await ForgetAsync(
+                own.GroupBy(Subjects.IsOfPredecessor).SelectMany(life => FrequentRetention.Expired(life, now)),
+                cancel
+            );
             await new PruneRounds(repository, ReportWaiting).CompactAsync(cancel);
             return "kept all";
         }

@@ -23,6 +23,7 @@ public static class RestoreCodes
     public const string ArchiveGap = "archive_gap";
     public const string LaterCommits = "later_commits";
     public const string NewerReplaced = "newer_replaced";
+    public const string Purged = "purged";
     public const string Partial = "partial";
 
     /// <summary>Whether a copy with this warning is restored only if the caller accepts warnings.</summary>

@@ -80,7 +80,13 @@ public static class BackupMessages
 
     /// <summary>Adds the cluster's backups of instances to a list of copies, with their expiry times.</summary>
     /// <param name="component">Empty for all components.</param>
-    public static void AddTo(ListCopiesReply list, string component, IEnumerable<StoredBackup> stored, DateTimeOffset now)
+    public static void AddTo(
+        ListCopiesReply list,
+        string component,
+        IEnumerable<StoredBackup> stored,
+        ComponentTables running,
+        DateTimeOffset now
+    )
     {
         var policy = list.Backups;
         var own = stored.Where(backup => backup.Cluster == policy.Cluster).ToList();
@@ -92,7 +98,12 @@ public static class BackupMessages
             ScheduleSetMs = 0,
             Rate = 0,
         };
-        var expiry = Retention.ExpiryTimes(settings, own, new BackupSubjects(policy.Scheduled, policy.Unscheduled), now);
+        var expiry = Retention.ExpiryTimes(
+            settings,
+            own,
+            new BackupSubjects(policy.Scheduled, policy.Unscheduled).WithPurges(running),
+            now
+        );
         var copies = list.Copies.ToList();
         foreach (var backup in own.Where(backup => backup.IsSelectedBy(component) && InstanceId.TryParse(backup.Subject, out _)))
         {

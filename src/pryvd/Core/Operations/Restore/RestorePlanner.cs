@@ -189,6 +189,15 @@ public sealed class RestorePlanner(
             WarnOfLaterCommits(plan, instance, fromMs);
         }
 
+        if (
+            choice is { Backup: { } backup, Copy.OtherCluster: "" }
+            && backup.Generation < Running.EmptyFrom(instance.Split('/')[0])
+        )
+        {
+            var purged = $"The backup of {instance} belongs to a deleted project of the same name.";
+            plan.Warnings.Add(Notice(RestoreCodes.Purged, instance, purged));
+        }
+
         plan.Copies.Add(CopyOf(instance, choice));
         plan.Warnings.Add(choice.Codes.Select(code => Notice(code, instance, RestoreCodes.Explain(code, instance))));
     }

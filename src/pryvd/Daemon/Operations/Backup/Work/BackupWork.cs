@@ -122,7 +122,7 @@ internal sealed class BackupWork(AgentContext context, BackupProcessRunner runne
             // A removed user is remembered for as long as a backup can have the user's data.
             ToleratesUnused = context.Session.Store.Users.RemovedBefore(long.MaxValue, limit: 1).Count == 0,
             LockTimeout = BackupJob.PruneLockTimeout(request.Job),
-            Subjects = BackupSubjects.Create(BackupJob.Scheduled(state), BackupJob.Unscheduled(state)),
+            Subjects = BackupSubjects.Create(BackupJob.Scheduled(state), BackupJob.Unscheduled(state)).WithPurges(state.Running),
         };
         return runner.RunAsync(request, _ => Task.FromResult<PreparedBackup>(new("/", backupRequest)), cancel);
     }

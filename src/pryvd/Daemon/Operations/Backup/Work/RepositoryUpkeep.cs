@@ -44,7 +44,8 @@ internal sealed class RepositoryUpkeep(AgentContext context, BackupProcessRunner
             // A server that refuses deletions must not get a new index at every check.
             _settledIndexFiles = count;
             var now = DateTimeOffset.FromUnixTimeMilliseconds(context.Session.Time.NowMs);
-            await new BackupPruner(repository).RunAsync(BackupLocations.NameOf(state.Cluster!), keep: "", now, cancel);
+            var pruner = new BackupPruner(repository) { Subjects = BackupSubjects.Unknown.WithPurges(state.Running) };
+            await pruner.RunAsync(BackupLocations.NameOf(state.Cluster!), keep: "", now, cancel);
             _settledIndexFiles = await catalog.CountIndexFilesAsync(cancel);
         }
         catch (ResticException failure) when (failure.IsDamaged)

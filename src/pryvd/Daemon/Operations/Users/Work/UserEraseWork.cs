@@ -65,10 +65,9 @@ internal sealed class UserEraseWork(AgentContext context, BackupProcessRunner ba
             Keep = settings.Keep,
             IsAppendOnly = settings.IsAppendOnly,
             Schedule = settings.Schedule,
-            Subjects = BackupSubjects.Create(
-                BackupJob.Scheduled(state).Except(pending),
-                BackupJob.Unscheduled(state).Concat(pending)
-            ),
+            Subjects = BackupSubjects
+                .Create(BackupJob.Scheduled(state).Except(pending), BackupJob.Unscheduled(state).Concat(pending))
+                .WithPurges(state.Running),
         };
         var answer = await backupRunner.RunAsync(request, _ => Task.FromResult<PreparedBackup>(new("/", backupRequest)), cancel);
         var lines = answer.Split(UserBackupEraser.Separator);
