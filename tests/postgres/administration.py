@@ -158,5 +158,12 @@ def restore_dropped_database(shop: Shop) -> None:
     shop.history.writing.set()
 
 
-ALL = [drop_role, override_settings, block_replay, expire_role, raise_limit, stall_replication_client, switch_without_repository,
+def subscribe(shop: Shop) -> None:
+    """With its default, a subscription would confirm rows to the publisher that no follower has."""
+    shop.query("""create subscription "In coming" connection 'host=publisher' publication everything with (connect = false, slot_name = none)""")
+    await_answer(shop, "the subscription waits for a follower", "select subsynccommit from pg_subscription", "on")
+    shop.query('drop subscription "In coming"')
+
+
+ALL = [subscribe, drop_role, override_settings, block_replay, expire_role, raise_limit, stall_replication_client, switch_without_repository,
        restore_dropped_database]

@@ -45,7 +45,7 @@ SCENARIOS = [
     with_steps("postgres-alone", f"{POSTGRES} --nodes 1", "create_plain add_archive restart_with_archive restore_to_second",
                "reset_disk_with_archive lose_folder_with_archive roll_back_password"),
     Scenario("postgres-providers", "tests/postgres/providers.sh", "tests/postgres/providers.sh use_s3 restore_cluster", needs_micromamba=True),
-    Scenario("postgres-administration", f"{POSTGRES} create drop_role override_settings block_replay expire_role raise_limit "
+    Scenario("postgres-administration", f"{POSTGRES} create subscribe drop_role override_settings block_replay expire_role raise_limit "
              "stall_replication_client set_up_backups switch_without_repository restore_dropped_database"),
     Scenario("postgres-projects", f"{POSTGRES} create_with_files use_service_names clone_project set_up_backups restore_one_moment "
              "undo_migration test_restore fail_two_databases"),

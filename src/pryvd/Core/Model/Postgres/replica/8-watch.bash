@@ -51,6 +51,16 @@ repair_account() {
     pg_ctl -s -W -m fast stop
 }
 
+# By default a subscription confirms rows to its publisher before a follower has them, and they are never sent again.
+correct_subscription() {
+    local database unsafe="subsynccommit not in ('on', 'remote_apply')"
+    database=$(query "select datname from pg_subscription join pg_database on pg_database.oid = subdbid
+        where $unsafe and datallowconn limit 1") && [[ -n $database ]] || return 0
+    here env PGDATABASE="$database" psql -XAtq -v ON_ERROR_STOP=1 <<< "select format('alter subscription %I set (synchronous_commit = on)', subname)
+        from pg_subscription join pg_database on pg_database.oid = subdbid where $unsafe and datname = current_database() \\gexec" &&
+        log "the subscriptions in $database now wait for a follower, so that a failover loses none of their rows"
+}
+
 set_flag() {
     if [[ $2 == t ]]; then [[ -e $state/$1 ]] || record "$1"; else [[ ! -e $state/$1 ]] || forget "$1"; fi
 }
@@ -89,6 +99,7 @@ watch() {
         fi
         [[ $role == follower && ! -e $run/promoted ]] || repair_account
         renew_session
+        [[ $role == alone || ($role == follower && ! -e $run/promoted) ]] || correct_subscription
         write_access && pg_ctl -s reload
         reset_own_settings && pg_ctl -s reload
         if ((SECONDS - limit_since >= limit_seconds)); then
