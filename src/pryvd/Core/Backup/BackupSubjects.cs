@@ -22,7 +22,7 @@ public sealed record BackupSubjects(IReadOnlyList<string> Scheduled, IReadOnlyLi
     public static BackupSubjects Create(IEnumerable<InstanceId> scheduled, IEnumerable<InstanceId> unscheduled) =>
         new(Ranges(scheduled), Ranges(unscheduled));
 
-    /// <summary>The <see cref="ComponentTables.EmptyFrom"/> of the components whose name was purged before. Null from older releases.</summary>
+    /// <summary>The <see cref="ComponentTables.EmptyFrom"/> of each reused name. Null from older releases.</summary>
     public IReadOnlyDictionary<string, long>? EmptyFrom { get; init; }
 
     internal BackupSubjects WithPurges(ComponentTables running) =>

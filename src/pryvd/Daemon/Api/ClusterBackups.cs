@@ -6,7 +6,6 @@ using Pryvd.Membership;
 using Pryvd.Model;
 using Pryvd.Model.Copies;
 using Pryvd.Model.Namespaces;
-using Pryvd.Operations.Work;
 
 namespace Pryvd.Api;
 
@@ -70,7 +69,7 @@ internal sealed class ClusterBackups(NodeHost host, LeaderCalls leader)
         {
             if (failure.IsDamaged)
             {
-                await DamageCheck.StartAsync(host.RequireSession(), leader, CancellationToken.None);
+                await Operations.Work.DamageCheck.StartAsync(host.RequireSession(), leader, CancellationToken.None);
             }
 
             throw RepositoryError.From(failure);

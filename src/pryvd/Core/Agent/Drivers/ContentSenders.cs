@@ -33,7 +33,7 @@ internal sealed record ContentSenders(string? Service, string Version, IReadOnly
             );
     }
 
-    /// <summary>Whether the service's content is a new deploy, or is already in place. A mere restart brings nothing back.</summary>
+    /// <summary>Whether the service's content is newly deployed or already in place. A restart brings nothing back.</summary>
     /// <param name="record">The version that each service had when the content was last applied.</param>
     public bool IsCurrent(IReadOnlyDictionary<string, string> record)
     {
@@ -47,7 +47,7 @@ internal sealed record ContentSenders(string? Service, string Version, IReadOnly
             : !Others.Any(other => other.IsNewer && other.Version != Version);
     }
 
-    /// <summary>Returns the record after this version was applied. It supersedes what was deployed for other services before.</summary>
+    /// <summary>Returns the record after this version has superseded the earlier deploys of the other services.</summary>
     public Dictionary<string, string> After(IReadOnlyDictionary<string, string> record)
     {
         var next = record.ToDictionary();

@@ -8,7 +8,7 @@ public static partial class CopyPolicy
     /// <summary>A backup dated further in the future was made with a wrong clock, and is chosen last.</summary>
     private const long MaxClockSkewMs = 3_600_000;
 
-    /// <summary>Chooses among the backups of one subject, each as far as its archived log reaches, and its copies on nodes.</summary>
+    /// <summary>Chooses among the backups of one subject, with their archived logs, and its copies on nodes.</summary>
     /// <param name="ownCluster">The name under which this cluster stores backups, or null outside a cluster.</param>
     public static RestoreChoice ChooseForRestore(
         IReadOnlyList<StoredBackup> backups,

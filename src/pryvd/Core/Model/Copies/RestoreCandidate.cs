@@ -32,7 +32,7 @@ public sealed record RestoreQuery(long NowMs, long? AtMs, string Id = "")
     /// <summary>The known times at which the data was replaced, for example by an earlier restore.</summary>
     public IReadOnlyList<long> ReplacedMs { get; init; } = [];
 
-    /// <summary>The <see cref="RecoveryPoint"/> with which the data was replaced last, or empty. It beats the data that it replaced.</summary>
+    /// <summary>The <see cref="RecoveryPoint"/> of the last restore, which is preferred to the data that it replaced.</summary>
     internal string RestoredFrom { get; init; } = "";
 
     /// <summary>Whether the archived log counts. An id without a time stands for the backup as it was stored.</summary>

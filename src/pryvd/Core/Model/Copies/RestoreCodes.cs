@@ -37,8 +37,8 @@ public static class RestoreCodes
             Inconsistent =>
                 $"The backup of {subject} is inconsistent: its files were read while they were being written, so a database in it may be corrupt.",
             Replaced => $"The data of {subject} was replaced after the copy was made, for example by another restore.",
-            NewerReplaced =>
-                $"Newer backups of {subject} are skipped, because a restore has replaced their data. The writes since that restore are in no backup.",
+            NewerReplaced => $"Newer backups of {subject} are skipped, because a restore has replaced their data. "
+                + "The writes since that restore are in no backup.",
             OtherCluster => $"The backup of {subject} was made by another cluster.",
             NewerInconsistent => $"A newer backup of {subject} is skipped because it is inconsistent; "
                 + $"'pryvd backup list {subject}' shows it, and it can be selected by its id.",

@@ -5,8 +5,8 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Decides when the cluster state and the images are backed up because a component was applied, deleted or restored. Archived logs and
-/// backups of single components would otherwise be newer than the code that a restore can start.
+/// Decides when the cluster state and the images are backed up because a component was applied, deleted or restored. Archived
+/// logs and backups of single components would otherwise be newer than the code that a restore can start.
 /// </summary>
 public static class DeployBackups
 {

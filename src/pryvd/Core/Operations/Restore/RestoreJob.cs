@@ -132,7 +132,7 @@ public static class RestoreJob
     /// </summary>
     public static CopySource? SourceOf(Job job) => job.Kind == Name ? CopySource.Parse(job.Get(Copy)) : null;
 
-    /// <summary>Returns the restore job that has replaced the instance's data last, unless something else has replaced it since.</summary>
+    /// <summary>Returns the restore job from which the instance's current data comes, or null.</summary>
     internal static Job? LastRestoreOf(ClusterState state, InstanceId instance)
     {
         var replacedMs = BackupJob.SourceAssignment(state, instance)?.History.ReplacedMs;

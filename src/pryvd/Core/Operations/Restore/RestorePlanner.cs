@@ -216,7 +216,7 @@ public sealed class RestorePlanner(
         return own.Exists(backup => backup.Time < time) && own.Exists(backup => backup.Time > time || backup.HasLogGap);
     }
 
-    /// <summary>A restore without a time is expected to return the newest data, so it names the commits that it leaves out.</summary>
+    /// <summary>A restore without a time should return the newest data, so it names the commits that it leaves out.</summary>
     private void WarnOfLaterCommits(RestorePlan plan, string instance, long chosenMs)
     {
         var endMs = Choose(instance, new RestoreQuery(nowMs, AtMs: null)).Backup?.LogUntil?.ToUnixTimeMilliseconds() ?? 0;
