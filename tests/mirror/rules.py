@@ -1,6 +1,7 @@
 """One test for each rule of src/pryvd/Mirror/DESIGN.md that random operations do not reach."""
 
 import ctypes
+import itertools
 import mmap
 import os
 import random
@@ -144,6 +145,23 @@ def test_a_write_reaches_a_hard_link_that_was_never_looked_up(base: Path, _: int
             (pair.home / "a").unlink()
             file.write("new")
         pair.assert_mirrored()
+
+
+def test_a_listing_is_complete_while_an_older_one_is_open(base: Path, _: int) -> None:
+    with Pair(base) as pair:
+        pair.sync()
+        names = [f"{number:060}" for number in range(2000)]
+        for name in names:
+            os.mknod(pair.home / name)
+        with os.scandir(pair.home) as older:
+            assert len(list(itertools.islice(older, 1500))) == 1500
+            for number in range(100):
+                (pair.home / names[number]).rename(pair.home / f"renamed-{number}")
+                names[number] = f"renamed-{number}"
+            with os.scandir(pair.home) as newer:
+                first = next(newer)
+                list(older)
+                assert sorted(entry.name for entry in (first, *newer)) == sorted(names)
 
 
 def test_many_files_need_few_descriptors(base: Path, _: int) -> None:

@@ -24,10 +24,10 @@ internal static class FuseReplies
     }
 
     /// <summary>Writes a fuse_open_out. Requests name their node, so there is no handle.</summary>
-    public static void WriteOpened(this ByteWriter reply)
+    public static void WriteOpened(this ByteWriter reply, bool keepsCache)
     {
         const uint keepCache = 2;
-        reply.Write(0L).Write(keepCache).Write(0);
+        reply.Write(0L).Write(keepsCache ? keepCache : 0).Write(0);
     }
 
     /// <summary>Writes a fuse_statfs_out.</summary>

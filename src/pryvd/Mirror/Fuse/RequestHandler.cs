@@ -99,7 +99,12 @@ internal sealed class RequestHandler
                 // Many runtimes ask for each file whether it is a terminal, which is too frequent for an exception.
                 Reply(Errno.NotTerminal);
                 break;
-            case Opcode.Release:
+            case Opcode.OpenDir:
+                // Without this answer, all readers of a folder share one cached listing, which mixes their different states.
+                _reply.WriteOpened(keepsCache: false);
+                Reply();
+                break;
+            case Opcode.Release or Opcode.ReleaseDir:
                 Reply();
                 break;
             case Opcode.GetAttr
@@ -217,7 +222,7 @@ internal sealed class RequestHandler
                     create.Mode,
                     create.Umask
                 );
-                _reply.WriteOpened();
+                _reply.WriteOpened(keepsCache: true);
                 break;
             case Opcode.MkNod:
                 var special = body.Read<MkNodIn>();
