@@ -115,6 +115,64 @@ public sealed class FileArchiveTests : IDisposable
         Stream Piped(int length) => System.IO.Pipelines.PipeReader.Create(new MemoryStream(tar.ToArray()[..length])).AsStream();
     }
 
+    [Theory]
+    [InlineData("upload")]
+    [InlineData("download")]
+    [InlineData("restore")]
+    public async Task A_copy_of_a_data_folder_leaves_out_only_its_own_marker(string direction)
+    {
+        using var whole = PackDataFolder("data");
+        using var tar = new MemoryStream();
+        if (direction == "download")
+        {
+            await Archive.UnpackAsync(whole, "data", $"{_folder}/to");
+        }
+        else
+        {
+            if (direction == "upload")
+            {
+                Archive.Pack($"{_folder}/from", "", tar);
+            }
+            else
+            {
+                Archive.Repack(new Pryv.V1.FilesHeader { Root = "data" }, whole, "", tar);
+            }
+
+            Directory.CreateDirectory($"{_folder}/to");
+            using var target = DiskFolder.Open($"{_folder}/to");
+            new FolderUnpacker(target, null, TextWriter.Null).Run(new MemoryStream(tar.ToArray()));
+        }
+
+        Assert.Equal([$"{_folder}/to/inner/.pryvd-home"], Directory.GetFiles($"{_folder}/to", "*", SearchOption.AllDirectories));
+        Assert.Equal([".pryvd-home"], _skipped);
+        Assert.Equal(1, Archive.Files);
+    }
+
+    [Fact]
+    public void No_upload_replaces_a_marker()
+    {
+        using var whole = PackDataFolder("data");
+        Directory.CreateDirectory($"{_folder}/to/data");
+        File.WriteAllText($"{_folder}/to/data/.pryvd-home", "own");
+        using var target = DiskFolder.Open($"{_folder}/to");
+
+        new FolderUnpacker(target, null, TextWriter.Null).Run(whole);
+
+        Assert.Equal("own", File.ReadAllText($"{_folder}/to/data/.pryvd-home"));
+        Assert.True(File.Exists($"{_folder}/to/data/inner/.pryvd-home"));
+        Assert.Throws<InvalidDataException>(() => Archive.Pack($"{_folder}/from/.pryvd-home", ".pryvd-home", Stream.Null));
+    }
+
+    private MemoryStream PackDataFolder(string name)
+    {
+        Directory.CreateDirectory($"{_folder}/from/inner");
+        File.WriteAllText($"{_folder}/from/.pryvd-home", "other");
+        File.WriteAllText($"{_folder}/from/inner/.pryvd-home", "a file of the service");
+        using var tar = new MemoryStream();
+        new FileArchive(_skipped.Add, CancellationToken.None).Pack($"{_folder}/from", name, tar);
+        return new MemoryStream(tar.ToArray());
+    }
+
     private async Task UnpackAsync(params TarEntry[] entries)
     {
         using var tar = new MemoryStream();

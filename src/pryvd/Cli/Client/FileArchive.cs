@@ -6,7 +6,7 @@ using Pryvd.Model.Copies;
 namespace Pryvd.Cli.Client;
 
 /// <summary>Converts between local files and the tar archives of <c>pryvd cp</c>, and counts the files.</summary>
-/// <param name="reportSkipped">Receives the names of devices and pipes in an archive.</param>
+/// <param name="reportSkipped">Receives the names of devices, pipes and markers that are left out.</param>
 internal sealed class FileArchive(Action<string> reportSkipped, CancellationToken cancel)
 {
     private const UnixFileMode Permissions = (UnixFileMode)0x1ff;
@@ -26,6 +26,7 @@ internal sealed class FileArchive(Action<string> reportSkipped, CancellationToke
     {
         var archive = new TarOutput(output);
         (Files, Bytes) = (0, 0);
+        RequireNoMarker(name);
         Add(Directory.Exists(source) ? new DirectoryInfo(source) : new FileInfo(source), name);
         archive.Complete();
 
@@ -33,6 +34,12 @@ internal sealed class FileArchive(Action<string> reportSkipped, CancellationToke
         {
             cancel.ThrowIfCancellationRequested();
             TarOutput.RequireText(path);
+            if (path == HomePath.MarkerName)
+            {
+                reportSkipped(path);
+                return;
+            }
+
             if (item is FileInfo { LinkTarget: null, Length: > 0 } file)
             {
                 var entry = new GnuTarEntry(TarEntryType.RegularFile, path) { ModificationTime = file.LastWriteTimeUtc };
@@ -65,6 +72,7 @@ internal sealed class FileArchive(Action<string> reportSkipped, CancellationToke
     {
         var archive = new TarOutput(output);
         (Files, Bytes) = (0, 0);
+        RequireNoMarker(name);
         var entry = new GnuTarEntry(header.PlainFile ? TarEntryType.RegularFile : TarEntryType.Directory, $"./{name}")
         {
             Mode = (UnixFileMode)header.Mode,
@@ -124,6 +132,18 @@ internal sealed class FileArchive(Action<string> reportSkipped, CancellationToke
         }
     }
 
+    private static void RequireNoMarker(string name)
+    {
+        if (name == HomePath.MarkerName)
+        {
+            throw new InvalidDataException($"pryvd uses the name {name} for the marker of a data folder. Choose another name");
+        }
+    }
+
+    /// <summary>Whether an entry would be the marker if the copied folder is a data folder, or becomes the content of one.</summary>
+    private static bool IsMarker(TarEntry entry, string[] prefix) =>
+        entry.EntryType != TarEntryType.Directory && HomePath.Split(entry.Name).SequenceEqual([.. prefix, HomePath.MarkerName]);
+
     /// <summary><see cref="DirectoryTree"/> needs Linux. Only this process writes here, and all names are text.</summary>
     private static void DeleteStaging(string path)
     {
@@ -180,6 +200,12 @@ internal sealed class FileArchive(Action<string> reportSkipped, CancellationToke
         using var reader = new TarReader(input, leaveOpen: true);
         while (reader.GetNextEntry() is { } old)
         {
+            if (IsMarker(old, prefix))
+            {
+                reportSkipped(HomePath.MarkerName);
+                continue;
+            }
+
             var entry = new GnuTarEntry(old.EntryType, NameOf(old.Name))
             {
                 Mode = old.Mode,
@@ -213,6 +239,12 @@ internal sealed class FileArchive(Action<string> reportSkipped, CancellationToke
         while (await reader.GetNextEntryAsync(copyData: false, cancel) is { } entry)
         {
             var path = PathOf(TarOutput.RequireText(entry.Name), prefix, target);
+            if (IsMarker(entry, prefix))
+            {
+                reportSkipped(HomePath.MarkerName);
+                continue;
+            }
+
             if (path != target && Path.Exists(path))
             {
                 throw new InvalidDataException(

@@ -21,8 +21,7 @@ internal sealed class FileTransfer(Call call, string service, string user)
     /// <summary>The exit code with which a node reports the failure of a step that it did itself.</summary>
     private const int Refused = 4;
 
-    public FileArchive Archive { get; } =
-        new(name => Report.Note(call.Terminal, $"{Visible.Sanitize(name)} is no ordinary file, and was skipped."), call.Stop);
+    public FileArchive Archive { get; } = new(name => Report.Note(call.Terminal, DescribeSkipped(name)), call.Stop);
 
     /// <summary>The containers that have received all files.</summary>
     public List<string> Written { get; } = [];
@@ -188,6 +187,11 @@ internal sealed class FileTransfer(Call call, string service, string user)
             forwardsFailure: true
         );
     }
+
+    private static string DescribeSkipped(string name) =>
+        name == HomePath.MarkerName
+            ? $"{name} is pryvd's marker of a data folder, and was skipped."
+            : $"{Visible.Sanitize(name)} is no ordinary file, and was skipped.";
 
     /// <summary>Returns the folder and the last name of a path. The name is empty if the path stands for a folder's content.</summary>
     private static (string Folder, string Name) SplitRemote(string path)

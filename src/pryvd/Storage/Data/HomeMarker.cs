@@ -29,7 +29,7 @@ internal sealed partial record HomeMarker(
     DateTimeOffset? KeptUntil = null
 )
 {
-    public const string FileName = ".pryvd-home";
+    public const string FileName = HomePath.MarkerName;
 
     /// <summary>
     /// A placeholder generation number for a data folder that is filled before its instance is assigned to a node. The value is

@@ -5,6 +5,9 @@ namespace Pryvd.Model.Copies;
 /// <summary>Translates a path as a program sees it into a path within its instance's data folder.</summary>
 public static class HomePath
 {
+    /// <summary>The file that tells pryvd whose data a folder has. It belongs to that folder, and not to the data.</summary>
+    internal const string MarkerName = ".pryvd-home";
+
     /// <summary>Splits a path into its names, without empty ones and dots.</summary>
     public static string[] Split(string path) => [.. path.Split('/').Where(name => name is not ("" or "."))];
 

@@ -102,6 +102,13 @@ internal sealed class FolderUnpacker(DiskFolder root, ContainerFiles? container,
         var (place, owner) = Find(above);
         using var parent = Open(place);
         var existing = parent.Stat(name);
+        if (name == HomePath.MarkerName && existing is { IsFolder: false } && entry.EntryType != TarEntryType.Directory)
+        {
+            // The client cannot tell which paths lead to the data folder.
+            notes.WriteLine($"note: {name} is pryvd's marker of a data folder, and was not replaced.");
+            return;
+        }
+
         if (existing is not null && existing.IsFolder != (entry.EntryType == TarEntryType.Directory))
         {
             throw new IOException($"{entry.Name} is a folder on one side, and a file or a link on the other");
