@@ -176,6 +176,7 @@ class Pair:
         self.record: dict[str, Any] = {"Epoch": 0, "Stream": 0, "InSync": False}
         self.standby_id, self.has_leader, self.is_open = 1, True, True
         self.formers: list[Path] = []
+        self.clock_offset_ms = 0
         self.configuring = threading.RLock()
         self.sender = Process(self.base / "sender", "send", self.home)
         self.receiver = Process(self.base / "receiver", "receive", f"127.0.0.1:{PORT}")
@@ -212,7 +213,7 @@ class Pair:
             return self.sender.call(Record=self.record, StandbyId=str(self.standby_id), **more)
 
     def open(self, **more: object) -> dict[str, Any]:
-        return self.receiver.call(Action="Open", Tree=str(self.tree), StandbyId=str(self.standby_id), **more)
+        return self.receiver.call(Action="Open", Tree=str(self.tree), StandbyId=str(self.standby_id), ClockOffsetMs=self.clock_offset_ms, **more)
 
     def connect(self, **more: object) -> None:
         target = {"StandbyId": str(self.standby_id), "Host": "127.0.0.1", "Port": PORT, "Key": self.open()["Key"]}

@@ -1,5 +1,6 @@
 """One test for each rule of src/pryvd/Mirror/DESIGN.md that random operations do not reach."""
 
+import contextlib
 import ctypes
 import itertools
 import mmap
@@ -12,11 +13,13 @@ import socket
 import ssl
 import subprocess
 import sys
+import time
 from pathlib import Path
 
-from model import cut_standby, overflow_queue
-from pair import PORT, Pair, loopback_bytes, run, until
+from model import cut_standby, overflow_queue, restart_receiver
+from pair import PORT, Pair, Tree, describe, loopback_bytes, run, until
 
+EXT4_MAX_LINKS = 65_000
 FLUSHES = {
     "fsync": "os.write(file, b'new'); os.fsync(file)",
     "fdatasync": "os.write(file, b'new'); os.fdatasync(file)",
@@ -211,6 +214,67 @@ def test_a_full_standby_falls_behind_and_can_still_be_promoted(base: Path, seed:
         assert (pair.tree / "small").read_text() == "kept"
 
 
+def test_a_standby_whose_batch_fails_leaves_sync_until_a_batch_succeeds(base: Path, _: int) -> None:
+    with Pair(base) as pair:
+        (pair.home / "file").write_text("old")
+        pair.assert_mirrored()
+        run("chattr", "+i", pair.tree / "file")
+        (pair.home / "file").write_text("new")
+        (pair.home / "staged").touch()
+        pair.sync()
+        with contextlib.suppress(AssertionError), pair.held():
+            pass
+        until("the idle sender leaves sync", lambda: not pair.record["InSync"], seconds=20)
+        record, staging = pair.record, Path(f"{pair.tree}.mirror/staging")
+        failed = staging.stat().st_mtime
+        until("the batch is tried again", lambda: staging.stat().st_mtime > failed + 3, seconds=60)
+        assert pair.record == record
+        assert "not permitted" in pair.open()["Status"]["Error"] and "not permitted" in pair.configure()["Error"]
+        run("chattr", "-i", pair.tree / "file")
+        until("the standby recovers", lambda: not pair.open()["Status"]["Error"])
+        pair.assert_mirrored()
+
+
+def test_a_damaged_history_does_not_block_a_promotion(base: Path, _: int) -> None:
+    with Pair(base) as pair:
+        (pair.home / "file").write_text("old")
+        pair.sync()
+        point, _tree = pair.add_point()
+        Path(f"{pair.tree}.mirror/history/{point}/index").write_bytes(bytes(100))
+        (pair.home / "file").write_text("new")
+        pair.sync()
+        assert pair.promote()["Stream"] == pair.record["Stream"] and (pair.tree / "file").read_text() == "new"
+
+
+def test_the_history_gives_way_when_inodes_are_short(base: Path, _: int) -> None:
+    with Pair(base, standby_size="600M") as pair:
+        for number in range(os.statvfs(pair.standby_disk.path).f_favail - 2000):
+            os.mknod(pair.standby_disk.path / str(number))
+        for turn in range(6):
+            for path in list(pair.home.iterdir()):
+                path.unlink()
+            for number in range(500):
+                os.mknod(pair.home / f"{turn}-{number}")
+            pair.assert_mirrored()
+            pair.add_point()
+        assert not pair.open()["Status"]["Error"]
+
+
+def test_a_file_with_as_many_names_as_the_disk_allows_is_mirrored(base: Path, _: int) -> None:
+    with Pair(base) as pair:
+        pair.sync()
+        (pair.home / "0").write_text("old")
+        for number in range(1, EXT4_MAX_LINKS):
+            os.link(pair.home / "0", pair.home / str(number))
+        for change in ("true", "echo changed >>1", "mv 2 moved", "echo changed >>3; rm 3", "ln 4 3"):
+            run("sh", "-ec", change, cwd=pair.home)
+            pair.sync()
+            with pair.held() as call:
+                call("AddPoint")
+                assert set(os.listdir(pair.tree)) == set(os.listdir(pair.home)), change
+                assert (pair.tree / "0").read_text() == (pair.home / "0").read_text(), change
+
+
 def test_a_standby_that_was_modified_is_repaired(base: Path, _: int) -> None:
     with Pair(base) as pair:
         pair.sync()
@@ -236,6 +300,63 @@ def test_a_scrub_finds_and_repairs_differences(base: Path, seed: int) -> None:
             assert pair.scrub() > 0, damage
             until("the standby is compared", lambda: pair.open()["Status"]["StandbyId"])
         assert pair.scrub() == 0
+
+
+def change_behind_the_mount(pair: Pair, path: Path, content: bytes, keeps_time: bool = True) -> None:
+    """Changes a file as a faulty disk or a power cut does, and starts a new sender."""
+    pair.assert_mirrored()
+    pair.unmount()
+    status = path.stat()
+    path.write_bytes(content)
+    if keeps_time:
+        os.utime(path, ns=(status.st_atime_ns, status.st_mtime_ns))
+    pair.sender.start()
+    pair.assert_mirrored()
+
+
+def test_a_difference_that_no_write_explains_pins_the_standbys_state(base: Path, _: int) -> None:
+    def take_pinned() -> Tree | None:
+        if not (diverged := pair.open()["Diverged"]):
+            return None
+        newest, _tree = pair.add_point()
+        pair.open(Keep={"UpTo": newest, "Points": []})
+        until("the other points are deleted", lambda: pair.open()["Points"] == [diverged["Point"]])
+        restart_receiver(pair)
+        assert pair.open()["Diverged"] == diverged
+        tree = pair.export(diverged["Point"])
+        with pair.held() as call:
+            call("Unpin")
+        return tree
+
+    def set_clock(ahead_seconds: int) -> None:
+        pair.clock_offset_ms = int((time.time() - time.monotonic() + ahead_seconds) * 1000)
+        now = pair.open()["Status"]["LatestMs"]
+        pair.sync()
+        until("the standby has the time", lambda: pair.open()["Status"]["TimeMs"] >= now)
+
+    with Pair(base) as pair:
+        file = pair.home / "file"
+        file.write_bytes(b"first")
+        set_clock(ahead_seconds=0)
+        change_behind_the_mount(pair, file, b"lost1")
+        assert not take_pinned(), "a power cut explains that a recent write is lost"
+        good = describe(pair.home)
+        change_behind_the_mount(pair, file, b"lost0")
+        assert take_pinned() == good, "no write changes a single bit"
+        set_clock(ahead_seconds=3600)
+        change_behind_the_mount(pair, file, b"later", keeps_time=False)
+        assert not take_pinned(), "the file was written"
+        good = describe(pair.home)
+        change_behind_the_mount(pair, file, bytes(5))
+        assert take_pinned() == good, "the last write was long ago"
+
+        pair.assert_mirrored()
+        (pair.tree / "file").write_bytes(b"right")
+        good = describe(pair.tree)
+        assert pair.scrub() > 0
+        until("the standby is compared", lambda: pair.open()["Status"]["StandbyId"])
+        pair.assert_mirrored()
+        assert take_pinned() == good, "a scrub found the difference"
 
 
 def test_a_distant_standby_is_streamed_to_but_never_in_sync(base: Path, _: int) -> None:

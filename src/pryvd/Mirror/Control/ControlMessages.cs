@@ -57,6 +57,9 @@ internal enum ReceiverAction
     /// <summary>Thins or exports the history of a standby that has ended.</summary>
     UseFormer,
     Exit,
+
+    /// <summary>Ends the protection of the held tree's <see cref="DivergedPoint"/>.</summary>
+    Unpin,
 }
 
 /// <summary>The points of the history that are still wanted, out of those up to a given one.</summary>
@@ -71,6 +74,10 @@ internal sealed record ScrubRequest(long Id, long BytesPerSecond);
 /// <param name="Differences">The number of ranges and folders that differ.</param>
 /// <param name="Unreadable">The number of ranges that the sender's disk could not read.</param>
 internal sealed record ScrubFindings(long Id, int Differences, int Unreadable);
+
+/// <summary>The standby's state from before it was overwritten with data whose difference no write explains.</summary>
+/// <param name="TimeMs">That state has every change before this time.</param>
+internal sealed record DivergedPoint(long Point, long TimeMs);
 
 internal sealed record ReceiverRequest(
     ReceiverAction Action,
@@ -112,6 +119,11 @@ internal sealed record ReceiverReply
     public string? Key { get; init; }
 
     public ScrubFindings? Scrub { get; init; }
+
+    public DivergedPoint? Diverged { get; init; }
+
+    /// <summary>The damage that has ended the history. It is reported once, to a request that names the kept points.</summary>
+    public string? HistoryDamage { get; init; }
 
     public long Point { get; init; }
 

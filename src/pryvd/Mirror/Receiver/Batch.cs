@@ -13,6 +13,7 @@ internal sealed class Batch
     private readonly Func<int, Descriptor> _segments;
     private readonly ScrubChecker _scrub;
     private readonly Dictionary<ulong, BatchFile> _originals = [];
+    private readonly List<BatchFile> _created = [];
     private int _count;
 
     /// <summary>Most changes have the path of the previous one.</summary>
@@ -27,6 +28,9 @@ internal sealed class Batch
     public BatchFile Root { get; }
 
     public IEnumerable<BatchFile> Originals => _originals.Values;
+
+    /// <summary>The number of created files that still have a name.</summary>
+    public int NewFiles => _created.Count(file => file.Links > 0);
 
     /// <param name="offset">Where the changes are in their segment.</param>
     /// <exception cref="InvalidDataException">A change does not fit the tree.</exception>
@@ -65,6 +69,7 @@ internal sealed class Batch
                     Metadata = Metadata.Decode(ref data),
                     IsChanged = true,
                 };
+                _created.Add(created);
                 Require(Replace(change.Path, created) is null);
                 break;
             case ChangeKind.Link:

@@ -30,10 +30,9 @@ internal sealed class BatchApplier(Descriptor work, Descriptor tree, Journal jou
 
         var writer = new ExtentWriter(segments.Get);
         using (var staging = work.EnsureFolder(StagingName))
-        using (var undo = history.OpenNewest())
         {
-            var plan = new BatchPreparer(tree, staging, writer, undo, end).Prepare(batch);
-            undo?.Store();
+            MakeRoom(batch.NewFiles);
+            var plan = Prepare(undo => new BatchPreparer(tree, staging, writer, undo, end).Prepare(batch));
             work.FlushDisk();
             CheckedFile.Write(work, PlanName, plan.Encode());
             Execute(plan, staging, writer);
@@ -70,6 +69,44 @@ internal sealed class BatchApplier(Descriptor work, Descriptor tree, Journal jou
         staging.Names().ForEach(staging.RemoveAll);
     }
 
+    /// <summary>Deleted files keep their inodes for as long as the history has them.</summary>
+    private void MakeRoom(int newFiles)
+    {
+        while (DiskSpace.IsShort(tree, reserves: 2, inodes: newFiles) && history.Points is [var oldest, ..])
+        {
+            history.Remove(oldest, CancellationToken.None);
+        }
+
+        if (DiskSpace.IsShort(tree, reserves: 0, inodes: newFiles))
+        {
+            throw new PosixException(Errno.NoSpace, $"creating {newFiles} files");
+        }
+    }
+
+    /// <summary>A batch that is possible only without the history ends the history.</summary>
+    private BatchPlan Prepare(Func<UndoRecord?, BatchPlan> prepare)
+    {
+        try
+        {
+            using var undo = history.OpenNewest();
+            var plan = prepare(undo);
+            undo?.Store();
+            return plan;
+        }
+        catch (Exception failure) when (failure is IOException or InvalidDataException && history.Points.Count > 0)
+        {
+            CleanUp();
+            if (DiskSpace.IsCause(failure))
+            {
+                history.Abandon(failure);
+            }
+
+            var plan = prepare(null);
+            history.Abandon(failure);
+            return plan;
+        }
+    }
+
     private void Execute(BatchPlan plan, Descriptor staging, ExtentWriter writer)
     {
         if (plan.Detached.Count > 0 && work.Has(PlanName))
@@ -83,8 +120,9 @@ internal sealed class BatchApplier(Descriptor work, Descriptor tree, Journal jou
         plan.Attached.ForEach(step => Attach(step.Path, staging, step.Staged));
         foreach (var (staged, size, metadata, extents) in plan.Patches)
         {
-            var type = staging.Find(staged)?.Type ?? throw new InvalidDataException("a staged file is missing");
-            using var file = staging.Open(staged, type, Posix.ReadWrite);
+            using var source = OpenParentOf(staged, staging, out var name);
+            var type = source.Find(name)?.Type ?? throw new InvalidDataException("a staged file is missing");
+            using var file = source.Open(name, type, Posix.ReadWrite);
             if (type == FileType.Regular)
             {
                 writer.Write(file, size, extents);
@@ -123,15 +161,41 @@ internal sealed class BatchApplier(Descriptor work, Descriptor tree, Journal jou
             return;
         }
 
-        using var file = staging.Open(staged, Posix.PathOnly);
+        if (staged.StartsWith(BatchPlan.Moved, StringComparison.Ordinal))
+        {
+            staging.Rename(staged[BatchPlan.Moved.Length..], folder, name);
+            return;
+        }
+
+        using var source = OpenParentOf(staged, staging, out var sourceName);
+        using var file = source.Open(sourceName, Posix.PathOnly);
         if (file.Stat().Type == FileType.Folder)
         {
             staging.Rename(staged, folder, name);
+            return;
         }
-        else
+
+        try
         {
             folder.Link(name, file);
         }
+        catch (PosixException failure) when (failure.Error == Errno.TooManyLinks && history.HasInTrash(file.Stat().Inode))
+        {
+            history.Abandon(failure);
+            folder.Link(name, file);
+        }
+    }
+
+    private Descriptor OpenParentOf(string staged, Descriptor staging, out string name)
+    {
+        if (!staged.StartsWith(BatchPlan.InTree, StringComparison.Ordinal))
+        {
+            name = staged;
+            return staging.Share();
+        }
+
+        (var parent, name) = TreePath.Split(staged[BatchPlan.InTree.Length..]);
+        return tree.OpenFolder(parent);
     }
 
     private sealed class OpenSegments(Journal journal, long first) : IDisposable

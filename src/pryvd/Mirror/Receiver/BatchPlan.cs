@@ -6,6 +6,12 @@ namespace Pryvd.Mirror.Receiver;
 /// <param name="End">The place in the journal that the tree reaches.</param>
 internal sealed record BatchPlan(Checkpoint End)
 {
+    /// <summary>Before a staged name: that name is moved into the tree instead of linked.</summary>
+    public const string Moved = "move:";
+
+    /// <summary>Before a path that takes the place of a staged name: earlier steps have put the file there.</summary>
+    public const string InTree = "tree:";
+
     /// <summary>Names that leave the tree, by their paths before the batch, with entries before their parents.</summary>
     public List<(string Path, string Staged)> Detached { get; init; } = [];
 

@@ -12,23 +12,27 @@ internal sealed class BatchPreparer(Descriptor tree, Descriptor staging, ExtentW
     private readonly BatchPlan _plan = new(end);
     private readonly HashSet<BatchFile> _staged = [];
     private readonly HashSet<BatchFile> _reachable = [];
+    private readonly Dictionary<BatchFile, HardLinks> _hardLinks = [];
 
     public BatchPlan Prepare(Batch batch)
     {
         PlanNewNames(batch.Root);
-        foreach (var file in batch.Originals.Where(file => file.IsChanged))
+        foreach (var file in batch.Originals.Where(file => file is { IsChanged: true, Kind.IsFolder: true }))
         {
-            if (file.Kind.IsFolder)
-            {
-                undo?.SaveFolder(file);
-                PlanOldNames(file);
-            }
-            else if (file.Links > 0)
-            {
-                using var original = tree.OpenBelow(file.Original!.Path);
-                undo?.SaveFile(file, original);
-                _plan.Patches.Add((Stage(file), file.Size, file.Metadata, [.. file.Extents.All]));
-            }
+            undo?.SaveFolder(file);
+            PlanOldNames(file);
+        }
+
+        foreach (var (file, links) in _hardLinks)
+        {
+            PlanHardLinks(file, links);
+        }
+
+        foreach (var file in batch.Originals.Where(file => file is { IsChanged: true, Kind.IsFolder: false, Links: > 0 }))
+        {
+            using var original = tree.OpenBelow(file.Original!.Path);
+            undo?.SaveFile(file, original);
+            _plan.Patches.Add((StageForPatch(file), file.Size, file.Metadata, [.. file.Extents.All]));
         }
 
         _plan.Detached.Sort((left, right) => right.Path.Length.CompareTo(left.Path.Length));
@@ -51,7 +55,11 @@ internal sealed class BatchPreparer(Descriptor tree, Descriptor staging, ExtentW
             {
                 var path = TreePath.Join(item.Path, name);
                 _reachable.Add(after!);
-                if (after != before)
+                if (HardLinksOf(after!) is { } links)
+                {
+                    (after == before ? links.Kept : links.Added).Add(path);
+                }
+                else if (after != before)
                 {
                     _plan.Attached.Add((path, Stage(after!)));
                 }
@@ -76,10 +84,55 @@ internal sealed class BatchPreparer(Descriptor tree, Descriptor staging, ExtentW
             // A file may lose several names, but a folder has only one.
             var staged = before.Kind.IsFolder ? StagedName(before) : $"old-{_plan.Detached.Count}";
             _plan.Detached.Add((TreePath.Join(folder.Original!.Path, name), staged));
+            HardLinksOf(before)?.Detached.Add(staged);
             if (!_reachable.Contains(before) && undo?.Includes(before.Original!.Inode) == true)
             {
                 _plan.Trashed.Add(staged);
             }
+        }
+    }
+
+    /// <summary>Returns null for a file with only one name.</summary>
+    private HardLinks? HardLinksOf(BatchFile file)
+    {
+        if (file.Kind.IsFolder || (file.Links <= 1 && file.Original is not { Links: > 1 }))
+        {
+            return null;
+        }
+
+        return _hardLinks.GetValueOrDefault(file) ?? (_hardLinks[file] = new HardLinks());
+    }
+
+    /// <summary>
+    /// The file may have as many names as its file system allows. Its staged names therefore move into the tree, and only the
+    /// remaining names are links. These steps come last, when all folders are in place.
+    /// </summary>
+    private void PlanHardLinks(BatchFile file, HardLinks links)
+    {
+        List<string> staged = file.Original is null ? [Stage(file)] : links.Detached;
+        foreach (var (index, path) in links.Added.Index())
+        {
+            _plan.Attached.Add((path, index < staged.Count ? BatchPlan.Moved + staged[index] : BatchPlan.InTree + links.Path));
+        }
+    }
+
+    private string StageForPatch(BatchFile file)
+    {
+        var links = _hardLinks.GetValueOrDefault(file);
+        if (links?.Path is { } path)
+        {
+            return BatchPlan.InTree + path;
+        }
+
+        try
+        {
+            return Stage(file);
+        }
+        catch (PosixException failure) when (failure.Error == Errno.TooManyLinks && links?.Detached is [var detached, ..])
+        {
+            // A repeated patch must still find this name. The history can use any of the others.
+            _plan.Trashed.Remove(detached);
+            return detached;
         }
     }
 
@@ -113,5 +166,19 @@ internal sealed class BatchPreparer(Descriptor tree, Descriptor staging, ExtentW
         }
 
         return name;
+    }
+
+    /// <summary>The names that the batch has seen of a file that has several.</summary>
+    private sealed class HardLinks
+    {
+        public List<string> Kept { get; } = [];
+
+        public List<string> Added { get; } = [];
+
+        /// <summary>The staged names of those that leave the tree.</summary>
+        public List<string> Detached { get; } = [];
+
+        /// <summary>A path that exists before any link is made, or null if all these names leave the tree.</summary>
+        public string? Path => Kept.Concat(Added).FirstOrDefault();
     }
 }

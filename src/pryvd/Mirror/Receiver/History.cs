@@ -16,6 +16,7 @@ internal sealed class History(Descriptor folder) : IDisposable
     private const string DeletedName = "deleted";
 
     private readonly Descriptor _folder = folder;
+    private string? _damage;
 
     /// <summary>The ids of the points, oldest first.</summary>
     public List<long> Points =>
@@ -67,6 +68,13 @@ internal sealed class History(Descriptor folder) : IDisposable
         return folder.EnsureFolder(UndoRecord.TrashName);
     }
 
+    public bool HasInTrash(ulong inode) =>
+        Points.Exists(point =>
+        {
+            using var trash = OpenTrash(point);
+            return trash.Has(UndoRecord.TrashedName(inode));
+        });
+
     public void MoveToTrash(Descriptor staging, List<string> names)
     {
         if (names.Count == 0 || Points is not [.., var newest])
@@ -107,6 +115,25 @@ internal sealed class History(Descriptor folder) : IDisposable
     }
 
     public void Clear() => Points.ForEach(Delete);
+
+    /// <summary>Deletes all points, because keeping them would block a batch.</summary>
+    public void Abandon(Exception cause)
+    {
+        if (Points.Count == 0)
+        {
+            return;
+        }
+
+        MirrorLog.Write($"Deleting the history, which blocks a batch: {cause.Message}.");
+        Clear();
+        if (cause is InvalidDataException or PosixException { Error: Errno.InputOutput })
+        {
+            _damage = cause.Message;
+        }
+    }
+
+    /// <summary>Returns the damage that has ended the history since the last call, or null.</summary>
+    public string? TakeDamage() => Interlocked.Exchange(ref _damage, null);
 
     public void Dispose() => _folder.Dispose();
 

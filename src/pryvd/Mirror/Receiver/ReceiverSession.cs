@@ -33,6 +33,9 @@ internal sealed class ReceiverSession(Standby standby, Link link)
     /// <summary>Every change before this time is at or before this position.</summary>
     private (long TimeMs, long Position)? _pong;
 
+    /// <summary>Set during a catch-up by a new sender of the same data.</summary>
+    private DivergenceCheck? _divergence;
+
     private long _catchUpTimeMs;
     private long? _scrubId;
     private bool _holdsTree;
@@ -78,6 +81,8 @@ internal sealed class ReceiverSession(Standby standby, Link link)
                 break;
             case MessageKind.BeginCatchUp when _phase is null && _holdsTree:
                 (_catchUp, _phase) = ((body.Read<long>(), body.Read<long>()), ReceiverPhase.CatchingUp);
+                var isNewSender = standby.Store.State.IsComplete && ResumableStream != 0 && ResumableStream != _catchUp.Stream;
+                _divergence = isNewSender ? new DivergenceCheck(standby.Store.Tree, _journal.TimeMs) : null;
                 standby.Use(() => standby.Store.BeginCatchUp(_catchUp.Start));
                 if (!body.Read<bool>())
                 {
@@ -90,8 +95,8 @@ internal sealed class ReceiverSession(Standby standby, Link link)
                 SendHashes(body.ReadText(), body.Read<long>());
                 break;
             case MessageKind.EndCatchUp when _phase == ReceiverPhase.CatchingUp:
-                standby.Use(() => standby.Store.EndCatchUp(_catchUp.Stream, _catchUp.Start, standby.StandbyId));
-                (_phase, _journal.TimeMs) = (ReceiverPhase.Applying, _catchUpTimeMs);
+                standby.Use(EndCatchUp);
+                (_phase, _journal.TimeMs, _divergence) = (ReceiverPhase.Applying, _catchUpTimeMs, null);
                 ReleaseTree();
                 Acknowledge(flushes: false);
                 break;
@@ -108,6 +113,16 @@ internal sealed class ReceiverSession(Standby standby, Link link)
         }
     }
 
+    private void EndCatchUp()
+    {
+        if (_divergence is { HasDiverged: true })
+        {
+            standby.Store.PinDiverged(standby.NowMs);
+        }
+
+        standby.Store.EndCatchUp(_catchUp.Stream, _catchUp.Start, standby.StandbyId);
+    }
+
     private void Append(long position, bool flushes, ReadOnlySpan<byte> changes)
     {
         if (position - _spaceCheckedAt >= MaxUnflushedBytes)
@@ -116,6 +131,7 @@ internal sealed class ReceiverSession(Standby standby, Link link)
             _spaceCheckedAt = position;
         }
 
+        _divergence?.Add(changes);
         _journal.Append(position, changes);
         Acknowledge(flushes || _journal.Received - _journal.Durable >= MaxUnflushedBytes);
         if (standby.Store.BacklogBytes is > MaxBacklogBytes and var backlog && !standby.IsHeld)

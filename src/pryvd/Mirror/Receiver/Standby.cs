@@ -15,8 +15,8 @@ internal sealed class Standby
     /// <summary>Bounds how long overwritten data stays in spare segments.</summary>
     private const long SpareIntervalMs = 300_000;
 
-    private const long MaxReserveBytes = 2L << 30;
     private const int TickMs = 1_000;
+    private const long MaxRetryDelayMs = 30_000;
     private const string DiskFull = "the standby's disk is almost full";
 
     /// <summary>Held during calls to the store. Taken after <see cref="_connection"/>.</summary>
@@ -31,8 +31,10 @@ internal sealed class Standby
     private int _holds;
     private Checkpoint _heldAt;
 
-    /// <summary>The failure after which the store must be recovered, or null.</summary>
+    /// <summary>The last failure of the store. It lasts until the store was recovered and the journal was applied.</summary>
     private Exception? _failure;
+
+    private long _retryAtMs;
 
     private KeptPoints? _kept;
     private long _appliedAtMs = Environment.TickCount64;
@@ -50,6 +52,8 @@ internal sealed class Standby
             _failure = failure;
         }
 
+        // The changes that an earlier process has left may be those that it could not apply.
+        _appliedAtMs -= Store.BacklogBytes > 0 ? BatchIntervalMs : 0;
         _maintenance = Threads.Start("apply", Maintain);
     }
 
@@ -83,23 +87,24 @@ internal sealed class Standby
             )
             {
                 IsConnected = _link is not null,
-                IsFull = isFull,
-                Error = isFull ? DiskFull : _failure?.Message,
+                IsFull = isFull || DiskSpace.IsCause(_failure),
+                Error = isFull ? DiskFull : Refusal,
             };
         }
     }
 
-    public static bool IsShortOfSpace(Files.Descriptor folder, int reserves, long backlogBytes = 0)
-    {
-        var disk = folder.StatDisk();
-        var reserve = Math.Min(MaxReserveBytes, disk.Blocks * disk.FragmentSize / 20);
-        return disk.AvailableBlocks * disk.FragmentSize < (reserves * reserve) + Math.Min(backlogBytes, MaxReserveBytes);
-    }
+    private string? Refusal => _failure is { } failure ? $"the standby cannot apply its changes: {failure.Message}" : null;
 
     /// <summary>Serves a sender until its connection ends. A new connection replaces the previous one.</summary>
     public void Serve(Link link)
     {
         Interlocked.Exchange(ref _link, link)?.Abort();
+        if (_failure is not null)
+        {
+            Refuse(link);
+            return;
+        }
+
         lock (_connection)
         {
             try
@@ -125,7 +130,7 @@ internal sealed class Standby
         }
     }
 
-    /// <summary>Calls the store. After a failure, the standby refuses everything until it has read its files again.</summary>
+    /// <summary>Calls the store. After a failure, the standby refuses everything until a batch succeeds.</summary>
     public void Use(Action action)
     {
         lock (_gate)
@@ -209,6 +214,7 @@ internal sealed class Standby
         }
 
         Recover();
+        _failure = null;
         Store.DiscardCatchUp();
         try
         {
@@ -232,6 +238,31 @@ internal sealed class Standby
         }
     }
 
+    /// <summary>
+    /// While the store fails, reports a catch-up that makes no progress. The sender of an idle service would otherwise leave
+    /// the standby in sync.
+    /// </summary>
+    private void Refuse(Link link)
+    {
+        try
+        {
+            while (Refusal is { } reason && !_closed.IsCancellationRequested)
+            {
+                link.Send(Link.Begin(MessageKind.Refusal).WriteText(reason));
+                link.Send(new Acknowledgement(0, 0, ReceiverPhase.CatchingUp).Encode(Link.Begin(MessageKind.Acknowledgement)));
+                _closed.Token.WaitHandle.WaitOne(TickMs);
+            }
+        }
+        catch (Exception failure) when (Link.IsFailure(failure))
+        {
+            MirrorLog.Write($"The refused connection for {Store.Path} has ended: {failure.GetBaseException().Message}");
+        }
+        finally
+        {
+            Interlocked.CompareExchange(ref _link, null, link);
+        }
+    }
+
     private Checkpoint Apply()
     {
         _appliedAtMs = Environment.TickCount64;
@@ -240,6 +271,7 @@ internal sealed class Standby
         // A source with unreadable blocks must not overwrite the standby.
         if (Store.Scrub.Result is { Differences: > 0, Unreadable: 0 } result && result != previous)
         {
+            Store.PinDiverged(NowMs);
             Store.RequireComparison();
             _link?.Abort();
         }
@@ -247,7 +279,7 @@ internal sealed class Standby
         return applied;
     }
 
-    private bool IsShortOfSpace(int reserves) => IsShortOfSpace(Store.Tree, reserves, Store.BacklogBytes);
+    private bool IsShortOfSpace(int reserves) => DiskSpace.IsShort(Store.Tree, reserves, Store.BacklogBytes);
 
     private void Maintain()
     {
@@ -258,7 +290,10 @@ internal sealed class Standby
             try
             {
                 RecoverIfIdle();
-                Use(() => isBusy = !IsHeld && RunNextTask());
+                if (_failure is null)
+                {
+                    Use(() => isBusy = !IsHeld && RunNextTask());
+                }
             }
             catch (Exception failure) when (Link.IsFailure(failure))
             {
@@ -269,7 +304,9 @@ internal sealed class Standby
 
     private void RecoverIfIdle()
     {
-        if ((_failure is null && !Store.State.IsCatchingUp) || !_connection.TryEnter())
+        var startedMs = Environment.TickCount64;
+        var isDue = _failure is null ? Store.State.IsCatchingUp : startedMs >= _retryAtMs;
+        if (!isDue || !_connection.TryEnter())
         {
             return;
         }
@@ -280,7 +317,20 @@ internal sealed class Standby
             {
                 Recover();
                 Store.DiscardCatchUp();
+                if (_failure is not null && !IsHeld)
+                {
+                    Apply();
+                }
+
+                _failure = null;
             }
+        }
+        catch (Exception failure) when (failure is IOException or InvalidDataException)
+        {
+            // A batch that fails late must not keep the disk busy.
+            var nowMs = Environment.TickCount64;
+            (_failure, _retryAtMs) = (failure, nowMs + Math.Min(10 * (nowMs - startedMs), MaxRetryDelayMs));
+            throw;
         }
         finally
         {
@@ -305,8 +355,6 @@ internal sealed class Standby
         {
             Store.DiscardJournal(damage.Message);
         }
-
-        _failure = null;
     }
 
     /// <returns>Whether there was anything to do.</returns>
@@ -336,7 +384,7 @@ internal sealed class Standby
             return isDue;
         }
 
-        if (Store.History.Points.FindAll(kept.Excludes) is [var unwanted, ..])
+        if (Store.History.Points.FindAll(point => kept.Excludes(point) && point != Store.Diverged?.Point) is [var unwanted, ..])
         {
             Store.History.Remove(unwanted, _closed.Token);
             return true;

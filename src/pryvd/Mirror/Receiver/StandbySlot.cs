@@ -35,7 +35,11 @@ internal sealed class StandbySlot(string tree)
             {
                 Status = Standby.Status,
                 StandbyId = Standby.StandbyId,
+
+                // A scrub has its result before it pins a point, so a reply with the point has the result too.
+                Diverged = Standby.Store.Diverged,
                 Scrub = Standby.Store.Scrub.Result,
+                HistoryDamage = request.Keep is null ? null : Standby.Store.History.TakeDamage(),
                 Key = Standby.Key.Pem,
                 Points = Standby.Store.History.Points,
             };
@@ -108,6 +112,9 @@ internal sealed class StandbySlot(string tree)
                     break;
                 case ReceiverAction.Export:
                     standby.Export(request.Point, request.Target ?? "");
+                    break;
+                case ReceiverAction.Unpin:
+                    standby.Use(standby.Store.UnpinDiverged);
                     break;
                 case ReceiverAction.Purge:
                     standby.Use(standby.Store.Journal.DeleteSpares);

@@ -1,3 +1,4 @@
+using Pryvd.Mirror.Control;
 using Pryvd.Mirror.Files;
 using Pryvd.Mirror.Wire;
 
@@ -12,6 +13,7 @@ internal sealed class StandbyStore : IDisposable
     public const string WorkSuffix = ".mirror";
 
     private const string StateName = "state";
+    private const string DivergedName = "diverged";
 
     private readonly Descriptor _work;
     private readonly BatchApplier _applier;
@@ -54,6 +56,9 @@ internal sealed class StandbyStore : IDisposable
 
     public StandbyState State { get; private set; } = StandbyState.Empty;
 
+    /// <summary>The point that the history keeps until the daemon has copied it, or null.</summary>
+    public DivergedPoint? Diverged { get; private set; }
+
     /// <summary>The size of the changes that wait to be applied.</summary>
     public long BacklogBytes => State.IsCatchingUp ? 0 : Journal.Received - State.Applied.Position;
 
@@ -67,6 +72,18 @@ internal sealed class StandbyStore : IDisposable
     /// <summary>Reads the files after a start or a failure. Nothing may append to the journal meanwhile.</summary>
     public void Recover()
     {
+        try
+        {
+            Diverged = CheckedFile.Read(_work, DivergedName, (ref reader) =>
+                new DivergedPoint(reader.Read<long>(), reader.Read<long>())
+            );
+        }
+        catch (InvalidDataException damage)
+        {
+            MirrorLog.Write($"{Path} no longer keeps its state from before a difference: {damage.Message}.");
+            UnpinDiverged();
+        }
+
         try
         {
             State = CheckedFile.Read(_work, StateName, StandbyState.Decode) ?? StandbyState.Empty;
@@ -155,6 +172,24 @@ internal sealed class StandbyStore : IDisposable
         _applier.CleanUp();
         History.Clear();
         DiscardCatchUp();
+    }
+
+    /// <summary>Keeps the tree's present state, which may be better than the data that is about to overwrite it.</summary>
+    public void PinDiverged(long nowMs)
+    {
+        if (Diverged is null || !History.Points.Contains(Diverged.Point))
+        {
+            var pinned = new DivergedPoint(History.Add(nowMs), State.Applied.TimeMs);
+            CheckedFile.Write(_work, DivergedName, new ByteWriter().Write(pinned.Point).Write(pinned.TimeMs));
+            Diverged = pinned;
+        }
+    }
+
+    public void UnpinDiverged()
+    {
+        _work.RemoveAll(DivergedName);
+        _work.Flush();
+        Diverged = null;
     }
 
     /// <summary>Makes the next connection compare all files.</summary>

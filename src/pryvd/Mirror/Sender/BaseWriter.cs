@@ -192,7 +192,7 @@ internal sealed class BaseWriter(HistoryBase saved, List<Descriptor> earlier)
             return hash;
         }
 
-        if (Standby.IsShortOfSpace(saved.Folder, reserves: 2))
+        if (DiskSpace.IsShort(saved.Folder, reserves: 2))
         {
             throw new IOException("the disk has no space for it");
         }

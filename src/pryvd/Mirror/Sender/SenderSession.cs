@@ -20,6 +20,9 @@ internal sealed class SenderSession(NodeTable nodes, Outbox outbox, Link link, T
     private long _pingTime;
     private string? _failure;
 
+    /// <summary>Receives the reason why the standby takes no changes, although it is connected.</summary>
+    public required Action<string> ReportRefusal { get; init; }
+
     /// <returns>The reason why the connection ended.</returns>
     public string Run()
     {
@@ -62,6 +65,9 @@ internal sealed class SenderSession(NodeTable nodes, Outbox outbox, Link link, T
             {
                 case MessageKind.Welcome when _threads.Count == 0:
                     Start(stream: body.Read<long>(), position: body.Read<long>());
+                    break;
+                case MessageKind.Refusal:
+                    ReportRefusal(body.ReadText());
                     break;
                 case MessageKind.Acknowledgement:
                     lock (_acknowledging)

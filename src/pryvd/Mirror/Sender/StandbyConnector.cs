@@ -15,7 +15,7 @@ internal sealed class StandbyConnector(NodeTable nodes, Outbox outbox)
 
     public StandbyTarget? Target { get; private set; }
 
-    /// <summary>Why the last connection failed, or empty while there is one.</summary>
+    /// <summary>Why the last connection failed, or empty while the standby takes changes.</summary>
     public string Error { get; private set; } = "";
 
     public void SetTarget(StandbyTarget? target)
@@ -55,7 +55,10 @@ internal sealed class StandbyConnector(NodeTable nodes, Outbox outbox)
         try
         {
             using var link = Link.Connect(target.Host, target.Port, new LinkKey(target.Key));
-            using var session = new SenderSession(nodes, outbox, link, TimeSpan.FromMilliseconds(target.MaxRoundTripMs));
+            using var session = new SenderSession(nodes, outbox, link, TimeSpan.FromMilliseconds(target.MaxRoundTripMs))
+            {
+                ReportRefusal = reason => Error = reason,
+            };
             lock (_gate)
             {
                 if (Target != target)

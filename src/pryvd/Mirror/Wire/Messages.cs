@@ -23,6 +23,9 @@ internal enum MessageKind : byte
     /// <summary>From the receiver: the id of a scrub that the sender should run, and its bytes per second.</summary>
     Scrub = 6,
 
+    /// <summary>From the receiver, instead of a welcome: why it takes no changes.</summary>
+    Refusal = 7,
+
     /// <summary>From the sender: the stream continues at the position of the welcome.</summary>
     Resume = 16,
 

@@ -342,9 +342,16 @@ internal sealed partial record StandbyFolder(string Path)
         var checksum = ChecksumOf(previous.Tree, previous.Content);
         File.Delete(FilesOf(previous.Tree));
         File.Delete(ManifestOf(previous.Tree));
+        return Retire(TreeOf(previous.Tree), terms, checksum);
+    }
+
+    /// <summary>Moves a folder with an earlier state out of the standby.</summary>
+    /// <returns>The new path, or null if the folder is empty.</returns>
+    public string? Retire(string folder, RetentionTerms terms, CopyChecksum? checksum = null)
+    {
         lock (CopyStore.RenameLock)
         {
-            var aside = CopyStore.PutAside(TreeOf(previous.Tree), Path[..^AgentPaths.StandbySuffix.Length]);
+            var aside = CopyStore.PutAside(folder, Path[..^AgentPaths.StandbySuffix.Length]);
             if (aside is not null)
             {
                 CopyStore.SetTerms(aside, terms);

@@ -26,6 +26,9 @@ public static partial class CopyPolicy
     /// </summary>
     private const int ShortageDivisor = 10;
 
+    /// <summary>An operator needs time to find out which of two differing copies is right.</summary>
+    internal const long DivergedRetentionMs = 7 * DefaultRetentionMs;
+
     /// <summary>Time for an instance that has destroyed its data to be recognized as failing.</summary>
     private const long MinSafetyCopyMs = 10 * MsPerMinute;
 

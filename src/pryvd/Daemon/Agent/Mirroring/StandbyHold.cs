@@ -17,6 +17,9 @@ internal sealed class StandbyHold(ControlConnection receiver, string tree, Stand
     public Task ExportAsync(long point, string folder, CancellationToken cancel) =>
         receiver.CallAsync(new ReceiverRequest(ReceiverAction.Export, tree, Point: point, Target: folder), cancel);
 
+    public Task UnpinAsync(CancellationToken cancel) =>
+        receiver.CallAsync(new ReceiverRequest(ReceiverAction.Unpin, tree), cancel);
+
     public Task PurgeJournalAsync(CancellationToken cancel) =>
         receiver.CallAsync(new ReceiverRequest(ReceiverAction.Purge, tree), cancel);
 

@@ -130,7 +130,16 @@ internal sealed class MirroredStandby(AgentContext context, InstanceId instance,
         {
             _nextConfirmation = Deadline.In(ConfirmInterval);
             var kept = MirroredHistory.FindKept(context.Self.Paths.Home(instance), reply.Points!);
-            await context.Receiver.OpenAsync(instance, cancel, kept, AdvanceScrub(state, reply.Scrub));
+            var thinned = await context.Receiver.OpenAsync(instance, cancel, kept, AdvanceScrub(state, reply.Scrub));
+            if (thinned.HistoryDamage is { } damage)
+            {
+                RecordDamage($"the standby's history was deleted, because it could not be continued ({damage}). Check the disk");
+            }
+
+            if (reply.Diverged is { } diverged && status.Error is null)
+            {
+                await KeepDivergedAsync(diverged, cancel);
+            }
         }
 
         return status.Error
@@ -140,6 +149,35 @@ internal sealed class MirroredStandby(AgentContext context, InstanceId instance,
                     : failure ?? $"the instance's node cannot reach TCP port {reply.Port} of {context.Self.Name}"
             );
     }
+
+    /// <summary>Turns the receiver's pinned point into a copy of its own, which outlasts the history and the standby.</summary>
+    private async Task KeepDivergedAsync(DivergedPoint diverged, CancellationToken cancel)
+    {
+        const string finding =
+            "the live data differed from the standby, and no write explains that. Check both disks and the data";
+        var unfinished = $"{_folder.Work}/diverged";
+        using var hold = await context.Receiver.HoldAsync(instance, cancel);
+        try
+        {
+            await MirroredHistory.ExportAsync(hold, diverged.Point, unfinished, cancel);
+            var expiresMs = context.Session.Time.NowMs + CopyPolicy.DivergedRetentionMs;
+            _folder.Retire(unfinished, new RetentionTerms(CopyReason.Diverged, expiresMs, diverged.TimeMs));
+            RecordDamage(
+                $"{finding}. The standby from before is kept for a week: 'pryvd data list {instance}' shows it as 'diverged'"
+            );
+        }
+        catch (IOException failure)
+        {
+            // If the hold has ended, the point stays pinned for the next attempt.
+            await hold.CheckAsync(cancel);
+            await Task.Run(() => CopyStore.Delete(unfinished), cancel);
+            RecordDamage($"{finding}. The standby from before could not be kept: {failure.Message}");
+        }
+
+        await hold.UnpinAsync(cancel);
+    }
+
+    private void RecordDamage(string finding) => new DamageRecord(finding, context.Session.Time.NowMs).Write(_folder);
 
     /// <summary>Records the result of a scrub, and returns the next one if it is due. Its id is the time of the previous one.</summary>
     private ScrubRequest? AdvanceScrub(ClusterState state, ScrubFindings? result)
@@ -155,16 +193,11 @@ internal sealed class MirroredStandby(AgentContext context, InstanceId instance,
 
         if (result is { Unreadable: > 0 })
         {
-            new DamageRecord("the live data has unreadable blocks. Check its disk, and restore from the standby", nowMs).Write(
-                _folder
-            );
+            RecordDamage("the live data has unreadable blocks. Check its disk, and restore from the standby");
         }
         else if (result is { Differences: > 0 })
         {
-            new DamageRecord(
-                "the standby differed from the live data, and was overwritten with it. Check both disks",
-                nowMs
-            ).Write(_folder);
+            RecordDamage("the standby differed from the live data, and was overwritten with it. Check both disks");
         }
 
         new ScrubRecord(VerifiedMs: nowMs).Write(_folder);

@@ -14,9 +14,6 @@ namespace Pryvd.Operations.Work;
 /// <param name="clock">Returns the cluster time in milliseconds.</param>
 internal sealed class StandbyRound(IDriver? driver, StandbyFolder folder, IHomeSource source, Func<long> clock)
 {
-    /// <summary>An operator needs time to find out which of two differing copies is right.</summary>
-    private const long DivergedRetentionMs = 7 * CopyPolicy.DefaultRetentionMs;
-
     public Action<string> ReportWarning { get; init; } = _ => { };
 
     /// <summary>Whether to write a new standby copy even if no files have changed.</summary>
@@ -91,7 +88,7 @@ internal sealed class StandbyRound(IDriver? driver, StandbyFolder folder, IHomeS
             previous.Content is { } before && previous.Lineage == current.Lineage && current.Content!.HasShrunkFrom(before);
         if (scrub.HasDiverged)
         {
-            Keep(CopyReason.Diverged, DivergedRetentionMs, "the data changed on the disk without a write");
+            Keep(CopyReason.Diverged, CopyPolicy.DivergedRetentionMs, "the data changed on the disk without a write");
             (scrub with { HasDiverged = false }).Write(folder);
         }
         else if (hasShrunk && KeepsDeletedData)
