@@ -185,6 +185,48 @@ def all_machines_die(notes: Notes) -> None:
     notes.home.power_on()
 
 
+def shut_down(machine: Machine) -> None:
+    """Stops the daemon while systemd reports a shutdown."""
+    stopping = Path("systemctl").resolve()
+    stopping.write_text("#!/bin/sh\necho stopping\n")
+    stopping.chmod(0o755)
+    machine.shell(f"mkdir -p /run/systemd/system; mount --bind {stopping} /usr/bin/systemctl")
+    send(signal.SIGTERM, "run", machine)
+    until("the daemon lets the machine go", lambda: not find("run", machine), seconds=60)
+    machine.shell(f"sync -f {machine.data}")
+    machine.cut_power()
+
+
+def machine_reboots(notes: Notes) -> None:
+    """The standby takes over while the machine asks for a last sync, so the order varies."""
+    for _ in range(3):
+        notes.settle()
+        shut_down(notes.home)
+        assert "lacks the last writes" not in (notes.home.folder / "daemon.log").read_text()
+        notes.wait_for_writes()
+        notes.home.power_on()
+
+
+def all_machines_reboot(notes: Notes) -> None:
+    """The project's machine leaves last, with writes that the standby lacks, and returns last."""
+    def reason() -> str:
+        return attempt(*notes.third.command("component", "explain", "notes/0", seconds=5)).stdout
+
+    notes.pryvd("var", "set", "pryvd.standby.after=10s")
+    shut_down(notes.standby)
+    notes.wait_for_writes()
+    shut_down(notes.third)
+    shut_down(notes.home)
+    notes.standby.power_on()
+    notes.third.power_on()
+    until("the project waits for its machine", lambda: "lacks the last writes" in reason())
+    overdue = time.monotonic() + 15
+    until("the failover delay has passed", lambda: time.monotonic() > overdue)
+    assert notes.instance(notes.third)["node"] == notes.home.name
+    notes.home.power_on()
+    notes.third.pryvd("var", "set", "pryvd.standby.after=2m")
+
+
 def reset_disk(notes: Notes, machine: Machine) -> None:
     """The machine is back before it counts as dead, with a disk that is just old enough to be noticed."""
     image, saved = machine.save_disk(), time.monotonic()
@@ -364,6 +406,8 @@ def scrub(notes: Notes) -> None:
     notes.pryvd("var", "set", "pryvd.standby.scrub=1s")
     until("the alert is raised", lambda: notes.alerts("copy_damaged"))
     until("the standby is repaired", lambda: notes.standby.shell(f"test -e {stray} || echo gone"))
+    until("its earlier state is kept", lambda: "diverged" in notes.pryvd("data", "list", "notes/0"))
+    assert notes.standby.shell(f"find {notes.standby.data}/pryvd/homes/notes -path '*/0.former*/stray'")
     notes.pryvd("var", "set", "pryvd.standby.scrub=0s")
 
 
@@ -491,7 +535,7 @@ def purge(notes: Notes) -> None:
 
 
 FAULTS = [machine_dies, power_cut_damages_containers, standby_dies, all_machines_die, daemon_hangs, all_daemons_hang, sender_crashes, sender_hangs, receiver_crashes, receiver_hangs]
-FAULTS += [standby_returns_with_old_disk, home_returns_with_old_disk, failover_in_namespace]
+FAULTS += [machine_reboots, all_machines_reboot, standby_returns_with_old_disk, home_returns_with_old_disk, failover_in_namespace]
 OPERATIONS = [line_is_added_during_a_sync, replace_daemons, history, history_after_failover, history_after_move, backup, backup_during_failover, scrub, rollback_with_data]
 HALF_DEAD = [*map(half_dead_step, half_dead.FAULTS), standby_disk_hangs, forced_failover, busy_machine, network_outage, cut_off_proxy]
 STEPS = {step.__name__: step for step in [upgrade, *FAULTS, port_is_closed, standby_is_full, *OPERATIONS, without_fuse, *HALF_DEAD]}

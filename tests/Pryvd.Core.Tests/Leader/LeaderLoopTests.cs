@@ -217,6 +217,34 @@ public sealed class LeaderLoopTests
         );
     }
 
+    [Theory]
+    [InlineData(0, 0, false, true)]
+    [InlineData(4, 1, false, true)]
+    [InlineData(4, 7, false, false)]
+    [InlineData(60, 1, false, false)]
+    [InlineData(0, 0, true, false)]
+    public void A_node_that_went_away_without_a_quorum_may_have_shut_down(
+        int quorumSeconds,
+        ulong predecessor,
+        bool hasReported,
+        bool expected
+    )
+    {
+        var nodes = _world.State.Nodes.Put(_world.Node("n07") with { Member = new MemberId(7) });
+        Step(
+            new LeaderEvent.LeadershipGained(_world.State with { Nodes = nodes }, new LogIndex(_applied), Epoch.First)
+            {
+                QuorumAge = TimeSpan.FromSeconds(quorumSeconds),
+                Predecessor = new MemberId(predecessor),
+            }
+        );
+        ReportAll(unresponsive: hasReported ? "" : "n07");
+        RunFor(TimeSpan.FromSeconds(6), unresponsive: "n07");
+
+        var verdict = Assert.Single(_proposed, item => item.Command.ChangeNodeState is not null);
+        Assert.Equal(expected, verdict.Command.ChangeNodeState.MayHaveShutDown);
+    }
+
     private void RunFor(TimeSpan time, string unresponsive = "")
     {
         for (var until = _now + time; _now < until; )

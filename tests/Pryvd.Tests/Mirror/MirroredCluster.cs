@@ -67,9 +67,13 @@ internal sealed class MirroredCluster
 
     public void LoseData() => Apply(ComponentCommandBuilder.Status("id1", Assignment, "data_lost", homeMade: true));
 
-    public void KillHome()
+    public void ReviveHome() => Apply(Make.State("n1", "dead", "ready"));
+
+    public void KillHome(bool mayHaveShutDown = false)
     {
-        Apply(Make.State("n1", "ready", "unreachable"));
+        var verdict = Make.State("n1", "ready", "unreachable");
+        verdict.ChangeNodeState.MayHaveShutDown = mayHaveShutDown;
+        Apply(verdict);
         Apply(Make.State("n1", "unreachable", "dead"));
     }
 

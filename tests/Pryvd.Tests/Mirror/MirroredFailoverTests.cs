@@ -69,6 +69,26 @@ public sealed class MirroredFailoverTests
                 .Any();
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Only_a_standby_that_is_in_sync_replaces_a_machine_that_may_have_shut_down(bool inSync)
+    {
+        Record(inSync);
+        _cluster.KillHome(mayHaveShutDown: true);
+
+        var stored = NodeRow.Write(_cluster.State.Nodes.FindActive("n1")!);
+        Assert.True(NodeRow.Read("id1", Encoding.UTF8.GetString(stored)).MayHaveShutDown);
+        Assert.Equal(inSync, IsDue());
+
+        _cluster.ReviveHome();
+        _cluster.KillHome();
+        Assert.True(IsDue());
+
+        bool IsDue() =>
+            AutomaticFailovers.Due(_cluster.State, _ => TimeSpan.FromMinutes(10), _ => Copy, Copy.SnapshotTimeMs).Any();
+    }
+
     [Fact]
     public void A_failover_without_a_delay_ends_if_the_standby_falls_behind()
     {

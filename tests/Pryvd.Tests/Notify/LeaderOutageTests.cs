@@ -34,6 +34,24 @@ public sealed class LeaderOutageTests
         Assert.Equal(5, MinutesOfOutage(member));
     }
 
+    [Theory]
+    [InlineData(1, 6, 7)]
+    [InlineData(30, 0, 0)]
+    public void A_new_leader_knows_whether_the_quorum_was_interrupted(int electionSeconds, int ageSeconds, ulong predecessor)
+    {
+        var member = new LeaderAbsence(_clock);
+        _clock.Advance(TimeSpan.FromSeconds(2));
+        member.OnLeaderHeard(new MemberId(3));
+        _clock.Advance(TimeSpan.FromSeconds(5));
+        member.OnLeaderHeard(new MemberId(7));
+        _clock.Advance(TimeSpan.FromSeconds(electionSeconds));
+        member.OnRoleChanged(leads: true);
+        _clock.Advance(Minute);
+        member.OnRoleChanged(leads: true);
+
+        Assert.Equal((TimeSpan.FromSeconds(ageSeconds), new MemberId(predecessor)), member.Election);
+    }
+
     [Fact]
     public void A_leader_that_has_just_started_learns_of_the_outage_from_a_survivor()
     {

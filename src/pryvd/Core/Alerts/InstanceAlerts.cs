@@ -137,13 +137,14 @@ internal static class InstanceAlerts
         var hasStandby = hasSuccessor[false]
             .ToLookup(assignment => LostHome.StandbyNodeOf(state, assignment) is { State: not NodeState.Dead });
         var isAutomatic = hasStandby[true].ToLookup(assignment => assignment.Spec.Home == HomePolicy.Standby);
-        var shutDown = isAutomatic[true].ToLookup(assignment => CleanShutdown.StoppedAtMs(state, assignment) is not null);
+        var shutDown = isAutomatic[true].ToLookup(assignment => CleanShutdown.IsPossible(state, assignment));
         if (shutDown[true].Any())
         {
             var first = shutDown[true].First().Instance;
             yield return Create(
                 shutDown[true],
-                $"{node.Name} was shut down; {ListNames([.. shutDown[true]])} will fail over only if the standby has the last "
+                $"{node.Name} {CleanShutdown.Describe(state, shutDown[true].First())}; "
+                    + $"{ListNames([.. shutDown[true]])} will fail over only if the standby has the last "
                     + $"writes. 'pryvd component explain {first}' shows the state of the standby, and "
                     + $"'pryvd component failover {first}' fails over now."
             );

@@ -76,7 +76,13 @@ internal static class NodeCommands
             );
         }
 
-        return Reply.Ok(transaction.Change(node, node.WithState(to), "node.state"));
+        var next = node.WithState(to);
+        if (command.MayHaveShutDown && next.IsUnresponsive)
+        {
+            next = next with { MayHaveShutDown = true };
+        }
+
+        return Reply.Ok(transaction.Change(node, next, "node.state"));
     }
 
     public static CommandReply Apply(StateTransaction transaction, ChangeNodeTags command)

@@ -16,6 +16,12 @@ public abstract record LeaderEvent
     {
         /// <summary>Current cluster time. The time of the last command may be much older.</summary>
         public long TimeMs { get; init; } = State.TimeMs;
+
+        /// <summary>For how long this node had known of leaders without an interruption when it was elected.</summary>
+        internal TimeSpan QuorumAge { get; init; } = TimeSpan.MaxValue;
+
+        /// <summary>The leader that this node followed until the election, if the quorum was not interrupted.</summary>
+        internal MemberId Predecessor { get; init; } = MemberId.None;
     }
 
     /// <summary>This node is no longer the leader.</summary>

@@ -1,4 +1,6 @@
+using Pryv.Consensus;
 using Pryv.Internal.V1;
+using Pryvd.Commands;
 using Pryvd.Health;
 using Pryvd.Model;
 using Pryvd.Model.Components;
@@ -17,6 +19,8 @@ public sealed partial class LeaderLoop
     /// </summary>
     private const int MaxStatusesPerCommand = 1_000;
 
+    private const uint PossibleShutdownsVersion = 9;
+
     private readonly Dictionary<long, NodeId> _verdicts = [];
     private readonly PendingStatuses _pendingStatuses = new();
     private long? _statusProposal;
@@ -26,6 +30,7 @@ public sealed partial class LeaderLoop
     private (int Ms, TimeSpan Since)? _previousDeadTimeout;
     private long? _settleProposal;
     private Evacuation _evacuation = new();
+    private (TimeSpan QuorumAge, MemberId Predecessor) _election;
 
     /// <summary>A leader never declares its own node dead, so it hands over to one that can.</summary>
     private void Evacuate()
@@ -69,9 +74,33 @@ public sealed partial class LeaderLoop
                     Node = verdict.Node.Id.Value,
                     From = verdict.Node.State.Word(),
                     To = verdict.To.Word(),
+                    MayHaveShutDown = MayHaveShutDown(verdict),
                 });
             _verdicts.Add(proposal, verdict.Node.Id);
         }
+    }
+
+    /// <summary>Silence shows a failure only if a leader would have received the announcement of a shutdown.</summary>
+    private bool MayHaveShutDown(StateVerdict verdict)
+    {
+        if (
+            verdict.To is not (NodeState.Unreachable or NodeState.Dead)
+            || CommandVersions.FindNodeBehind(_state, PossibleShutdownsVersion) is not null
+        )
+        {
+            return false;
+        }
+
+        if (_view.Find(verdict.Node.Id) is { } reported)
+        {
+            return reported.MachineEnds;
+        }
+
+        // An earlier leader with this much time would have marked a node that was missing when the quorum returned.
+        var wasPresent =
+            _election.QuorumAge >= 2 * Timing.Dead
+            || (!_election.Predecessor.IsNone && _election.Predecessor == verdict.Node.Member);
+        return !wasPresent && !verdict.Node.IsUnresponsive;
     }
 
     /// <summary>

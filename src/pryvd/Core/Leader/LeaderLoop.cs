@@ -199,6 +199,7 @@ public sealed partial class LeaderLoop(NodeId self)
         (_longLeaseProposal, _firstLeaseEnd) = (null, null);
         ResetPromiseGroups();
         _evacuation = new Evacuation();
+        _election = (led.QuorumAge, led.Predecessor);
         (_freshAsOf, _plannedAt, _prunedAt, _isDirty, _waits, _paused) = (_now, _now, _now, true, true, null);
         (_decidedAt, _isOutcomeUnknown, _mayStillApply, _time) = (null, false, false, (led.TimeMs, _now));
         _deciding.Clear();

@@ -33,6 +33,12 @@ public sealed record Node
     /// </summary>
     public NodeState? PreviousState { get; init; }
 
+    /// <summary>
+    /// For an unreachable or dead node, whether the cluster has no sign of a failure: the machine has announced a shutdown, or it
+    /// went away while there was no quorum.
+    /// </summary>
+    internal bool MayHaveShutDown { get; init; }
+
     /// <summary>Whether the node is cordoned: no new instances are placed on it, but its existing instances stay.</summary>
     public bool Cordoned { get; init; }
 
@@ -117,6 +123,7 @@ public sealed record Node
         {
             State = state,
             PreviousState = previous,
+            MayHaveShutDown = MayHaveShutDown && previous is not null,
         };
     }
 

@@ -361,7 +361,8 @@ internal static class Buckets
             ({ } standbyNode, _) when UnusableStandby(input, assignment, input.NameOf(standbyNode)) is { } reason => reason,
             ({ } standbyNode, HomePolicy.Standby)
                 when CleanShutdown.LacksLastWrites(input.State, assignment, input.StandbyOf(assignment)) =>
-                $"the machine was shut down, and the standby on node {input.NameOf(standbyNode)} lacks the last writes. Start the machine, "
+                $"the machine {CleanShutdown.Describe(input.State, assignment)}, and the standby on node "
+                    + $"{input.NameOf(standbyNode)} lacks the last writes. Start the machine, "
                     + $"or accept the loss with 'pryvd component failover {assignment.Instance}'",
             ({ } standbyNode, HomePolicy.Standby)
                 when Standbys.ShortestFailoverDelay(input.State, assignment) < Standbys.FailoverDelay(input.State, assignment) =>

@@ -147,10 +147,13 @@ internal sealed class LeaderLoopRunner(MemberSession session, ILogger logger)
         if (now.Leads && await session.ReadIndexAsync() is not null && session.Leads && session.Term == now.Term)
         {
             _leadership = now;
+            var election = session.Absence.Election;
             Step(
                 new LeaderEvent.LeadershipGained(session.Store.Read().State, session.Store.Applied, session.Epoch)
                 {
                     TimeMs = session.Time.NowMs,
+                    QuorumAge = election.QuorumAge,
+                    Predecessor = election.Predecessor,
                 }
             );
         }

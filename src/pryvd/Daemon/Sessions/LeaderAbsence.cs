@@ -23,9 +23,15 @@ public sealed class LeaderAbsence(TimeProvider clock, long? beforeStartMs = null
     /// </summary>
     private static readonly TimeSpan ReportPeriod = TimeSpan.FromSeconds(30);
 
+    /// <summary>A longer time without a leader means that the quorum was lost.</summary>
+    private static readonly TimeSpan MaxElectionTime = TimeSpan.FromSeconds(10);
+
     private readonly Lock _lock = new();
     private long _lastSeenAt = clock.GetTimestamp();
     private bool _hasSeenLeader;
+
+    /// <summary>Since when this member has known of leaders without an interruption, and the last one that it followed.</summary>
+    private (long Since, MemberId Leader) _quorum;
 
     /// <summary>The last candidate before the first leader, if it had no entries that this member lacks.</summary>
     private Message.Vote? _candidate;
@@ -67,6 +73,18 @@ public sealed class LeaderAbsence(TimeProvider clock, long? beforeStartMs = null
         }
     }
 
+    /// <summary>For a leader: how long the quorum had lasted at its election, and the leader that it followed until then.</summary>
+    internal (TimeSpan QuorumAge, MemberId Predecessor) Election
+    {
+        get
+        {
+            lock (_lock)
+            {
+                return (_led is null ? TimeSpan.Zero : clock.GetElapsedTime(_quorum.Since, _led.EndedAt), _quorum.Leader);
+            }
+        }
+    }
+
     /// <summary>Observes the first election, because its winner may lose the leadership before it records the outage.</summary>
     /// <param name="last">The last index of this member's log.</param>
     public void OnMessage(Message message, LogIndex last)
@@ -92,10 +110,14 @@ public sealed class LeaderAbsence(TimeProvider clock, long? beforeStartMs = null
         }
     }
 
-    public void OnLeaderHeard()
+    public void OnLeaderHeard() => OnLeaderHeard(MemberId.None);
+
+    internal void OnLeaderHeard(MemberId leader)
     {
         lock (_lock)
         {
+            RestartQuorumIfLost();
+            _quorum.Leader = leader;
             var duration = clock.GetElapsedTime(_lastSeenAt);
             (_lastSeenAt, _hasSeenLeader) = (clock.GetTimestamp(), true);
             if (duration >= MinDuration && _led is null)
@@ -111,12 +133,14 @@ public sealed class LeaderAbsence(TimeProvider clock, long? beforeStartMs = null
         {
             if (leads)
             {
+                RestartQuorumIfLost();
                 _led ??= new Absence(clock.GetElapsedTime(_lastSeenAt), clock.GetTimestamp());
                 _firstElectionAt = _hasSeenLeader ? _firstElectionAt : _led.EndedAt;
             }
             else if (_led is not null)
             {
                 (_led, _lastSeenAt, _hasSeenLeader) = (null, clock.GetTimestamp(), true);
+                _quorum.Leader = MemberId.None;
             }
         }
     }
@@ -168,6 +192,14 @@ public sealed class LeaderAbsence(TimeProvider clock, long? beforeStartMs = null
             }
 
             return new LeaderOutage(Math.Max(0, endedMs - (long)own.Duration.TotalMilliseconds), endedMs);
+        }
+    }
+
+    private void RestartQuorumIfLost()
+    {
+        if (_led is null && (!_hasSeenLeader || clock.GetElapsedTime(_lastSeenAt) > MaxElectionTime))
+        {
+            _quorum = (clock.GetTimestamp(), MemberId.None);
         }
     }
 

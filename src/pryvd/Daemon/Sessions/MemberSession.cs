@@ -201,7 +201,7 @@ public sealed class MemberSession : ClusterSession
         {
             var now = Stopwatch.GetTimestamp();
             Volatile.Write(ref _lastLeaderContact, now);
-            Absence.OnLeaderHeard();
+            Absence.OnLeaderHeard(message.From);
             _age.RecordCommit(commit, Store.Applied, now);
         }
 

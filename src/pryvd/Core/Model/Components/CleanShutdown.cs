@@ -19,11 +19,33 @@ public static class CleanShutdown
     }
 
     /// <summary>
-    /// Returns true if the machine shut down before the instance's last writes reached its standby copy. There is then no
-    /// automatic failover.
+    /// Returns true if the machine shut down, or may have, and the standby copy is not known to have the instance's last writes.
+    /// There is then no automatic failover.
     /// </summary>
-    public static bool LacksLastWrites(ClusterState state, Assignment assignment, StandbyCopy? copy) =>
-        !assignment.History.Sync.InSync
-        && StoppedAtMs(state, assignment) is { } stoppedAtMs
-        && (copy?.SnapshotTimeMs ?? 0) < stoppedAtMs;
+    public static bool LacksLastWrites(ClusterState state, Assignment assignment, StandbyCopy? copy)
+    {
+        if (assignment.History.Sync.InSync || !IsPossible(state, assignment))
+        {
+            return false;
+        }
+
+        var status = state.Running.StatusOf(assignment);
+        var stoppedAtMs =
+            !assignment.Wanted && status is { State: InstanceState.Stopped }
+                ? state.PastMs(status.SinceMs)
+                : StoppedAtMs(state, assignment);
+        return stoppedAtMs is null || (copy?.SnapshotTimeMs ?? 0) < stoppedAtMs;
+    }
+
+    /// <summary>Whether the instance's machine may only have been shut down, and then returns with all data.</summary>
+    internal static bool IsPossible(ClusterState state, Assignment assignment) =>
+        StoppedAtMs(state, assignment) is not null
+        || (
+            state.Nodes.Find(assignment.Node) is { MayHaveShutDown: true }
+            && state.Running.StatusOf(assignment) is not { State: InstanceState.DataLost }
+        );
+
+    /// <summary>Completes the sentence "The machine ...".</summary>
+    internal static string Describe(ClusterState state, Assignment assignment) =>
+        StoppedAtMs(state, assignment) is null ? "may only have been shut down" : "was shut down";
 }

@@ -14,6 +14,7 @@ public static class NodeRow
             .Bytes("sealing_key", node.SealingKey)
             .OptionalNumber("key_stage", node.KeyStage)
             .Json("network_key_expired", node.IsNetworkKeyExpired ? "true" : "")
+            .Json("may_have_shut_down", node.MayHaveShutDown ? "true" : "")
             .OptionalNumber("disk_ms", node.OldDisk?.Ms ?? 0)
             .OptionalNumber("disk_since_ms", node.OldDisk?.SinceMs ?? 0)
             .OptionalNumber("disk_since", node.OldDisk?.Since.Value ?? 0)
@@ -42,6 +43,7 @@ public static class NodeRow
             SealingKey = row.Bytes("sealing_key"),
             NetworkKey = row.OptionalText("network_key"),
             IsNetworkKeyExpired = row.Has("network_key_expired"),
+            MayHaveShutDown = row.Has("may_have_shut_down"),
             KeyStage = row.OptionalNumber("key_stage"),
             Transitions = row.Number("transitions"),
             Changed = row.Index("changed"),

@@ -94,6 +94,11 @@ public static class FailoverJob
             job.IsOpen && job.Kind == Name && job.Subjects[0] == JobRules.SubjectOf(assignment.Instance)
         );
 
+    /// <summary>Whether the instance has left the node, or its standby is being promoted and takes no more writes.</summary>
+    internal static bool HasTakenOver(ClusterState state, InstanceId instance, NodeId from) =>
+        state.Running.Assignments.Find(instance)?.Node != from
+        || JobRules.OpenJobOn(state, instance) is { Kind: Name, Work.Action: JobWork.Take };
+
     /// <summary>
     /// Returns the snapshot time of the standby copy that the failover used. Returns 0 before the failover and for other kinds of
     /// jobs.

@@ -108,29 +108,43 @@ internal static class LastRounds
         }
     }
 
+    /// <summary>A standby that is in sync takes over at any moment of this request, and then needs no last sync.</summary>
     private static async Task<BoundedCommand> ServeAsync(StreamRequest request, CancellationToken cancel)
     {
-        var self = request.Context.Self;
-        var assignment = InstanceId.TryParse(request.Opening.Replica, out var instance)
-            ? request.State.Running.Assignments.Find(instance)
-            : null;
-        if (assignment is null || assignment.Node != request.Caller || assignment.Standby != self.Node)
+        var (self, session) = (request.Context.Self, request.Context.Session);
+        if (!InstanceId.TryParse(request.Opening.Replica, out var instance))
         {
-            throw Errors.Conflict($"Node {self.Name} has no standby for the instance that node {request.Caller} requested.");
+            throw NoStandby();
         }
 
-        var deadline = Hosting.Deadline.In(StopTimeout);
-        while (StandbySchedule.StoppedAtMs(request.Context.Session.Store.Read().State, assignment) is null && !deadline.IsExpired)
+        Task<string>? round = null;
+        for (var deadline = Hosting.Deadline.In(StopTimeout); ; await Task.Delay(PollInterval, session.Clock, cancel))
         {
-            await Task.Delay(PollInterval, request.Context.Session.Clock, cancel);
+            var error = round is { IsCompleted: true } ? await round : null;
+            var state = session.Store.Read().State;
+            if (error is "" || FailoverJob.HasTakenOver(state, instance, request.Caller))
+            {
+                return new BoundedCommand(["/bin/true"], new Dictionary<string, string>(), "/") { Timeout = StopTimeout };
+            }
+
+            if (error is not null)
+            {
+                throw Errors.Conflict(error);
+            }
+
+            var assignment = state.Running.Assignments.Find(instance)!;
+            if (assignment.Standby != self.Node)
+            {
+                throw NoStandby();
+            }
+
+            if (deadline.IsExpired || StandbySchedule.StoppedAtMs(state, assignment) is not null)
+            {
+                round ??= request.Context.Standbys.RequestLastRound(instance);
+            }
         }
 
-        var error = await request.Context.Standbys.RequestLastRound(instance).WaitAsync(cancel);
-        if (error.Length > 0)
-        {
-            throw Errors.Conflict(error);
-        }
-
-        return new BoundedCommand(["/bin/true"], new Dictionary<string, string>(), "/") { Timeout = StopTimeout };
+        Exception NoStandby() =>
+            Errors.Conflict($"Node {self.Name} has no standby for the instance that node {request.Caller} requested.");
     }
 }

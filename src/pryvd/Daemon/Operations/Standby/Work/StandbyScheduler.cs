@@ -78,6 +78,7 @@ internal sealed class StandbyScheduler(AgentContext context)
             {
                 _rounds.Remove(instance, out var ended);
                 _mirrors.TryRemove(instance, out _);
+                context.Standbys.TakeLastRoundRequest(instance)?.TrySetResult("the standby has ended");
                 ended!.StopWatch.Dispose();
             }
 
