@@ -13,6 +13,7 @@ import model
 import power_cuts
 import programs
 import rules
+import versions
 from pair import enter
 
 
@@ -20,7 +21,7 @@ def main() -> None:
     base, first = enter(), int(os.environ.get("SEED") or 1)
     tests = {
         f"{module.__name__}.{name}": test
-        for module in (rules, model, power_cuts, programs)
+        for module in (rules, versions, model, power_cuts, programs)
         for name, test in vars(module).items()
         if name.startswith("test_")
     }

@@ -49,7 +49,7 @@ internal sealed class ReceiverSession(Standby standby, Link link)
 
     public void Run()
     {
-        link.Send(Link.Begin(MessageKind.Welcome).Write(ResumableStream).Write(_journal.Received));
+        link.Send(Link.Begin(MessageKind.Welcome).Write(ResumableStream).Write(_journal.Received).Write(ChangeKinds.Known.Bits));
         var pinger = Threads.Start("ping", Ping);
         try
         {
@@ -70,8 +70,18 @@ internal sealed class ReceiverSession(Standby standby, Link link)
     private void Handle(MessageKind kind, ByteReader body)
     {
         standby.RequireUsable();
+
+        // A sender of release 0.8 makes no offer.
+        if (kind is MessageKind.Resume or MessageKind.ListFiles)
+        {
+            standby.Mismatch = null;
+        }
+
         switch (kind)
         {
+            case MessageKind.Offer when _phase is null:
+                standby.Mismatch = ChangeKinds.Decode(ref body).FindMismatch(ChangeKinds.Known);
+                break;
             case MessageKind.Resume when _phase is null && ResumableStream != 0:
                 _phase = ReceiverPhase.Applying;
                 Acknowledge(flushes: true);
@@ -131,6 +141,7 @@ internal sealed class ReceiverSession(Standby standby, Link link)
             _spaceCheckedAt = position;
         }
 
+        Change.RequireKnown(changes);
         _divergence?.Add(changes);
         _journal.Append(position, changes);
         Acknowledge(flushes || _journal.Received - _journal.Durable >= MaxUnflushedBytes);

@@ -70,6 +70,9 @@ internal sealed class Standby
 
     public ScrubRequest? Scrub { get; set; }
 
+    /// <summary>Why the last sender cannot stream to this process, or null.</summary>
+    public string? Mismatch { get; set; }
+
     public bool IsHeld => Volatile.Read(ref _holds) > 0;
 
     public StandbyStatus Status
@@ -88,7 +91,7 @@ internal sealed class Standby
             {
                 IsConnected = _link is not null,
                 IsFull = isFull || DiskSpace.IsCause(_failure),
-                Error = isFull ? DiskFull : Refusal,
+                Error = isFull ? DiskFull : Refusal ?? Mismatch,
             };
         }
     }
@@ -249,7 +252,7 @@ internal sealed class Standby
             while (Refusal is { } reason && !_closed.IsCancellationRequested)
             {
                 link.Send(Link.Begin(MessageKind.Refusal).WriteText(reason));
-                link.Send(new Acknowledgement(0, 0, ReceiverPhase.CatchingUp).Encode(Link.Begin(MessageKind.Acknowledgement)));
+                link.Send(Acknowledgement.Unusable.Encode(Link.Begin(MessageKind.Acknowledgement)));
                 _closed.Token.WaitHandle.WaitOne(TickMs);
             }
         }

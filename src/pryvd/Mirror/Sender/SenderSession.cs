@@ -64,18 +64,13 @@ internal sealed class SenderSession(NodeTable nodes, Outbox outbox, Link link, T
             switch (link.Receive(out var body))
             {
                 case MessageKind.Welcome when _threads.Count == 0:
-                    Start(stream: body.Read<long>(), position: body.Read<long>());
+                    Start(stream: body.Read<long>(), position: body.Read<long>(), ChangeKinds.Decode(ref body));
                     break;
                 case MessageKind.Refusal:
                     ReportRefusal(body.ReadText());
                     break;
                 case MessageKind.Acknowledgement:
-                    lock (_acknowledging)
-                    {
-                        _ended.Token.ThrowIfCancellationRequested();
-                        outbox.Acknowledge(Acknowledgement.Decode(ref body));
-                    }
-
+                    Acknowledge(Acknowledgement.Decode(ref body));
                     break;
                 case MessageKind.Ping:
                     Volatile.Write(ref _pingTime, body.Read<long>());
@@ -97,8 +92,26 @@ internal sealed class SenderSession(NodeTable nodes, Outbox outbox, Link link, T
         }
     }
 
-    private void Start(long stream, long position)
+    private void Acknowledge(Acknowledgement acknowledgement)
     {
+        lock (_acknowledging)
+        {
+            _ended.Token.ThrowIfCancellationRequested();
+            outbox.Acknowledge(acknowledgement);
+        }
+    }
+
+    private void Start(long stream, long position, ChangeKinds receiver)
+    {
+        link.Send(Link.Begin(MessageKind.Offer).Write(ChangeKinds.Known.Bits));
+        if (ChangeKinds.Known.FindMismatch(receiver) is { } mismatch)
+        {
+            // The receiver ends the silent link after a few seconds, and the next one may reach a newer process.
+            ReportRefusal(mismatch);
+            Acknowledge(Acknowledgement.Unusable);
+            return;
+        }
+
         outbox.SetDistant(link.MinRoundTrip > maxRoundTrip);
         if (stream == outbox.Stream && outbox.CanResume(position))
         {

@@ -2,7 +2,7 @@ using Pryvd.Mirror.Files;
 
 namespace Pryvd.Mirror.Wire;
 
-/// <summary>The numbers are stored in journals.</summary>
+/// <summary>The numbers are stored in journals, and are the bits of <see cref="ChangeKinds"/>.</summary>
 internal enum ChangeKind : byte
 {
     /// <summary>The data is a <see cref="FileKind"/> and the file's <see cref="Metadata"/>.</summary>
@@ -66,6 +66,25 @@ internal readonly ref struct Change(ChangeKind kind, string path = "")
             change.Offset < 0 || change.Length < 0 || Math.Max(change.Length, change.Data.Length) > long.MaxValue - change.Offset
             ? throw new InvalidDataException("a change has an invalid range")
             : change;
+    }
+
+    /// <summary>Checks the kinds of encoded changes. This runs before each commit, so it does not decode their paths.</summary>
+    /// <exception cref="InvalidDataException">A change has a kind that this program cannot apply.</exception>
+    public static void RequireKnown(ReadOnlySpan<byte> changes)
+    {
+        for (var reader = new ByteReader(changes); !reader.Rest.IsEmpty; )
+        {
+            if (!ChangeKinds.Known.Contains(reader.Read<ChangeKind>()))
+            {
+                throw new InvalidDataException("the sender sent a change of an unknown kind");
+            }
+
+            reader.ReadBytes();
+            reader.ReadBytes();
+            reader.Take(2 * sizeof(long));
+            reader.ReadTime();
+            reader.ReadBytes();
+        }
     }
 
     public void Encode(ByteWriter writer) =>

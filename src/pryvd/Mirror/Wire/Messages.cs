@@ -5,7 +5,7 @@ namespace Pryvd.Mirror.Wire;
 /// <summary>The messages on a link. A later release may append fields, and both ends skip kinds that they do not know.</summary>
 internal enum MessageKind : byte
 {
-    /// <summary>From the receiver: the id of the stream that it has, and its position in that stream.</summary>
+    /// <summary>From the receiver: the id of the stream that it has, its position in that stream, and its <see cref="ChangeKinds"/>.</summary>
     Welcome = 1,
 
     /// <summary>From the receiver: an <see cref="Wire.Acknowledgement"/>.</summary>
@@ -46,6 +46,9 @@ internal enum MessageKind : byte
 
     /// <summary>From the sender: the time of a ping, and a position that covers all changes before that ping.</summary>
     Pong = 22,
+
+    /// <summary>From the sender, in answer to the welcome: the <see cref="ChangeKinds"/> that it would send.</summary>
+    Offer = 23,
 }
 
 internal enum ReceiverPhase : byte
@@ -62,6 +65,9 @@ internal enum ReceiverPhase : byte
 /// <param name="Durable">The position up to which the journal is flushed.</param>
 internal readonly record struct Acknowledgement(long Received, long Durable, ReceiverPhase Phase)
 {
+    /// <summary>Makes a sender of any release leave sync, even if it has nothing to send.</summary>
+    public static readonly Acknowledgement Unusable = new(0, 0, ReceiverPhase.CatchingUp);
+
     public static Acknowledgement Decode(ref ByteReader reader) =>
         new(reader.Read<long>(), reader.Read<long>(), reader.Read<ReceiverPhase>());
 
