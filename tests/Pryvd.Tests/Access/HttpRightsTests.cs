@@ -4,6 +4,7 @@ using System.Net.Http.Headers;
 using System.Text;
 using Google.Protobuf.Reflection;
 using Pryvd.Api;
+using Pryvd.Membership;
 using Pryvd.Tests.Agent.Drivers;
 using Pryvd.Tests.Api;
 using Pryvd.Tests.Web;

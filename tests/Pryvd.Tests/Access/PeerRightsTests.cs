@@ -6,6 +6,7 @@ using Grpc.Net.Client;
 using Pryv.Internal.V1;
 using Pryv.V1;
 using Pryvd.Api;
+using Pryvd.Membership;
 using Pryvd.Peers;
 using Pryvd.Rpc;
 using Pryvd.Tests.Api;

@@ -1,6 +1,7 @@
 using Pryv.Internal.V1;
 using Pryv.V1;
 using Pryvd.Membership;
+using Pryvd.Model.Namespaces;
 using Pryvd.Rpc;
 using Actor = Pryvd.Model.Actor;
 
@@ -24,7 +25,11 @@ internal static class HealthyInstance
             Yaml = $"component: {component}\ncommand: [/bin/x]\ncount: {count}\nports: {{ http: auto }}\n{more}",
         };
         await new Components.ComponentsClient(node.Channel).ApplyComponentsAsync(
-            new ApplyComponentsRequest { Files = { file } },
+            new ApplyComponentsRequest
+            {
+                Files = { file },
+                Namespace = NamespaceName.IsQualified(component) ? NamespaceName.OfComponent(component) : "",
+            },
             TestCalls.WithDeadline
         );
         var self = node.Session.Store.Read().State.Nodes.Active.Single(item => item.Name == on);

@@ -175,7 +175,9 @@ internal static class Deletions
 
         ForgetBackups(transaction, deleted.Name);
         ProjectVariables.DeleteIfPurged(transaction, original ?? deleted.Name);
+
         NamespaceCommands.DeleteVariablesIfPurged(transaction, NamespaceName.OfComponent(deleted.Name));
+        NamespaceCommands.RemoveGrantsIfPurged(transaction, NamespaceName.OfComponent(deleted.Name));
         transaction
             .State.Running.OrphanedHomes.Values.Where(home => home.Instance.Component == deleted.Name)
             .ToList()

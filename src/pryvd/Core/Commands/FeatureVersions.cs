@@ -81,4 +81,7 @@ public static class FeatureVersions
     public const uint ForgottenFailures = 8;
     public const uint MachineFaults = 8;
     public const uint SingleServices = 8;
+
+    // Release 0.9
+    public const uint CompletePurges = 9;
 }

@@ -192,7 +192,7 @@ internal static class JobCommand
     /// </summary>
     private static long NextId(ClusterState state) =>
         Math.Max(
-            state.Jobs.IsEmpty ? 1 : state.Jobs.Keys.Last() + 1,
+            Math.Max(state.Jobs.Keys.LastOrDefault(), state.Cluster?.LastPurgedJob ?? 0) + 1,
             state.Cluster is { ClusterVersion: >= FeatureVersions.EpochsInIds } cluster
                 ? ((cluster.Epoch.Value - Epoch.First.Value) * JobIdsPerEpoch) + 1
                 : 1

@@ -3,6 +3,7 @@ using Pryv.Internal.V1;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Namespaces;
+using Pryvd.Model.Rows;
 
 namespace Pryvd.Commands;
 
@@ -40,6 +41,11 @@ internal static class NamespaceCommands
         }
 
         DeleteVariablesIfPurged(transaction, command.Name);
+        if (command.Purge)
+        {
+            RemoveGrantsIfPurged(transaction, command.Name);
+        }
+
         return Reply.Ok();
     }
 
@@ -64,7 +70,7 @@ internal static class NamespaceCommands
     public static void DeleteVariablesIfPurged(StateTransaction transaction, string space)
     {
         var state = transaction.State;
-        if (space == NamespaceName.Default || state.Settings.Namespaces.ContainsKey(space) || WithData(state, space).Any())
+        if (!IsGone(state, space))
         {
             return;
         }
@@ -103,4 +109,19 @@ internal static class NamespaceCommands
             .Where(name => NamespaceName.OfComponent(name) == space)
             .Distinct()
             .Order(StringComparer.Ordinal);
+
+    /// <summary>The deletion of the namespace has revoked them.</summary>
+    public static void RemoveGrantsIfPurged(StateTransaction transaction, string space)
+    {
+        if (transaction.State.Cluster!.ClusterVersion >= FeatureVersions.CompletePurges && IsGone(transaction.State, space))
+        {
+            foreach (var grant in transaction.State.Grants.Values.Where(grant => grant.Namespace == space))
+            {
+                transaction.Remove(Tables.Grants, grant);
+            }
+        }
+    }
+
+    private static bool IsGone(ClusterState state, string space) =>
+        space != NamespaceName.Default && !state.Settings.Namespaces.ContainsKey(space) && !WithData(state, space).Any();
 }

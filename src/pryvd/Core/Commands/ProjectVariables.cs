@@ -28,6 +28,35 @@ public static class ProjectVariables
     /// </summary>
     internal static void DeleteIfPurged(StateTransaction transaction, string component)
     {
+        DeleteSecrets(transaction, component);
+        DeleteRemaining(transaction, component);
+    }
+
+    /// <summary>
+    /// Deletes the variables that an operator has set for the component. They stay if its data was only set aside, and if they
+    /// were set after the deletion, for the next component of that name.
+    /// </summary>
+    private static void DeleteRemaining(StateTransaction transaction, string component)
+    {
+        var state = transaction.State;
+        if (
+            state.Cluster!.ClusterVersion < FeatureVersions.CompletePurges
+            || state.Running.Deleted.GetValueOrDefault(component)
+                is not { DataRetention: DataRetention.Purged, SparedFrom: 0 } deleted
+            || state.Running.Versions.All.Any(version => version.Spec.Cloned?.Of == component)
+        )
+        {
+            return;
+        }
+
+        foreach (var item in state.Vars.InScope(VarScope.ForComponent(component)).Where(item => item.Index < deleted.Deleted))
+        {
+            VarWrites.Delete(transaction, item.Name);
+        }
+    }
+
+    private static void DeleteSecrets(StateTransaction transaction, string component)
+    {
         var state = transaction.State;
         var scope = VarScope.ForComponent(component);
         var isPurged =

@@ -1,6 +1,7 @@
 using Pryv.Internal.V1;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Rows;
 using Pryvd.Model.Users;
 
 namespace Pryvd.Commands;
@@ -34,7 +35,7 @@ internal static class UserCommands
         foreach (var record in command.Users)
         {
             var key = record.Key.Length > 0 ? record.Key : record.Name;
-            if ((added.GetValueOrDefault(key) ?? records.FindUser(command.Component, key)) is { } known)
+            if ((added.GetValueOrDefault(key) ?? Find(transaction, records, command.Component, key)) is { } known)
             {
                 if (!command.SkipKnown)
                 {
@@ -110,7 +111,7 @@ internal static class UserCommands
         var removed = new List<User>();
         foreach (var key in command.Keys.Distinct())
         {
-            if (records.FindUser(command.Component, key) is not { } user)
+            if (Find(transaction, records, command.Component, key) is not { } user)
             {
                 return Reply.NotFound(
                     $"no user '{Clip.To(key, Names.MaxName)}' is known in {Clip.To(command.Component, Names.MaxName)}; nothing was removed"
@@ -150,7 +151,7 @@ internal static class UserCommands
             return AddBack(transaction, records, change);
         }
 
-        if (records.FindUser(change.Component, change.Key) is not { } user || user.Instance != from)
+        if (Find(transaction, records, change.Component, change.Key) is not { } user || user.Instance != from)
         {
             return $"the user is not stored in {from} any more";
         }
@@ -187,10 +188,41 @@ internal static class UserCommands
         return null;
     }
 
+    /// <summary>Returns a user. The row of a purged user is removed instead, so that the name can be assigned again.</summary>
+    public static User? Find(StateTransaction transaction, IRecords records, string component, string key)
+    {
+        var user = records.FindUser(component, key);
+        if (
+            user is null
+            || transaction.State.Cluster!.ClusterVersion < FeatureVersions.CompletePurges
+            || !PurgedUsers.Contains(transaction.State, user)
+        )
+        {
+            return user;
+        }
+
+        RemovePurged(transaction, [user]);
+        return null;
+    }
+
+    /// <summary>Removes users of one component whose data is gone. They need no tombstones, because no older copy starts again.</summary>
+    public static void RemovePurged(StateTransaction transaction, IReadOnlyList<User> users)
+    {
+        foreach (var user in users)
+        {
+            transaction.Remove(user);
+            transaction
+                .State.UserReplicas.ForUser(user.Component, user.Key)
+                .ForEach(replica => transaction.Remove(Tables.UserReplicas, replica));
+        }
+
+        CountAndEmit(transaction, PurgedUsers.EventKind, users[0].Component, users, isAdded: false);
+    }
+
     private static void RemoveForJob(StateTransaction transaction, IRecords records, UserChange change, InstanceId from)
     {
         transaction.AddTombstone(from, new User(change.Component, change.Key, change.Name, change.From, transaction.Index));
-        if (records.FindUser(change.Component, change.Key) is { } user && user.Instance == from)
+        if (Find(transaction, records, change.Component, change.Key) is { } user && user.Instance == from)
         {
             transaction.Remove(user);
             UserReplicaCommand.RemoveReplicas(transaction, user);
@@ -205,7 +237,7 @@ internal static class UserCommands
         {
             StoredCreatedAt = transaction.CreationPosition,
         };
-        if (records.FindUser(user.Component, user.Key) is { } known)
+        if (Find(transaction, records, user.Component, user.Key) is { } known)
         {
             return $"{known.Name} has been assigned to {known.Instance} meanwhile";
         }

@@ -26,7 +26,7 @@ internal static class UserReplicaCommand
             return Reply.Ok();
         }
 
-        if (records.FindUser(command.Component, command.Key) is not { } user)
+        if (UserCommands.Find(transaction, records, command.Component, command.Key) is not { } user)
         {
             return Reply.NotFound("there is no such user; nothing was changed");
         }

@@ -42,6 +42,9 @@ public sealed record ClusterInfo
     /// <summary>The value to which the cluster time was last set back, in Unix milliseconds, or 0 if it never was.</summary>
     public long TimeSetBackMs { get; init; }
 
+    /// <summary>The highest id of a job that a purge has removed, or 0. Job ids are never reused.</summary>
+    internal long LastPurgedJob { get; init; }
+
     /// <summary>The settings of the private network, or null while that network is disabled.</summary>
     public PrivateNetwork? Network { get; init; }
 

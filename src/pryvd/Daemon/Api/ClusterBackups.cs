@@ -6,6 +6,7 @@ using Pryvd.Membership;
 using Pryvd.Model;
 using Pryvd.Model.Copies;
 using Pryvd.Model.Namespaces;
+using Pryvd.Operations;
 
 namespace Pryvd.Api;
 
@@ -19,7 +20,7 @@ internal sealed class ClusterBackups(NodeHost host, LeaderCalls leader)
 
     /// <summary>Whether a backup is of a component outside the default namespace that has been purged since.</summary>
     public static bool IsFromBeforePurge(ClusterState state, StoredBackup backup) =>
-        Visibility.ComponentOfBackup(backup.Subject) is { } component
+        JobComponents.OfBackup(backup.Subject) is { } component
         && NamespaceName.IsQualified(component)
         && CopyPolicy.IsPurged(state, component, backup.Generation);
 

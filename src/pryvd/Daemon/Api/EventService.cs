@@ -30,11 +30,7 @@ internal sealed class EventService(Reads reads, Watches watches) : Events.Events
         else
         {
             var events = view.NewestEvents(request.Subject, sees.IsEverything ? limit : ReadView.MaxPage).Events;
-            var newest = events
-                .Reverse()
-                .Where(item => sees.Event(item.Subject, item.Position.Index.Value))
-                .Take(limit)
-                .Select(ToProto);
+            var newest = events.Reverse().Where(sees.Event).Take(limit).Select(ToProto);
             reply.Events.AddRange(Enumerable.Reverse(ReplySize.TakeFitting(newest, item => item.CalculateSize())));
         }
 
@@ -60,7 +56,7 @@ internal sealed class EventService(Reads reads, Watches watches) : Events.Events
         {
             page = view.EventsAfter(position, subject, pageSize);
             position = page.Next;
-            foreach (var item in page.Events.Where(item => sees.Event(item.Subject, item.Position.Index.Value)))
+            foreach (var item in page.Events.Where(sees.Event))
             {
                 yield return item;
             }

@@ -4,6 +4,7 @@ using Pryvd.Membership;
 using Pryvd.Model;
 using Pryvd.Model.Copies;
 using Pryvd.Model.Namespaces;
+using Pryvd.Operations;
 
 namespace Pryvd.Api;
 
@@ -118,7 +119,7 @@ internal sealed class Permit(NodeHost host, ClusterBackups backups, ServerCallCo
 
             var components =
                 State.Jobs.TryGetValue(id, out var job) && !Visibility.IsOfPreviousOwner(State, job)
-                    ? Visibility.ComponentsOf(job)
+                    ? JobComponents.All(job)
                     : [];
             RequireOwn(components, $"job {id}").Each(operate ? components : [], name => Operate(name!));
         });
@@ -141,7 +142,7 @@ internal sealed class Permit(NodeHost host, ClusterBackups backups, ServerCallCo
             var (prefix, cluster) = (RecoveryPoint.Parse(id).Backup, BackupLocations.NameOf(State.Cluster!));
             var components = (await _backups)
                 .Where(backup => backup.Id.StartsWith(prefix, StringComparison.OrdinalIgnoreCase))
-                .Select(backup => backup.Cluster == cluster ? Visibility.ComponentOfBackup(backup.Subject) : null)
+                .Select(backup => backup.Cluster == cluster ? JobComponents.OfBackup(backup.Subject) : null)
                 .ToList();
             RequireOwn(components, $"backup {Clip.To(id, Names.MaxName)}").Each(components, name => Operate(name!));
         });

@@ -1,5 +1,6 @@
 using Google.Protobuf.Collections;
 using Pryv.V1;
+using Pryvd.Operations;
 
 namespace Pryvd.Api;
 
@@ -60,8 +61,8 @@ internal static class ReplyFilters
     {
         reply.Copies.Keep(copy => sees.Component(copy.Instance));
         KeepInstances(sees, reply.ReplacedMs);
-        reply.Backups?.Scheduled.Keep(range => sees.Component(Visibility.ComponentOfBackup(range)));
-        reply.Backups?.Unscheduled.Keep(range => sees.Component(Visibility.ComponentOfBackup(range)));
+        reply.Backups?.Scheduled.Keep(range => sees.Component(JobComponents.OfBackup(range)));
+        reply.Backups?.Unscheduled.Keep(range => sees.Component(JobComponents.OfBackup(range)));
     }
 
     /// <summary>All namespaces share the nodes, but the texts about a node may name any instance.</summary>

@@ -8,7 +8,9 @@ namespace Pryvd.Api;
 
 /// <summary>Streams user changes. Users are read in pages, because there may be a million.</summary>
 /// <param name="component">The component to watch, or empty for all.</param>
-internal sealed class UserFeed(StoredUsers users, string component) : Feed<UserChange>(UserEvent.Subject + component)
+/// <param name="showsPurged">Whether the caller may learn the names of the users that a purge has removed.</param>
+internal sealed class UserFeed(StoredUsers users, string component, bool showsPurged)
+    : Feed<UserChange>(UserEvent.Subject + component)
 {
     private const int PageSize = 1_000;
 
@@ -52,7 +54,7 @@ internal sealed class UserFeed(StoredUsers users, string component) : Feed<UserC
     {
         var exists = !item.NewValue.IsEmpty;
         var (instance, names) = UserEvent.Read(exists ? item.New : item.Old);
-        if (component.Length > 0 && instance.Component != component)
+        if ((component.Length > 0 && instance.Component != component) || (item.Kind == PurgedUsers.EventKind && !showsPurged))
         {
             yield break;
         }

@@ -209,7 +209,7 @@ internal sealed class UserService(NodeHost host, LeaderCalls leader, Reads reads
                 view.State.UserCounts.Where(count =>
                         (component.Length == 0 || count.Key.Component == component) && (home is null || count.Key == home)
                     )
-                    .Where(count => sees.Component(count.Key.Component))
+                    .Where(count => sees.Component(count.Key.Component) && !view.State.Running.IsPurged(count.Key.Component))
                     .Select(count => new UserCount { Instance = count.Key.ToString(), Users = count.Value })
             );
         }
@@ -222,7 +222,11 @@ internal sealed class UserService(NodeHost host, LeaderCalls leader, Reads reads
         IServerStreamWriter<UserChange> responseStream,
         ServerCallContext context
     ) =>
-        watches.RunAsync(context, responseStream, request.Since, session => new UserFeed(session.Store.Users, request.Component));
+        watches.RunAsync(context, responseStream, request.Since, session => new UserFeed(
+            session.Store.Users,
+            request.Component,
+            Visibility.For(context).Cluster
+        ));
 
     /// <summary>Starts the job that moves a user to another instance; runs on the leader.</summary>
     private async Task<WriteReply> MoveAsync(MoveUserRequest request, Actor actor, CancellationToken cancel)

@@ -5,6 +5,7 @@ using Pryvd.Model.Alerts;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
 using Pryvd.Model.Namespaces;
+using Pryvd.Model.Users;
 using Pryvd.Operations;
 
 namespace Pryvd.Api;
@@ -29,20 +30,6 @@ internal sealed class Visibility(Grant? grant, string selected, ClusterState sta
     /// <summary>For services that must filter a list before they cut it into pages.</summary>
     public static Visibility For(ServerCallContext context) => (context as CheckedCall)?.Permit.Visibility ?? Everything;
 
-    /// <summary>Returns the components that a job works on, with null for each of its other subjects.</summary>
-    public static IReadOnlyList<string?> ComponentsOf(Job job) =>
-        job.Kind == BackupJob.Kind.Name
-            ? [.. BackupJob.AllOf(job).Select(ComponentOfBackup)]
-            : [.. job.Subjects.Select(ComponentOfSubject)];
-
-    public static string? ComponentOfBackup(string subject) =>
-        subject.Split('/') switch
-        {
-            ["user", var component, _] => component,
-            [var component, _] => component,
-            _ => null,
-        };
-
     /// <summary>Ignores the selected namespace.</summary>
     public bool Covers(string name) => grant?.Covers(name) != false;
 
@@ -56,12 +43,15 @@ internal sealed class Visibility(Grant? grant, string selected, ClusterState sta
     public bool Scope(string text) => VarScope.TryParse(text, out var scope) ? Scope(scope) : Cluster;
 
     public bool Job(long id) =>
-        state.Jobs.TryGetValue(id, out var job) ? All(ComponentsOf(job)) && (Cluster || !IsOfPreviousOwner(state, job)) : Cluster;
+        state.Jobs.TryGetValue(id, out var job)
+            ? All(JobComponents.All(job)) && (Cluster || !IsOfPreviousOwner(state, job))
+            : Cluster;
 
     /// <summary>Whether the job ended before one of its components was purged. Another team may have the name now.</summary>
     public static bool IsOfPreviousOwner(ClusterState state, Job job) =>
         !job.IsOpen
-        && ComponentsOf(job)
+        && JobComponents
+            .All(job)
             .Any(name =>
                 name is not null && NamespaceName.IsQualified(name) && job.Changed.Value < state.Running.EmptyFrom(name)
             );
@@ -70,7 +60,7 @@ internal sealed class Visibility(Grant? grant, string selected, ClusterState sta
         IsEverything || All([.. state.Running.Components.Values.Where(item => Serves(item, host)).Select(item => item.Name)]);
 
     public bool Backup(string subject, string cluster) =>
-        Component(ComponentOfBackup(subject)) && (Cluster || cluster == BackupLocations.NameOf(state.Cluster!));
+        Component(JobComponents.OfBackup(subject)) && (Cluster || cluster == BackupLocations.NameOf(state.Cluster!));
 
     /// <param name="subject">The subject of an event, an alert or a metric.</param>
     public bool Subject(string subject) =>
@@ -83,6 +73,9 @@ internal sealed class Visibility(Grant? grant, string selected, ClusterState sta
 
     /// <summary>The events from before a purge contain the specs and variables of the name's previous owner.</summary>
     public bool Event(string subject, long index) => Subject(subject) && (Cluster || index >= LastPurgeOf(subject));
+
+    public bool Event(Event item) =>
+        Event(item.Subject, item.Position.Index.Value) && (Cluster || item.Kind != PurgedUsers.EventKind);
 
     /// <summary>Returns null for an alert of others. An alert that also concerns others is reduced to the caller's part.</summary>
     public Notice? Alert(Notice notice)
@@ -110,9 +103,6 @@ internal sealed class Visibility(Grant? grant, string selected, ClusterState sta
         };
     }
 
-    private static string? ComponentOfSubject(string subject) =>
-        subject.Split('/') is ["component" or "instance" or "user" or "restore-test", var component, ..] ? component : null;
-
     private long LastPurgeOf(string subject)
     {
         if (
@@ -127,7 +117,7 @@ internal sealed class Visibility(Grant? grant, string selected, ClusterState sta
             return _lastPurges.GetValueOrDefault(space);
         }
 
-        return ComponentOfSubject(subject) is { } component && NamespaceName.IsQualified(component)
+        return JobComponents.OfSubject(subject) is { } component && NamespaceName.IsQualified(component)
             ? state.Running.EmptyFrom(component)
             : 0;
     }

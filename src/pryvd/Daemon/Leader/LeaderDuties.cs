@@ -51,6 +51,7 @@ internal sealed class LeaderDuties(
     private readonly BackupScheduler _backupScheduler = new(session);
     private readonly FrontDoorUpkeep _frontDoor = new(session, host.Clock);
     private readonly UserTombstonePruner _tombstonePruner = new(session);
+    private readonly PurgeSweeper _purgeSweeper = new(session);
     private readonly UserRebalancer _userRebalancer = new(session, () => leaderLoop.ScoreOf, TimeSpan.FromMinutes(1));
     private readonly InstanceRebalanceDuty _instanceRebalancer = new(session, () => leaderLoop.Input, TimeSpan.FromMinutes(1));
     private readonly RespreadDuty _respreading = new(session, () => leaderLoop.Input);
@@ -128,6 +129,7 @@ internal sealed class LeaderDuties(
         await TryAsync("starting scheduled services", () => StartDuePartsAsync(state));
         await TryAsync("the HTTPS components", () => _frontDoor.RunAsync(state));
         await TryAsync("pruning the records of removed users", () => _tombstonePruner.RunAsync(state));
+        await TryAsync("removing the records of purged projects", () => _purgeSweeper.RunAsync(state));
         await TryAsync("moving users away from overloaded nodes", () => _userRebalancer.RunAsync(state));
         await TryAsync("moving instances away from overloaded nodes", () =>
             _instanceRebalancer.RunAsync(session.Store.Read().State)

@@ -26,6 +26,8 @@ public sealed class LeaderCalls(NodeHost host)
 
     private readonly Dictionary<string, Handler> _handlers = new(StringComparer.Ordinal);
 
+    private readonly WriteCatchUp _catchUp = new(host);
+
     private sealed record Handler(
         MessageParser Parser,
         Func<IMessage, Actor, CancellationToken, Task<IMessage>> Run,
@@ -74,6 +76,7 @@ public sealed class LeaderCalls(NodeHost host)
 
     /// <summary>
     /// Executes a call on the leader, forwarding it if necessary. The call comes from the local socket or from a joining node.
+    /// A write of the public API returns only after this node has applied it.
     /// </summary>
     public Task<TReply> CallAsync<TReply>(IMessage request, ServerCallContext context, Actor actor)
         where TReply : IMessage<TReply>, new() =>
@@ -96,9 +99,21 @@ public sealed class LeaderCalls(NodeHost host)
         {
             try
             {
-                return session.Leads
+                var isLocal = session.Leads;
+                var reply = isLocal
                     ? (TReply)await HandleAsync(method, request, actor, cancel)
                     : await ForwardAsync<TReply>(session, method, request, actor, retryDeadline, cancel);
+                if (MethodAccess.IsPublicWrite(method))
+                {
+                    await (
+                        isLocal
+                            ? Task.CompletedTask
+                            : _catchUp.WaitAsync(request, Deadline.FromCall(deadline, Margin, DefaultTimeout), cancel)
+                    );
+                    session.RecordConfirmedWrite();
+                }
+
+                return reply;
             }
             catch (NotLeaderException) when (backoff < retryDeadline.Remaining)
             {

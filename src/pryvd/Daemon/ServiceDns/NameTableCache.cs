@@ -13,7 +13,7 @@ internal sealed class NameTableCache(NodeHost host) : IDisposable
 {
     /// <summary>
     /// Minimum time between two rebuilds of the name table, which matters while the state changes rapidly. Clients cache answers
-    /// for longer than this anyway.
+    /// for longer than this anyway. It does not apply to the writes that this node has confirmed.
     /// </summary>
     private static readonly TimeSpan MinRebuildInterval = TimeSpan.FromMilliseconds(200);
 
@@ -34,13 +34,14 @@ internal sealed class NameTableCache(NodeHost host) : IDisposable
             return null;
         }
 
-        if (_snapshot is not { } snapshot || !snapshot.IsValidFor(session.Store.Read().State))
+        var confirmedWrites = session.ConfirmedWrites;
+        if (_snapshot is not { } snapshot || !snapshot.IsValidFor(session.Store.Read().State, confirmedWrites))
         {
             await _lock.WaitAsync();
             try
             {
                 var view = session.Store.Read();
-                if (_snapshot is not { } current || !current.IsValidFor(view.State))
+                if (_snapshot is not { } current || !current.IsValidFor(view.State, confirmedWrites))
                 {
                     _snapshot = new Snapshot(
                         view.State,
@@ -48,7 +49,8 @@ internal sealed class NameTableCache(NodeHost host) : IDisposable
                             session.Store.Users.Get(component, key)?.Instance
                         ),
                         (uint)view.Position.Index.Value,
-                        Stopwatch.GetTimestamp()
+                        Stopwatch.GetTimestamp(),
+                        confirmedWrites
                     );
                 }
 
@@ -101,17 +103,18 @@ internal sealed class NameTableCache(NodeHost host) : IDisposable
         }
     }
 
-    private sealed record Snapshot(ClusterState State, NameTable Table, uint Serial, long At)
+    private sealed record Snapshot(ClusterState State, NameTable Table, uint Serial, long At, long ConfirmedWrites)
     {
-        public bool IsValidFor(ClusterState now) =>
+        public bool IsValidFor(ClusterState now, long confirmedWrites) =>
             Stopwatch.GetElapsedTime(At) is var age
             && (
-                age < MinRebuildInterval
+                (age < MinRebuildInterval && confirmedWrites == ConfirmedWrites)
                 || (
                     age < MaxAge
                     && ReferenceEquals(State.Running, now.Running)
                     && ReferenceEquals(State.Nodes, now.Nodes)
                     && ReferenceEquals(State.Vars, now.Vars)
+                    && ReferenceEquals(State.Addresses, now.Addresses)
                 )
             );
     }

@@ -18,6 +18,8 @@ public abstract class ClusterSession : IAsyncDisposable
 {
     private static readonly TimeSpan AddressTimeout = TimeSpan.FromMilliseconds(500);
 
+    private long _confirmedWrites;
+
     /// <summary>The join tokens after this index were created during the current <see cref="ClusterClock.IgnoredLeap"/>.</summary>
     internal LogIndex? TokensOfLeapAfter { get; set; }
 
@@ -125,6 +127,9 @@ public abstract class ClusterSession : IAsyncDisposable
     /// <summary>Whether observers (nodes without a Raft log) may currently replicate the cluster state from this node.</summary>
     public abstract bool MayServe { get; }
 
+    /// <summary>Counts the writes that this node has confirmed. A cache must not outlast a change of this number.</summary>
+    internal long ConfirmedWrites => Volatile.Read(ref _confirmedWrites);
+
     internal StoreStateMachine StateMachine { get; }
 
     internal PullSlots Pulls { get; }
@@ -151,6 +156,8 @@ public abstract class ClusterSession : IAsyncDisposable
 
     /// <summary>Stops participating in the cluster. The state stays readable.</summary>
     public abstract void Stop();
+
+    internal void RecordConfirmedWrite() => Interlocked.Increment(ref _confirmedWrites);
 
     /// <summary>Returns the node name for a node id, or the id if the node is unknown.</summary>
     public string NameOfNode(string node) => Store.Read().State.Nodes.Find(new Model.NodeId(node))?.Name ?? node;

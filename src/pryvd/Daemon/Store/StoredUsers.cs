@@ -14,16 +14,16 @@ public sealed class StoredUsers(StateStore store)
     internal const string Find = "SELECT value FROM users WHERE key = ?1";
 
     private const string Page =
-        "SELECT key, value FROM users WHERE key >= ?1 AND key <> ?2 AND key < ?3 AND (?4 < 0 OR json_extract(value, '$.home') = ?4) ORDER BY key LIMIT ?5";
+        "SELECT key, value FROM users WHERE key >= ?1 AND key <> ?2 AND key < ?3 AND (?4 < 0 OR json_extract(value, '$.home') = ?4) ORDER BY key";
 
     /// <summary>Returns null if the component has no such user.</summary>
     /// <param name="key">The lookup key of the user's name; see <see cref="UserName"/>.</param>
     public User? Get(string component, string key)
     {
         var row = UserRow.Key(component, key);
-        return store.FindRow(Tables.Users, row, database => Value(database.PrepareCached(Find), row)) is { } found
-            ? UserRow.Read(row, found)
-            : null;
+        var found = store.FindRow(Tables.Users, row, database => Value(database.PrepareCached(Find), row));
+        var user = found is null ? null : UserRow.Read(row, found);
+        return user is null || PurgedUsers.Contains(store.Read().State, user) ? null : user;
     }
 
     /// <summary>Returns a page of users, sorted by key.</summary>
@@ -31,8 +31,16 @@ public sealed class StoredUsers(StateStore store)
     /// <param name="prefix">Prefix of the user key.</param>
     /// <param name="home">Limits the result to the users of this instance; null for all.</param>
     /// <param name="after">The row key of the last user on the previous page, or empty.</param>
-    public IReadOnlyList<User> ListAfter(string component, string prefix, InstanceId? home, string after, int limit)
+    public IReadOnlyList<User> ListAfter(string component, string prefix, InstanceId? home, string after, int limit) =>
+        Scan(component, prefix, home, after, Math.Clamp(limit, 1, ReadView.MaxPage + 1), isPurged: false);
+
+    /// <summary>Returns a page of the rows that a purge has left behind, sorted by key.</summary>
+    internal IReadOnlyList<User> ListPurgedAfter(string component, string after, int limit) =>
+        Scan(component, "", null, after, limit, isPurged: true);
+
+    private List<User> Scan(string component, string prefix, InstanceId? home, string after, int limit, bool isPurged)
     {
+        var state = store.Read().State;
         store.Flush();
         var first = component.Length == 0 ? "" : UserRow.Key(component, prefix);
         return store.ReadRows(database =>
@@ -41,12 +49,15 @@ public sealed class StoredUsers(StateStore store)
             rows.Bind(1, after.StartsWith(first, StringComparison.Ordinal) ? after : first)
                 .Bind(2, after)
                 .Bind(3, first + UserRow.End)
-                .Bind(4, home?.Ordinal ?? -1)
-                .Bind(5, Math.Clamp(limit, 1, ReadView.MaxPage + 1));
+                .Bind(4, home?.Ordinal ?? -1);
             var found = new List<User>();
-            while (rows.Step())
+            while (found.Count < limit && rows.Step())
             {
-                found.Add(UserRow.Read(rows.Text(0), rows.Text(1)));
+                var user = UserRow.Read(rows.Text(0), rows.Text(1));
+                if (PurgedUsers.Contains(state, user) == isPurged)
+                {
+                    found.Add(user);
+                }
             }
 
             return found;

@@ -5,6 +5,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Pryvd.Api;
+using Pryvd.Membership;
 using Pryvd.Model;
 using Pryvd.Rpc;
 

@@ -4,6 +4,7 @@ using Google.Protobuf.Reflection;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;
 using Pryvd.Api;
+using Pryvd.Membership;
 using Pryvd.Rpc;
 
 namespace Pryvd.Web;

@@ -26,6 +26,9 @@ public sealed record ComponentTables
     public long EmptyFrom(string component) =>
         Components.GetValueOrDefault(component)?.EmptyFrom ?? Deleted.GetValueOrDefault(component)?.EmptyFrom ?? 0;
 
+    /// <summary>Whether the component has been purged, and not applied again since.</summary>
+    internal bool IsPurged(string component) => Deleted.GetValueOrDefault(component) is { DataRetention: DataRetention.Purged };
+
     /// <inheritdoc cref="Component.SparedFrom"/>
     public long SparedFrom(string component) =>
         Components.GetValueOrDefault(component)?.SparedFrom ?? Deleted.GetValueOrDefault(component)?.SparedFrom ?? 0;

@@ -19,6 +19,7 @@ public static class ClusterRow
             .Bytes("recovery_public_key", cluster.RecoveryPublicKey)
             .Number("former_dead_timeout_ms", cluster.PreviousDeadTimeoutMs)
             .OptionalNumber("time_set_back_ms", cluster.TimeSetBackMs)
+            .OptionalNumber("last_purged_job", cluster.LastPurgedJob)
             .OptionalText("network_range", cluster.Network?.Range ?? "")
             .OptionalNumber("network_port", cluster.Network?.Port ?? 0)
             .OptionalNumber("network_mtu", cluster.Network?.Mtu ?? 0)
@@ -38,6 +39,7 @@ public static class ClusterRow
             Keys = row.Has("keys") ? KeyStateRow.Read(row.Object("keys")) : null,
             PreviousDeadTimeoutMs = row.Int("former_dead_timeout_ms"),
             TimeSetBackMs = row.OptionalNumber("time_set_back_ms"),
+            LastPurgedJob = row.OptionalNumber("last_purged_job"),
             Network = PrivateNetwork.ParseRange(row.OptionalText("network_range")) is { } first
                 ? new PrivateNetwork(first, row.Int("network_port"), row.Int("network_mtu"))
                 : null,

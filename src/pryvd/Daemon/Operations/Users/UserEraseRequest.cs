@@ -1,7 +1,9 @@
 using Pryv.V1;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Namespaces;
 using Pryvd.Model.Projects;
+using Pryvd.Model.Users;
 using Pryvd.Rpc;
 using Pryvd.Store;
 using Job = Pryvd.Model.Jobs.Job;
@@ -21,6 +23,7 @@ internal static class UserEraseRequest
         [
             .. users
                 .RemovalsOf(component, name.Key)
+                .Where(tombstone => !(NamespaceName.IsQualified(component) && PurgedUsers.Contains(state, tombstone)))
                 .Select(tombstone => tombstone.Instance)
                 .Concat(state.UserReplicas.ForUser(component, name.Key).Select(replica => replica.Instance))
                 .Where(instance => instance != known?.Instance)

@@ -144,7 +144,7 @@ internal static class UserRequests
 
             var last = users
                 .Removed(group.Key, "")
-                .Where(user => !user.IsUnnamed)
+                .Where(user => !user.IsUnnamed && !PurgedUsers.Contains(state, user))
                 .GroupBy(user => user.Key, StringComparer.Ordinal)
                 .ToDictionary(tombstones => tombstones.Key, tombstones => tombstones.Last(), StringComparer.Ordinal);
             if (

@@ -1,7 +1,7 @@
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
 
-namespace Pryvd.Api;
+namespace Pryvd.Membership;
 
 /// <summary>
 /// Classifies API methods as reads or writes for access control; see the table in access.md. The verb at the start of a
@@ -79,6 +79,10 @@ internal static class MethodAccess
     /// <summary>Whether a method may change or start something. A method with an unknown verb counts as a write.</summary>
     public static bool IsWrite(string method) =>
         !StartsWithAny(ReadVerbs, method) || StartsWithAny(ProcessStartingMethods, method);
+
+    /// <summary>Whether a method is a write that operators and programs call, as opposed to a call between nodes.</summary>
+    public static bool IsPublicWrite(string method) =>
+        method.StartsWith("/pryv.v1.", StringComparison.Ordinal) && IsWrite(method);
 
     /// <summary>Whether the method name starts with a known read or write verb.</summary>
     public static bool IsKnown(string method) => StartsWithAny(ReadVerbs, method) || StartsWithAny(WriteVerbs, method);
