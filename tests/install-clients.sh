@@ -1,6 +1,6 @@
 #!/bin/sh
 # Installs the third-party programs that tests use, unless they are already installed:
-# - gRPC clients, a YAML 1.1 parser, dig, promtool, sshd and chromium, to test the daemon's interfaces and the dashboard;
+# - gRPC clients, a YAML 1.1 parser, dig, promtool, collectd, sshd and chromium, to test the daemon's interfaces and the dashboard;
 # - redis-server, PostgreSQL, pgbouncer, MariaDB, LMDB, LevelDB and nginx, which run as components;
 # - podman for containers, restic for backups, and rsync for the imports in the manual.
 set -eu
@@ -32,6 +32,7 @@ command -v rsync >/dev/null || packages="$packages rsync"
 command -v mkfs.btrfs >/dev/null || packages="$packages btrfs-progs"
 command -v mkfs.xfs >/dev/null || packages="$packages xfsprogs"
 command -v chromium >/dev/null || packages="$packages chromium"
+[ -x /usr/sbin/collectd ] || packages="$packages collectd-core"
 command -v npm >/dev/null || packages="$packages nodejs npm"
 
 if [ -n "$packages" ]; then

@@ -14,6 +14,7 @@
 #http: on                       # serves the dashboard and metrics at http://localhost:7412/ to all local users
 #dns: on                        # resolves the host names of routes at 127.0.0.1:7453
 #statsd: on                     # accepts metrics from instances (UDP port 8125 on loopback)
+#statsd_forward: metrics:8125   # sends the metrics of the instances and the daemon to a StatsD server
 #otlp: http://localhost:4318    # sends metrics to an OpenTelemetry receiver
 
 # With these settings, a machine created from an image joins automatically at its first start:

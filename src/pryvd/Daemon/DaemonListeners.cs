@@ -71,12 +71,15 @@ internal sealed class DaemonListeners(NodeServices node, Serilog.ILogger log) : 
     private NodeMetrics StartMetrics()
     {
         var statsd = new StatsdSeries();
+        var metrics = new NodeMetrics(node.Host, node.Agent.Counts, statsd);
+        var forwarder = node.Host.Options.StatsdForward is { } server
+            ? Track(new StatsdForwarder(server, metrics, TimeProvider.System, () => node.Host.Session?.Problems))
+            : null;
         if (node.Host.Options.Statsd is { } port)
         {
-            Track(StatsdListener.Open(port, node.Host, statsd));
+            Track(StatsdListener.Open(port, node.Host, statsd, forwarder));
         }
 
-        var metrics = new NodeMetrics(node.Host, node.Agent.Counts, statsd);
         if (node.Host.Options.Otlp is { } receiver)
         {
             Track(OtlpExporter.Start(metrics, receiver, log, TimeProvider.System, () => node.Host.Session?.Problems));

@@ -1,5 +1,6 @@
 using System.Runtime.Versioning;
 using Pryvd.Agent;
+using Pryvd.Agent.HostInfo;
 using Pryvd.Agent.Networking;
 using Pryvd.Api;
 using Pryvd.Auditing;
@@ -114,7 +115,14 @@ internal sealed class SessionTasks(
     private Task[] StartNodeTasks(ClusterSession session)
     {
         var renewer = new CertificateRenewer(host, session, leader);
-        var report = new NodeInfoReporter(host, session, leader, machineWarnings, () => LogStore.HasLines(host.Options.DataDir));
+        var report = new NodeInfoReporter(
+            host,
+            session,
+            leader,
+            machineWarnings,
+            () => LogStore.HasLines(host.Options.DataDir),
+            () => agent is null ? PluginResults.None.Items : agent.PluginTags
+        );
         return
         [
             session.Faults.RunWithRestartAsync(renewer.Periodic, session.Ended),

@@ -46,6 +46,7 @@ internal sealed partial class Runs
             var suffix = request.Order.Slot == GuardSlot.Alternate ? NetworkSettings.AlternateSuffix : "";
             run.Record.Run.Container = UnitNames.For(folder).Container(run.Key.Instance) + suffix;
             run.Record.Run.Engine = request.Engine;
+            run.Record.StatsdPort = request.Network?.StatsdPort ?? 0;
             request.Network?.Alternates.Add(AlternatesFor(run));
             Save(run);
             var previous = OtherRunsOf(run).Where(other => !other.IsAlive).Select(other => other.Supervisor);

@@ -20,7 +20,7 @@ internal static class ProgramImage
         printf 'root:x:0:0::/:/bin/sh\ncore:x:1234:1234::/:/bin/sh\n' > etc/passwd
         printf 'root:x:0:\ncore:x:1234:\n' > etc/group
         cp /usr/share/zoneinfo/Etc/UTC usr/share/zoneinfo/Etc/
-        programs="/usr/bin/redis-server /usr/bin/redis-cli $(ls -d "$postgres"bin/postgres "$postgres"bin/initdb "$postgres"bin/psql "$postgres"bin/pg_isready "$postgres"lib/plpgsql.so "$postgres"lib/dict_snowball.so)"
+        programs="/usr/bin/bash /usr/bin/redis-server /usr/bin/redis-cli $(ls -d "$postgres"bin/postgres "$postgres"bin/initdb "$postgres"bin/psql "$postgres"bin/pg_isready "$postgres"lib/plpgsql.so "$postgres"lib/dict_snowball.so)"
         cp --parents -L $programs $(ldd $programs | grep -o '/[^ :]*\.so[^ :]*' | sort -u) .
         cp --parents -r /usr/share/postgresql/*/ .
         for program in $programs; do ln -sf "$program" bin/ ; done

@@ -168,10 +168,10 @@ public sealed class DeletionTests
     }
 
     [Theory]
-    [InlineData(true, "purged", "plain")]
+    [InlineData(true, "purged", "")]
     [InlineData(true, "expires", "PASSWORD compose.project plain")]
-    [InlineData(false, "purged", "PASSWORD plain")]
-    public void Only_the_purge_of_a_compose_project_deletes_its_secrets(bool isProject, string data, string remaining)
+    [InlineData(false, "purged", "")]
+    public void Only_a_purge_deletes_the_variables_of_a_component(bool isProject, string data, string remaining)
     {
         const string scope = "component/core";
         var variables = Make.Set(scope, "plain", "1");
@@ -194,7 +194,7 @@ public sealed class DeletionTests
         Delete(data);
 
         var keys = _records.State.Vars.InScope(Pryvd.Model.VarScope.ForComponent("core")).Select(item => item.Name.Key);
-        Assert.Equal(remaining.Split(' '), keys.Order(StringComparer.Ordinal));
+        Assert.Equal(remaining, string.Join(' ', keys.Order(StringComparer.Ordinal)));
     }
 
     private void AdvanceTime(long byMs) =>

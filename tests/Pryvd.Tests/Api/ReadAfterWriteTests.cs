@@ -68,7 +68,7 @@ public sealed class ReadAfterWriteTests : IAsyncLifetime
         Artifacts/PutArtifact Artifacts/PutImage Artifacts/TakeImage Audit/SearchAudit Backups/DeleteBackups Backups/FindPlace
         Backups/TakeBackup Components/CompareSecrets Components/DecideData Components/RestartPart DataCopies/DeleteCopy
         DataCopies/TakeFiles Networks/TestNetwork Nodes/TestPrograms Ports/ForwardPort Programs/RunProgram Receivers/TestReceiver
-        Snapshots/SaveSnapshot
+        DataCopies/CompareFiles Snapshots/SaveSnapshot
         """;
 
     /// <summary>These create, rebuild or end the node's own membership. The tests with real daemons read their results.</summary>

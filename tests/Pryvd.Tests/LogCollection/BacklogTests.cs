@@ -46,6 +46,30 @@ public sealed class BacklogTests : IDisposable
         Assert.False(ReadPending().IsLost);
     }
 
+    [Fact]
+    public void A_new_connection_sends_again_what_the_collector_had_not_flushed()
+    {
+        var backlogs = new Backlogs(_folder, () => false);
+        using var log = new InstanceLog(Path.Combine(_folder, "logs", "core", "0"), 4_000, 3);
+        List<string> AddAndSend(string text)
+        {
+            log.Add("stdout", Encoding.UTF8.GetBytes(text), _now);
+            log.Flush(_now);
+            var backlog = backlogs.Find()[^1];
+            var batch = backlog.Next(_buffer)!;
+            backlog.Position = batch.After;
+            return [.. batch.Lines.Select(line => line.Text.ToStringUtf8())];
+        }
+
+        Assert.Equal(["flushed"], AddAndSend("flushed"));
+        backlogs.Save();
+        Assert.Equal(["in memory"], AddAndSend("in memory"));
+        backlogs.Rewind();
+        backlogs.Save();
+
+        Assert.Equal(["in memory", "later"], AddAndSend("later"));
+    }
+
     /// <summary>Reads all pending lines, as a newly started sender would.</summary>
     private (List<string> Lines, bool IsLost) ReadPending()
     {

@@ -1,6 +1,5 @@
 using System.Net;
 using System.Net.Sockets;
-using Pryvd.Agent.Core;
 using Pryvd.Metrics;
 using Pryvd.Metrics.Statsd;
 using Pryvd.Model.Components;
@@ -112,6 +111,23 @@ public sealed class StatsdTests
         Assert.Equal(series.Count, series.Distinct().Count());
         Assert.DoesNotContain("evil", text, StringComparison.Ordinal);
         await OutsideProgram.RunAsync("sh", ["-c", "promtool check metrics; test $? != 1"], text);
+    }
+
+    [ProgramFact("promtool")]
+    public async Task Promtool_has_no_complaint_about_quantiles_and_timers()
+    {
+        await using var node = await TestNode.InitAsync();
+        Send(Core, "answer:250|ms", "size:12|h", "orders:1|c");
+        foreach (var number in Enumerable.Range(0, 110))
+        {
+            await node.Vars.SetVarsAsync(TestCalls.Set("", "timed", $"{number}"), TestCalls.WithDeadline);
+        }
+
+        var text = PrometheusText.Format(new NodeMetrics(node.Host, node.Counts, _series).Read(), Common);
+
+        Assert.Contains("# TYPE pryvd_raft_write_seconds summary", text, StringComparison.Ordinal);
+        Assert.Contains("# TYPE answer_seconds summary", text, StringComparison.Ordinal);
+        await OutsideProgram.RunAsync("promtool", ["check", "metrics"], text);
     }
 
     [Fact]

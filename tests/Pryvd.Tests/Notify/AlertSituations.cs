@@ -32,6 +32,11 @@ internal static class AlertSituations
         ["internal_error"] = Warn(NodeWarningKind.InternalError, "log collection"),
         ["home_lost"] = With(world => world.SetState("n1", NodeState.Decommissioned)),
         ["instance_unplaced"] = With(world => world.PutComponent(TestSpec.Create("web", 1))),
+        ["users_without_instance"] = world =>
+            world.State with
+            {
+                UserCounts = world.State.UserCounts.Add(new InstanceId("db", 1), 2),
+            },
         ["instance_down"] = Status(InstanceState.CrashLoop),
         ["instance_down:after a rollback"] = With(world =>
         {

@@ -54,6 +54,7 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
         {
             Show(Describe(plan.Components, plan, report));
             await Confirm(plan);
+            await OfferToMoveUsersAsync(plan);
         }
 
         await new ArtifactUpload(call).Upload(files.Uploads);
@@ -201,6 +202,17 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
 
         await Start.RequireServersAsync();
         return found;
+    }
+
+    private async Task OfferToMoveUsersAsync(PlanComponentsReply plan)
+    {
+        foreach (var diff in plan.Components.Where(diff => diff.Change == "changed"))
+        {
+            if (int.TryParse(diff.Fields.FirstOrDefault(field => field.Path == "count")?.New, out var count))
+            {
+                await new UserEvacuation(call, diff.Name).OfferAsync(count, moves: false, asks: true);
+            }
+        }
     }
 
     private async Task Confirm(PlanComponentsReply plan)

@@ -183,13 +183,7 @@ internal sealed class Call : IDisposable
             return new CliException(
                 failure.ExitCode,
                 failure.Message,
-                await NameSuggestions.Hint(
-                    _connection,
-                    _arguments
-                        .CommandResult.Tokens.Concat(_arguments.CommandResult.Children.SelectMany(child => child.Tokens))
-                        .Select(token => token.Value),
-                    Stop
-                )
+                await NameSuggestions.Hint(_connection, NameSuggestions.Candidates(_arguments, failure.Message), Stop)
             );
         }
 

@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using Grpc.Core;
 using Pryv.V1;
+using Pryvd.Cli.Formatting;
 
 namespace Pryvd.Cli.Client;
 
@@ -38,7 +39,7 @@ internal sealed class ExecClient(Call call) : IDisposable
         {
             // Not awaited, because the process may exit while its input is still open.
             _ = FeedAsync(raw?.Keys ?? Input ?? JoinedPipe.Input(call.Terminal.In), stream.RequestStream);
-            end = await ReceiveAsync(stream.ResponseStream);
+            end = await ReceiveAsync(stream.ResponseStream, escapesErrors: request.Files is not null);
         }
 
         if (end.Reason.Length > 0)
@@ -78,7 +79,8 @@ internal sealed class ExecClient(Call call) : IDisposable
         await SendAsync(to, new ProgramInput { End = new InputEnd() });
     }
 
-    private async Task<ProgramEnd> ReceiveAsync(IAsyncStreamReader<ProgramOutput> from)
+    /// <param name="escapesErrors">True for the messages of a copy, which quote file names that anybody may have chosen.</param>
+    private async Task<ProgramEnd> ReceiveAsync(IAsyncStreamReader<ProgramOutput> from, bool escapesErrors)
     {
         var (output, errors) = (Output ?? JoinedPipe.Output(call.Terminal.OutBytes), call.Terminal.ErrorBytes);
         while (await from.MoveNext(call.Stop))
@@ -86,6 +88,12 @@ internal sealed class ExecClient(Call call) : IDisposable
             if (from.Current.End is { } end)
             {
                 return end;
+            }
+
+            if (escapesErrors && from.Current.WhatCase == ProgramOutput.WhatOneofCase.Errors)
+            {
+                await call.Terminal.Error.WriteAsync(Visible.Lines(from.Current.Errors.ToStringUtf8()));
+                continue;
             }
 
             var (to, data) =

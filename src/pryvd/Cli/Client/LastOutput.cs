@@ -100,7 +100,8 @@ internal static class LastOutput
             )
             .ToList();
         var parts = unhealthy.Count > 0 ? unhealthy : [.. instance.Parts];
-        return parts.Count == 0 ? [instance.Id] : parts.Select(part => $"{instance.Id}/{part}");
+        var sources = parts.Count == 0 ? [instance.Id] : parts.Select(part => $"{instance.Id}/{part}");
+        return sources.Concat(NamesIn(instance.Detail).Intersect([$"{instance.Id}/{LogNotices.WithheldLog}"]));
     }
 
     private static async Task Print(Call call, Instance instance, string source)

@@ -1,6 +1,9 @@
+using System.CommandLine;
+using System.CommandLine.Parsing;
 using Grpc.Core;
 using Pryv.V1;
 using Pryvd.Model;
+using Pryvd.Model.Components;
 
 namespace Pryvd.Cli.Client;
 
@@ -8,6 +11,14 @@ namespace Pryvd.Cli.Client;
 internal static class NameSuggestions
 {
     private static readonly TimeSpan LookupTimeout = TimeSpan.FromSeconds(1);
+
+    /// <summary>Returns the arguments that the error is about, except those that never name a node or a component.</summary>
+    public static IEnumerable<string> Candidates(ParseResult arguments, string error) =>
+        arguments
+            .CommandResult.Children.Where(child => child is not ArgumentResult { Argument.Name: "USER" or "KEY" })
+            .SelectMany(child => child.Tokens)
+            .Select(token => token.Value)
+            .Where(word => error.Contains(word.Split('/', '=')[0], StringComparison.Ordinal));
 
     /// <param name="typed">The command-line arguments.</param>
     /// <returns>Null if no name is similar or the daemon does not respond.</returns>
@@ -22,10 +33,11 @@ internal static class NameSuggestions
             );
             var nodes = await daemon.Nodes.ListNodesAsync(new ListNodesRequest { Mode = stale }, options);
             var components = await daemon.Components.ListComponentsAsync(new ListComponentsRequest { Mode = stale }, options);
-            return Suggest(
-                typed,
-                [.. nodes.Nodes.Select(node => node.Name), .. components.Components.Select(component => component.Name)]
-            );
+            List<string> componentNames = [.. components.Components.Select(component => component.Name)];
+            List<string> all = [.. nodes.Nodes.Select(node => node.Name), .. componentNames];
+            return typed
+                .Select(word => Suggest(word.Split('/')[0], InstanceId.TryParseWithPart(word, out _) ? componentNames : all))
+                .FirstOrDefault(hint => hint is not null);
         }
         catch (RpcException)
         {
@@ -34,15 +46,15 @@ internal static class NameSuggestions
         }
     }
 
-    private static string? Suggest(IEnumerable<string> typed, List<string> known) =>
-        typed
-            .Select(word => word.Split('/')[0])
-            .Where(word => word.Length > 0 && !known.Contains(word))
-            .Select(word =>
-                known.Find(name => name.Equals(word, StringComparison.OrdinalIgnoreCase))
-                ?? SpellingSuggestion.FindClosest(word, known)
-            )
-            .OfType<string>()
-            .Select(name => $"did you mean '{name}'?")
-            .FirstOrDefault();
+    private static string? Suggest(string word, List<string> known)
+    {
+        if (word.Length == 0 || known.Contains(word))
+        {
+            return null;
+        }
+
+        var closest = known.Find(name => name.Equals(word, StringComparison.OrdinalIgnoreCase))
+            ?? SpellingSuggestion.FindClosest(word, known);
+        return closest is null ? null : $"did you mean '{closest}'?";
+    }
 }

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Grpc.Core;
 using Pryv.V1;
 using Pryvd.Model;
 using Pryvd.Specs.Compose;
@@ -36,6 +37,7 @@ internal sealed record ProjectSecrets(string Component, IReadOnlyDictionary<stri
             return (project, None);
         }
 
+        environment = environment with { ClusterKeys = await FindInClusterAsync(call, project.Unset) };
         var known = await ExistingProject.LoadAsync(call, call.Qualify(project.Name), existing =>
             import(existing.AddTo(environment))
         );
@@ -119,6 +121,32 @@ internal sealed record ProjectSecrets(string Component, IReadOnlyDictionary<stri
                 IfVersion = existing.Vars.FirstOrDefault(item => item.Key == ProjectRecord.Key)?.Version ?? 0,
             },
         ]);
+
+    /// <summary>Returns the names that are variables of the cluster, which only the default namespace can read.</summary>
+    private static async Task<List<string>> FindInClusterAsync(Call call, IEnumerable<string> names)
+    {
+        var found = new List<string>();
+        foreach (var name in call.IsOutsideDefaultNamespace ? [] : names)
+        {
+            try
+            {
+                var request = new GetVarRequest
+                {
+                    Key = name,
+                    Scope = $"{VarScope.Cluster}",
+                    Mode = new ReadMode { Stale = true },
+                };
+                await call.Once(options => call.Daemon.Vars.GetVarAsync(request, options));
+                found.Add(name);
+            }
+            catch (RpcException) when (!call.Stop.IsCancellationRequested)
+            {
+                // The variable does not exist, or the caller may not know. This decides only the wording of a note.
+            }
+        }
+
+        return found;
+    }
 
     private static string ScopeOf(string component) => $"{VarScope.ForComponent(component)}";
 }

@@ -23,12 +23,18 @@ internal static class Question
             );
         }
 
-        await call.Terminal.Error.WriteAsync($"{Visible.Lines(what)}\nContinue? [y/N] ");
-        await call.Terminal.Error.FlushAsync(call.Stop);
-        if (await Answer(call) is not ("y" or "yes"))
+        if (!await Ask(call, $"{what}\nContinue?"))
         {
             throw CliException.Failed("Not confirmed; nothing was changed.");
         }
+    }
+
+    /// <summary>Asks a question on a terminal. The default answer is no.</summary>
+    public static async Task<bool> Ask(Call call, string question)
+    {
+        await call.Terminal.Error.WriteAsync($"{Visible.Lines(question)} [y/N] ");
+        await call.Terminal.Error.FlushAsync(call.Stop);
+        return await Answer(call) is "y" or "yes";
     }
 
     private static async Task<string> Answer(Call call)

@@ -28,6 +28,7 @@ internal sealed class VolumeRemover(LocalProject project)
             );
         }
 
+        await new UserEvacuation(project.Call, project.Name).NoteDeletionAsync(isPurge: false);
         var others = surviving.Count > 0 ? $" The data in {string.Join(", ", surviving)} stays." : "";
         await Question.Confirm(
             project.Call,

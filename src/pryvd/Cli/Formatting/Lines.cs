@@ -50,7 +50,9 @@ internal static class Lines
     /// <c>discovered, missing in hosts</c>.
     /// </summary>
     public static string State(Machine machine) =>
-        "discovered" + (machine.Commissioned ? ", commissioned" : "") + Missing(machine);
+        machine.Source.Length == 0
+            ? "commissioned, not joined"
+            : "discovered" + (machine.Commissioned ? ", commissioned" : "") + Missing(machine);
 
     /// <summary>
     /// Returns a "missing in" suffix if the discovery source no longer lists the machine, otherwise an empty string.

@@ -1,6 +1,5 @@
-using System.Globalization;
-using System.Text;
 using System.Text.RegularExpressions;
+using Pryvd.Model;
 
 namespace Pryvd.Cli.Formatting;
 
@@ -9,7 +8,7 @@ namespace Pryvd.Cli.Formatting;
 /// </summary>
 internal static partial class Visible
 {
-    public static string Sanitize(string text) => text.Any(IsHidden) ? Escape(text) : text;
+    public static string Sanitize(string text) => TextEscaping.OneLine(text);
 
     /// <summary>Escapes control characters in a line of a file, but keeps tabs.</summary>
     public static string InFile(string text) => string.Join('\t', text.Split('\t').Select(Sanitize));
@@ -19,54 +18,13 @@ internal static partial class Visible
     /// hide text. Only characters that move the cursor or change the text direction are escaped.
     /// </summary>
     public static string Line(string text) =>
-        text.Any(IsHarmful)
-            ? string.Concat(Colour().Replace(text, "").Select(c => IsHarmful(c) ? Escape($"{c}") : $"{c}"))
-            : text;
+        text.Any(TextEscaping.IsHarmful) ? TextEscaping.Prose(Colour().Replace(text, ""), keepsLines: false) : text;
 
     /// <summary>
     /// Sanitizes text of several lines. Colour codes are escaped rather than removed, because they are part of the value.
     /// </summary>
-    public static string Lines(string text) =>
-        text.Any(IsHarmfulInLines) ? string.Concat(text.Select(c => IsHarmfulInLines(c) ? Escape($"{c}") : $"{c}")) : text;
-
-    private static bool IsHarmfulInLines(char c) => c != '\n' && IsHarmful(c);
-
-    private static bool IsHarmful(char c) =>
-        c != '\t'
-        && (
-            char.IsControl(c)
-            || c is '\u061c' or '\u200e' or '\u200f' or (>= '\u2028' and <= '\u202e') or (>= '\u2066' and <= '\u2069')
-        );
+    public static string Lines(string text) => TextEscaping.Prose(text, keepsLines: true);
 
     [GeneratedRegex(@"\u001b\[[\d;]*m")]
     private static partial Regex Colour();
-
-    private static string Escape(string text)
-    {
-        var shown = new StringBuilder(text.Length + 8);
-        foreach (var c in text)
-        {
-            shown.Append(
-                c switch
-                {
-                    '\n' => "\\n",
-                    '\t' => "\\t",
-                    '\r' => "\\r",
-                    _ when IsHidden(c) => string.Create(CultureInfo.InvariantCulture, $"\\u{(int)c:x4}"),
-                    _ => c.ToString(),
-                }
-            );
-        }
-
-        return shown.ToString();
-    }
-
-    // Unicode format characters are treated like control characters, because they can reverse the text direction and conceal
-    // text.
-    private static bool IsHidden(char c) =>
-        char.IsControl(c)
-        || CharUnicodeInfo.GetUnicodeCategory(c)
-            is UnicodeCategory.Format
-                or UnicodeCategory.LineSeparator
-                or UnicodeCategory.ParagraphSeparator;
 }

@@ -7,14 +7,18 @@ internal static class BoundedText
 {
     public const int MaxSecret = 16 * 1024;
 
-    public static async Task<string> FromFile(string path, int maxBytes, CancellationToken stop)
+    public static Task<string> FromFile(string path, int maxBytes, CancellationToken stop) =>
+        ReadFile(path, maxBytes, stream => FromStream(stream, path, maxBytes, stop));
+
+    /// <summary>Passes a file to a function, unless the file is too large.</summary>
+    public static async Task<T> ReadFile<T>(string path, int maxBytes, Func<Stream, Task<T>> read)
     {
         RequireFile(path);
         try
         {
             await using var stream = new FileStream(path, FileMode.Open, FileAccess.Read);
             RequireSize(path, maxBytes, stream.CanSeek ? stream.Length : 0);
-            return await FromStream(stream, path, maxBytes, stop);
+            return await read(stream);
         }
         catch (Exception e) when (e is FileNotFoundException or DirectoryNotFoundException)
         {
@@ -67,7 +71,7 @@ internal static class BoundedText
         return Text(name, maxBytes, read.GetBuffer().AsSpan(0, (int)read.Length));
     }
 
-    private static string Text(string name, int maxBytes, ReadOnlySpan<byte> bytes)
+    public static string Text(string name, int maxBytes, ReadOnlySpan<byte> bytes)
     {
         RequireSize(name, maxBytes, bytes.Length);
         var (text, error) = FileText.Decode(bytes);

@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Pryv.V1;
+using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Cli.VarFiles;
 
@@ -26,6 +27,26 @@ internal static class VarFile
 
     /// <exception cref="CliException">The text is not a valid variable file; the message includes line and column.</exception>
     public static IReadOnlyList<VarAssignment> Read(string yaml) => new VarFileReader(yaml).Read();
+
+    /// <summary>Reads a file or a pipe. A large one is never held in memory as a whole.</summary>
+    /// <param name="scope">The scope of a file that has only keys and values, or null for a file with scopes.</param>
+    public static async Task<IReadOnlyList<VarAssignment>> ReadAsync(
+        Stream input,
+        string name,
+        string? scope,
+        CancellationToken stop
+    )
+    {
+        var start = new byte[LargeVarFile.MaxValueTextBytes];
+        var length = await input.ReadAtLeastAsync(start, start.Length, throwOnEndOfStream: false, stop);
+        if (length < start.Length)
+        {
+            return new VarFileReader(BoundedText.Text(name, MaxBytes, start.AsSpan(0, length)), scope).Read();
+        }
+
+        using var large = new LargeVarFile(name, start, input);
+        return new VarFileReader("", scope, large).Read();
+    }
 
     /// <summary>Writes the variables in sorted order, so that two exports of the same state are identical.</summary>
     public static string Write(IEnumerable<Var> vars) => VarFileWriter.Write(vars);

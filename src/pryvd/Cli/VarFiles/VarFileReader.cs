@@ -11,9 +11,11 @@ namespace Pryvd.Cli.VarFiles;
 /// Parses a variable file with a streaming YAML parser. This limits the nesting depth and the number of values, and gives every
 /// error a line and column. YAML aliases are rejected, because a few of them can expand to gigabytes.
 /// </summary>
-internal sealed class VarFileReader(string yaml)
+/// <param name="scope">The scope of a file that has only keys and values, or null for a file with scopes.</param>
+/// <param name="large">Replaces the text.</param>
+internal sealed class VarFileReader(string yaml, string? scope = null, LargeVarFile? large = null)
 {
-    private readonly YamlParser _parser = new(yaml);
+    private readonly YamlParser _parser = new(yaml, large);
     private readonly List<VarAssignment> _assignments = [];
     private readonly HashSet<(string, string)> _seen = [];
 
@@ -42,11 +44,14 @@ internal sealed class VarFileReader(string yaml)
         _parser.Consume<DocumentStart>();
         if (_parser.Accept<MappingStart>(out _))
         {
-            ReadMap(ReadScope);
+            ReadMap(scope is null ? ReadScope : key => ReadVar(scope, key));
         }
         else if (!(_parser.TryConsume<Scalar>(out var scalar) && YamlScalar.IsNull(scalar)))
         {
-            throw ErrorAt(scalar?.Start ?? _parser.Current!.Start, "the file must contain scopes, each with keys and values.");
+            throw ErrorAt(
+                scalar?.Start ?? _parser.Current!.Start,
+                $"the file must contain {(scope is null ? "scopes, each with " : "")}keys and values."
+            );
         }
 
         _parser.Consume<DocumentEnd>();
@@ -56,11 +61,11 @@ internal sealed class VarFileReader(string yaml)
         }
     }
 
-    private void ReadScope(Scalar scope)
+    private void ReadScope(Scalar name)
     {
-        if (ScopeText.Validate(scope.Value) is { } error)
+        if (ScopeText.Validate(name.Value) is { } error)
         {
-            throw ErrorAt(scope.Start, error);
+            throw CliException.Failed(ErrorAt(name.Start, error).Message, "for a file without scopes, name one with --scope");
         }
 
         if (_parser.TryConsume<Scalar>(out var nothing) && YamlScalar.IsNull(nothing))
@@ -70,17 +75,17 @@ internal sealed class VarFileReader(string yaml)
 
         if (!_parser.Accept<MappingStart>(out _))
         {
-            throw ErrorAt(nothing?.Start ?? _parser.Current!.Start, $"{scope.Value} must contain keys with values.");
+            throw ErrorAt(nothing?.Start ?? _parser.Current!.Start, $"{name.Value} must contain keys with values.");
         }
 
-        ReadMap(key => ReadVar(scope.Value, key));
+        ReadMap(key => ReadVar(name.Value, key));
     }
 
-    private void ReadVar(string scope, Scalar key)
+    private void ReadVar(string owner, Scalar key)
     {
-        if (!_seen.Add((scope, key.Value)))
+        if (!_seen.Add((owner, key.Value)))
         {
-            throw ErrorAt(key.Start, $"'{key.Value}' appears twice in {scope}.");
+            throw ErrorAt(key.Start, $"'{key.Value}' appears twice in {owner}.");
         }
 
         if (_assignments.Count == VarFile.MaxVars)
@@ -99,6 +104,7 @@ internal sealed class VarFileReader(string yaml)
             );
         }
 
+        large?.EndVariable(key.Start.Line);
         var json = value?.ToJsonString() ?? "null";
         if (Encoding.UTF8.GetByteCount(json) > VarText.MaxValueBytes)
         {
@@ -111,7 +117,7 @@ internal sealed class VarFileReader(string yaml)
         _assignments.Add(
             new VarAssignment
             {
-                Scope = scope,
+                Scope = owner,
                 Key = key.Value,
                 Json = json,
                 Secret = isSecret,

@@ -37,9 +37,11 @@ internal static class ComponentDelete
         }.WithAction(globals, async call =>
         {
             var (component, isPurge) = (call.Value(name), call.Value(purge));
+            await new UserEvacuation(call, component).NoteDeletionAsync(isPurge);
+
             if (!call.Value(yes))
             {
-                var dataOutcome = "their data will be deleted permanently.";
+                var dataOutcome = "their variables and their data will be deleted permanently.";
                 if (!isPurge)
                 {
                     // Read the component first, so that the user is not asked to confirm deleting a component that does not

@@ -26,6 +26,10 @@ internal static class ComponentScale
         });
         var detach = ComponentArguments.Detach();
         var yes = Flags.Yes();
+        var moveUsers = new Option<bool>("--move-users")
+        {
+            Description = "First move the users of the instances that are removed",
+        };
         return new Verb(
             "scale",
             "Set the number of instances of a component; the next apply resets the number to the count in the file",
@@ -34,6 +38,7 @@ internal static class ComponentScale
         )
         {
             target,
+            moveUsers,
             detach,
             yes,
         }.WithAction(globals, async call =>
@@ -44,9 +49,15 @@ internal static class ComponentScale
             // the daemon rejects it with a helpful message.
             var isPart = scaled.Contains('/', StringComparison.Ordinal) && !InstanceId.TryParse(scaled, out _);
             var name = isPart ? scaled.Split('/')[0] : scaled;
-            if (!isPart && SpecOf(await ComponentChange.Get(call, name)) is { } spec && EmptyDataWarning(spec, count) is { } what)
+            var spec = isPart ? null : SpecOf(await ComponentChange.Get(call, name));
+            if (spec is not null && EmptyDataWarning(spec, count) is { } what)
             {
                 await ComponentChange.Announce(call, call.Value(yes), what);
+            }
+
+            if (count < spec?.Count)
+            {
+                await new UserEvacuation(call, name).OfferAsync(count, call.Value(moveUsers), asks: !call.Value(yes));
             }
 
             var reply = await call.Write(

@@ -65,6 +65,12 @@ internal static class LogsVerb
                             ?? throw CliException.Usage($"'pryvd logs' needs INSTANCE: {TargetHelp}.")
                 );
             named = await ServiceNameResolver.ResolveAsync(call, named);
+            if (call.Value(part) is { Length: > 0 } name)
+            {
+                named =
+                    named.Length > 0 ? $"{named}/{name}" : throw CliException.Usage("--part needs the name of its component.");
+            }
+
             var maxLines = call.Value(tail)
                 ?? (call.Value(since) is null && (isSearch || call.Value(search.Until) is null) ? DefaultTail : 0);
             var age = await Since.AgeAsync(call, call.Value(since));
@@ -81,7 +87,6 @@ internal static class LogsVerb
             }
 
             // A name such as wiki/db selects the service (part) db in all instances of the component wiki.
-            named = call.Value(part) is { Length: > 0 } name ? $"{named}/{name}" : named;
             var selection =
                 named.Split('/') is [var component, var one] && !InstanceId.TryParse(named, out _)
                     ? (Component: component, Part: one)

@@ -37,6 +37,11 @@ internal static class NamespaceDelete
             var request = new DeleteNamespaceRequest { Name = space.Name, Purge = call.Value(purge) };
             var components = space.Components.Count > 0 ? $" with {string.Join(", ", space.Components)}" : "";
             var data = request.Purge ? " All its data will be deleted permanently." : "";
+            foreach (var component in space.Components)
+            {
+                await new UserEvacuation(call, component).NoteDeletionAsync(request.Purge);
+            }
+
             await Question.Confirm(call, call.Value(yes), $"The namespace {space.Name} will be deleted{components}.{data}");
             var reply = await call.Write(request, options => call.Daemon.Namespaces.DeleteNamespaceAsync(request, options));
             call.Output.Print(JsonViews.Write(reply), $"The namespace {space.Name} is deleted.");

@@ -1,8 +1,11 @@
 using System.CommandLine;
+using System.Text.Json.Nodes;
+using Grpc.Core;
 using Pryv.V1;
 using Pryvd.Cli.Client;
 using Pryvd.Cli.Formatting;
 using Pryvd.Cli.Parsing;
+using Pryvd.Model.Components;
 
 namespace Pryvd.Cli.Verbs;
 
@@ -16,7 +19,17 @@ internal static class UserMove
 
     public static Verb Create(GlobalOptions globals)
     {
-        var (name, component, cause) = (UserArguments.Name(), UserArguments.Component(), NodeOperation.Cause());
+        var (component, cause) = (UserArguments.Component(), NodeOperation.Cause());
+        var name = new Argument<string?>("USER")
+        {
+            Description = UserArguments.Name().Description,
+            Arity = ArgumentArity.ZeroOrOne,
+        };
+        var from = new Option<string>("--from")
+        {
+            Description = "Move all users of this instance, one at a time, and keep no old copies",
+            HelpName = "INSTANCE",
+        };
         var to = new Option<string>("--to")
         {
             Description = "The target instance [default: the healthy instance with the fewest users]",
@@ -38,10 +51,12 @@ internal static class UserMove
             "Move a user's data to another instance while the user keeps working. If the move fails or is cancelled "
                 + "before the user is assigned to the new instance, nothing changes",
             "pryvd user move ana --to core/2",
-            "pryvd user move ana --keep 1h --detach"
+            "pryvd user move ana --keep 1h --detach",
+            "pryvd user move --from core/2"
         )
         {
             name,
+            from,
             component,
             to,
             keep,
@@ -51,10 +66,15 @@ internal static class UserMove
             detach,
         }.WithAction(globals, async call =>
         {
+            if (call.Optional(name) is null == call.Value(from) is null)
+            {
+                throw CliException.Usage("Give either a user's name or --from.");
+            }
+
             var request = new MoveUserRequest
             {
-                Name = call.Value(name),
-                Component = UserArguments.ComponentOf(call, component),
+                Name = call.Optional(name) ?? "",
+                Component = call.Value(from) is null ? UserArguments.ComponentOf(call, component) : "",
                 To = call.Value(to) ?? "",
                 MayLeave = call.Value(mayLeave),
                 Cause = call.Value(cause) ?? "",
@@ -69,9 +89,70 @@ internal static class UserMove
                 request.FrozenMs = (long)maxFrozen.TotalMilliseconds;
             }
 
-            var reply = await call.Write(request, options => call.Daemon.Users.MoveUserAsync(request, options));
+            if (call.Value(from) is { } source)
+            {
+                return call.Value(detach) || request.HasKeepMs
+                    ? throw CliException.Usage("--from cannot be combined with --detach or --keep.")
+                    : await MoveAllAsync(call, source, request);
+            }
+
+            WriteReply reply;
+            try
+            {
+                reply = await call.Write(request, options => call.Daemon.Users.MoveUserAsync(request, options));
+            }
+            catch (RpcException failure) when (failure.StatusCode == StatusCode.NotFound)
+            {
+                if (await TryMoveStrandedAsync(call, request))
+                {
+                    return ExitCode.Done;
+                }
+
+                throw;
+            }
+
             return await Follow(call, request, reply, call.Value(detach));
         });
+    }
+
+    private static async Task<int> MoveAllAsync(Call call, string source, MoveUserRequest settings)
+    {
+        if (!InstanceId.TryParse(source, out var parsed))
+        {
+            throw CliException.Usage($"'{source}' is not an instance, such as core/2.");
+        }
+
+        var (evacuation, instance, moved) = (new UserEvacuation(call, parsed.Component), $"{parsed.First}", 0L);
+        if ((await evacuation.FindAsync(0)).Exists(item => item.Instance == instance))
+        {
+            await evacuation.WithInstanceAsync(instance, async count =>
+                moved = await evacuation.MoveAllAsync(instance, count, settings)
+            );
+        }
+        else if (parsed.Ordinal >= await evacuation.CountAsync())
+        {
+            throw new CliException(ExitCode.NotFound, $"There is no instance {instance}, and no user belongs to it.");
+        }
+
+        call.Output.Print(new JsonObject { ["moved"] = moved }, $"{instance} has no users now; {moved} moved.");
+        return ExitCode.Done;
+    }
+
+    /// <summary>Returns false unless the user exists, and the user's instance has been removed.</summary>
+    private static async Task<bool> TryMoveStrandedAsync(Call call, MoveUserRequest request)
+    {
+        var query = new GetUserRequest { Name = request.Name, Component = request.Component };
+        var homes = (await call.Read(options => call.Daemon.Users.GetUserAsync(query, options))).Homes;
+        if (homes is not [{ Node: "", User: { } user }])
+        {
+            return false;
+        }
+
+        var evacuation = new UserEvacuation(call, user.Component);
+        request.RequestId = "";
+        await evacuation.WithInstanceAsync(user.Instance, count => evacuation.MoveAsync(request, user.Instance, count));
+        call.Output.Print(new JsonObject { ["moved"] = 1 }, $"{Visible.Sanitize(user.Name)} has left {user.Instance}.");
+        return true;
     }
 
     private static async Task<int> Follow(Call call, MoveUserRequest request, WriteReply reply, bool isDetached)

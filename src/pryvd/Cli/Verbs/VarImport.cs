@@ -17,20 +17,26 @@ internal static class VarImport
             Description =
                 "YAML: scope, then key, then value, as 'var export' prints it; - for standard input. A secret is tagged !secret",
         };
+        var scope = Flags.Scope(
+            "--scope",
+            "The scope of a YAML or JSON file that has only keys and values, such as Ansible's group_vars"
+        );
         var dryRun = new Option<bool>("--dry-run") { Description = "Only show what would be set" };
         return new Verb(
             "import",
             $"Set all variables of a file: up to {VarFile.MaxVarsInRequest} variables are set atomically, more in several steps",
             "pryvd var import vars.yaml --dry-run",
-            "pryvd var import - < vars.yaml"
+            "pryvd var import - < vars.yaml",
+            "pryvd var import group_vars/web.yml --scope group/web"
         )
         {
             file,
+            scope,
             dryRun,
         }.WithAction(globals, async call =>
         {
-            var assignments = VarFile.Read(await Text(call, call.Value(file)));
-            foreach (var item in assignments)
+            var assignments = await ReadAsync(call, call.Value(file), call.Value(scope));
+            foreach (var item in call.Value(scope) is null ? assignments : [])
             {
                 item.Scope =
                     item.Scope == ScopeText.Default ? call.DefaultScope : NamespaceArguments.Subject(call.Namespace, item.Scope);
@@ -49,10 +55,10 @@ internal static class VarImport
         });
     }
 
-    private static Task<string> Text(Call call, string file) =>
+    private static Task<IReadOnlyList<VarAssignment>> ReadAsync(Call call, string file, string? scope) =>
         file == "-"
-            ? BoundedText.FromStream(call.Terminal.In, "standard input", VarFile.MaxBytes, call.Stop)
-            : BoundedText.FromFile(file, VarFile.MaxBytes, call.Stop);
+            ? VarFile.ReadAsync(call.Terminal.In, "standard input", scope, call.Stop)
+            : BoundedText.ReadFile(file, VarFile.MaxBytes, stream => VarFile.ReadAsync(stream, file, scope, call.Stop));
 
     private static void Preview(Call call, IReadOnlyList<VarAssignment> assignments)
     {

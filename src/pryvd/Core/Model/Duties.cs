@@ -34,6 +34,8 @@ public static class Duties
     public static bool Has(TagSet reported, TagSet assigned, Duty duty) =>
         ReadTag(assigned, duty) ?? ReadTag(reported, duty) ?? Defaults.Contains(duty);
 
+    internal static bool IsReserved(string key) => key.StartsWith(Prefix, StringComparison.Ordinal) || key == RetainedLogsKey;
+
     public static IEnumerable<Duty> ForNode(Node node) => Enum.GetValues<Duty>().Where(duty => node.Has(duty));
 
     /// <summary>

@@ -54,7 +54,7 @@ internal sealed record Notification(
     /// <summary>True if no alerts remain active.</summary>
     public bool IsAllClear => FixedContent is null && Firing.Count + StillFiring == 0;
 
-    public string Title => FixedContent?.Title ?? $"[{Cluster}] {Shorten(Summary)}";
+    public string Title => FixedContent?.Title ?? $"[{Cluster}] {Shorten(TextEscaping.OneLine(Summary))}";
 
     public string Text =>
         FixedContent?.Text
@@ -72,7 +72,8 @@ internal sealed record Notification(
     {
         var since = notice.SinceMs > 0 ? $" Since {ClusterTimeText.Format(notice.SinceMs)}." : "";
         var acknowledge = notice.Code.IsLoss ? $", then pryvd alert acknowledge {notice.Name}" : "";
-        return (notice.Topic, $"{notice.Text}\n  {notice.Effect}{since}\n  Next: {notice.Command}{acknowledge}");
+        string[] lines = [notice.Text, $"{notice.Effect}{since}", $"Next: {notice.Command}{acknowledge}"];
+        return (notice.Topic, string.Join("\n  ", lines.Select(TextEscaping.OneLine)));
     }
 
     private static (string Topic, string Text) Describe(ResolvedAlert alert)
@@ -83,7 +84,7 @@ internal sealed record Notification(
             text += $"; this alert could not be sent earlier{(alert.Worst is { } worst ? $": {worst.Text}" : "")}";
         }
 
-        return (Notice.TopicOf(alert.Key), text);
+        return (Notice.TopicOf(alert.Key), TextEscaping.OneLine(text));
     }
 
     private string Footer()

@@ -20,10 +20,10 @@ internal static class InstanceRebalancer
             .. input
                 .State.Nodes.Active.Where(node =>
                     node.State == NodeState.Ready
-                    && ScoreOf(input, node) <= UserRebalancePlanner.LowScore
+                    && input.ScoreOf(node.Id) <= UserRebalancePlanner.LowScore
                     && MovableInstances(input, node).Any()
                 )
-                .OrderBy(node => ScoreOf(input, node))
+                .OrderBy(node => input.ScoreOf(node.Id))
                 .ThenBy(node => node.Name, StringComparer.Ordinal),
         ];
 
@@ -34,7 +34,7 @@ internal static class InstanceRebalancer
             WithOnlyGoodNodes(input),
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"node {node.Name} is short of resources: its score is {ScoreOf(input, node)} of 100"
+                $"node {node.Name} is short of resources: its score is {input.ScoreOf(node.Id)} of 100"
             )
         );
         InstanceMove? stuck = null;
@@ -47,7 +47,7 @@ internal static class InstanceRebalancer
                     assignment.Instance,
                     node,
                     to,
-                    string.Create(CultureInfo.InvariantCulture, $"{reason}; node {to.Name} has a score of {ScoreOf(input, to)}")
+                    string.Create(CultureInfo.InvariantCulture, $"{reason}; node {to.Name} has a score of {input.ScoreOf(to.Id)}")
                 );
             }
 
@@ -100,13 +100,11 @@ internal static class InstanceRebalancer
             State = input.State with
             {
                 Nodes = input
-                    .State.Nodes.Active.Where(node => !(ScoreOf(input, node) >= UserRebalancePlanner.GoodScore))
+                    .State.Nodes.Active.Where(node => !(input.ScoreOf(node.Id) >= UserRebalancePlanner.GoodScore))
                     .ToList()
                     .Aggregate(input.State.Nodes, (nodes, node) => nodes.Put(node with { Cordoned = true })),
             },
         };
-
-    private static int? ScoreOf(PlanInput input, Node node) => input.View.Find(node.Id)?.Score;
 }
 
 /// <summary>A proposed move of an instance off an overloaded node.</summary>

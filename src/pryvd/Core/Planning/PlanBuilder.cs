@@ -325,6 +325,16 @@ internal sealed class PlanBuilder
         );
     }
 
+    /// <summary>A node reports the folder of a purged instance for a while after the purge.</summary>
+    private string DescribeHome(InstanceId instance, NodeSlot home)
+    {
+        var running = Input.Running;
+        var wasPurged = running.IsPurged(instance.Component) || running.EmptyFrom(instance.Component) > 0;
+        return wasPurged && !running.OrphanedHomes.ContainsKey(instance)
+            ? $"node {home.Node.Name} has reported a folder of the instance; data from before the purge is not used"
+            : $"its data is on node {home.Node.Name}, and it continues with that data";
+    }
+
     private bool PlaceAtHome(ClassifiedInstance item, NodeSearch search, ExistingHomes.Placement placement)
     {
         if (placement.Home is { } home && search.Assign(new Candidate(home, 0, []), item.Instance) is { } ports)
@@ -336,7 +346,7 @@ internal sealed class PlanBuilder
                 placement.IsWithoutData
                     ? $"no node has the instance's data folder. The instance waits on node {home.Node.Name} until you "
                         + "restore its standby or a backup"
-                    : $"its data is on node {home.Node.Name}, and it continues with that data"
+                    : DescribeHome(item.Instance, home)
             );
             _decisions[^1] = _decisions[^1] with { IsDataOnNode = !placement.IsWithoutData };
             return true;

@@ -125,5 +125,8 @@ public sealed record PlanInput
     /// <summary>Returns what the replica reported at least 30 seconds ago, or null.</summary>
     public ReplicaPosition? OldReportOf(Assignment copy) => View.Find(copy.Node)?.OldPositions?.GetValueOrDefault(copy.Instance);
 
+    /// <summary>Returns the score that a node has reported, from 100 down to 0 under full pressure, or null without a report.</summary>
+    internal int? ScoreOf(NodeId node) => View.Find(node)?.Score;
+
     public string NameOf(NodeId node) => State.Nodes.Find(node)?.Name ?? node.Value;
 }

@@ -9,17 +9,16 @@ namespace Pryvd.Planning;
 /// </summary>
 internal static class Tags
 {
-    public const string Datacenter = "datacenter";
-    public const string Group = "group";
-    public const string Node = "node";
+    public const string Datacenter = NodeTags.Datacenter;
+    public const string Node = NodeTags.Node;
 
+    /// <summary>A node of release 0.8 sends the tags of its plugins only to the leader, so they are only in the slot.</summary>
     public static string? ValueOf(NodeSlot slot, string key) =>
-        key switch
+        NodeTags.ValueOf(slot.Node, key) switch
         {
-            Datacenter => slot.Node.Datacenter.Length > 0 ? slot.Node.Datacenter : null,
-            Group => slot.Node.Group.Length > 0 ? slot.Node.Group : null,
-            Node => slot.Node.Name,
-            _ => Duties.TagOf(slot.Node, key) ?? slot.Tags.Items.GetValueOrDefault(key),
+            "" when key is Datacenter or NodeTags.Group => null,
+            { } value => value,
+            null => slot.Tags.Items.GetValueOrDefault(key),
         };
 
     public static bool IsNodeNameConstraint(TagConstraint constraint) => constraint.Key == Node;

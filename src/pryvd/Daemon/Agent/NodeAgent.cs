@@ -78,6 +78,10 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
     /// <summary>The agent's dependencies. Null while the node is not active in a cluster.</summary>
     public AgentContext? Context => _runner?.Context;
 
+    /// <summary>Null while the node has tag plugins that have not run yet.</summary>
+    public IReadOnlyDictionary<string, string>? PluginTags =>
+        _runner?.PluginTags ?? (Directory.Exists(host.Options.TagPlugins) ? null : PluginResults.None.Items);
+
     private NetworkTools NetworkTools => NetworkTools.For(driver, host.Folder.Path);
 
     /// <summary>Runs the agent until the given cluster session ends. Instances keep running afterwards.</summary>
@@ -137,7 +141,7 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
             var runner = new AgentRunner(
                 context,
                 stop => Operations(context, local, stop),
-                new NodeMeter(host.Folder.Path),
+                new NodeMeter(host.Folder.Path, self.Paths.Homes),
                 new TagPlugins(host.Options.TagPlugins, error => host.Logger.LogWarning("{Problem}", error)) { Driver = driver }
             );
             _runner = runner;

@@ -78,6 +78,7 @@ internal static class NodeAlerts
             .Concat(NetworkAlerts.Collect(cluster))
             .Concat(SharedHosts.Collect(cluster.Running))
             .Concat(OmittedRoutes.Collect(cluster))
+            .Concat(StrandedUsers.Collect(cluster))
             .Concat(CredentialAlerts.Collect(cluster, nowMs))
             .Concat(DataProtectionAlerts.From(cluster, nowMs, downtime))
             .Concat(StandbyAlerts.Collect(cluster))
@@ -197,7 +198,7 @@ internal static class NodeAlerts
 
     private static IEnumerable<Notice> JobNotices(ClusterState cluster) =>
         from job in cluster.Jobs.Values
-        where job.IsOpen
+        where job.IsOpen && !UserMoveJob.OnlyKeepsOldCopy(job)
         let waits = job.State is JobState.Halted or JobState.Waiting
         let needs = waits ? $"; 'pryvd job approve {job.Id}' resumes it, 'pryvd job cancel {job.Id}' cancels it" : ""
         select new Notice(

@@ -83,7 +83,7 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop, NodeHost host
             Moves =
             {
                 UserRebalancePlanner
-                    .Plan(input.State, node => input.View.Find(node)?.Score, UserMoveJob.Hooks)
+                    .Plan(input.State, input.ScoreOf, UserMoveJob.Hooks)
                     .Select(move => new PlannedUserMove
                     {
                         From = $"{move.From}",
@@ -145,6 +145,7 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop, NodeHost host
         }
 
         reply.Notes.AddRange(specs.Select(spec => FailedBefore(input.Running, spec)).OfType<string>());
+        reply.Notes.AddRange(specs.SelectMany(spec => StrandedUsers.Predict(input.State, spec)));
         reply.ReturnsData = request.Former is { WithData: true };
         if (reply.ReturnsData)
         {

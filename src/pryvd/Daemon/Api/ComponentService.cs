@@ -3,6 +3,7 @@ using Pryv.Consensus;
 using Pryv.Internal.V1;
 using Pryv.V1;
 using Pryvd.Agent.Artifacts;
+using Pryvd.Alerts;
 using Pryvd.Commands;
 using Pryvd.Membership;
 using Pryvd.Model.Components;
@@ -364,7 +365,11 @@ internal sealed class ComponentService(
         return await PutAsync(envelope, specs, cancel);
     }
 
-    private Task<ApplyComponentsReply> ScaleAsync(ScaleComponentRequest request, Model.Actor actor, CancellationToken cancel)
+    private async Task<ApplyComponentsReply> ScaleAsync(
+        ScaleComponentRequest request,
+        Model.Actor actor,
+        CancellationToken cancel
+    )
     {
         var (name, part) = ComponentRequests.Scaled(request.Name);
         var component = host.RequireStore().Read().State.Running.Components.GetValueOrDefault(name) ?? throw NotFound(name);
@@ -383,7 +388,10 @@ internal sealed class ComponentService(
                 },
             },
         };
-        return PutAsync(envelope, [spec], cancel);
+        var notes = StrandedUsers.Predict(host.RequireStore().Read().State, spec).ToList();
+        var reply = await PutAsync(envelope, [spec], cancel);
+        reply.Notes.Add(notes);
+        return reply;
     }
 
     private async Task<ApplyComponentsReply> PutAsync(

@@ -49,6 +49,8 @@ internal sealed class ComposeRequests(ProjectWrites projects, ArtifactService ar
             IsInNamespace = space != NamespaceName.Default,
             Domain = state.Settings.Namespaces.GetValueOrDefault(space)?.Domain ?? "",
             NamespaceVariables = VarResolution.KeysOfNamespace(state.Vars, space),
+            ClusterKeys =
+                space == NamespaceName.Default ? [.. state.Vars.InScope(VarScope.Cluster).Select(item => item.Name.Key)] : [],
             Folder = record.Folder,
             Machine = record.Machine,
             Architecture = NodeImages.Architecture,

@@ -2,6 +2,7 @@ using Grpc.Core;
 using Pryv.V1;
 using Pryvd.Hosting;
 using Pryvd.LogCollection;
+using Pryvd.Model.Components;
 using Pryvd.Model.Projects;
 using Pryvd.Rpc;
 using Pryvd.Sessions;
@@ -40,12 +41,17 @@ internal sealed class DatacenterLogSearch(ClusterSession session, string datacen
             );
         }
 
-        var queries = SubjectsOf(query.Subject).Select(subject => new FindLogsRequest(query) { Subject = subject });
+        var (component, instance, service) = Target.Parse(query.Subject);
+        query.Service = service.Length > 0 ? service : query.Service;
+        var queries = SubjectsOf(component, instance, query.Service)
+            .Select(subject => new FindLogsRequest(query) { Subject = subject });
         var replies = await Task.WhenAll(
             queries.SelectMany(one => collectors.Select(collector => QueryAsync(collector, one, cancel)))
         );
         var newest = new NewestLines(query.Most);
-        foreach (var line in replies.SelectMany(reply => reply.Lines))
+
+        // A collector of an earlier release ignores the service.
+        foreach (var line in replies.SelectMany(reply => reply.Lines).Where(line => LineMatcher.IsOf(line, query.Service)))
         {
             newest.Add(line);
         }
@@ -66,14 +72,24 @@ internal sealed class DatacenterLogSearch(ClusterSession session, string datacen
     }
 
     /// <summary>A search for a component also covers the copies of its services on other nodes, including removed ones.</summary>
-    private IEnumerable<string> SubjectsOf(string subject) =>
-        session
+    private IEnumerable<string> SubjectsOf(string component, InstanceId? instance, string service)
+    {
+        var members = session
             .Store.Read()
-            .State.Running.Versions.ForComponent(subject)
-            .SelectMany(version => Project.MemberSpecsOf(version.Spec))
+            .State.Running.Versions.ForComponent(component)
+            .SelectMany(version => Project.MemberSpecsOf(version.Spec));
+        if (instance is null)
+        {
+            return members.Select(spec => spec.Name).Prepend(component).Distinct();
+        }
+
+        // A replicated database runs in instances of its own.
+        return members
+            .Where(spec => spec.Kind == MemberKind.Database && spec.Parts[0].Name == service)
             .Select(spec => spec.Name)
-            .Prepend(subject)
+            .Prepend($"{instance}")
             .Distinct();
+    }
 
     private FindLogsRequest Validate(FindLogsRequest request)
     {

@@ -151,7 +151,7 @@ internal sealed class LogService(NodeHost host, Watches watches, AuditLog? audit
 
         // Always accept the name of a temporary process that served requests during an update. Its output must stay readable even
         // after a rollback to a version that uses no such process.
-        if (instance.Part.EndsWith(StandIns.Name, StringComparison.Ordinal))
+        if (instance.Part.EndsWith(StandIns.Name, StringComparison.Ordinal) || instance.Part == Model.LogNotices.WithheldLog)
         {
             return;
         }
@@ -186,7 +186,8 @@ internal sealed class LogService(NodeHost host, Watches watches, AuditLog? audit
     private IAsyncEnumerable<LogLines> OutputOf(InstanceId instance, ReadLogsRequest request, CancellationToken ct)
     {
         var guard = GuardFolder.In(host.Folder.Path);
-        return AssignmentOf(instance)?.Spec.Driver == Driver.Systemd && Directory.Exists(guard.Path)
+        var isInJournal = AssignmentOf(instance)?.Spec.Driver == Driver.Systemd && instance.Part != Model.LogNotices.WithheldLog;
+        return isInJournal && Directory.Exists(guard.Path)
             ? new JournalReader(UnitNames.For(guard).Unit(instance.Component, instance.Number)).ReadAsync(
                 request.Tail,
                 request.Follow,

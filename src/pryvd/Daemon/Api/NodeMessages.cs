@@ -56,6 +56,16 @@ internal static class NodeMessages
         };
     }
 
+    /// <summary>Converts a name that was commissioned before any machine has joined with it.</summary>
+    public static Pryv.V1.Machine ToProto(Commissioned name) =>
+        new()
+        {
+            Name = name.Name,
+            Commissioned = true,
+            Group = name.Group,
+            Tags = { name.Tags.Items.ToDictionary() },
+        };
+
     public static Pryv.V1.NodeTransition ToProto(NodeTransition step) =>
         new()
         {

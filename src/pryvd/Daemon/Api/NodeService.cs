@@ -72,6 +72,10 @@ internal sealed class NodeService(NodeHost host, Reads reads, Writes writes, Wat
         var machines = view
             .State.Machines.Select(found => NodeMessages.ToProto(found.Source, found.Machine, view.State))
             .Where(machine => !machine.Joined || machine.MissingSinceMs > 0)
+            .Concat(
+                view.State.Commissioned.Values.Where(item => IsOnlyCommissioned(view.State, item.Name))
+                    .Select(NodeMessages.ToProto)
+            )
             .ToList();
         reply.Machines.AddRange(ReplySize.TakeFitting(machines, machine => machine.CalculateSize(), reply.CalculateSize()));
         reply.MoreMachines = machines.Count - reply.Machines.Count;
@@ -83,13 +87,7 @@ internal sealed class NodeService(NodeHost host, Reads reads, Writes writes, Wat
     {
         RequireName(request.Node);
         var (view, info) = await reads.GetViewAsync(request.Mode, context);
-        var node = view.State.Nodes.Find(request.Node)
-            ?? throw Errors.NotFound(
-                view.State.FindMachine(request.Node) is var (source, _)
-                    ? $"{request.Node} is listed by the discovery source {source.Name}, but is not a node yet. It becomes "
-                        + "a node when it joins with a token: see 'pryvd join --help'."
-                    : $"There is no node '{request.Node}'; 'pryvd node list' shows the existing ones."
-            );
+        var node = view.State.Nodes.Find(request.Node) ?? throw Errors.NotFound(DescribeMissing(view.State, request.Node));
         var history = view.NodeHistory(node.Id).Select(NodeMessages.ToProto);
         var lastCopies = CopyPolicy.LastCopiesOn(view.State, node.Id);
         var warning = lastCopies.Count == 0 ? "" : LastCopy.Warning(node.Name, lastCopies);
@@ -139,6 +137,22 @@ internal sealed class NodeService(NodeHost host, Reads reads, Writes writes, Wat
         IServerStreamWriter<NodeChange> responseStream,
         ServerCallContext context
     ) => watches.RunAsync(context, responseStream, request.Since, _ => new NodeFeed());
+
+    private static bool IsOnlyCommissioned(ClusterState state, string name) =>
+        state.Commissioned.ContainsKey(name) && state.Nodes.Find(name) is null && state.FindMachine(name) is null;
+
+    private static string DescribeMissing(ClusterState state, string name)
+    {
+        const string advice = "but is not a node yet. It becomes a node when it joins with a token: see 'pryvd join --help'.";
+        if (state.FindMachine(name) is var (source, _))
+        {
+            return $"{name} is listed by the discovery source {source.Name}, {advice}";
+        }
+
+        return IsOnlyCommissioned(state, name)
+            ? $"{name} is commissioned, {advice}"
+            : $"There is no node '{name}'; 'pryvd node list' shows the existing ones.";
+    }
 
     private static CommissionNode Command(CommissionNodeRequest request)
     {

@@ -30,7 +30,7 @@ internal sealed class CurrentLeaderLoop(NodeHost host)
     /// <summary>
     /// Looks up how suitable a node reports itself to be for new instances. Null until this leader has begun to track the nodes.
     /// </summary>
-    public Func<NodeId, int?>? ScoreOf => _runner?.Input is { } input ? node => input.View.Find(node)?.Score : null;
+    public Func<NodeId, int?>? ScoreOf => _runner?.Input is { } input ? input.ScoreOf : null;
 
     /// <summary>The planner's current input. Null until this leader has begun to track the nodes.</summary>
     public PlanInput? Input => _runner?.Input;

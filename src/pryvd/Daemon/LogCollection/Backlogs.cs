@@ -16,7 +16,7 @@ internal sealed partial class Backlogs
     private readonly string _file;
     private readonly Func<bool> _hasUnits;
     private readonly Dictionary<string, IBacklog> _all = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, string> _savedPositions;
+    private Dictionary<string, string> _savedPositions;
 
     /// <param name="data">The data folder.</param>
     /// <param name="hasUnits">Whether instances on this node run as units of systemd.</param>
@@ -37,6 +37,7 @@ internal sealed partial class Backlogs
         foreach (var removed in _all.Keys.Except(found.Keys).Where(key => key != JournalKey).ToList())
         {
             _all.Remove(removed);
+            _savedPositions.Remove(KeyOf(removed));
         }
 
         foreach (var (folder, instance) in found.Where(item => !_all.ContainsKey(item.Key)))
@@ -55,13 +56,23 @@ internal sealed partial class Backlogs
         return [.. _all.Values];
     }
 
-    /// <summary>Saves the send positions, so that sending resumes from them after a daemon restart.</summary>
+    /// <summary>Saves the send positions, from which the next connection resumes, also after a daemon restart.</summary>
     public void Save()
     {
-        var positions = _all.Where(item => item.Value.Position.Length > 0)
+        _savedPositions = _all.Where(item => item.Value.Position.Length > 0)
             .ToDictionary(item => KeyOf(item.Key), item => item.Value.Position);
-        File.WriteAllBytes(_file + ".tmp", JsonSerializer.SerializeToUtf8Bytes(positions, Json.Default.DictionaryStringString));
+        File.WriteAllBytes(
+            _file + ".tmp",
+            JsonSerializer.SerializeToUtf8Bytes(_savedPositions, Json.Default.DictionaryStringString)
+        );
         File.Move(_file + ".tmp", _file, overwrite: true);
+    }
+
+    /// <summary>Returns to the saved positions, because a collector may have lost the later lines in a power failure.</summary>
+    public void Rewind()
+    {
+        _all.Clear();
+        _ = Find();
     }
 
     /// <summary>

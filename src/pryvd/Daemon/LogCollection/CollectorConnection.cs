@@ -19,6 +19,10 @@ internal sealed class CollectorConnection(
 
     private const int BytesPerSecond = 4 << 20;
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
+
+    /// <summary>After a lost connection, the lines of at most this period are sent again.</summary>
+    private static readonly TimeSpan FlushInterval = TimeSpan.FromSeconds(5);
+
     private static readonly TimeSpan WarningInterval = TimeSpan.FromMinutes(1);
 
     private readonly byte[] _buffer = new byte[Backlog.MaxBatchBytes];
@@ -29,6 +33,8 @@ internal sealed class CollectorConnection(
     /// <exception cref="RpcException">The collector is unreachable or rejects the lines.</exception>
     public async Task RunAsync(Func<bool> shouldContinue, Action onSent, CancellationToken cancel)
     {
+        backlogs.Rewind();
+        var (hasUnflushed, flushedAt) = (false, host.Clock.GetTimestamp());
         while (shouldContinue())
         {
             var sent = 0L;
@@ -38,9 +44,11 @@ internal sealed class CollectorConnection(
             }
 
             onSent();
-            if (sent > 0)
+            hasUnflushed |= sent > 0;
+            if (hasUnflushed && host.Clock.GetElapsedTime(flushedAt) >= FlushInterval)
             {
-                backlogs.Save();
+                await FlushAsync(cancel);
+                (hasUnflushed, flushedAt) = (false, host.Clock.GetTimestamp());
             }
 
             // If much data was sent, continue as soon as the rate limit allows instead of waiting for the poll interval.
@@ -48,7 +56,24 @@ internal sealed class CollectorConnection(
             await Task.Delay(sent < Backlog.MaxBatchBytes / 2 ? PollInterval : throttleDelay, host.Clock, cancel);
         }
 
+        await FlushAsync(cancel);
         await call.RequestStream.CompleteAsync();
+    }
+
+    /// <summary>An empty batch asks the collector to flush. Only then do the lines count as sent.</summary>
+    private async Task FlushAsync(CancellationToken cancel)
+    {
+        await SendAsync(new LogBatch(), cancel);
+        backlogs.Save();
+    }
+
+    private async Task SendAsync(LogBatch batch, CancellationToken cancel)
+    {
+        await call.RequestStream.WriteAsync(batch, cancel);
+        if (!await call.ResponseStream.MoveNext(cancel).WaitAsync(ResponseTimeout, cancel))
+        {
+            throw new RpcException(new Status(StatusCode.Unavailable, "the collector closed the connection"));
+        }
     }
 
     /// <returns>The number of bytes sent.</returns>
@@ -72,12 +97,7 @@ internal sealed class CollectorConnection(
         }
 
         batch.Lines.AddRange(next.Lines);
-        await call.RequestStream.WriteAsync(batch, cancel);
-        if (!await call.ResponseStream.MoveNext(cancel).WaitAsync(ResponseTimeout, cancel))
-        {
-            throw new RpcException(new Status(StatusCode.Unavailable, "the collector closed the connection"));
-        }
-
+        await SendAsync(batch, cancel);
         backlog.Position = next.After;
         return next.Bytes;
     }

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Pryv.V1;
+using Pryvd.Model.Components;
 
 namespace Pryvd.LogCollection;
 
@@ -70,8 +71,28 @@ internal sealed class LineMatcher
             StoredLine.Read(line) is { } found
             && found.Text.ToStringUtf8().Contains(_request.Text, StringComparison.Ordinal)
             && _mayRead(found.Node)
+            && IsOf(found, _request.Service)
             ? found
             : null;
+    }
+
+    /// <summary>Whether a line is from a service, one of its further processes such as worker-2, or its stand-in.</summary>
+    /// <param name="service">Empty for any.</param>
+    public static bool IsOf(CollectedLine line, string service)
+    {
+        if (service.Length == 0)
+        {
+            return true;
+        }
+
+        var part = InstanceId.TryParseWithPart(line.Instance, out var instance) ? instance.Part : "";
+        var owner = StandIns.OwnerOf(part);
+        return part == service
+            || owner == service
+            || (
+                owner.StartsWith($"{service}-", StringComparison.Ordinal)
+                && int.TryParse(owner.AsSpan(service.Length + 1), NumberStyles.None, CultureInfo.InvariantCulture, out _)
+            );
     }
 
     private bool HasMembers(ReadOnlySpan<byte> line)

@@ -41,6 +41,16 @@ internal sealed class LogIntake
             try
             {
                 Store.Append(Authorize(caller).Name, batches.Current.Lines);
+                if (batches.Current.Lines.Count == 0)
+                {
+                    // A flush can take long, so it must not occupy the small thread pool.
+                    await Task.Factory.StartNew(
+                        Store.Flush,
+                        context.CancellationToken,
+                        TaskCreationOptions.LongRunning,
+                        TaskScheduler.Default
+                    );
+                }
             }
             catch (IOException error)
             {

@@ -27,6 +27,8 @@ internal sealed class LogStore(string data, Func<VarTable> vars, TimeProvider cl
     private const long MsPerHour = 3_600_000;
 
     private readonly Lock _gate = new();
+    private readonly Lock _flushing = new();
+    private readonly HashSet<string> _unflushed = new(StringComparer.Ordinal);
     private long _written;
     private DateTimeOffset _lastCheck;
 
@@ -82,14 +84,37 @@ internal sealed class LogStore(string data, Func<VarTable> vars, TimeProvider cl
                     StoredLine.Write(text, node, line);
                 }
 
-                (group.Key.IsImportant ? Important : Others).Append(
+                var file = (group.Key.IsImportant ? Important : Others).Append(
                     StoreFolder.HourOf(DateTimeOffset.FromUnixTimeMilliseconds(group.Key.Hour * MsPerHour)),
                     text.WrittenSpan
                 );
+                _unflushed.Add(file);
                 _written += text.WrittenCount;
             }
 
             PruneIfDue(now);
+        }
+    }
+
+    /// <summary>Makes all appended lines survive a power failure. Other senders can append in the meantime.</summary>
+    /// <exception cref="IOException">The disk has failed.</exception>
+    public void Flush()
+    {
+        lock (_flushing)
+        {
+            List<string> files;
+            lock (_gate)
+            {
+                files = [.. _unflushed];
+                _unflushed.Clear();
+            }
+
+            var folders = files.Select(file => Path.GetDirectoryName(file)!).Distinct().ToList();
+            var parents = folders.Select(folder => Path.GetDirectoryName(folder)!).Distinct();
+            foreach (var path in files.Concat(folders).Concat(parents).Where(Path.Exists))
+            {
+                DurableFile.Flush(path);
+            }
         }
     }
 

@@ -24,8 +24,9 @@ internal sealed class StoreFolder(string path)
     public static string HourOf(DateTimeOffset time) => time.UtcDateTime.ToString(HourFormat, CultureInfo.InvariantCulture);
 
     /// <summary>Appends complete lines that all belong to one hour.</summary>
+    /// <returns>The path of the file.</returns>
     /// <exception cref="IOException">The write failed; some of the lines may have been written.</exception>
-    public void Append(string hour, ReadOnlySpan<byte> lines)
+    public string Append(string hour, ReadOnlySpan<byte> lines)
     {
         Directory.CreateDirectory(Path.GetDirectoryName(path)!, OwnerOnly | UnixFileMode.UserExecute);
         Directory.CreateDirectory(path, OwnerOnly | UnixFileMode.UserExecute);
@@ -50,6 +51,7 @@ internal sealed class StoreFolder(string path)
         );
         EndBrokenLine(file);
         file.Write(lines);
+        return file.Name;
     }
 
     /// <summary>Deletes the oldest files.</summary>

@@ -23,7 +23,8 @@ internal sealed class NodeInfoReporter(
     ClusterSession session,
     LeaderCalls leader,
     Func<IEnumerable<NodeWarning>> machineWarnings,
-    Func<bool> hasCollectedLogs
+    Func<bool> hasCollectedLogs,
+    Func<IReadOnlyDictionary<string, string>?> pluginTags
 )
 {
     private const string Method = "/pryv.internal.v1.Peer/Report";
@@ -132,14 +133,14 @@ internal sealed class NodeInfoReporter(
     }
 
     /// <summary>
-    /// Returns the node's configured tags plus internal tags. One internal tag counts the daemon's starts. Another marks a node
+    /// Returns the configured, plugin and internal tags. One internal tag counts the daemon's starts. Another marks a node
     /// that no longer collects logs but still stores some, so that log searches include the node.
     /// </summary>
     private TagSet TagsOf(Node node)
     {
         var tags = host.Tags;
         tags = !node.Has(Duty.Logs) && hasCollectedLogs() ? With(tags, Duties.RetainedLogsTag) : tags;
-        return With(
+        tags = With(
             tags,
             DiskCopies.StartCountTag(
                 (session as MemberSession)?.LogIdentity.Member ?? MemberId.None,
@@ -147,6 +148,9 @@ internal sealed class NodeInfoReporter(
                 session.Context.Counters.Hours
             )
         );
+
+        // Until the plugins have run, their recorded tags stay, so that a restart of the daemon displaces no instance.
+        return NodeTags.WithPlugins(tags, pluginTags() ?? LegacyWarningTags.Hide(node.ReportedTags).Items);
     }
 
     private NodeWarnings CurrentWarnings() =>

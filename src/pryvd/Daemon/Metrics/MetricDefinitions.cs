@@ -144,8 +144,9 @@ internal static class MetricDefinitions
         Counter("pryvd_traffic_bytes_total", "Bytes that proxies on the node sent to clients.", ["host", "instance"], s =>
             Traffic(s).Select(entry => new MetricSample(entry.Bytes, entry.Host, entry.Instance))
         ),
-        Gauge(
+        new(
             "pryvd_traffic_seconds",
+            MetricKind.Quantiles,
             "Request latency over the last minute: 50th, 95th and 99th percentile.",
             ["host", "instance", "quantile"],
             LatencyQuantiles
@@ -352,7 +353,7 @@ internal sealed record MetricDefinition(
     /// samples.
     /// </summary>
     public static MetricDefinition Durations(string name, string help, Func<MemberSession, Samples?> read) =>
-        Gauge(name, help, ["quantile"], source =>
+        new(name, MetricKind.Quantiles, help, ["quantile"], source =>
             source.Session is MemberSession member && read(member) is { } samples
                 ? Quantiles
                     .Select(quantile => new MetricSample(samples.Percentile(quantile.Share) / 1_000, quantile.Word))

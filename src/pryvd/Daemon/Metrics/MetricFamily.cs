@@ -8,6 +8,12 @@ internal enum MetricKind
 
     /// <summary>A value that only increases, and resets when the daemon restarts.</summary>
     Counter,
+
+    /// <summary>A gauge with the label <c>quantile</c>, which Prometheus calls a summary.</summary>
+    Quantiles,
+
+    /// <summary>A counter whose name ends in <c>_sum</c> or <c>_count</c>. Prometheus calls the two together a summary.</summary>
+    Observations,
 }
 
 /// <summary>A metric at one point in time: its name, its description, and a value for each combination of labels.</summary>
@@ -20,7 +26,10 @@ internal sealed record MetricFamily(
     string Help,
     IReadOnlyList<string> Labels,
     IReadOnlyList<MetricSample> Samples
-);
+)
+{
+    public bool IsCumulative => Kind is MetricKind.Counter or MetricKind.Observations;
+}
 
 /// <summary>One value of a metric.</summary>
 /// <param name="Labels">Label values, in the order of the metric's label names.</param>

@@ -12,9 +12,14 @@ internal sealed class NodeMetrics(NodeHost host, InstanceCounts counts, StatsdSe
     /// Labels added to every metric, both scraped and pushed, so that the monitoring system can tell the nodes apart.
     /// </summary>
     public IReadOnlyList<(string Name, string Value)> CommonLabels =>
-        [("node", host.Identity?.Cluster.NodeName ?? host.Options.Name), ("datacenter", host.Options.Datacenter)];
+        [("node", NodeName), ("datacenter", host.Options.Datacenter)];
 
-    public IReadOnlyList<MetricFamily> Read()
+    public string NodeName => host.Identity?.Cluster.NodeName ?? host.Options.Name;
+
+    public IReadOnlyList<MetricFamily> Read() => [.. ReadOwn(), .. statsd.Read()];
+
+    /// <summary>Returns the metrics of the daemon, without those that instances have sent.</summary>
+    public IReadOnlyList<MetricFamily> ReadOwn()
     {
         try
         {
@@ -35,6 +40,5 @@ internal sealed class NodeMetrics(NodeHost host, InstanceCounts counts, StatsdSe
                 .NodeLevel.Concat(source.Session is null ? [] : MetricDefinitions.ClusterLevel)
                 .Select(definition => definition.Collect(source))
                 .Where(metric => metric.Samples.Count > 0),
-            .. source.Statsd.Read(),
         ];
 }

@@ -68,15 +68,14 @@ internal static class Otlp
                 ),
         ]);
         var metric = new JsonObject { ["name"] = family.Name, ["description"] = family.Help };
-        metric[family.Kind == MetricKind.Gauge ? "gauge" : "sum"] =
-            family.Kind == MetricKind.Gauge
-                ? new JsonObject { ["dataPoints"] = points }
-                : new JsonObject
-                {
-                    ["aggregationTemporality"] = Cumulative,
-                    ["isMonotonic"] = true,
-                    ["dataPoints"] = points,
-                };
+        metric[family.IsCumulative ? "sum" : "gauge"] = family.IsCumulative
+            ? new JsonObject
+            {
+                ["aggregationTemporality"] = Cumulative,
+                ["isMonotonic"] = true,
+                ["dataPoints"] = points,
+            }
+            : new JsonObject { ["dataPoints"] = points };
         return metric;
     }
 

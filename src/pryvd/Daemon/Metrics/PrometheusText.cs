@@ -15,11 +15,12 @@ internal static class PrometheusText
     {
         var text = new StringBuilder();
         var commonLabels = string.Join(',', common.Select(label => Label(label.Name, label.Value)));
-        foreach (var metric in metrics)
+        var byName = metrics.DistinctBy(metric => metric.Name).ToDictionary(metric => metric.Name, StringComparer.Ordinal);
+        foreach (var family in byName.Values.GroupBy(metric => SummaryOf(metric, byName) ?? metric.Name))
         {
-            text.Append("# HELP ").Append(metric.Name).Append(' ').Append(Escape(metric.Help)).Append('\n');
-            text.Append("# TYPE ").Append(metric.Name).Append(metric.Kind == MetricKind.Counter ? " counter\n" : " gauge\n");
-            foreach (var sample in metric.Samples)
+            text.Append("# HELP ").Append(family.Key).Append(' ').Append(Escape(family.First().Help)).Append('\n');
+            text.Append("# TYPE ").Append(family.Key).Append(' ').Append(TypeOf(family.Key, family.First())).Append('\n');
+            foreach (var (metric, sample) in family.SelectMany(metric => metric.Samples, (metric, sample) => (metric, sample)))
             {
                 text.Append(metric.Name).Append('{').Append(commonLabels);
                 foreach (var (name, value) in metric.Labels.Zip(sample.Labels))
@@ -32,6 +33,33 @@ internal static class PrometheusText
         }
 
         return text.ToString();
+    }
+
+    /// <summary>
+    /// Returns the summary that a sum or a count belongs to. Returns null if an instance uses one of the summary's names or its
+    /// label for something else, because a parser would then reject the whole page.
+    /// </summary>
+    private static string? SummaryOf(MetricFamily metric, Dictionary<string, MetricFamily> all)
+    {
+        if (metric.Kind != MetricKind.Observations)
+        {
+            return null;
+        }
+
+        var name = metric.Name[..metric.Name.LastIndexOf('_')];
+        bool IsPart(string suffix) =>
+            all.GetValueOrDefault(name + suffix) is { Kind: MetricKind.Observations } part && !part.Labels.Contains("quantile");
+        return !all.ContainsKey(name) && IsPart("_sum") && IsPart("_count") ? name : null;
+    }
+
+    private static string TypeOf(string family, MetricFamily metric)
+    {
+        if (metric.Kind == MetricKind.Quantiles || family != metric.Name)
+        {
+            return "summary";
+        }
+
+        return metric.IsCumulative ? "counter" : "gauge";
     }
 
     private static string Label(string name, string value) =>

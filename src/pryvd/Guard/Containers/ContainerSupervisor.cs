@@ -40,6 +40,7 @@ internal sealed class ContainerSupervisor(
     private volatile bool _isResuming;
     private string _lastError = "";
     private bool _hasResolver;
+    private bool _hasStatsdRelay;
     private int _failedNetworkRemovals;
 
     public Container Container => container;
@@ -215,6 +216,7 @@ internal sealed class ContainerSupervisor(
             if (!_hasEnded && pid > 0)
             {
                 StartResolver(pid);
+                StartStatsdRelay(pid);
                 CopyLog(log.Follow);
             }
 
@@ -248,6 +250,15 @@ internal sealed class ContainerSupervisor(
         {
             ReportError(_hasEnded ? $"the container has exited, but its exit code is not known yet: {failure.Message}" : "");
             return false;
+        }
+    }
+
+    private void StartStatsdRelay(int pid)
+    {
+        if (!_hasStatsdRelay && run.Record.StatsdPort > 0)
+        {
+            _hasStatsdRelay = true;
+            StatsdRelay.Start(run.Key, pid, run.Record.StatsdPort, guardLog);
         }
     }
 

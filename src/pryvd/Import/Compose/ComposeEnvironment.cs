@@ -85,6 +85,9 @@ public sealed record ComposeEnvironment(Func<string, string?> Variable, Func<str
     /// <summary>The keys of the namespace's variables. They stand in for variables that neither the caller nor .env sets.</summary>
     public IReadOnlyCollection<string> NamespaceVariables { get; init; } = [];
 
+    /// <summary>Keys in the scope of the cluster. Only those of otherwise unset variables need to be listed.</summary>
+    internal IReadOnlyCollection<string> ClusterKeys { get; init; } = [];
+
     /// <summary>
     /// Whether the caller builds the images. False when a running compose project is migrated, because its existing images are
     /// reused.

@@ -233,12 +233,16 @@ internal sealed partial class ComposeInterpolator
         string ClusterVariableFor(YamlText text, string name)
         {
             var key = KeyForMissingValue(name);
-            _notes.Add(
-                text.At,
-                name,
-                $"the variable has no value. Set it with 'pryvd var set {Scope}{key}=VALUE' (for a password, use "
-                    + $"--secret {key}=@FILE), or set it in the file .env and import again"
-            );
+            if (!IsInCluster(key))
+            {
+                _notes.Add(
+                    text.At,
+                    name,
+                    $"the variable has no value. Set it with 'pryvd var set {Scope}{key}=VALUE' (for a password, use "
+                        + $"--secret {key}=@FILE), or set it in the file .env and import again"
+                );
+            }
+
             return Variable(ClusterVariables.Prefix + key);
         }
     }
@@ -317,6 +321,9 @@ internal sealed partial class ComposeInterpolator
     private string? NamespaceVariable(string name) =>
         _environment.NamespaceVariables.Contains(name) ? Variable(ClusterVariables.Prefix + name) : null;
 
+    private bool IsInCluster(string key) =>
+        _environment.StoredVariables.ContainsKey(key) || _environment.ClusterKeys.Contains(key);
+
     private string? PublicCallerValue(string name) =>
         _outside(name) is { } value ? _secrets.Seal(name, value, $"printenv {name}") : null;
 
@@ -333,12 +340,13 @@ internal sealed partial class ComposeInterpolator
     private string EmptyWithNote(YamlText text, string name)
     {
         _unset.Add(name);
-        _notes.Add(
-            text.At,
-            name,
-            "the variable has no value and is left empty, as in compose. If a value is needed, set it in the file .env "
-                + "next to the compose file, and run this command again"
-        );
+        var note =
+            IsInCluster(name) || NamespaceVariable(name) is not null
+                ? "the variable is left empty, as in compose, although the cluster has one of that name. Only 'environment' and 'command' "
+                    + $"can use that one, as ${{{name}:?}}; otherwise set it in the file .env next to the compose file"
+                : "the variable has no value and is left empty, as in compose. If a value is needed, set it in the file .env "
+                    + "next to the compose file, and run this command again";
+        _notes.Add(text.At, name, note);
         return "";
     }
 

@@ -84,6 +84,9 @@ public sealed record DaemonOptions
     /// <summary>The UDP port that receives StatsD metrics from this machine, or null to disable it.</summary>
     public int? Statsd { get; init; }
 
+    /// <summary>The StatsD server that gets all metrics, or null.</summary>
+    internal HostAndPort? StatsdForward { get; init; }
+
     /// <summary>The OpenTelemetry endpoint to which metrics are sent, or null to disable it.</summary>
     public Uri? Otlp { get; init; }
 

@@ -1,5 +1,5 @@
 using System.Globalization;
-using System.Text;
+using Pryvd.Model;
 using Serilog.Events;
 
 namespace Pryvd.Hosting;
@@ -32,19 +32,5 @@ internal static class LogText
     }
 
     /// <summary>Escapes control characters, so that an untrusted value cannot forge log lines or move the cursor.</summary>
-    public static string OneLine(string text)
-    {
-        if (!text.Any(char.IsControl))
-        {
-            return text;
-        }
-
-        var shown = new StringBuilder();
-        foreach (var c in text)
-        {
-            shown.Append(char.IsControl(c) ? $"\\u{(int)c:x4}" : c);
-        }
-
-        return shown.ToString();
-    }
+    public static string OneLine(string text) => TextEscaping.OneLine(text);
 }

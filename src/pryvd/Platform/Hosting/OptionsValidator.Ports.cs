@@ -61,6 +61,13 @@ internal sealed partial class OptionsValidator
 
     private int? Statsd()
     {
+        // The usual port stays free, because the server may run on this machine.
+        const int portForForwarding = 18_125;
+        if (One("statsd") is null && One("statsd_forward") is { Text: not "off" })
+        {
+            return portForForwarding;
+        }
+
         if (One("statsd") is not { Text: not "off" } item)
         {
             return null;
@@ -76,6 +83,22 @@ internal sealed partial class OptionsValidator
 
         Report(item, $"'statsd' must be on, off or a port, for example {DaemonOptions.DefaultStatsdPort}, not '{item.Text}'.");
         return null;
+    }
+
+    private HostAndPort? StatsdForward()
+    {
+        if (One("statsd_forward") is not { Text: not "off" } item)
+        {
+            return null;
+        }
+
+        var server = item.Text == "on" ? null : HostAndPort.Parse(item.Text, DaemonOptions.DefaultStatsdPort);
+        if (server is null)
+        {
+            Report(item, $"'statsd_forward' must be HOST or HOST:PORT, for example metrics.example:8125, not '{item.Text}'.");
+        }
+
+        return server;
     }
 
     private Uri? Otlp()

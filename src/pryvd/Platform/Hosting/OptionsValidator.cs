@@ -86,6 +86,7 @@ internal sealed partial class OptionsValidator
             HttpTokenFile = FilePath("http_token_file"),
             Dns = Loopback("dns", DaemonOptions.DefaultDnsPort),
             Statsd = Statsd(),
+            StatsdForward = StatsdForward(),
             Otlp = Otlp(),
             ContainerEngine = FilePath("container_engine"),
             ArtifactSpaceMb = Number("artifact_space_mb", 10_240, 1, 100_000_000),

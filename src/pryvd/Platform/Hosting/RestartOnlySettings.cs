@@ -25,6 +25,7 @@ internal static class RestartOnlySettings
         ("http_token_file", o => o.HttpTokenFile),
         ("dns", o => o.Dns?.ToString()),
         ("statsd", o => $"{o.Statsd}"),
+        ("statsd_forward", o => o.StatsdForward?.ToString()),
         ("otlp", o => o.Otlp?.ToString()),
         ("container_engine", o => o.ContainerEngine),
         ("artifact_space_mb", o => $"{o.ArtifactSpaceMb}"),

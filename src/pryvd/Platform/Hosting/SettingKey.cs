@@ -48,6 +48,11 @@ public sealed record SettingKey(string Key, SettingKind Kind, string Help, strin
             "receives metrics from instances on this machine: on (UDP port 8125), off or a port (default off)"
         ),
         new(
+            "statsd_forward",
+            SettingKind.Text,
+            "sends the metrics of the instances and the daemon to a StatsD server: HOST or HOST:PORT (default off)"
+        ),
+        new(
             "otlp",
             SettingKind.Text,
             "sends metrics to an OpenTelemetry receiver, for example http://localhost:4318 (default off)"

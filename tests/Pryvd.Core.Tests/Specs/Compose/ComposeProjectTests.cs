@@ -329,6 +329,22 @@ public sealed class ComposeProjectTests
             note.Key == key && note.Advice.Contains(expected, StringComparison.Ordinal)
         );
 
+    [Fact]
+    public void A_variable_that_the_cluster_has_is_not_said_to_have_no_value()
+    {
+        var yaml = Service("environment: ['A=${HOST:?}', 'B=${ZONE}']");
+        var environment = ComposeEnvironment.FromTexts("mywiki", new Dictionary<string, string>()) with
+        {
+            IsApplied = true,
+            ClusterKeys = ["HOST", "ZONE"],
+        };
+
+        var note = Assert.Single(ComposeProject.Import("compose.yaml", yaml, environment).Notes);
+
+        Assert.Equal("ZONE", note.Key);
+        Assert.Contains("although the cluster has one of that name", note.Advice, StringComparison.Ordinal);
+    }
+
     /// <summary>Many variables are optional, and an instance would wait for any cluster variable that is not set.</summary>
     [Fact]
     public void When_applied_unset_variables_are_empty_and_only_required_ones_become_cluster_variables()

@@ -1,5 +1,6 @@
 using Pryvd.Agent.HostInfo;
 using Pryvd.Tests.Identity;
+using Pryvd.Tests.Store;
 
 namespace Pryvd.Tests.Agent.HostInfo;
 
@@ -91,6 +92,23 @@ public sealed class TagPluginsTests : IDisposable
         var measure = new NodeMeter("/").Measure(new Dictionary<string, string>(), 0);
 
         Assert.True(measure is { CpuMillis: >= 1_000, MemoryMb: > 100, Score: 0 });
+    }
+
+    [SmallDiskFact]
+    public void A_full_disk_under_the_homes_lowers_the_score()
+    {
+        var homes = Directory.CreateDirectory(_folder.In("homes")).FullName;
+        Assert.Equal(0, SmallDisk.Run("mount", "-t", "tmpfs", "-o", "size=1m", "tmpfs", homes));
+        try
+        {
+            File.WriteAllBytes(Path.Combine(homes, "data"), new byte[1 << 20]);
+
+            Assert.Equal(0, new NodeMeter("/", homes).Measure(new Dictionary<string, string>(), null).Score);
+        }
+        finally
+        {
+            SmallDisk.Run("umount", homes);
+        }
     }
 
     public void Dispose() => _folder.Dispose();

@@ -52,6 +52,7 @@ internal static class PartNetworks
         )
         {
             Node = NodeOf(self),
+            StatsdPort = CloneView.SelfOf(assignment, self).StatsdPort ?? 0,
             Names = names.ToDictionary(),
             Copies = containers
                 .Where(process => process.Name != process.Part.Name && process.Part.Name != assignment.Service)

@@ -187,10 +187,12 @@ public static class StartRequestBuilder
         {
             all[InstanceVariables.Bind] = PartNetworks.AnyAddress;
         }
-        else if (self.StatsdPort is { } statsd)
+
+        if (self.StatsdPort is { } statsd)
         {
+            var port = PartNetworks.IsIsolated(assignment) ? StatsdAddress.ContainerPort : statsd;
             all[InstanceVariables.StatsdHost] = StatsdAddress.For(assignment.Instance);
-            all[InstanceVariables.StatsdPort] = statsd.ToString(CultureInfo.InvariantCulture);
+            all[InstanceVariables.StatsdPort] = port.ToString(CultureInfo.InvariantCulture);
         }
 
         if (assignment.IsRelease)

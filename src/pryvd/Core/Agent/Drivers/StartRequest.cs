@@ -168,6 +168,9 @@ public sealed record ContainerNetwork(
     /// <inheritdoc cref="ProcessSpec.Mtu"/>
     public int Mtu { get; init; }
 
+    /// <summary>The node's StatsD port, to which the guard relays the container's metrics, or 0.</summary>
+    internal int StatsdPort { get; init; }
+
     /// <summary>Maps each additional container of another part to that part, whose names also lead to it.</summary>
     public IReadOnlyDictionary<string, string> Copies { get; init; } = new Dictionary<string, string>();
 }

@@ -332,6 +332,15 @@ public sealed record AlertCode(
         "journalctl -u pryvd"
     );
 
+    public static readonly AlertCode UsersWithoutInstance = Register(
+        "users_without_instance",
+        NoticeKind.Instance,
+        AlertSeverity.Warning,
+        "An instance was removed while it had users.",
+        "These users cannot reach their data.",
+        "pryvd user move --from {name}"
+    );
+
     public static readonly AlertCode FailoverBlocked = Register(
         "failover_blocked",
         NoticeKind.Instance,
@@ -717,7 +726,7 @@ public sealed record AlertCode(
         "metrics_export_failed",
         NoticeKind.Machine,
         AlertSeverity.Warning,
-        "Nodes cannot push their metrics to the receiver in their setting `otlp`.",
+        "Nodes cannot push their metrics to the receiver in their setting `otlp` or `statsd_forward`.",
         "Graphs have gaps, and alerts that are based on these metrics do not fire.",
         "journalctl -u pryvd"
     );

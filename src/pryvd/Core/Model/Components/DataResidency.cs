@@ -7,20 +7,10 @@ namespace Pryvd.Model.Components;
 /// </summary>
 public static class DataResidency
 {
-    private const string Datacenter = "datacenter";
-    private const string Group = "group";
-
     /// <summary>
     /// Returns the value of a node's tag for placement decisions. The node's datacenter, group and name also count as tags.
     /// </summary>
-    public static string? TagOf(Node node, string key) =>
-        key switch
-        {
-            Datacenter => node.Datacenter,
-            Group => node.Group,
-            "node" => node.Name,
-            _ => Duties.TagOf(node, key) ?? node.EffectiveTags.Items.GetValueOrDefault(key),
-        };
+    public static string? TagOf(Node node, string key) => NodeTags.ValueOf(node, key);
 
     /// <summary>
     /// Returns the tag constraint that keeps the instance's data in its required location, or null if there is none.

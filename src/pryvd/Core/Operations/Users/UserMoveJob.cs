@@ -110,6 +110,9 @@ public static class UserMoveJob
             )
             : null;
 
+    /// <summary>Whether the job is a finished move that waits until the old copy may be deleted.</summary>
+    internal static bool OnlyKeepsOldCopy(Job job) => job is { Kind: Name, Step: RetentionStep, State: JobState.Running };
+
     /// <summary>Copies the user's data repeatedly, until nearly all of it has reached the target instance.</summary>
     private static StepResult Copy(Job job, StepInput input) =>
         UserSteps.WaitForOldCopyDeletion(job, input, Instance(job, To), KeyOf(job))

@@ -8,7 +8,8 @@ namespace Pryvd.Specs.Yaml;
 /// The parser for all of pryvd's YAML files. Invalid text throws a <see cref="YamlException"/> with its position. Tabs and
 /// no-break spaces are reported explicitly, because they are invisible.
 /// </summary>
-internal sealed class YamlParser(string text) : IParser
+/// <param name="input">The text as a stream, if it is too large to hold. Errors then cannot point to a tab.</param>
+internal sealed class YamlParser(string text, TextReader? input = null) : IParser
 {
     /// <summary>
     /// Maximum nesting depth, which no valid file reaches. The limit exists because the library's parse time is quadratic in the
@@ -16,7 +17,7 @@ internal sealed class YamlParser(string text) : IParser
     /// </summary>
     private const int MaxDepth = 64;
 
-    private readonly Parser _parser = new(new StringReader(text));
+    private readonly Parser _parser = new(input ?? new StringReader(text));
 
     private int _depth;
 

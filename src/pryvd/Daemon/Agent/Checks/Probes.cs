@@ -5,6 +5,7 @@ using Grpc.Core;
 using Grpc.Health.V1;
 using Grpc.Net.Client;
 using Pryvd.Agent.Drivers;
+using Pryvd.Agent.Logs;
 using Pryvd.Agent.Runner;
 using Pryvd.Model;
 using Pryvd.Model.Components;
@@ -85,6 +86,9 @@ internal sealed record ProbeTarget(
     /// are known and can be redacted.
     /// </summary>
     public bool CanQuoteOutput { get; init; }
+
+    /// <inheritdoc cref="BoundedCommand.Withheld"/>
+    public WithheldOutput? Withheld { get; init; }
 
     /// <summary>Identifies the container in which check commands execute. Null if they execute on the host.</summary>
     public (InstanceId Instance, long Run)? Container { get; init; }
@@ -221,6 +225,14 @@ internal static class Probes
             outcome.ExitCode == 0
                 ? ""
                 : Clip.To((outcome with { Output = target.Redactor.Redact(outcome.Output) }).LastLine, MaxErrorLength);
+        if (lastLine.Length > 0 && target.Withheld is { } withheld)
+        {
+            var ended = outcome.ExitCode is { } exitCode
+                ? $"exited with code {exitCode}"
+                : $"did not finish within {check.TimeoutMs} ms";
+            return $"the command {ended}: {withheld.Store(lastLine)}";
+        }
+
         return outcome.ExitCode switch
         {
             0 => null,

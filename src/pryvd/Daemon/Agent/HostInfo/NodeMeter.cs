@@ -8,8 +8,8 @@ namespace Pryvd.Agent.HostInfo;
 /// Measures the capacity and load of this machine. The values are read from the kernel at most once per status report to the
 /// leader.
 /// </summary>
-/// <param name="dataDir">The folder whose disk is measured.</param>
-internal sealed class NodeMeter(string dataDir)
+/// <param name="folders">The data folder and the folder of the homes, which may be on different disks. The fuller one counts.</param>
+internal sealed class NodeMeter(params string[] folders)
 {
     private const double SpareMemory = 0.10;
     private const double SpareDisk = 0.05;
@@ -30,12 +30,11 @@ internal sealed class NodeMeter(string dataDir)
     public NodeMeasure Measure(IReadOnlyDictionary<string, string> tags, int? scoreOfPlugins)
     {
         var memory = Memory();
-        var disk = new DriveInfo(dataDir);
-        var own = Score(
-            Load() / Environment.ProcessorCount,
-            memory.AvailableKb / (double)memory.TotalKb,
-            disk.AvailableFreeSpace / (double)disk.TotalSize
-        );
+        var disk = folders
+            .Where((folder, position) => position == 0 || Directory.Exists(folder))
+            .Select(folder => new DriveInfo(folder))
+            .MinBy(FreeShareOf)!;
+        var own = Score(Load() / Environment.ProcessorCount, memory.AvailableKb / (double)memory.TotalKb, FreeShareOf(disk));
         var capacity = CapacityOf(memory.TotalKb);
         return new NodeMeasure(
             capacity.CpuMillis,
@@ -55,6 +54,9 @@ internal sealed class NodeMeter(string dataDir)
         var worst = Math.Min(Math.Min(Math.Max(2 - load, MinLoadScore), memory / SpareMemory), disk / SpareDisk);
         return (int)Math.Ceiling(Math.Clamp(worst, 0, 1) * 100 / Step) * Step;
     }
+
+    private static double FreeShareOf(DriveInfo disk) =>
+        disk.TotalSize > 0 ? disk.AvailableFreeSpace / (double)disk.TotalSize : 1;
 
     private static NodeCapacity CapacityOf(long memoryKb) => new(Environment.ProcessorCount * 1_000, (int)(memoryKb >> 10));
 

@@ -63,9 +63,12 @@ internal sealed class AgentRunner(
     private EffectRunner? _effectRunner;
     private long _lastReport;
     private bool _holdsLeases;
-    private volatile PluginResults _tags = PluginResults.None;
+    private volatile PluginResults? _plugins;
 
     public AgentContext Context => context;
+
+    /// <summary>Null until the tag plugins have run.</summary>
+    public IReadOnlyDictionary<string, string>? PluginTags => _plugins?.Items;
 
     /// <summary>
     /// Runs the event loop until this node stops taking part in the cluster. Instances keep running afterwards.
@@ -386,13 +389,14 @@ internal sealed class AgentRunner(
             TaskCreationOptions.LongRunning,
             TaskScheduler.Default
         );
-        await PostAsync(new AgentEvent.Measured(meter.Measure(_tags.Items, _tags.Score) with { Homes = homes }));
+        var results = _plugins ?? PluginResults.None;
+        await PostAsync(new AgentEvent.Measured(meter.Measure(results.Items, results.Score) with { Homes = homes }));
     }
 
     private async Task RunPluginsAsync(CancellationToken stop)
     {
         await plugins.RunAllAsync(stop);
-        _tags = plugins.Results;
+        _plugins = plugins.Results;
         context.Session.Problems.Set(
             "tag plugins",
             plugins.Error is { } error ? new NodeWarning(NodeWarningKind.TagPluginFailed) { Detail = error } : null

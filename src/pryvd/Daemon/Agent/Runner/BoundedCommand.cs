@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using Pryvd.Agent.Core;
 using Pryvd.Agent.Drivers;
+using Pryvd.Agent.Logs;
 using Pryvd.Guard;
 using Pryvd.Guard.Native;
 using Pryvd.Hosting;
@@ -76,6 +77,9 @@ internal sealed record BoundedCommand(
     /// <summary>Redacts variable values in messages that quote the command or its output.</summary>
     public Redactor Redactor { get; init; } = Redactor.None;
 
+    /// <summary>Set if messages must not quote the output.</summary>
+    public WithheldOutput? Withheld { get; init; }
+
     private bool CapturesBothStreams => IncludesStderr || OutputFile is not null;
 
     /// <exception cref="System.ComponentModel.Win32Exception">The command cannot be started.</exception>
@@ -84,6 +88,9 @@ internal sealed record BoundedCommand(
     /// </exception>
     public async Task<CommandOutcome> RunAsync(CancellationToken cancel) =>
         (Driver is null ? null : await RunAsync(Driver, cancel)) ?? await RunAsChildAsync(cancel);
+
+    /// <summary>Returns redacted output in the form in which it may be part of a message.</summary>
+    public string Quote(string output) => output.Length > 0 && Withheld is not null ? Withheld.Store(output) : output;
 
     private async Task<CommandOutcome?> RunAsync(IDriver driver, CancellationToken cancel)
     {

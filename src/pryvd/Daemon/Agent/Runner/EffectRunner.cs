@@ -8,6 +8,7 @@ using Pryvd.Agent.Drivers;
 using Pryvd.Agent.Exec;
 using Pryvd.Agent.Files;
 using Pryvd.Agent.Images;
+using Pryvd.Agent.Logs;
 using Pryvd.Agent.Replicas;
 using Pryvd.Agent.Storage;
 using Pryvd.Guard.Native;
@@ -830,6 +831,7 @@ internal sealed class EffectRunner : IAsyncDisposable
         {
             Driver = _context.Driver,
             CanQuoteOutput = isKnown,
+            Withheld = WithheldOutput.For(_context.Session.Store.Read().State, assignment, _context.Self.Paths),
             Variables = configuration.Values,
             Redactor = Redactor.Create(assignment.Spec, environment, configuration),
             Published = [.. assignment.Spec.Ports.Where(port => port.Inside is not null)],

@@ -5,6 +5,7 @@ using Pryvd.Agent.Data;
 using Pryvd.Agent.Drivers;
 using Pryvd.Agent.Files;
 using Pryvd.Agent.Images;
+using Pryvd.Agent.Logs;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 
@@ -170,6 +171,7 @@ internal sealed class HookRunner(Func<ClusterState> state, Func<AgentSelf> self,
         {
             Driver = driver,
             Redactor = redactor,
+            Withheld = WithheldOutput.For(current, assignment, node.Paths),
             Inside = assignment.Spec.Image is null ? null : (assignment.Instance, await RunOfAsync(assignment.Instance, cancel)),
             PrefersShell = ReplicaHooks.Contains(hook),
             User = assignment.Spec.Image is null ? assignment.Spec.User : null,
@@ -193,6 +195,7 @@ internal sealed class HookRunner(Func<ClusterState> state, Func<AgentSelf> self,
                 $"did not finish within {command.Timeout.TotalSeconds:0.#} s and was killed"
             );
         var last = readsOutput ? "" : command.Redactor.Redact(outcome.Output).Trim();
-        return $"hook {hook} {ended}{(last.Length == 0 ? "" : $": {last[Math.Max(0, last.Length - MaxErrorLength)..].ReplaceLineEndings(" ")}")}";
+        var quoted = command.Quote(last[Math.Max(0, last.Length - MaxErrorLength)..].ReplaceLineEndings(" "));
+        return $"hook {hook} {ended}{(quoted.Length == 0 ? "" : $": {quoted}")}";
     }
 }

@@ -2,7 +2,6 @@ using System.Collections.Frozen;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
-using Pryvd.Agent.Core;
 using Pryvd.Hosting;
 using Pryvd.Membership;
 using Pryvd.Model;
@@ -26,19 +25,20 @@ internal sealed class StatsdListener : IAsyncDisposable
     private readonly Socket _socket;
     private readonly NodeHost _host;
     private readonly StatsdSeries _series;
+    private readonly StatsdForwarder? _forwarder;
     private readonly Task _reading;
     private AssignmentTable? _lastAssignments;
     private FrozenDictionary<string, InstanceId> _instances = FrozenDictionary<string, InstanceId>.Empty;
 
-    private StatsdListener(Socket socket, NodeHost host, StatsdSeries series)
+    private StatsdListener(Socket socket, NodeHost host, StatsdSeries series, StatsdForwarder? forwarder)
     {
-        (_socket, _host, _series) = (socket, host, series);
+        (_socket, _host, _series, _forwarder) = (socket, host, series, forwarder);
         _reading = Task.Run(ReadAsync);
     }
 
     /// <summary>Binds the UDP port and starts receiving.</summary>
     /// <exception cref="StartupException">The port cannot be bound.</exception>
-    public static StatsdListener Open(int port, NodeHost host, StatsdSeries series)
+    public static StatsdListener Open(int port, NodeHost host, StatsdSeries series, StatsdForwarder? forwarder = null)
     {
         var socket = new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp);
         try
@@ -49,7 +49,7 @@ internal sealed class StatsdListener : IAsyncDisposable
             socket.SetRawSocketOption(solSocket, bindToDevice, "lo\0"u8);
             socket.SetSocketOption(SocketOptionLevel.IP, SocketOptionName.PacketInformation, true);
             socket.Bind(new IPEndPoint(IPAddress.Any, port));
-            return new StatsdListener(socket, host, series);
+            return new StatsdListener(socket, host, series, forwarder);
         }
         catch (SocketException failure)
         {
@@ -99,13 +99,16 @@ internal sealed class StatsdListener : IAsyncDisposable
         RefreshLocalInstances();
         foreach (var line in lines.Split('\n', StringSplitOptions.RemoveEmptyEntries))
         {
-            if (_instances.TryGetValue(sentTo, out var instance))
-            {
-                _series.Record(instance, StatsdLine.Parse(line));
-            }
-            else
+            if (!_instances.TryGetValue(sentTo, out var instance))
             {
                 _series.CountRejected();
+                continue;
+            }
+
+            var parsed = StatsdLine.Parse(line);
+            if (_series.Record(instance, parsed))
+            {
+                _forwarder?.Enqueue(StatsdText.OfInstance(instance, line, parsed!.Value));
             }
         }
     }

@@ -20,12 +20,14 @@ internal sealed class StatsdSeries
     /// <summary>Applies a line to the series of an instance.</summary>
     /// <param name="instance">The sender.</param>
     /// <param name="line">Null if the line could not be parsed.</param>
-    public void Record(InstanceId instance, StatsdLine? line)
+    /// <returns>Whether the line was accepted.</returns>
+    public bool Record(InstanceId instance, StatsdLine? line)
     {
         lock (_gate)
         {
             var isAccepted = line is { } read && Record(SeriesOf(instance), read);
             Lines = isAccepted ? (Lines.Taken + 1, Lines.Refused) : (Lines.Taken, Lines.Refused + 1);
+            return isAccepted;
         }
     }
 
@@ -103,8 +105,10 @@ internal sealed class StatsdSeries
             StatsdChange.Set => Put(series, new Key(line.Name, MetricKind.Gauge, line.Tags), _ => line.Value),
             StatsdChange.Shift => Put(series, new Key(line.Name, MetricKind.Gauge, line.Tags), previous => previous + line.Value),
             StatsdChange.Add => Put(series, new Key(line.Name, MetricKind.Counter, line.Tags), previous => previous + line.Value),
-            _ => Put(series, new Key(line.Name + "_sum", MetricKind.Counter, line.Tags), previous => previous + line.Value)
-                && Put(series, new Key(line.Name + "_count", MetricKind.Counter, line.Tags), previous => previous + line.Count),
+            _ => Put(series, new Key(line.Name + "_sum", MetricKind.Observations, line.Tags), previous => previous + line.Value)
+                && Put(series, new Key(line.Name + "_count", MetricKind.Observations, line.Tags), previous =>
+                    previous + line.Count
+                ),
         };
 
     private static bool Put(Dictionary<Key, double> series, Key key, Func<double, double> change)

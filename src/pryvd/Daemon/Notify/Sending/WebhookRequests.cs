@@ -91,16 +91,16 @@ internal static class WebhookRequests
             {
                 ["alertname"] = "Pryvd" + CultureInfo.InvariantCulture.TextInfo.ToTitleCase(notice.Kind.Word()),
                 ["cluster"] = cluster,
-                ["subject"] = notice.Subject,
+                ["subject"] = TextEscaping.OneLine(notice.Subject),
                 ["severity"] = notice.Severity.Word(),
                 ["code"] = notice.Code.Name,
             },
             ["annotations"] = new JsonObject
             {
-                ["summary"] = notice.Text,
+                ["summary"] = TextEscaping.OneLine(notice.Text),
                 ["code"] = notice.Code.Name,
-                ["description"] = notice.Effect,
-                ["action"] = notice.Command,
+                ["description"] = TextEscaping.OneLine(notice.Effect),
+                ["action"] = TextEscaping.OneLine(notice.Command),
             },
             ["startsAt"] = start.ToString(TimeFormat, CultureInfo.InvariantCulture),
             ["endsAt"] = (now + AlertTtl).ToString(TimeFormat, CultureInfo.InvariantCulture),

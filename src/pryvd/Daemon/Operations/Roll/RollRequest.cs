@@ -1,7 +1,6 @@
 using Pryv.V1;
 using Pryvd.Commands;
 using Pryvd.Model;
-using Pryvd.Model.Components;
 using Pryvd.Rpc;
 using Job = Pryvd.Model.Jobs.Job;
 using Node = Pryvd.Model.Node;
@@ -43,7 +42,7 @@ internal static class RollRequest
         _ = SubjectOf(request);
         var nodes = state
             .Nodes.Active.Where(node =>
-                node.State is not (NodeState.Commissioning or NodeState.Decommissioning) && HasAllTags(node, request.Tags)
+                node.State is not (NodeState.Commissioning or NodeState.Decommissioning) && NodeTags.HasAll(node, request.Tags)
             )
             .Select(node => node.Name)
             .Order(StringComparer.Ordinal)
@@ -68,7 +67,4 @@ internal static class RollRequest
                 $"{nodes.Count} nodes are too many for one job (the limit is {Limits.JobSubjects - 1}); select some of them by their tags."
             );
     }
-
-    public static bool HasAllTags(Node node, IEnumerable<KeyValuePair<string, string>> tags) =>
-        tags.All(tag => DataResidency.TagOf(node, tag.Key) == tag.Value);
 }

@@ -19,6 +19,13 @@ internal static class UserMoveRequest
     /// <summary>Runs on the leader. Returns null if the user is already in the target instance.</summary>
     public static PutJob? Start(ClusterState state, User user, MoveUserRequest request)
     {
+        if (state.Running.Assignments.ServingOf(user.Instance) is null)
+        {
+            throw Errors.NotFound(
+                $"{user.Instance} is not on any node, so its hooks cannot run. 'pryvd user move --from {user.Instance}' starts it for the move."
+            );
+        }
+
         var target =
             request.To.Length > 0
                 ? RequestParser.ParseInstance(request.To).First

@@ -95,6 +95,11 @@ internal static class UserRequests
             request.Place.Length > 0
                 ? request.Tags.Append(KeyValuePair.Create(DataResidency.KeyOf(state, component), request.Place))
                 : request.Tags;
+        if (request.Tags.Count > 0 && homes.Count < request.Users.Count)
+        {
+            RequireInstanceWithTags(state, component, request.Tags);
+        }
+
         return new AddUsers
         {
             Component = component,
@@ -179,6 +184,24 @@ internal static class UserRequests
             : throw Errors.Invalid($"{instance} is not an instance of {Clip.To(request.Component, Names.MaxName)}.");
     }
 
+    private static void RequireInstanceWithTags(ClusterState state, string component, IDictionary<string, string> tags)
+    {
+        var assignments = state.Running.Assignments.ForComponent(component).ToList();
+        if (
+            assignments.Count > 0
+            && !assignments.Exists(item => state.Nodes.Find(item.Node) is { } node && NodeTags.HasAll(node, tags))
+        )
+        {
+            var wanted = Clip.To(
+                string.Join(" and ", tags.Select(tag => $"{tag.Key}={tag.Value}")),
+                Commands.Limits.ReasonCharacters
+            );
+            throw Errors.Conflict(
+                $"No instance of {component} is on a node with {wanted}, so no users were added. 'pryvd node list' shows the tags."
+            );
+        }
+    }
+
     private static UserRecord Record(NewUser user)
     {
         var name = Name(user.Name);
@@ -203,6 +226,6 @@ internal static class UserRequests
                 item.Role != InstanceRole.Follower
                 && state.Nodes.Find(item.Node) is { State: NodeState.Ready, Cordoned: false } node
                 && RouteTable.IsServing(state, item, node)
-                && RollRequest.HasAllTags(node, tags)
+                && NodeTags.HasAll(node, tags)
             );
 }

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Pryvd.Agent.Drivers;
+using Pryvd.Agent.Logs;
 using Pryvd.Agent.Runner;
 using Pryvd.Backup;
 using Pryvd.Hosting;
@@ -211,6 +212,8 @@ internal sealed record ReadyHook(
     long? Run
 )
 {
+    public WithheldOutput? Withheld { get; init; }
+
     public static ReadyHook From(string name, BoundedCommand hook) =>
         new(
             name,
@@ -221,7 +224,10 @@ internal sealed record ReadyHook(
             hook.Timeout,
             $"{hook.Inside?.Instance}",
             hook.Inside?.Run
-        );
+        )
+        {
+            Withheld = hook.Withheld,
+        };
 
     public BoundedCommand Command(IDriver? driver) =>
         new(Words, Environment, Folder)
@@ -229,6 +235,7 @@ internal sealed record ReadyHook(
             Driver = driver,
             User = User,
             Timeout = Timeout,
+            Withheld = Withheld,
             Inside = Run is { } run && InstanceId.TryParseWithPart(Instance, out var instance) ? (instance, run) : null,
         };
 }

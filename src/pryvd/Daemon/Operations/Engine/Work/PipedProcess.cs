@@ -87,7 +87,8 @@ internal sealed class PipedProcess(BoundedCommand command, IDriver? driver)
             // file.
             Release(input, output, errors);
             await reading;
-            return new PipedProcessExit(end.ExitCode, _stderrTail);
+            var isHidden = end.ExitCode == 0 && command.Withheld is not null;
+            return new PipedProcessExit(end.ExitCode, isHidden ? "" : command.Quote(_stderrTail));
         }
         finally
         {

@@ -1,6 +1,7 @@
 using System.Text;
 using Grpc.Core;
 using Pryv.Internal.V1;
+using Pryvd.Agent.Logs;
 using Pryvd.Agent.Runner;
 using Pryvd.Model;
 using Pryvd.Model.Components;
@@ -77,10 +78,13 @@ internal sealed class UserImport(AgentContext context, UserHooks hooks, UserMove
         await reading;
         if (TextOf(remoteOutput) is var remote && remote != local)
         {
-            throw new WorkException(
-                $"the data differs: the 'verify' hook printed '{Clip.To(remote, MaxCursorLength)}' in {move.From} and "
-                    + $"'{Clip.To(local, MaxCursorLength)}' in {move.To}"
-            );
+            var difference =
+                $"the 'verify' hook printed '{Clip.To(remote, MaxCursorLength)}' in {move.From} and "
+                + $"'{Clip.To(local, MaxCursorLength)}' in {move.To}";
+            var withheld = State.Running.Assignments.ServingOf(move.To) is { } target
+                ? WithheldOutput.For(State, target, context.Self.Paths)
+                : null;
+            throw new WorkException($"the data differs: {withheld?.Store(difference) ?? difference}");
         }
     }
 
