@@ -7,6 +7,9 @@ from on_machines import OnMachines
 from story import manual
 from story.stage import REPOSITORY, Stage, until
 
+# A real machine has this device.
+ADD_FUSE = "mknod /dev/fuse c 10 229"
+
 
 class Tutorial(OnMachines):
     MEASURES = True
@@ -26,6 +29,8 @@ class Tutorial(OnMachines):
                 raise
 
     def install(self) -> None:
+        for machine in self.stage.machines:
+            machine.sh(ADD_FUSE)
         self.laptop.install("quick")
         self.laptop.pryvd(*manual.CREATE, "--yes")
         self.laptop.pryvd(*manual.ENABLE_HTTPS, *self.stage.authority_options, "--yes")
@@ -58,18 +63,19 @@ class Tutorial(OnMachines):
         self.stage.provider.pull_the_plug(machine)
         self.assertEqual(drink, until("Redis answers", lambda: self.laptop.pryvd(*manual.GET_DRINK)).strip())
         self.stage.provider.power_on(machine)
+        machine.sh(ADD_FUSE)
         self.stage.wait_until_served()
         self.assertNotEqual(node, self.protected_node())
 
     def upgrade(self) -> None:
-        def mirror_processes() -> list[str]:
-            return [machine.sh("grep -ls 'mirror-[p]rocess' /proc/[0-9]*/cmdline || true").stdout for machine in self.stage.machines]
+        def senders() -> list[str]:
+            return [machine.sh(r"grep -alsP 'mirror-process\x00send' /proc/[0-9]*/cmdline || true").stdout for machine in self.stage.machines]
 
-        before = mirror_processes()
+        before = senders()
         self.laptop.install("new")
         self.laptop.folder = self.laptop.home
         self.assertEqual(3, len(self.laptop.json(*manual.UPGRADE, "--yes")["upgraded"]))
         self.assertEqual([self.laptop.json("version")["version"]] * 3, [machine.json("version")["version"] for machine in self.stage.machines])
         self.protected_node()
         self.assertTrue(any(before))
-        self.assertEqual(before, mirror_processes())
+        self.assertEqual(before, senders())
