@@ -9,6 +9,12 @@ namespace Pryv.Consensus.Core;
 public abstract record Message(MemberId From, MemberId To, Term Term)
 {
     /// <summary>
+    /// Whether the message belongs to the transfer of entries or a snapshot, which can take long. A transport should send these
+    /// in order, and must not let other messages wait behind them. Empty ones count too, because they ask what has arrived.
+    /// </summary>
+    public bool IsBulk() => this is Append or SnapshotChunk;
+
+    /// <summary>
     /// Asks whether the receiver would vote for the sender. Sent before the sender increments its term for a real election
     /// (thesis, section 9.6).
     /// </summary>

@@ -5,6 +5,11 @@ namespace Pryv.Consensus.Core;
 /// <summary>Log replication on the leader and on followers (Raft, section 5.3; thesis, section 10.2 for pipelining).</summary>
 public sealed partial class RaftCore
 {
+    /// <summary>
+    /// A probe with more bytes of entries is sent empty. Probes are repeated at each heartbeat, and would fill a slow link.
+    /// </summary>
+    private const int MaxProbeBytes = 2048;
+
     private void OnAppend(Message.Append m)
     {
         FollowLeader(m.From);
@@ -212,6 +217,10 @@ public sealed partial class RaftCore
         if (p.State == ReplicationState.Replicate && p.IsPaused)
         {
             entries = [];
+        }
+        else if (p.State == ReplicationState.Probe && entries.Sum(e => e.Size) > MaxProbeBytes)
+        {
+            (entries, evenIfEmpty) = ([], true);
         }
 
         if (entries.Count == 0 && !evenIfEmpty)

@@ -4,7 +4,7 @@ namespace Pryv.Consensus.Membership;
 
 /// <summary>
 /// Decides which Raft members are voters. A single voter grows straight to three once two non-voting members are ready; two
-/// voters exist only on request. A ready non-voter replaces a dead voter. The number of voters never shrinks by itself, but
+/// voters exist only on request. A ready non-voter replaces a dead voter. Failures never reduce the number of voters, but
 /// removing one of three leaves one voter and one non-voter.
 /// </summary>
 public static class Autopilot
@@ -25,7 +25,8 @@ public static class Autopilot
                 ?? SwapDead(configuration, leader, view, policy)
                 ?? SwapRelieved(configuration, view, policy)
                 ?? PromoteAsked(configuration, view, policy)
-                ?? Grow(configuration, view, policy);
+                ?? Grow(configuration, view, policy)
+                ?? Shrink(configuration, leader, view, policy);
 
     /// <summary>
     /// Returns the membership change that removes <paramref name="leaving"/> and leaves a suitable number of voters.
@@ -134,9 +135,10 @@ public static class Autopilot
     )
     {
         var relieved = configuration.Voters.FirstOrDefault(m => m.Wanted == WantedRole.Observer);
+        var mayBeWitness = configuration.Voters.Any(m => m is { Role: MemberRole.Voter, Wanted: not WantedRole.Observer });
         var successor = relieved is null
             ? null
-            : Ready(configuration, view, policy).FirstOrDefault(m => m.Wanted != WantedRole.Witness);
+            : Ready(configuration, view, policy).FirstOrDefault(m => mayBeWitness || m.Wanted != WantedRole.Witness);
         return successor is null
             ? null
             : new AutopilotDecision(
@@ -171,6 +173,48 @@ public static class Autopilot
     }
 
     /// <summary>
+    /// Demotes the voters beyond the policy's maximum, except those that were asked to vote. The change waits until all remaining
+    /// voters are caught up and meant to vote, because the cluster can then lose fewer of them.
+    /// </summary>
+    private static AutopilotDecision? Shrink(
+        Configuration configuration,
+        MemberId leader,
+        Func<MemberId, MemberView> view,
+        AutopilotPolicy policy
+    )
+    {
+        if (policy.MaxVoters is not { } max)
+        {
+            return null;
+        }
+
+        bool IsReliable(Member member) =>
+            member.Wanted != WantedRole.Observer && (member.Id == leader || view(member.Id).StableTicks >= policy.StableTicks);
+
+        var remaining = configuration.Voters.ToList();
+        var count = Math.Max(max, remaining.Count(m => m.Wanted == WantedRole.Voter));
+        count += count % 2 == 0 ? 1 : 0;
+        var demoted = new List<Member>();
+        while (remaining.Count > count)
+        {
+            var next = remaining
+                .Where(m => m.Wanted != WantedRole.Voter)
+                .OrderBy(IsReliable)
+                .ThenByDescending(m => remaining.Count(other => policy.ZoneOf(other.Id) == policy.ZoneOf(m.Id)))
+                .ThenBy(m => m.Id == leader)
+                .ThenByDescending(m => m.Role == MemberRole.Witness)
+                .ThenByDescending(m => m.Id)
+                .First();
+            remaining.Remove(next);
+            demoted.Add(next);
+        }
+
+        return demoted.Count == 0 || !remaining.TrueForAll(IsReliable)
+            ? null
+            : new AutopilotDecision([.. demoted.Select(Demote)], $"{count + demoted.Count} voters become {count}");
+    }
+
+    /// <summary>
     /// Returns the learners that are ready to become voters. Learners in failure domains with few voters come first. Ties are
     /// broken by id, so that the choice is deterministic.
     /// </summary>
@@ -202,6 +246,9 @@ public sealed record AutopilotPolicy
 {
     /// <summary>The desired number of voters once the cluster has enough members: 3 or 5.</summary>
     public int TargetVoters { get; init; } = 3;
+
+    /// <summary>Voters beyond this number become learners. Null if the number of voters is never reduced.</summary>
+    public int? MaxVoters { get; init; }
 
     /// <summary>How long a learner must have been caught up before it becomes a voter, in ticks.</summary>
     public int StableTicks { get; init; } = 100;

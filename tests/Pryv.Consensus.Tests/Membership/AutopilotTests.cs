@@ -75,6 +75,7 @@ public sealed class AutopilotTests
     [InlineData("1v 2relieved 3v", null)]
     [InlineData("1v 2relieved 3v 4lag 5observer", null)]
     [InlineData("1relieved 2wantsWitness", null)]
+    [InlineData("1v 2relieved 3v 4wantsWitness", "2l 4w")]
     public void A_voter_that_shall_not_vote_any_more_keeps_its_vote_until_a_learner_can_take_it(string members, string? expected)
     {
         var changes = Decide(members)?.Changes.Cast<MemberChange.Put>().Select(c => $"{c.Member.Id}{Letter(c.Member.Role)}");
@@ -82,6 +83,23 @@ public sealed class AutopilotTests
     }
 
     [Theory]
+    [InlineData("1v 2v 3v", null)]
+    [InlineData("1v 2v 3v 4v 5v", "5 4")]
+    [InlineData("1v 2v 3v 4votesAsked", "3")]
+    [InlineData("1v 2dead 3relieved 4v 5v", "3 2")]
+    [InlineData("1v 2dead 3relieved 4dead 5v", null)]
+    [InlineData("1v 2votesAsked 3votesAsked 4votesAsked 5votesAsked", null)]
+    public void Voters_beyond_the_maximum_become_learners_if_those_that_remain_are_healthy(string members, string? demoted)
+    {
+        var changes = Decide(members, Policy with { MaxVoters = 3 })?.Changes.Cast<MemberChange.Put>().ToList();
+        Assert.Equal(
+            demoted,
+            changes is null ? null : string.Join(' ', changes.Where(c => !c.Member.Votes).Select(c => c.Member.Id))
+        );
+    }
+
+    [Theory]
+    [InlineData("1v 2v 3v 4v 5v")]
     [InlineData("1v 2dead 3v")]
     [InlineData("1v 2dead 3dead")]
     [InlineData("1v 2dead 3v 4lag")]
