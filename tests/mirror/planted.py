@@ -25,7 +25,8 @@ BUGS = [
 
 
 def main(copy: Path) -> None:
-    shutil.copytree(ROOT / PROJECT, copy / PROJECT, ignore=shutil.ignore_patterns("bin", "obj"))
+    for project in (PROJECT, "src/pryvd/Net"):
+        shutil.copytree(ROOT / project, copy / project, ignore=shutil.ignore_patterns("bin", "obj"))
     shutil.copytree(Path(PRYVD).parent, copy / "program")
     for name in ("Directory.Build.props", "Directory.Packages.props", "src/pryvd/Directory.Build.props"):
         shutil.copy(ROOT / name, copy / name)

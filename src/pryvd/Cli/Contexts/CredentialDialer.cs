@@ -4,6 +4,7 @@ using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Pryvd.Hosting;
+using Pryvd.Net;
 using Pryvd.Rpc;
 
 namespace Pryvd.Cli.Contexts;
@@ -73,11 +74,10 @@ internal sealed class CredentialDialer : IDisposable
     {
         using var deadline = new CancellationTokenSource(timeout, _clock);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancel, deadline.Token);
-        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
-        IDisposable? unfinished = socket;
+        IDisposable? unfinished = null;
         try
         {
-            await socket.ConnectAsync(_node.Host, _node.Port, either.Token);
+            var socket = await TcpDialer.ConnectAsync(_node.Host, _node.Port, either.Token);
             var tls = new SslStream(new NetworkStream(socket, ownsSocket: true));
             unfinished = tls;
             await AuthenticateAsync(tls, either.Token);

@@ -5,6 +5,7 @@ using System.Security.Cryptography.X509Certificates;
 using Pryvd.Hosting;
 using Pryvd.Identity;
 using Pryvd.Model;
+using Pryvd.Net;
 
 namespace Pryvd.Membership;
 
@@ -56,9 +57,8 @@ internal static class SurvivorProbe
         deadline.CancelAfter(Timeout);
         try
         {
-            using var client = new TcpClient();
-            await client.ConnectAsync(peer.Host, peer.Port, deadline.Token);
-            await using var tls = new SslStream(client.GetStream());
+            using var socket = await TcpDialer.ConnectAsync(peer.Host, peer.Port, deadline.Token);
+            await using var tls = new SslStream(new NetworkStream(socket));
             await tls.AuthenticateAsClientAsync(options, deadline.Token);
         }
         catch (Exception failure)

@@ -25,11 +25,6 @@ internal sealed class ForwardedCallHandler : ILinkHandler
     /// </summary>
     private const int MaxRunning = 4096;
 
-    /// <summary>
-    /// Prefix of the public API methods, which operators call. A node's own requests use internal methods instead, except for
-    /// <see cref="LeaveMethod"/>.
-    /// </summary>
-    private const string PublicApi = "/pryv.v1.";
     private const string LeaveMethod = "/pryv.v1.Cluster/Leave";
 
     private readonly NodeHost _host;
@@ -151,7 +146,7 @@ internal sealed class ForwardedCallHandler : ILinkHandler
     /// </summary>
     private void Authorize(ForwardRequest request, string node)
     {
-        if (request.Method.StartsWith(PublicApi, StringComparison.Ordinal) && request.Method != LeaveMethod)
+        if (request.Method.StartsWith(PeerProtocol.PublicApi, StringComparison.Ordinal) && request.Method != LeaveMethod)
         {
             _access.RequireOperator(node, request.Method, revealsSecrets: false);
         }

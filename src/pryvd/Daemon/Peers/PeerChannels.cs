@@ -64,10 +64,10 @@ public sealed class PeerChannels(Func<X509Certificate2> certificate, PeerCertifi
         // A stream is authenticated only when it opens, so it can outlive its certificate.
         var end = protocol == PeerProtocol.Streams ? _streamsEnd.Token : _linksEnd.Token;
         var tls = PeerTls.Client(certificate(), validator, node, onRejected, protocol);
-        var (stream, source) = _closed
+        var (stream, socket, source) = _closed
             ? throw SessionEnded()
             : await Addresses.DialAsync(node, address, candidate => LinkDialer.DialAsync(candidate, tls, cancel));
-        return new OpenLink(stream, end, source);
+        return new OpenLink(stream, end, source) { Socket = socket };
     }
 
     /// <summary>Closes all connections and prevents new ones.</summary>

@@ -24,6 +24,9 @@ public static class PeerProtocol
     /// <summary>The ALPN name of a connection that carries one stream.</summary>
     public static readonly SslApplicationProtocol Streams = new("pryvd-stream/1");
 
+    /// <summary>The prefix of the methods that operators call. A node's own requests use internal methods, except for leaving.</summary>
+    internal const string PublicApi = "/pryv.v1.";
+
     /// <summary>The largest message on the peer port, in bytes.</summary>
     public const int MaxMessageBytes = 8 * 1024 * 1024;
 

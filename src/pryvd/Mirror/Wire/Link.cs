@@ -3,6 +3,7 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
+using Pryvd.Net;
 
 namespace Pryvd.Mirror.Wire;
 
@@ -62,10 +63,10 @@ internal sealed class Link : IDisposable
 
     public static Link Connect(string host, int port, LinkKey key)
     {
-        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { SendTimeout = ConnectTimeoutMs };
+        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
         try
         {
-            socket.Connect(host, port);
+            TcpDialer.Connect(socket, host, port, TimeSpan.FromMilliseconds(ConnectTimeoutMs));
             var link = new Link(socket);
             link._stream.AuthenticateAsClient(
                 new SslClientAuthenticationOptions

@@ -1,8 +1,8 @@
-using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
+using Pryvd.Net;
 
 namespace Pryvd.Rpc;
 
@@ -20,8 +20,11 @@ public static class GrpcTransport
     /// <summary>Creates a handler for HTTP/2 over TCP. The handler uses TLS for https addresses.</summary>
     public static SocketsHttpHandler Tcp() =>
         CreateHandler(
-            (context, cancel) =>
-                ConnectAsync(new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true }, context.DnsEndPoint, cancel)
+            async (context, cancel) =>
+                new NetworkStream(
+                    await TcpDialer.ConnectAsync(context.DnsEndPoint.Host, context.DnsEndPoint.Port, cancel),
+                    ownsSocket: true
+                )
         );
 
     /// <summary>Creates a handler for HTTP/2 over a Unix socket. The host in the channel's address is ignored.</summary>
@@ -38,12 +41,20 @@ public static class GrpcTransport
     }
 
     /// <summary>Connects to a Unix socket.</summary>
-    public static ValueTask<Stream> OpenAsync(string path, CancellationToken cancel) =>
-        ConnectAsync(
-            new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified),
-            new UnixDomainSocketEndPoint(path),
-            cancel
-        );
+    public static async ValueTask<Stream> OpenAsync(string path, CancellationToken cancel)
+    {
+        var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+        try
+        {
+            await socket.ConnectAsync(new UnixDomainSocketEndPoint(path), cancel);
+            return new NetworkStream(socket, ownsSocket: true);
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
+    }
 
     /// <summary>
     /// Creates a handler for mutual TLS 1.3. Both callbacks run at every handshake, so new connections use a renewed certificate
@@ -81,18 +92,4 @@ public static class GrpcTransport
             KeepAlivePingTimeout = PingDelay,
             KeepAlivePingPolicy = HttpKeepAlivePingPolicy.Always,
         };
-
-    private static async ValueTask<Stream> ConnectAsync(Socket socket, EndPoint to, CancellationToken cancel)
-    {
-        try
-        {
-            await socket.ConnectAsync(to, cancel);
-            return new NetworkStream(socket, ownsSocket: true);
-        }
-        catch
-        {
-            socket.Dispose();
-            throw;
-        }
-    }
 }

@@ -19,8 +19,8 @@ public sealed class OwnAddress(DaemonOptions options, TimeProvider clock)
     /// </summary>
     private static readonly TimeSpan ListInterval = TimeSpan.FromSeconds(10);
 
-    private readonly PeerDnsCache _names = new(clock);
-    private readonly PeerDnsCache _ownNames = new(clock);
+    private readonly PeerDnsCache _names = new(clock, options.Listen.AddressFamily == AddressFamily.InterNetwork);
+    private readonly PeerDnsCache _ownNames = new(clock, options.Listen.AddressFamily == AddressFamily.InterNetwork);
     private volatile IPAddress? _found;
     private long _listedAt;
 

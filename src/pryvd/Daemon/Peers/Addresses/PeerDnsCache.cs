@@ -8,7 +8,8 @@ namespace Pryvd.Peers.Addresses;
 /// Caches DNS lookups of the peers' host names. The cache is used only to determine this node's own address, which is done every
 /// second. Connections to peers resolve the name each time.
 /// </summary>
-internal sealed class PeerDnsCache(TimeProvider clock)
+/// <param name="prefersIpv4">Whether a name's IPv4 address comes first, because the peer port listens on no other.</param>
+internal sealed class PeerDnsCache(TimeProvider clock, bool prefersIpv4 = false)
 {
     private static readonly TimeSpan Ttl = TimeSpan.FromSeconds(30);
 
@@ -31,7 +32,7 @@ internal sealed class PeerDnsCache(TimeProvider clock)
         return [.. fresh.Values.Select(item => item.Address)];
     }
 
-    private static async Task<IPAddress?> ResolveAsync(string host)
+    private async Task<IPAddress?> ResolveAsync(string host)
     {
         if (IPAddress.TryParse(host, out var literal))
         {
@@ -42,7 +43,10 @@ internal sealed class PeerDnsCache(TimeProvider clock)
         {
             // Prefer an address that is not loopback. Debian's /etc/hosts maps the machine's own name to 127.0.1.1, which is
             // listed before the real address.
-            return (await Dns.GetHostAddressesAsync(host)).OrderBy(IPAddress.IsLoopback).FirstOrDefault();
+            return (await Dns.GetHostAddressesAsync(host))
+                .OrderBy(IPAddress.IsLoopback)
+                .ThenBy(address => prefersIpv4 && address.AddressFamily != AddressFamily.InterNetwork)
+                .FirstOrDefault();
         }
         catch (Exception failure) when (failure is SocketException or ArgumentException)
         {

@@ -3,6 +3,7 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using Grpc.Core;
+using Pryvd.Net;
 using Pryvd.Peers.Addresses;
 
 namespace Pryvd.Peers.Links;
@@ -12,11 +13,11 @@ internal static class LinkDialer
 {
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>Opens a TLS connection and returns it with its local source address.</summary>
+    /// <summary>Opens a TLS connection and returns it with its socket and its local source address.</summary>
     /// <param name="address">The address as host:port.</param>
     /// <param name="tls">The TLS options. This method sets their target host.</param>
     /// <exception cref="RpcException">Nothing answers at the address, or a different node does.</exception>
-    public static async Task<(SslStream Stream, IPAddress? Source)> DialAsync(
+    public static async Task<(SslStream Stream, Socket Socket, IPAddress? Source)> DialAsync(
         string address,
         SslClientAuthenticationOptions tls,
         CancellationToken cancel
@@ -28,16 +29,13 @@ internal static class LinkDialer
         SslStream? stream = null;
         try
         {
-            socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
-            DeadPeerDetection.EnableForSender(socket);
-            PeerRoutes.PreferStableAddress(socket);
             var target = new Uri($"https://{address}");
-            await socket.ConnectAsync(EndPointOf(target), deadline.Token);
+            socket = await TcpDialer.ConnectAsync(target.DnsSafeHost, target.Port, Configure, deadline.Token);
             stream = new SslStream(new NetworkStream(socket, ownsSocket: true));
             tls.TargetHost = target.DnsSafeHost;
             await stream.AuthenticateAsClientAsync(tls, deadline.Token);
             return tls.ApplicationProtocols!.Contains(stream.NegotiatedApplicationProtocol)
-                ? (stream, SourceOf(socket))
+                ? (stream, socket, SourceOf(socket))
                 : throw new AuthenticationException(
                     $"the peer does not support {tls.ApplicationProtocols[0]}; it may be running a different version"
                 );
@@ -60,10 +58,11 @@ internal static class LinkDialer
         }
     }
 
-    private static EndPoint EndPointOf(Uri target) =>
-        IPAddress.TryParse(target.DnsSafeHost, out var ip)
-            ? new IPEndPoint(ip, target.Port)
-            : new DnsEndPoint(target.DnsSafeHost, target.Port);
+    private static void Configure(Socket socket)
+    {
+        DeadPeerDetection.EnableForSender(socket);
+        PeerRoutes.PreferStableAddress(socket);
+    }
 
     private static IPAddress? SourceOf(Socket socket)
     {

@@ -1,6 +1,8 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using System.Net;
+using System.Net.Sockets;
+using System.Runtime.InteropServices;
 using Pryv.Consensus.Runner;
 
 namespace Pryvd.Peers.Links;
@@ -11,6 +13,28 @@ namespace Pryvd.Peers.Links;
 /// <param name="Source">The local source address, or null if it is unknown.</param>
 public sealed record OpenLink(Stream Stream, CancellationToken Superseded, IPAddress? Source = null)
 {
+    private const int TcpInfo = 11;
+    private const int SmoothedRoundTripOffset = 68;
+
+    /// <summary>The socket below <see cref="Stream"/>, which owns it.</summary>
+    internal Socket? Socket { get; init; }
+
+    /// <summary>Returns the kernel's estimate, which includes the time in the network's queues. Zero if there is none.</summary>
+    internal TimeSpan ReadRoundTrip()
+    {
+        Span<byte> info = stackalloc byte[SmoothedRoundTripOffset + sizeof(uint)];
+        try
+        {
+            return Socket?.GetRawSocketOption((int)ProtocolType.Tcp, TcpInfo, info) == info.Length
+                ? TimeSpan.FromMicroseconds(MemoryMarshal.Read<uint>(info[SmoothedRoundTripOffset..]))
+                : TimeSpan.Zero;
+        }
+        catch (ObjectDisposedException)
+        {
+            return TimeSpan.Zero;
+        }
+    }
+
     /// <summary>Writes queued items and reads the replies. Always ends with an exception that says why the link closed.</summary>
     /// <param name="writer">Writes to <see cref="Stream"/>.</param>
     /// <param name="answers">Reads from <see cref="Stream"/>.</param>

@@ -81,7 +81,7 @@ internal sealed class PeerLink : IAsyncDisposable
     public void Send(Message message)
     {
         _queue.Writer.TryWrite(message);
-        if (_connection is not var (writer, heartbeat))
+        if (_connection is not var (writer, heartbeat, _))
         {
             return;
         }
@@ -100,6 +100,9 @@ internal sealed class PeerLink : IAsyncDisposable
     }
 
     public bool IsOpen => _connection is not null;
+
+    /// <summary>Zero while the connection is closed.</summary>
+    public TimeSpan RoundTrip => _connection?.Link.ReadRoundTrip() ?? TimeSpan.Zero;
 
     /// <summary>
     /// Reconnects without waiting for the rest of the backoff delay. Called when the peer has connected to this node, which shows
@@ -169,7 +172,8 @@ internal sealed class PeerLink : IAsyncDisposable
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token, link.Superseded);
         var connection = new Connection(
             new LinkWriter<Message>(stream, _queue.Reader, NewMessageWriter()),
-            new LinkHeartbeat(_clock.GetTimestamp())
+            new LinkHeartbeat(_clock.GetTimestamp()),
+            link
         );
         var markingStable = MarkStableAsync(ended.Token);
         try
@@ -265,5 +269,5 @@ internal sealed class PeerLink : IAsyncDisposable
 
     private static TaskCompletionSource NewSignal() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    private sealed record Connection(LinkWriter<Message> Writer, LinkHeartbeat Heartbeat);
+    private sealed record Connection(LinkWriter<Message> Writer, LinkHeartbeat Heartbeat, OpenLink Link);
 }

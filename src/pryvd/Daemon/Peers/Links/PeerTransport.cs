@@ -12,12 +12,13 @@ using Member = Pryv.Consensus.Membership.Member;
 namespace Pryvd.Peers.Links;
 
 /// <summary>
-/// Sends Raft messages to the other members. Each member gets two connections, so that snapshot chunks never delay heartbeats.
+/// Sends Raft messages to the other members. Each member gets two connections, so that entries and snapshots never
+/// delay heartbeats and votes.
 /// </summary>
 public sealed class PeerTransport : ITransport, IAsyncDisposable
 {
-    private const int ControlCapacity = 4096;
-    private const int BulkCapacity = 8;
+    /// <summary>In messages. Raft bounds their bytes, because it limits what a member has not acknowledged.</summary>
+    private const int QueueCapacity = 4096;
 
     private readonly LogIdentity _identity;
     private readonly OwnAddress _own;
@@ -67,9 +68,12 @@ public sealed class PeerTransport : ITransport, IAsyncDisposable
     {
         if (_links.TryGetValue(message.To, out var links))
         {
-            (message is Message.SnapshotChunk { Data.IsEmpty: false } ? links.Bulk : links.Control).Send(message);
+            (message.IsBulk() ? links.Bulk : links.Control).Send(message);
         }
     }
+
+    /// <summary>The round trip of the connection that carries heartbeats or their replies. Zero while it is closed.</summary>
+    internal TimeSpan RoundTripTo(MemberId member) => _links.GetValueOrDefault(member)?.Control.RoundTrip ?? TimeSpan.Zero;
 
     /// <summary>Members whose current address differs from the one in the configuration.</summary>
     public IEnumerable<PeerAddress> Moved =>
@@ -194,8 +198,8 @@ public sealed class PeerTransport : ITransport, IAsyncDisposable
         return new Links(
             member.Node,
             member.Address,
-            new PeerLink(member.Node, _nameOf, DialAsync, Opening, _notices, OnAnswer, ControlCapacity, _clock, _logger),
-            new PeerLink(member.Node, _nameOf, DialAsync, Opening, _notices, OnAnswer, BulkCapacity, _clock, _logger)
+            new PeerLink(member.Node, _nameOf, DialAsync, Opening, _notices, OnAnswer, QueueCapacity, _clock, _logger),
+            new PeerLink(member.Node, _nameOf, DialAsync, Opening, _notices, OnAnswer, QueueCapacity, _clock, _logger)
         );
     }
 
