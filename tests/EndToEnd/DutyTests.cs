@@ -26,10 +26,7 @@ public sealed class DutyTests(ITestOutputHelper output) : ClusterTest(output)
         var shown = (await Nodes[1].CliJson("node", "show", "n1")).Ok().Json;
         Assert.Equal(["worker", "logs"], shown.GetProperty("duties").EnumerateArray().Select(duty => duty.GetString()));
 
-        (await Nodes[2].Cli("node", "tag", "n2", "duty.manager=no")).Refused(
-            5,
-            "one of 3 managers, and the cluster needs 3 voters"
-        );
+        (await Nodes[2].Cli("node", "tag", "n2", "duty.manager=no")).Refused(5, "no other manager can take its vote");
         (await Nodes[2].Cli("node", "tag", "n2", "duty.manger=no")).Refused(1, "Did you mean 'duty.manager'?");
         (await Nodes[2].Cli("node", "tag", "n1", "duty.manager=yes")).Ok();
         (await Nodes[2].Cli("node", "tag", "n2", "duty.manager=no")).Ok();

@@ -31,8 +31,10 @@ internal sealed class SessionTasks(
 {
     private static readonly TimeSpan IntegrityCheckDelay = TimeSpan.FromSeconds(5);
 
-    private readonly Members _members = new(host);
+    private readonly QuorumGate _quorum = new();
     private readonly CurrentLeaderLoop _leaderLoop = new(host);
+
+    private Members Members => field ??= new Members(host, _quorum);
 
     /// <summary>
     /// Runs the external commands that are configured for discovery and notifications. These commands are child processes of the
@@ -42,10 +44,11 @@ internal sealed class SessionTasks(
 
     public void Register()
     {
-        _members.Register(leader);
+        Members.Register(leader);
         _leaderLoop.Register(leader);
-        new Admissions(host, _members, _leaderLoop).Register(leader);
+        new Admissions(host, Members, _leaderLoop).Register(leader);
         new ComponentPlans(_leaderLoop, host).Register(leader);
+        new NodeChanges(host, _leaderLoop, _quorum).Register(leader);
         NodeInfoReporter.Register(leader, host);
         DataReports.Register(leader, host);
         AuditSender.Register(leader, host);
@@ -89,10 +92,11 @@ internal sealed class SessionTasks(
         [
             session.Faults.RunWithRestartAsync(
                 "the leader's duties",
-                new LeaderDuties(host, session, _members, _leaderLoop, CommandRunner).RunAsync,
+                new LeaderDuties(host, session, Members, _leaderLoop, CommandRunner).RunAsync,
                 session.Ended
             ),
             session.Faults.RunWithRestartAsync(TimingFollower.Create(session).Periodic, session.Ended),
+            session.Faults.RunWithRestartAsync(new LeaderSearch(session).Periodic, session.Ended),
             session.Faults.RunWithRestartAsync(LastLeaderFile.Periodic(session), session.Ended),
             _leaderLoop.RunAsync(session),
             new Notifier(host, session, leader, CommandRunner).RunAsync(),

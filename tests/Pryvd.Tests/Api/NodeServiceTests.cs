@@ -120,7 +120,7 @@ public sealed class NodeServiceTests(OneNode cluster) : IClassFixture<OneNode>
                 TestCalls.WithDeadline
             )
         );
-        Assert.Contains("the only manager", last.Status.Detail);
+        Assert.Contains("no other manager", last.Status.Detail);
     }
 
     [Fact]

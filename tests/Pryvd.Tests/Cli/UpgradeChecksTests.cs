@@ -76,6 +76,27 @@ public sealed class UpgradeChecksTests
         Assert.Equal(["n2", "n3", "web/0"], blockers.Select(text => text.Split(' ')[0]));
     }
 
+    [Theory]
+    [InlineData("n1", true)]
+    [InlineData("n3", false)]
+    public void A_voter_is_not_restarted_while_another_may_be_switched_off(string node, bool isRefused)
+    {
+        var status = new StatusReply();
+        status.Members.AddRange(
+            Enumerable
+                .Range(1, 3)
+                .Select(number => new Member
+                {
+                    Name = $"n{number}",
+                    Member_ = $"{number}",
+                    Role = "voter",
+                    State = number == 3 ? "maintenance" : "ready",
+                })
+        );
+
+        Assert.Equal(isRefused, UpgradeChecks.QuorumOf(status, node).Outcome == Pryvd.Health.QuorumOutcome.Needed);
+    }
+
     private static Component ComponentOf(string name, string missing) =>
         new()
         {

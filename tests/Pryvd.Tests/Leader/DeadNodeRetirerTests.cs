@@ -31,7 +31,7 @@ public sealed class DeadNodeRetirerTests : IAsyncLifetime
         await MarkDeadAsync("n2");
         await MarkDeadAsync("n3");
         TimeSpan? missed = null;
-        var retirer = new DeadNodeRetirer((MemberSession)_node.Session, new Members(_node.Host), _ => missed);
+        var retirer = new DeadNodeRetirer((MemberSession)_node.Session, new Members(_node.Host, new QuorumGate()), _ => missed);
 
         await retirer.RunAsync(State);
         missed = TimeSpan.FromMinutes(29);
@@ -74,7 +74,9 @@ public sealed class DeadNodeRetirerTests : IAsyncLifetime
             list = list with { Machines = list.Machines.Add(name, new Model.Machine(name, "", TagSet.Empty, missingMs)) };
         }
 
-        var retirer = new DeadNodeRetirer((MemberSession)_node.Session, new Members(_node.Host), _ => TimeSpan.FromMinutes(5));
+        var retirer = new DeadNodeRetirer((MemberSession)_node.Session, new Members(_node.Host, new QuorumGate()), _ =>
+            TimeSpan.FromMinutes(5)
+        );
         for (var round = 0; round < 3; round++)
         {
             await retirer.RunAsync(State with { Sources = State.Sources.Add(list.Name, list) });

@@ -208,6 +208,7 @@ internal static class AlertSituations
         ["notifications_silenced"] = With(world =>
             world.Set(Silence.Key, Silence.ToJson(new Dictionary<string, long> { ["web"] = Make.StartMs + DayMs }))
         ),
+        ["voter_not_manager"] = Change(node => node with { Tags = TagSet.From([KeyValuePair.Create("duty.manager", "no")]) }),
         ["no_spare_voter"] = With(world => world.SetState("n3", NodeState.Dead)),
         ["leased_instances_stopped"] = Assign(db => db with { Spec = db.Spec with { Home = HomePolicy.Anywhere } }),
         ["disk_unverified"] = With(world => world.Change(Db, db => db with { Standby = world.Node("n2").Id })),
@@ -224,7 +225,13 @@ internal static class AlertSituations
         ["single_voter"] = Members([Voter(1), Voter(2) with { Role = MemberRole.Learner }]),
         ["two_voters"] = Members([Voter(1), Voter(2)]),
         ["no_spare_voter"] = Members([Voter(1), Voter(2), Voter(3)]),
-        ["voter_not_manager"] = Members([Voter(1), Voter(2), Voter(3) with { Wanted = WantedRole.Observer }]),
+        ["voter_not_manager"] = Members([Voter(1), Voter(2), Voter(3)]),
+        ["extra_voters"] = Members([.. Enumerable.Range(1, 5).Select(number => Voter((uint)number))]),
+        ["node_flapping"] = facts =>
+            facts with
+            {
+                Flapping = [(StateOf(null).Nodes.Find("n3")!, new(3, Make.StartMs, Make.StartMs))],
+            },
         ["voters_changing"] = Members([Voter(1), Voter(2), Voter(3)], Voter(1)),
         ["rejected_by_peer"] = facts => facts with { Rejections = [("id-n2", "it belongs to another cluster.")] },
         ["node_unreachable:while failure detection is paused"] = facts => facts with { Silent = [new NodeId("id-n3")] },

@@ -29,6 +29,42 @@ public sealed class TimingFollowerTests
         Assert.Empty(_applied);
     }
 
+    [Theory]
+    [InlineData(45, null)]
+    [InlineData(100, 80)]
+    [InlineData(5_000, 100)]
+    public void A_long_round_trip_raises_the_election_timeout_as_far_as_leases_allow(int roundTripMs, int? electionTicks)
+    {
+        new TimingFollower(
+            Settings.Default,
+            () => Settings.Default,
+            () => TimeSpan.FromMilliseconds(roundTripMs),
+            _applied.Add
+        ).Poll();
+
+        Assert.Equal(electionTicks, _applied.SingleOrDefault()?.Raft.ElectionTicks);
+    }
+
+    [Fact]
+    public void The_election_timeout_returns_to_its_setting_only_when_the_link_has_stayed_fast()
+    {
+        var roundTrips = new Queue<TimeSpan>([TimeSpan.FromMilliseconds(100)]);
+        var follower = new TimingFollower(
+            Settings.Default,
+            () => Settings.Default,
+            () => roundTrips.TryDequeue(out var next) ? next : TimeSpan.Zero,
+            _applied.Add
+        );
+        for (var poll = 0; poll < TimingFollower.RememberedPolls; poll++)
+        {
+            follower.Poll();
+        }
+
+        Assert.Single(_applied);
+        follower.Poll();
+        Assert.Equal([80, 30], _applied.Select(options => options.Raft.ElectionTicks));
+    }
+
     private async Task FollowAsync(Settings initial, Settings now)
     {
         var wasRead = new TaskCompletionSource();
@@ -38,7 +74,7 @@ public sealed class TimingFollowerTests
             return now;
         }
 
-        await new TimingFollower(initial, Read, _applied.Add)
+        await new TimingFollower(initial, Read, () => TimeSpan.Zero, _applied.Add)
             .Periodic.RunAsync(TimeProvider.System, wasRead.Task)
             .WaitAsync(TimeSpan.FromSeconds(10));
     }

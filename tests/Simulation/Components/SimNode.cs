@@ -65,6 +65,9 @@ internal sealed class SimNode
     /// <summary>The part of the agent's state that is on the disk.</summary>
     public AgentMemory Memory { get; set; } = AgentMemory.Empty;
 
+    /// <summary>How long a process needs to exit, at least.</summary>
+    public int MinStopMs { get; set; }
+
     /// <summary>The machine is off and never starts again.</summary>
     public bool IsOffForGood { get; set; }
 
@@ -165,6 +168,11 @@ internal sealed class SimNode
             CutPower();
             _run.Scheduler.After(downtimeMs, () =>
             {
+                if (IsOffForGood)
+                {
+                    return;
+                }
+
                 back?.Invoke();
                 if (!IsUp)
                 {
@@ -334,7 +342,7 @@ internal sealed class SimNode
                 Later(_run.Delay(10), () => StartRun(start.Request));
                 break;
             case AgentEffect.Stop stop:
-                Later(_run.Delay(3_000), () => StopRun(stop));
+                Later(MinStopMs + _run.Delay(3_000), () => StopRun(stop));
                 break;
             case AgentEffect.SetLease lease:
                 var delayMs = _run.Delay(20);

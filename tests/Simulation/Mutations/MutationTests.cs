@@ -30,6 +30,7 @@ public sealed partial class MutationTests(ITestOutputHelper output)
                 .. DataMutants.All,
                 .. KeyMutants.All,
                 .. PromiseMutants.All,
+                .. QuorumMutants.All,
             ],
             mutant => Assert.Equal(1, mutant.Pattern.Count(MutatedCopy.Source(mutant)))
         );

@@ -10,6 +10,12 @@ namespace Simulation;
 /// <param name="Delay">Maximum delay of a normal message.</param>
 public sealed record NetworkOptions(double Loss, double Duplication, double Straggling, long Delay, long StragglerDelay)
 {
+    /// <summary>
+    /// The speed of each connection, or 0 for no limit. With a limit, a connection delivers its messages in order, and each takes
+    /// <see cref="Delay"/> after it was transmitted.
+    /// </summary>
+    public int BytesPerTick { get; init; }
+
     /// <summary>No messages are lost or very late, but they may still be reordered.</summary>
     public static readonly NetworkOptions Healthy = new(0, 0, 0, SimOptions.Tick / 4, 0);
 

@@ -10,6 +10,9 @@ public sealed class SimNetwork(EventScheduler scheduler, SeededRandom random, Tr
 {
     private readonly Dictionary<MemberId, int> _machineOf = [];
 
+    /// <summary>When each connection has transmitted its queue. As in the daemon, two machines have two in each direction.</summary>
+    private readonly Dictionary<(int From, int To, bool IsBulk), long> _idleAt = [];
+
     public NetworkOptions Options { get; set; } = NetworkOptions.Healthy;
 
     public Links Links { get; } = new();
@@ -44,9 +47,18 @@ public sealed class SimNetwork(EventScheduler scheduler, SeededRandom random, Tr
             var bytes = MessageCodec.Encode(message).ToArray();
             for (var i = 0; i < copies; i++)
             {
-                scheduler.After(Delay(), () => Arrive(from, to, bytes));
+                var delay = Options.BytesPerTick > 0 ? Enqueue((from, to, message.IsBulk()), bytes.Length) : Delay();
+                scheduler.After(delay, () => Arrive(from, to, bytes));
             }
         }
+    }
+
+    /// <summary>Returns the time until the message arrives.</summary>
+    private long Enqueue((int From, int To, bool IsBulk) connection, int bytes)
+    {
+        var startAt = Math.Max(scheduler.Now, _idleAt.GetValueOrDefault(connection));
+        _idleAt[connection] = startAt + (bytes * SimOptions.Tick / Options.BytesPerTick);
+        return _idleAt[connection] - scheduler.Now + Options.Delay;
     }
 
     private long Delay() =>

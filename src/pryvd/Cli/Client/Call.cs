@@ -30,6 +30,7 @@ internal sealed class Call : IDisposable
     private Connection? _connection;
     private TimeSpan _connectDuration;
     private volatile bool _wantsReconnect;
+    private RpcException? _unconfirmedWrite;
 
     public Call(GlobalOptions globals, ParseResult arguments, CancellationToken stop)
     {
@@ -143,17 +144,26 @@ internal sealed class Call : IDisposable
     {
         var attempts = NewAttempts(timeout);
         var id = await attempts.Run(options => Daemon.Cluster.NewRequestIdAsync(new NewRequestIdRequest(), options));
-        return await attempts.Run(options => call(id.RequestId, options));
+        try
+        {
+            return await attempts.Run(options => call(id.RequestId, options));
+        }
+        catch (RpcException failure) when (failure.StatusCode is StatusCode.DeadlineExceeded or StatusCode.Unavailable)
+        {
+            (_parent ?? this)._unconfirmedWrite = failure;
+            throw;
+        }
     }
 
     /// <summary>Makes a write call and sets the request id on <paramref name="request"/>.</summary>
-    public Task<T> Write<T>(IIdentifiedRequest request, Func<CallOptions, AsyncUnaryCall<T>> call) =>
+    public Task<T> Write<T>(IIdentifiedRequest request, Func<CallOptions, AsyncUnaryCall<T>> call, TimeSpan? timeout = null) =>
         Write(
             (id, options) =>
             {
                 request.RequestId = id;
                 return call(options);
-            }
+            },
+            timeout
         );
 
     /// <summary>Makes a call without retries. Used to query the connected node's current state.</summary>
@@ -185,6 +195,12 @@ internal sealed class Call : IDisposable
                 failure.Message,
                 await NameSuggestions.Hint(_connection, NameSuggestions.Candidates(_arguments, failure.Message), Stop)
             );
+        }
+
+        if (e == _unconfirmedWrite && failure.Code != ErrorCodes.OutcomeUnknown)
+        {
+            var message = $"{failure.Message} The change may have been stored all the same; check before you repeat it.";
+            return new CliException(failure.ExitCode, message, failure.Hint).WithCode(failure.Code);
         }
 
         return failure is { ExitCode: ExitCode.WrongUsage, Hint: null }

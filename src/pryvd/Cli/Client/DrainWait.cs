@@ -39,6 +39,12 @@ internal sealed class DrainWait(Call call, string node, IReadOnlyList<Instance> 
     /// <summary>One line for each instance that has moved but is not healthy yet.</summary>
     public IEnumerable<string> Unhealthy => _moved.Where(IsUnhealthy).Select(ComponentFormatter.Line);
 
+    /// <summary>An instance that served before the drain and has failed on its new node, or null.</summary>
+    public Instance? Failed =>
+        _moved.Find(moved =>
+            ComponentFormatter.NeedsOperator(moved) && before.Any(old => old.Id == moved.Id && !IsUnhealthy(old))
+        );
+
     /// <returns>The instances that stay on the node.</returns>
     /// <exception cref="CliException">The wait timed out; the message names the remaining instances.</exception>
     public async Task<IReadOnlyList<string>> Run()

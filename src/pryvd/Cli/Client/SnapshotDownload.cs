@@ -7,7 +7,7 @@ namespace Pryvd.Cli.Client;
 /// <summary>
 /// Downloads a snapshot into a file atomically: the file gets its final name only after it is complete and flushed.
 /// </summary>
-internal sealed class SnapshotDownload(Call call, string path, bool overwrite)
+internal sealed class SnapshotDownload(Call call, string path, bool overwrite, ReadMode? mode = null)
 {
     // Maximum time between two chunks. The download as a whole has no timeout.
     private static readonly TimeSpan _idleTimeout = TimeSpan.FromSeconds(60);
@@ -29,7 +29,7 @@ internal sealed class SnapshotDownload(Call call, string path, bool overwrite)
         using var idle = CancellationTokenSource.CreateLinkedTokenSource(call.Stop);
         idle.CancelAfter(call.Timeout ?? _idleTimeout);
         using var stream = call.Daemon.Snapshots.SaveSnapshot(
-            new SaveSnapshotRequest(),
+            new SaveSnapshotRequest { Mode = mode },
             new CallOptions(cancellationToken: idle.Token)
         );
         try

@@ -70,6 +70,15 @@ internal sealed class Watch(Call call, bool isQuiet = false)
         }
     }
 
+    /// <summary>Like <see cref="Follow"/>, for a stream of the cluster's state. Warns while the node may lack the newest changes.</summary>
+    public Task FollowState<T>(
+        Func<string, CallOptions, AsyncServerStreamingCall<T>> open,
+        string since,
+        Func<T, string> positionOf,
+        Action<T> print
+    )
+        where T : class => StaleWarning.During(call, Follow(open, since, positionOf, print));
+
     // Whether the watch has reached its timeout. The check allows a margin, because the gRPC deadline may expire slightly earlier
     // than this process's timer.
     private bool IsOver => _deadline?.Remaining <= TimeSpan.FromMilliseconds(50);

@@ -1,5 +1,6 @@
 using Pryv.V1;
 using Pryvd.Cli.Parsing;
+using Pryvd.Model.Alerts;
 
 namespace Pryvd.Cli.Formatting;
 
@@ -49,6 +50,10 @@ internal sealed class StatusPage(Terminal terminal)
         {
             Alarm($"REFUSED  the cluster no longer accepts this node. {status.Denial}");
         }
+        else if (status.CutOff != "")
+        {
+            Alarm($"CUT OFF  {status.CutOff}");
+        }
         else if (status.State != "new" && !status.Quorum)
         {
             Alarm(
@@ -64,6 +69,12 @@ internal sealed class StatusPage(Terminal terminal)
             {
                 Line($"  {Visible.Sanitize(status.WaitsFor)}");
                 Line("  No data is lost: the cluster resumes automatically when the problem is fixed.");
+                return;
+            }
+
+            if (!LostQuorum.MayNeedRecovery(status))
+            {
+                Line("  This node has no copy of the log. Check its network, and run 'pryvd status' on a voter.");
                 return;
             }
 

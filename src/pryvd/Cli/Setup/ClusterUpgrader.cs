@@ -4,6 +4,7 @@ using Pryv.V1;
 using Pryvd.Cli.Client;
 using Pryvd.Cli.Contexts;
 using Pryvd.Cli.Formatting;
+using Pryvd.Health;
 using Pryvd.Hosting;
 
 namespace Pryvd.Cli.Setup;
@@ -13,7 +14,14 @@ namespace Pryvd.Cli.Setup;
 /// package. It uses only ssh and calls that the previous release has.
 /// </summary>
 /// <param name="ignored">The components that need not be healthy.</param>
-internal sealed class ClusterUpgrader(Call call, MachineSetup setup, SetupOptions options, IReadOnlyCollection<string> ignored)
+/// <param name="isForced">Whether a daemon is restarted although the cluster could lose its quorum.</param>
+internal sealed class ClusterUpgrader(
+    Call call,
+    MachineSetup setup,
+    SetupOptions options,
+    IReadOnlyCollection<string> ignored,
+    bool isForced
+)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
@@ -99,6 +107,21 @@ internal sealed class ClusterUpgrader(Call call, MachineSetup setup, SetupOption
             pending.AddRange(alike.Where(node => !UpgradeChecks.IsUpToDate(node.Survey, version)));
         }
 
+        foreach (var node in pending)
+        {
+            if (UpgradeChecks.QuorumOf(status, node.Name) is { Message.Length: > 0 } verdict)
+            {
+                if (IsRefused(verdict))
+                {
+                    setup.AddProblem(node.Name, $"{verdict.Message} --force proceeds anyway.");
+                }
+                else
+                {
+                    setup.Report(node.Machine.Host, verdict.Message);
+                }
+            }
+        }
+
         setup.RequireNoProblems();
         return pending;
     }
@@ -142,6 +165,11 @@ internal sealed class ClusterUpgrader(Call call, MachineSetup setup, SetupOption
     {
         try
         {
+            if (UpgradeChecks.QuorumOf(await StatusAsync(), node.Name) is var verdict && IsRefused(verdict))
+            {
+                throw CliException.Failed(verdict.Message);
+            }
+
             setup.Report(node.Machine.Host, $"installing {PackageOf(node).Name}");
             var version = await InstallerOf(node).UpgradeAsync();
             await WaitUntilHealthyAsync(node, version);
@@ -155,6 +183,8 @@ internal sealed class ClusterUpgrader(Call call, MachineSetup setup, SetupOption
             );
         }
     }
+
+    private bool IsRefused(QuorumVerdict verdict) => verdict.Outcome == QuorumOutcome.Needed && !isForced;
 
     private async Task WaitUntilHealthyAsync(NewNode node, string version)
     {

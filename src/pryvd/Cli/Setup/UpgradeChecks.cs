@@ -1,4 +1,8 @@
+using Pryv.Consensus;
+using Pryv.Consensus.Membership;
 using Pryv.V1;
+using Pryvd.Health;
+using NodeRole = Pryvd.Model.NodeRole;
 
 namespace Pryvd.Cli.Setup;
 
@@ -50,6 +54,26 @@ internal static class UpgradeChecks
 
     public static bool IsUpToDate(MachineSurvey machine, string packageVersion) =>
         machine.IsPryvdInstalled && machine.PackageVersion == packageVersion && machine.IsDaemonCurrent;
+
+    /// <summary>Says whether the quorum allows a restart of the node's daemon now.</summary>
+    public static QuorumVerdict QuorumOf(StatusReply status, string node)
+    {
+        var members = new List<Pryv.Consensus.Membership.Member>();
+        var nodes = new List<QuorumNode>();
+        foreach (var member in status.Members)
+        {
+            if (MemberId.TryParse(member.Member_, out var id))
+            {
+                members.Add(new(id, member.Id, member.Address, Enum.Parse<MemberRole>(member.Role, ignoreCase: true)));
+                var isAlive = member is { Problem: "", State: not ("unreachable" or "dead") };
+                nodes.Add(
+                    new QuorumNode(member.Name, id, isAlive, member.State is "maintenance" or "decommissioning", NodeRole.Auto)
+                );
+            }
+        }
+
+        return new QuorumBudget(new Configuration(members, []), nodes).Evaluate(node, Departure.SwitchOff, mayHandOver: false);
+    }
 
     /// <summary>Lists the reasons not to restart a daemon now.</summary>
     /// <param name="ignored">The components that need not be healthy.</param>

@@ -21,6 +21,7 @@ internal static class ClusterUpgrade
             Description = "Continue even if this component is not healthy; may be repeated",
             HelpName = "COMPONENT",
         };
+        var force = NodeOperation.Force();
         return new Verb(
             "upgrade",
             "Install a new pryvd package on one node at a time; stops at the first problem and can be run again",
@@ -31,12 +32,19 @@ internal static class ClusterUpgrade
             options.Machines,
             options.Packages,
             ignore,
+            force,
             options.SudoPasswordFile,
             options.Yes,
         }.WithAction(globals, async call =>
         {
             using var setup = new MachineSetup(call, options);
-            var (upgraded, snapshot) = await new ClusterUpgrader(call, setup, options, call.Value(ignore) ?? []).RunAsync();
+            var (upgraded, snapshot) = await new ClusterUpgrader(
+                call,
+                setup,
+                options,
+                call.Value(ignore) ?? [],
+                call.Value(force)
+            ).RunAsync();
 
             // The recovery file that 0.5 saved has only the recovery key.
             call.AffectsRecoveryFile = true;

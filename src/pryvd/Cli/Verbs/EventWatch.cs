@@ -31,7 +31,7 @@ internal static class EventWatch
             var startPosition = call.Value(since) is { } sinceText
                 ? await Since.PositionAsync(call, sinceText)
                 : await NewestPosition(call);
-            await new Watch(call).Follow(
+            await new Watch(call).FollowState(
                 (position, options) =>
                     call.Daemon.Events.WatchEvents(
                         new WatchEventsRequest { Since = position, Subject = call.Value(subject) ?? "" },

@@ -14,6 +14,7 @@ internal static class NodeDecommission
         var cause = new Option<string>("--cause") { Description = "Reason, recorded in the history", HelpName = "TEXT" };
         var yes = Flags.Yes();
         var acceptLoss = NodeOperation.AcceptLoss();
+        var force = NodeOperation.Force();
         return new Verb(
             "decommission",
             "Remove a node permanently and revoke its certificate",
@@ -24,6 +25,7 @@ internal static class NodeDecommission
             cause,
             yes,
             acceptLoss,
+            force,
         }.WithAction(globals, async call =>
         {
             var node = call.Value(name);
@@ -42,9 +44,11 @@ internal static class NodeDecommission
                             Node = node,
                             Cause = call.Value(cause) ?? "",
                             AcceptLoss = call.Value(acceptLoss),
+                            Force = call.Value(force),
                         },
                         options
-                    )
+                    ),
+                NodeOperation.HandoverTimeout
             );
             if (call.Value(yes) && stranded.LastCopies.Length > 0)
             {

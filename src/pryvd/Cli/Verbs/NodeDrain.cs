@@ -17,6 +17,8 @@ internal static class NodeDrain
             Description = "Do not wait until all movable instances have left [default: wait 5m, or --timeout]",
         };
         var acceptLoss = NodeOperation.AcceptLoss();
+        var force = NodeOperation.Force();
+        force.Description = "Move instances although they would not start again, or others of their component do not serve";
         return new Verb(
             "drain",
             "Empty a node: stop placing new instances on it, and move its movable instances to other nodes, one "
@@ -29,14 +31,22 @@ internal static class NodeDrain
             cause,
             detach,
             acceptLoss,
+            force,
         }.WithAction(globals, async call =>
         {
             var node = call.Value(name);
 
             // List the instances before the drain starts, because some may leave before the first poll.
             var before = call.Value(detach) ? [] : await InstancesOn.Node(call, node);
-            var reply = await NodeOperation.Send(call, "drain", node, call.Value(cause), call.Value(acceptLoss));
-            var stays = call.Value(detach) ? [] : await Wait(call, node, before, reply);
+            var reply = await NodeOperation.Send(
+                call,
+                "drain",
+                node,
+                call.Value(cause),
+                call.Value(acceptLoss),
+                call.Value(force)
+            );
+            var stays = call.Value(detach) ? [] : await Wait(call, node, before, reply, call.Value(force));
             var json = JsonViews.Write(reply);
             json["stays"] = new JsonArray([.. stays.Select(id => JsonValue.Create(id))]);
             call.Output.Print(json, ResultText(Visible.Sanitize(node), call.Value(detach), stays));
@@ -51,7 +61,8 @@ internal static class NodeDrain
         Call call,
         string node,
         IReadOnlyList<Instance> before,
-        WriteReply reply
+        WriteReply reply,
+        bool isForced
     )
     {
         var job = reply.Versions is [var number] ? number : 0;
@@ -69,6 +80,14 @@ internal static class NodeDrain
             // in the cluster.
             await end.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             throw;
+        }
+
+        if (wait.Failed is { } failed && !isForced)
+        {
+            throw CliException.Failed(
+                $"The node is drained, but {failed.Id} has failed on {failed.Node}: {failed.Detail}",
+                $"see 'pryvd component explain {failed.Id}'; 'pryvd node restore {node}' lets it move back"
+            );
         }
 
         wait.Unhealthy.ToList().ForEach(line => Report.Note(call.Terminal, $"not healthy yet: {line}"));

@@ -3,6 +3,8 @@ using Pryv.V1;
 using Pryvd.Cli.Client;
 using Pryvd.Cli.Formatting;
 using Pryvd.Cli.Parsing;
+using Pryvd.Health;
+using Pryvd.Model;
 
 namespace Pryvd.Cli.Verbs;
 
@@ -11,6 +13,9 @@ namespace Pryvd.Cli.Verbs;
 /// </summary>
 internal static class NodeOperation
 {
+    /// <summary>The default timeout of a command that may wait until another node has taken a vote.</summary>
+    public static readonly TimeSpan HandoverTimeout = QuorumBudget.HandoverTimeout + TimeSpan.FromSeconds(15);
+
     public static Argument<string> Name() => new("NODE") { Description = "Name or id of the node" };
 
     public static Option<string> Cause() => new("--cause") { Description = "Reason, recorded in the history", HelpName = "TEXT" };
@@ -23,6 +28,8 @@ internal static class NodeOperation
 
     public static Option<bool> AcceptLoss() =>
         new("--accept-loss") { Description = "Proceed although the node has the only or newest copy of an instance's data" };
+
+    public static Option<bool> Force() => new("--force") { Description = "Proceed although the cluster could lose its quorum" };
 
     public static Verb Create(
         GlobalOptions globals,
@@ -41,7 +48,14 @@ internal static class NodeOperation
         });
     }
 
-    public static Task<WriteReply> Send(Call call, string action, string node, string? cause, bool acceptLoss = false) =>
+    public static Task<WriteReply> Send(
+        Call call,
+        string action,
+        string node,
+        string? cause,
+        bool acceptLoss = false,
+        bool force = false
+    ) =>
         call.Write(
             (id, options) =>
                 call.Daemon.Nodes.OperateNodeAsync(
@@ -52,8 +66,10 @@ internal static class NodeOperation
                         Action = action,
                         Cause = cause ?? "",
                         AcceptLoss = acceptLoss,
+                        Force = force,
                     },
                     options
-                )
+                ),
+            action == NodeActions.Maintenance ? HandoverTimeout : null
         );
 }

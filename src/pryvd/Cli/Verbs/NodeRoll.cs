@@ -3,6 +3,7 @@ using Pryv.V1;
 using Pryvd.Cli.Client;
 using Pryvd.Cli.Formatting;
 using Pryvd.Cli.Parsing;
+using Pryvd.Health;
 
 namespace Pryvd.Cli.Verbs;
 
@@ -25,6 +26,7 @@ internal static class NodeRoll
             Description = "Continue even if this component is not healthy; may be repeated",
             HelpName = "COMPONENT",
         };
+        var force = NodeOperation.Force();
         var cause = NodeOperation.Cause();
         var detach = JobStart.Detach();
         var yes = Flags.Yes();
@@ -41,6 +43,7 @@ internal static class NodeRoll
             reboot,
             approve,
             ignore,
+            force,
             cause,
             detach,
             yes,
@@ -51,6 +54,7 @@ internal static class NodeRoll
                 Run = call.Value(run) ?? "",
                 Reboot = call.Value(reboot),
                 Approve = call.Value(approve),
+                Force = call.Value(force),
                 Cause = call.Value(cause) ?? "",
                 Ignore = { call.Value(ignore) ?? [] },
             };
@@ -66,8 +70,18 @@ internal static class NodeRoll
 
             await ComponentChange.Announce(call, call.Value(yes), ConfirmationText(request));
             var reply = await call.Write(request, options => call.Daemon.Jobs.RollNodesAsync(request, options));
+            await WarnOfSingleVoter(call);
             return await JobStart.FollowAsync(call, reply, call.Value(detach), "updates the nodes");
         });
+    }
+
+    private static async Task WarnOfSingleVoter(Call call)
+    {
+        var status = await call.Read(options => call.Daemon.Cluster.GetStatusAsync(new StatusRequest(), options));
+        if (status.Members.Where(member => member.Role is "voter" or "witness").ToList() is [var voter])
+        {
+            Report.Note(call.Terminal, QuorumVerdict.OnlyVoter(voter.Name).Message);
+        }
     }
 
     private static string ConfirmationText(RollNodesRequest request)

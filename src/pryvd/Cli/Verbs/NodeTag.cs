@@ -15,6 +15,8 @@ internal static class NodeTag
         var set = new Argument<string[]>("KEY=VALUE") { Description = "Tags to set", Arity = ArgumentArity.ZeroOrMore };
         set.Validators.Add(Flags.CheckPairs);
         var remove = new Option<string[]>("--remove") { Description = "A tag to remove; may be repeated", HelpName = "KEY" };
+        var force = NodeOperation.Force();
+        force.Description = "Take the duty 'manager' from a voter although no other node can take its vote";
         var verb = new Verb(
             "tag",
             "Set and remove tags of a node",
@@ -26,6 +28,7 @@ internal static class NodeTag
             name,
             set,
             remove,
+            force,
         };
         verb.Validators.Add(result =>
         {
@@ -36,15 +39,18 @@ internal static class NodeTag
         });
         return verb.WithAction(globals, async call =>
         {
-            var request = new TagNodeRequest { Node = call.Value(name) };
+            var request = new TagNodeRequest { Node = call.Value(name), Force = call.Value(force) };
             request.Set.Add(Pairs.Distinct(call.Value(set), "").ToDictionary(pair => pair.Key, pair => pair.Value));
             request.Remove.Add(call.Value(remove) ?? []);
-            var reply = await call.Write(request, options => call.Daemon.Nodes.TagNodeAsync(request, options));
+            var changesDuty = request.Set.Keys.Concat(request.Remove).Contains("duty.manager");
+            var timeout = changesDuty ? NodeOperation.HandoverTimeout : (TimeSpan?)null;
+            var reply = await call.Write(request, options => call.Daemon.Nodes.TagNodeAsync(request, options), timeout);
             var stays =
                 call.Output.IsJson || request.Set.GetValueOrDefault("duty.worker") != "no"
                     ? ""
                     : await RemainingInstancesText(call, request.Node);
             call.Output.Print(JsonViews.Write(reply), $"The tags of {Visible.Sanitize(request.Node)} are changed.{stays}");
+            VarSet.PrintNotes(call, reply.Notes);
         });
     }
 

@@ -22,7 +22,7 @@ internal static class NodeWatch
         {
             since,
         }.WithAction(globals, async call =>
-            await new Watch(call).Follow(
+            await new Watch(call).FollowState(
                 (position, options) => call.Daemon.Nodes.WatchNodes(new WatchNodesRequest { Since = position }, options),
                 await Since.PositionAsync(call, call.Value(since)),
                 (NodeChange change) => change.Position,

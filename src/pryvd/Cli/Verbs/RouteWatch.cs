@@ -14,7 +14,7 @@ internal static class RouteWatch
             "Print the whole table of routes, now and after each change, until Ctrl-C (exit 130)",
             "pryvd route watch -o json"
         ).WithAction(globals, call =>
-            new Watch(call).Follow(
+            new Watch(call).FollowState(
                 (_, options) => call.Daemon.Routes.WatchRoutes(new WatchRoutesRequest(), options),
                 "",
                 (ListRoutesReply _) => "",

@@ -25,7 +25,7 @@ internal static class VarWatch
             scope,
             prefix,
             since,
-        }.WithAction(globals, async call => await new Watch(call).Follow(
+        }.WithAction(globals, async call => await new Watch(call).FollowState(
                 (position, options) =>
                     call.Daemon.Vars.WatchVars(
                         new WatchVarsRequest

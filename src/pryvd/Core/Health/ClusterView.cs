@@ -90,6 +90,12 @@ public sealed record ClusterView
         return Awaited.TryGetValue(node, out var since) && now - since < silence ? now - since : silence;
     }
 
+    /// <summary>Returns the instances that have left the node, but still had a process there at its last report.</summary>
+    internal IEnumerable<InstanceId> LeftoversOn(ClusterState state, NodeId node) =>
+        state.Nodes.Find(node) is { IsUnresponsive: false } && Find(node) is { } known
+            ? known.NonExclusive.Where(instance => state.Running.Assignments.Find(instance)?.Node != node)
+            : [];
+
     /// <summary>
     /// Whether the node has confirmed that the instance stopped. The node must have seen the instance's latest assignment and
     /// status, report the same status, and no longer request a lease for it.

@@ -19,6 +19,9 @@ public static class FailureDetector
     private const int LargeCluster = 50;
     private static readonly TimeSpan MaxReconnectTime = TimeSpan.FromMinutes(2);
 
+    /// <summary>The cause of the transitions of a node that has announced its shutdown.</summary>
+    internal const string ShutdownCause = "its machine is shutting down";
+
     /// <param name="self">The leader's own node.</param>
     /// <param name="applied">The leader's applied index.</param>
     public static Judgement Evaluate(
@@ -28,9 +31,26 @@ public static class FailureDetector
         HealthTiming timing,
         long applied,
         TimeSpan now
+    ) => Evaluate(state, view, self, timing, applied, now, inMaintenance: null);
+
+    /// <inheritdoc cref="Evaluate(ClusterState, ClusterView, NodeId, HealthTiming, long, TimeSpan)"/>
+    /// <param name="inMaintenance">A node that is monitored although it is in maintenance.</param>
+    internal static Judgement Evaluate(
+        ClusterState state,
+        ClusterView view,
+        NodeId self,
+        HealthTiming timing,
+        long applied,
+        TimeSpan now,
+        WatchedNode? inMaintenance
     )
     {
         var watched = Watched(state).ToList();
+        if (inMaintenance is not null && view.SilenceOf(inMaintenance.Node.Id, now) >= inMaintenance.AllowedSilence)
+        {
+            watched.Add(inMaintenance.Node);
+        }
+
         var candidates = watched.FindAll(node => !IsReportingNormally(node, view, timing, now));
         List<StateVerdict> verdicts =
         [
@@ -124,7 +144,7 @@ public static class FailureDetector
         node.State != NodeState.Dead && view.Find(node.Id) is { MachineEnds: true };
 
     private static StateVerdict ShutdownVerdict(Node node) =>
-        new(node, node.State == NodeState.Unreachable ? NodeState.Dead : NodeState.Unreachable, "its machine is shutting down");
+        new(node, node.State == NodeState.Unreachable ? NodeState.Dead : NodeState.Unreachable, ShutdownCause);
 
     /// <summary>A recovered node returns to its previous state, such as draining.</summary>
     private static StateVerdict RecoveredVerdict(Node node) => new(node, node.StateOnReturn, "it reports again");
@@ -178,6 +198,9 @@ public static class FailureDetector
 
     private static string Seconds(TimeSpan span) => span.TotalSeconds.ToString("0.0", CultureInfo.InvariantCulture);
 }
+
+/// <summary>A node that is monitored as usual once it has been silent for the allowed time.</summary>
+internal sealed record WatchedNode(Node Node, TimeSpan AllowedSilence);
 
 /// <summary>A node's next state, and why.</summary>
 public sealed record StateVerdict(Node Node, NodeState To, string Cause);

@@ -78,6 +78,17 @@ public sealed record HealthTiming
     /// </summary>
     public static long MinDeadTimeoutMs(long electionMs) => Math.Min(5 * electionMs, SettingRule.DeadTimeoutMs.Maximum);
 
+    /// <summary>
+    /// Returns the election timeout for a link with this round trip. A lost packet delays heartbeats by a few round trips, which
+    /// must not depose the leader. The result exceeds the setting only as far as leases still outlast an election.
+    /// </summary>
+    internal static int ElectionMsFor(Settings settings, TimeSpan roundTrip)
+    {
+        const int stepMs = 100;
+        var neededMs = (int)Math.Min(8 * roundTrip.TotalMilliseconds, settings.DeadTimeoutMs / 5.0);
+        return Math.Max(settings.ElectionMs, neededMs / stepMs * stepMs);
+    }
+
     /// <summary>Returns the warning for timers with which every loss of the leader ends the leases, or null.</summary>
     public static string? FindConflict(long electionMs, long deadTimeoutMs) =>
         deadTimeoutMs >= MinDeadTimeoutMs(electionMs)

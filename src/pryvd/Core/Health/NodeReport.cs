@@ -32,6 +32,9 @@ public sealed record NodeReport
 
     public IReadOnlyList<Claim> Claims { get; init; } = [];
 
+    /// <summary>The instances with a process on the node that may run twice, or that are no longer assigned to the node.</summary>
+    internal IReadOnlyList<InstanceId> NonExclusive { get; init; } = [];
+
     public HomeList Homes { get; init; } = HomeList.Empty;
 
     /// <summary>The node has applied everything up to this index.</summary>

@@ -32,6 +32,9 @@ public sealed record NodeView
 
     public required IReadOnlyList<Claim> Claims { get; init; }
 
+    /// <inheritdoc cref="NodeReport.NonExclusive"/>
+    internal IReadOnlyList<InstanceId> NonExclusive { get; init; } = [];
+
     public required HomeList Homes { get; init; }
 
     public required long Applied { get; init; }
@@ -105,6 +108,7 @@ public sealed record NodeView
                 IsPartial = report.IsPartial,
                 Claimed = ClaimedIn(report, previous),
                 Claims = report.Claims,
+                NonExclusive = report.NonExclusive,
                 Homes = (previous?.Homes ?? HomeList.Empty).Merge(report.Homes),
                 Applied = report.Applied,
                 RoutingIndex = report.RoutingIndex,

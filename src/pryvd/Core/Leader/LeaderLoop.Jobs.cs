@@ -1,4 +1,5 @@
 using Pryv.Consensus;
+using Pryv.Consensus.Membership;
 using Pryvd.Commands;
 using Pryvd.Health;
 using Pryvd.Model;
@@ -40,6 +41,9 @@ public sealed partial class LeaderLoop
     private bool _jobWaitsForLease;
     private TimeSpan _handedOverAt;
     private int _handOvers;
+
+    /// <summary>Returns the Raft configuration, or null while the voters are being changed.</summary>
+    internal Func<Configuration?> ReadConfiguration { get; init; } = () => Configuration.Empty;
 
     /// <summary>A failover should not wait for the next check.</summary>
     private void CheckJobsIfNodeHasDied()
@@ -99,8 +103,11 @@ public sealed partial class LeaderLoop
         _lastAutoStart = _now;
         var yielding = AutomaticSwitchovers.Due(_state, TimeMs).ToList();
         var moving = DrainMoves
-            .Due(_state, TimeMs)
-            .Where(assignment => Destinations.Choose(Input!, assignment, null).Node is not null)
+            .Due(_state, TimeMs, assignment =>
+                MoveHolds.Find(_state, assignment, destination: null) is null
+                && Destinations.Choose(Input!, assignment, null).Node is { } to
+                && MoveHolds.Find(_state, assignment, to) is null
+            )
             .Select(DrainMoves.CreateJob);
         var failing = AutomaticFailovers
             .Due(_state, node => _view.SilenceOf(node, _now), Input!.StandbyOf, TimeMs)
@@ -161,6 +168,18 @@ public sealed partial class LeaderLoop
         return hasEnded;
     }
 
+    private bool IsResponsive(NodeId node) =>
+        _view.Find(node) is { Stopping: false, MachineEnds: false } known
+        && _view.SilenceOf(node, _now) < Timing.Suspect
+        && FailureDetector.HasCaughtUp(known, _applied.Value);
+
+    private QuorumVerdict QuorumOf(Node node, bool mayHandOver) =>
+        ReadConfiguration() is { } configuration
+            ? QuorumBudget
+                .Create(_state, configuration, other => IsResponsive(other.Id))
+                .Evaluate(node.Name, Departure.SwitchOff, mayHandOver)
+            : QuorumVerdict.Handover(node.Name);
+
     private StepInput StepInputOf(Job job)
     {
         if (_jobs.GetValueOrDefault(job.Id).Changed != job.Changed)
@@ -177,10 +196,10 @@ public sealed partial class LeaderLoop
             MayHandOver =
                 _handOvers < MaxHandOvers
                 && _state.Nodes.Active.Any(node => node.Id != self && !node.Member.IsNone && node.Role != NodeRole.Witness),
-            IsResponsive = node =>
-                _view.Find(node) is { Stopping: false, MachineEnds: false } known
-                && _view.SilenceOf(node, _now) < Timing.Suspect
-                && FailureDetector.HasCaughtUp(known, _applied.Value),
+            IsResponsive = IsResponsive,
+            QuorumOf = QuorumOf,
+            LeftoversOn = node => _view.LeftoversOn(_state, node),
+            HoldOf = (assignment, destination) => MoveHolds.Find(_state, assignment, destination),
             FencedFor = FencedFor,
             HasReported = assignment =>
                 _view.Find(assignment.Node) is { IsPartial: false } known

@@ -4,6 +4,7 @@ using Pryvd.Commands;
 using Pryvd.Health;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Operations;
 
 namespace Pryvd.Leader;
 
@@ -55,7 +56,15 @@ public sealed partial class LeaderLoop
 
     private void JudgeNodes()
     {
-        var judgement = FailureDetector.Evaluate(_state, _view, self, Timing, _applied.Value, _now);
+        var judgement = FailureDetector.Evaluate(
+            _state,
+            _view,
+            self,
+            Timing,
+            _applied.Value,
+            _now,
+            RollJob.FindNodeInMaintenance(_state)
+        );
         if (judgement.Paused != _paused && judgement.Paused is null != _paused is null)
         {
             Log(warning: true, $"{(judgement.Paused is null ? "node failure detection has resumed" : judgement.Paused)}");

@@ -72,6 +72,10 @@ internal static class ReportReader
                 report.HomesMark,
                 [.. report.Homes.Select(home => InstanceId.FromNumber(home.Component, home.Ordinal))]
             ),
+            NonExclusive =
+            [
+                .. report.NonExclusive.Take(MaxItems).Select(item => InstanceId.FromNumber(item.Component, item.Ordinal)),
+            ],
             Applied = report.Applied,
             RoutingIndex = report.HasRoutingIndex ? report.RoutingIndex : null,
             AwaitsRouting = report.AwaitsRouting,

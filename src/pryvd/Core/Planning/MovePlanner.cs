@@ -11,17 +11,28 @@ namespace Pryvd.Planning;
 internal static class MovePlanner
 {
     /// <summary>
-    /// Moves a component's instances one at a time. Each move waits until the previous instance is running on its new node.
-    /// Draining a node therefore causes no more downtime than a rolling update.
+    /// Moves a component's instances one at a time. Each move waits until the previous instance is serving on its new node.
+    /// Draining a node therefore causes no more downtime than a rolling update. Instances that do not serve go first.
     /// </summary>
     public static void MoveAll(PlanBuilder builder, IReadOnlyList<ClassifiedInstance> leaving)
     {
         var busy = builder.InstancesOf(leaving[0].Component).FirstOrDefault(item => IsStarting(builder, item));
-        foreach (var item in leaving.OrderBy(item => item.Assignment!.Wanted))
+        foreach (
+            var item in leaving
+                .OrderBy(item => item.Assignment!.Wanted)
+                .ThenBy(item => builder.Input.Running.IsServing(item.Assignment!))
+        )
         {
             if (busy is not null && item.Assignment!.Wanted)
             {
                 builder.Wait(item, $"{item.Reason}; one instance at a time, so this one waits for {busy.Instance}");
+            }
+            else if (
+                builder.DestinationOf(item) is { } to
+                && MoveHolds.Find(builder.Input.State, item.Assignment!, to) is { } hold
+            )
+            {
+                builder.Wait(item, $"{item.Reason}; {hold.Reason}", hold.NeedsOperator);
             }
             else if (Move(builder, item) || !item.Assignment!.Wanted)
             {
@@ -60,8 +71,8 @@ internal static class MovePlanner
     }
 
     /// <summary>
-    /// Whether the instance was assigned to a responsive node and has not become healthy yet. A crashed or failed instance does
-    /// not count.
+    /// Whether the instance was assigned to a responsive node and has not become healthy yet. <see cref="MoveHolds"/> covers
+    /// the instances that have failed.
     /// </summary>
     private static bool IsStarting(PlanBuilder builder, ClassifiedInstance item) =>
         item is { Bucket: Bucket.Keep, Assignment: { Wanted: true } assignment }

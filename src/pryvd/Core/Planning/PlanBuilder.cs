@@ -377,7 +377,9 @@ internal sealed class PlanBuilder
         );
 
     /// <summary>Whether any node could accept the instance now.</summary>
-    public bool HasDestination(ClassifiedInstance item) => SearchFor(item).Best(item.Instance, null) is not null;
+    public bool HasDestination(ClassifiedInstance item) => DestinationOf(item) is not null;
+
+    public Node? DestinationOf(ClassifiedInstance item) => SearchFor(item).Best(item.Instance, null)?.Slot.Node;
 
     public string WhyNoDestination(ClassifiedInstance item) => SearchFor(item).WhyNone(item.Instance, null);
 

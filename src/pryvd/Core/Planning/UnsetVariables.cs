@@ -53,7 +53,8 @@ internal static class UnsetVariables
                 .Select(key => (key, TemplateVariables.Prefixes(key))),
         ];
 
-    private static List<string> Unset(
+    /// <summary>Returns those of the keys that have no value on the node.</summary>
+    public static List<string> Unset(
         ClusterState state,
         Node node,
         string component,

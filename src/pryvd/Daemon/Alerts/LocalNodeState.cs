@@ -1,5 +1,6 @@
 using Pryv.Consensus.Membership;
 using Pryv.V1;
+using Pryvd.Health;
 using Pryvd.Model;
 using Pryvd.Sessions;
 
@@ -25,6 +26,9 @@ internal sealed record LocalNodeState(NodeId Self, StatusReply Status, Configura
     /// </summary>
     public IReadOnlyList<NodeId>? Silent { get; init; } = [];
 
+    /// <summary>The nodes that keep failing, according to their history on this node's disk.</summary>
+    public IReadOnlyList<(Model.Node Node, FailureSeries Failures)> Flapping { get; init; } = [];
+
     public static LocalNodeState From(ClusterSession session, StatusReply status) =>
         new(new NodeId(session.NodeId), status, session.Configuration, session.Context.Trust)
         {
@@ -32,6 +36,7 @@ internal sealed record LocalNodeState(NodeId Self, StatusReply Status, Configura
             OrphanedHomes = session.Notices.OrphanedHomes,
             Faults = session.Faults.Active,
             Rejections = [.. session.Notices.Rejections(session.Clock)],
+            Flapping = [.. FlappingNodes.List(session.Store.Read(), session.Time.NowMs)],
             Silent = session.Leads ? session.Notices.Silent : null,
         };
 }

@@ -1,6 +1,7 @@
 using Pryv.Consensus.Membership;
 using Pryv.V1;
 using Pryvd.Backup;
+using Pryvd.Health;
 using Pryvd.Model;
 using Pryvd.Model.Alerts;
 using Pryvd.Model.Jobs;
@@ -39,6 +40,7 @@ internal static class NodeAlerts
                 // Skip the cluster's notice about this node's own internal errors. A more detailed local notice is added below.
                 FromState(cluster, nowMs, downtime).Where(notice => notice.Subject != $"fault/{reply.Node}")
             )
+            .Concat(node.Flapping.Select(item => FlappingNotice(item.Node, item.Failures, nowMs)))
             .Concat(DegradedServiceAlerts.SilentNodes(cluster, node.Silent))
             .Concat(DiskTrustAlerts.Create(node.Trust, cluster, node.Self, reply.Quorum))
             .Concat(reply.Quorum ? [] : InstanceAlerts.Leased(cluster, node.Self))
@@ -93,7 +95,12 @@ internal static class NodeAlerts
 
     private static IEnumerable<Notice> QuorumNotices(StatusReply reply)
     {
-        var recoveryHint = reply.WaitsFor == "" ? " If most voters are permanently lost, see 'pryvd raft recover --help'." : "";
+        var hint = reply switch
+        {
+            { CutOff.Length: > 0 } => $" {reply.CutOff}",
+            _ when LostQuorum.MayNeedRecovery(reply) => " If most voters are permanently lost, see 'pryvd raft recover --help'.",
+            _ => "",
+        };
         return reply.Quorum || reply.Denial != ""
             ? []
             :
@@ -101,7 +108,7 @@ internal static class NodeAlerts
                 ClusterNotice(
                     AlertCode.NoLeader,
                     "leader",
-                    $"This node cannot reach a leader: writes and normal reads fail; --stale reads use this node's local state.{recoveryHint}"
+                    $"This node cannot reach a leader: writes and normal reads fail; --stale reads use this node's local state.{hint}"
                 ),
             ];
     }
@@ -149,8 +156,21 @@ internal static class NodeAlerts
                     + $"Start {(dead.Count == 1 ? "it" : "them")} again, or add a node."
             );
         }
+        else if (voters.Count > cluster.Settings.Voters)
+        {
+            var asked = voters.Count(voter => voter.Wanted == WantedRole.Voter);
+            var cause =
+                asked > cluster.Settings.Voters
+                    ? $"{asked} of them joined with the role voter, and always vote"
+                    : "Some become learners as soon as those that remain are healthy and not in maintenance";
+            yield return ClusterNotice(
+                AlertCode.ExtraVoters,
+                "voters",
+                $"{voters.Count} nodes vote, although {SettingRule.Voters.Key} is {cluster.Settings.Voters}. {cause}."
+            );
+        }
 
-        foreach (var relieved in voters.Where(m => m.Wanted == WantedRole.Observer))
+        foreach (var relieved in voters.Where(m => cluster.Nodes.Find(new NodeId(m.Node))?.Has(Duty.Manager) == false))
         {
             yield return new Notice(
                 AlertCode.VoterNotManager,
@@ -161,11 +181,22 @@ internal static class NodeAlerts
         }
     }
 
+    private static Notice FlappingNotice(Model.Node node, FailureSeries failures, long nowMs) =>
+        new(
+            AlertCode.NodeFlapping,
+            $"flapping/{node.Name}",
+            $"{node.Name} has stopped answering {failures.Count} times in {Age.Format(nowMs - failures.FirstMs)}. Check its network, "
+                + $"load and power. No instance moves back to it until it has been stable for {Flapping.StableAfter.TotalMinutes:0} minutes."
+        )
+        {
+            SinceMs = failures.FirstMs,
+        };
+
     private static IEnumerable<Notice> LocalNotices(StatusReply reply, Settings settings)
     {
         if (reply.Timing.RecommendedElectionMinMs > reply.Timing.ElectionMinMs)
         {
-            var deadMs = Health.HealthTiming.MinDeadTimeoutMs(reply.Timing.RecommendedElectionMinMs);
+            var deadMs = HealthTiming.MinDeadTimeoutMs(reply.Timing.RecommendedElectionMinMs);
             var leases = deadMs > settings.DeadTimeoutMs ? $" {SettingRule.DeadTimeoutMs.Key}={deadMs}" : "";
             yield return ClusterNotice(
                 AlertCode.ElectionTimeoutLow,

@@ -76,7 +76,8 @@ internal sealed class ClusterService(NodeHost host, LeaderCalls leader) : Cluste
                     request.Group,
                     Writes(request.Vars),
                     until,
-                    context.CancellationToken
+                    context.CancellationToken,
+                    reason => ReportProgress(responseStream, "admit", $"{reason} Retrying", 10)
                 );
                 return true;
             });

@@ -6,61 +6,13 @@ using Pryvd.Commands;
 using Pryvd.Membership;
 using Pryvd.Model;
 using Pryvd.Model.Copies;
-using Pryvd.Operations;
 using Pryvd.Rpc;
 
 namespace Pryvd.Api;
 
-/// <summary>Lists, watches, commissions, tags and operates nodes.</summary>
+/// <summary>Lists and watches nodes, and validates the changes that <see cref="NodeChanges"/> makes on the leader.</summary>
 internal sealed class NodeService(NodeHost host, Reads reads, Writes writes, Watches watches) : Nodes.NodesBase
 {
-    private const string CommissionMethod = "/pryv.v1.Nodes/CommissionNode";
-    private const string TagMethod = "/pryv.v1.Nodes/TagNode";
-    private const string OperateMethod = "/pryv.v1.Nodes/OperateNode";
-
-    private ClusterState State => host.RequireSession().Store.Read().State;
-
-    /// <summary>
-    /// Registers the leader-side write handlers. The DecommissionNode handler is registered by the leader's background tasks
-    /// instead, because it commits several commands.
-    /// </summary>
-    public void Register()
-    {
-        writes.Register<CommissionNodeRequest>(
-            CommissionMethod,
-            "node commission",
-            request => request.RequestId,
-            (request, envelope) =>
-            {
-                ThrowIfInvalid(OperatePermission.Validate(request.Tags, State.Nodes.FindActive(request.Name)));
-                Managers.RequireEnough(State, request.Name, tags => tags.With(TagSet.From(request.Tags)));
-                envelope.CommissionNode = Command(request);
-                SealedWrites.SealIfSecret(host, envelope.CommissionNode.Vars);
-            }
-        );
-        writes.Register<TagNodeRequest>(
-            TagMethod,
-            "node tag",
-            request => request.RequestId,
-            (request, envelope) =>
-            {
-                ThrowIfInvalid(OperatePermission.Validate(request.Set, State.Nodes.Find(request.Node)));
-                Managers.RequireEnough(State, request.Node, tags => tags.Without(request.Remove).With(TagSet.From(request.Set)));
-                envelope.ChangeNodeTags = Command(request);
-            }
-        );
-        writes.Register<OperateNodeRequest>(
-            OperateMethod,
-            "node",
-            request => request.RequestId,
-            (request, envelope) =>
-            {
-                Operate(request, envelope);
-                envelope.Cause = request.Cause.Length > 0 ? request.Cause : $"node {request.Action}";
-            }
-        );
-    }
-
     public override async Task<ListNodesReply> ListNodes(ListNodesRequest request, ServerCallContext context)
     {
         var (view, info) = await reads.GetViewAsync(request.Mode, context);
@@ -154,7 +106,7 @@ internal sealed class NodeService(NodeHost host, Reads reads, Writes writes, Wat
             : $"There is no node '{name}'; 'pryvd node list' shows the existing ones.";
     }
 
-    private static CommissionNode Command(CommissionNodeRequest request)
+    public static CommissionNode Command(CommissionNodeRequest request)
     {
         RequireName(request.Name);
         ThrowIfInvalid(
@@ -169,7 +121,7 @@ internal sealed class NodeService(NodeHost host, Reads reads, Writes writes, Wat
         };
     }
 
-    private static ChangeNodeTags Command(TagNodeRequest request)
+    public static ChangeNodeTags Command(TagNodeRequest request)
     {
         RequireName(request.Node);
         ThrowIfInvalid(
@@ -184,29 +136,7 @@ internal sealed class NodeService(NodeHost host, Reads reads, Writes writes, Wat
         };
     }
 
-    /// <summary>Builds the command for a node action. Draining runs as a job.</summary>
-    private void Operate(OperateNodeRequest request, CommandEnvelope envelope)
-    {
-        var state = State;
-        if (request.Action == NodeActions.Drain && state.Nodes.Find(request.Node) is { IsRemoved: false } node)
-        {
-            if (!request.AcceptLoss)
-            {
-                LastCopyCheck.RequireDrainable(state, request.Node);
-            }
-
-            envelope.PutJob = JobRecords.ToProto(
-                JobRules.Start(DrainJob.Create(node, request.AcceptLoss), new StepInput { State = state })
-            );
-            envelope.PutJob.Repeatable = true;
-        }
-        else
-        {
-            envelope.OperateNode = Command(request);
-        }
-    }
-
-    private static OperateNode Command(OperateNodeRequest request)
+    public static OperateNode Command(OperateNodeRequest request)
     {
         RequireName(request.Node);
         ThrowIfInvalid(
@@ -224,7 +154,7 @@ internal sealed class NodeService(NodeHost host, Reads reads, Writes writes, Wat
                 : $"'{Clip.To(name, Names.MaxName)}' is not a valid node name; use letters, digits and ._- (at most {Names.MaxName})."
         );
 
-    private static void ThrowIfInvalid(string? error)
+    public static void ThrowIfInvalid(string? error)
     {
         if (error is not null)
         {

@@ -118,6 +118,11 @@ internal static class NodeStatus
         reply.Term = session.Term.Value;
         reply.Quorum = isRunning && HasQuorum(session);
         reply.Denial = isRunning && !reply.Quorum ? session.Notices.Denial ?? "" : "";
+        reply.CutOff =
+            isRunning && !reply.Quorum && session.Notices.UnheardLeader is { } leader
+                ? $"The cluster has a leader at {leader}, but its connections do not reach this node at {session.Context.Own.Current}. "
+                    + "Check this machine's firewall and its setting 'advertise'."
+                : "";
         reply.WaitsFor =
             isRunning && !reply.Quorum
                 ? Members(state, session)

@@ -39,7 +39,11 @@ internal sealed class SnapshotService(NodeHost host, WatchLimits limits) : Pryv.
             }
 
             var session = host.RequireSession();
-            await Reads.ConfirmAsync(session, context);
+            if (request.Mode?.Stale != true)
+            {
+                await Reads.ConfirmAsync(session, context);
+            }
+
             await using var file = await TakeAsync(session, context.CancellationToken);
             await SendAsync(
                 file,

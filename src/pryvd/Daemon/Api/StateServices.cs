@@ -94,7 +94,6 @@ internal sealed class StateServices
     {
         _tokens.Register();
         _grants.Register();
-        _nodes.Register();
         _vars.Register();
         _network.Register();
         _namespaces.Register();

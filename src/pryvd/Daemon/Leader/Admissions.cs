@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using Google.Protobuf;
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
@@ -10,6 +11,7 @@ using Pryvd.Hosting;
 using Pryvd.Identity;
 using Pryvd.Membership;
 using Pryvd.Model;
+using Pryvd.Net;
 using Pryvd.Rpc;
 using Pryvd.Sessions;
 using Actor = Pryvd.Model.Actor;
@@ -24,6 +26,7 @@ namespace Pryvd.Leader;
 internal sealed class Admissions(NodeHost host, Members members, CurrentLeaderLoop leaderLoop)
 {
     private static readonly TimeSpan MinLeadershipTime = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(4);
 
     // Makes node admissions run one at a time. Otherwise two joining nodes could both take the last free slot for a Raft member.
     private readonly SemaphoreSlim _lock = new(1);
@@ -81,6 +84,11 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentLeaderLo
         record.Id = known?.Id.Value ?? MemberIds.NewNodeId();
         record.Member =
             IsManager(state, record) && IsMember(session, state, state.Tokens[token.Id].Role, record.Id) ? record.Member : "";
+        if (record.Member.Length > 0)
+        {
+            await RequireReachableAsync(session, record);
+        }
+
         using var authority = OpenAuthority(session);
         var issued = authority.Issue(
             request.CertificateRequest.ToByteArray(),
@@ -108,6 +116,32 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentLeaderLo
             reply.Node.Member.Length > 0 ? $"member {reply.Node.Member}" : "an observer"
         );
         return Answer(session, reply.Node);
+    }
+
+    /// <summary>
+    /// Connects back to a new member, which gets the log over connections that the leader opens. An observer needs no open port.
+    /// </summary>
+    /// <exception cref="RpcException">The connection failed. The status makes the node retry until its join times out.</exception>
+    private static async Task RequireReachableAsync(MemberSession session, NodeRecord record)
+    {
+        var address = HostAndPort.Parse(record.Address, DaemonOptions.DefaultPeerPort)
+            ?? throw Errors.Invalid($"'{Clip.To(record.Address, Limits.AddressCharacters)}' is not a valid address.");
+        using var deadline = new CancellationTokenSource(ConnectTimeout);
+        try
+        {
+            (await TcpDialer.ConnectAsync(address.Host, address.Port, deadline.Token)).Dispose();
+        }
+        catch (Exception failure) when (failure is SocketException or OperationCanceledException)
+        {
+            var reason = failure is SocketException ? failure.Message : $"no answer within {ConnectTimeout.TotalSeconds:F0} s";
+            throw new RpcException(
+                new Status(
+                    StatusCode.DeadlineExceeded,
+                    $"the leader {session.NodeName} cannot connect back to this node at {address} ({reason}). Open TCP port "
+                        + $"{address.Port} in this machine's firewall, or set 'advertise' to an address that the other nodes reach"
+                )
+            );
+        }
     }
 
     /// <summary>After days without power, the cluster time stays in the past for an hour, but the older tokens have expired.</summary>

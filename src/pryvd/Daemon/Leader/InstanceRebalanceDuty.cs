@@ -45,7 +45,7 @@ internal sealed class InstanceRebalanceDuty(MemberSession session, Func<PlanInpu
             PressureTracker.CountMovesInLastHour(state, MoveJob.Kind.Name) < state.Settings.InstanceMovesPerHour
             && overloaded
                 .Where(node => _pressure.IsSustained(node.Id))
-                .Select(node => InstanceRebalancer.ChooseMove(now, node))
+                .Select(node => InstanceRebalancer.ChooseMove(FlappingNodes.Cordon(session, now), node))
                 .FirstOrDefault(move => move.To is not null)
                 is { } due
         )

@@ -7,6 +7,7 @@ using Pryv.Consensus.Membership;
 using Pryv.Internal.V1;
 using Pryvd.Commands;
 using Pryvd.Discovery;
+using Pryvd.Health;
 using Pryvd.Hosting;
 using Pryvd.Identity;
 using Pryvd.Membership;
@@ -305,6 +306,7 @@ internal sealed class LeaderDuties(
         var policy = new AutopilotPolicy
         {
             TargetVoters = state.Settings.Voters,
+            MaxVoters = state.Settings.Voters,
             Prepared = _keys.Known,
             Zones = zones,
         };
@@ -348,8 +350,8 @@ internal sealed class LeaderDuties(
     }
 
     /// <summary>
-    /// Updates the Raft configuration from the node records. Applies address changes, and makes nodes non-voting if they no
-    /// longer have the manager role.
+    /// Updates the Raft configuration from the node records. Applies address changes, and marks the members that are to
+    /// give up their vote.
     /// </summary>
     private async Task SyncMembersAsync(ClusterState state)
     {
@@ -366,24 +368,12 @@ internal sealed class LeaderDuties(
         }
     }
 
-    private static Member UpdatedMember(Node node, Member member)
-    {
-        var wanted = member.Wanted;
-        if (!node.Has(Duty.Manager))
-        {
-            wanted = WantedRole.Observer;
-        }
-        else if (wanted == WantedRole.Observer)
-        {
-            wanted = Enum.Parse<WantedRole>(node.Role.Word(), ignoreCase: true);
-        }
-
-        return member with
+    private Member UpdatedMember(Node node, Member member) =>
+        member with
         {
             Address = node.Address,
-            Wanted = wanted,
+            Wanted = QuorumNode.WantedRoleOf(node, member, session.Configuration),
         };
-    }
 
     /// <summary>
     /// Finishes removals that a previous leader left incomplete. These are nodes that are being decommissioned, and Raft members
@@ -395,9 +385,7 @@ internal sealed class LeaderDuties(
         // it is never mistaken for a removed node.
         var configuration = session.Runner.Status.Configuration;
         var state = session.Store.Read().State;
-        foreach (
-            var node in state.Nodes.Active.Where(n => n.State == NodeState.Decommissioning && !members.IsLeaving(n.Id)).ToList()
-        )
+        foreach (var node in state.Nodes.Active.Where(n => members.IsRemovalDue(session, n)).ToList())
         {
             await members.FinishLeavingAsync(session, node, "decommissioned", "", new Model.Actor(session.NodeName, -1, 0));
         }

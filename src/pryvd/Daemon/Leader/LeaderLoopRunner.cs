@@ -37,6 +37,7 @@ internal sealed class LeaderLoopRunner(MemberSession session, ILogger logger)
     private readonly LeaderLoop _loop = new(new Model.NodeId(session.NodeId))
     {
         HomeOf = (component, key) => session.Store.Users.Get(component, key)?.Instance,
+        ReadConfiguration = () => QuorumGate.SettledConfiguration(session),
     };
     private readonly long _started = Stopwatch.GetTimestamp();
     private long _lastTicket;

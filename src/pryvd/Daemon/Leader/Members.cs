@@ -6,6 +6,7 @@ using Pryv.Consensus.Replication;
 using Pryv.Consensus.Runner;
 using Pryv.Internal.V1;
 using Pryv.V1;
+using Pryvd.Health;
 using Pryvd.Hosting;
 using Pryvd.Membership;
 using Pryvd.Model;
@@ -19,7 +20,7 @@ using Node = Pryvd.Model.Node;
 namespace Pryvd.Leader;
 
 /// <summary>Changes the Raft membership on the leader, one change at a time, and removes nodes.</summary>
-internal sealed class Members(NodeHost host)
+internal sealed class Members(NodeHost host, QuorumGate quorum)
 {
     private static readonly TimeSpan ChangeTimeout = TimeSpan.FromSeconds(8);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(50);
@@ -38,7 +39,7 @@ internal sealed class Members(NodeHost host)
             DismissAsync(actor.Node, "left", "", actor)
         );
         leader.Register<DecommissionNodeRequest, WriteReply>("/pryv.v1.Nodes/DecommissionNode", (request, actor, _) =>
-            DismissAsync(request.Node, "decommissioned", request.Cause, actor, request.RequestId)
+            DismissAsync(request.Node, "decommissioned", request.Cause, actor, request.RequestId, request.Force)
         );
         leader.Register<RemoveMemberRequest, WriteReply>("/pryv.v1.Raft/RemoveMember", RemoveAsync);
     }
@@ -55,47 +56,86 @@ internal sealed class Members(NodeHost host)
             ? Task.CompletedTask
             : RetryUntilAppliedAsync(() => session.Runner.RemoveAsync(member));
 
-    public async Task<WriteReply> DismissAsync(string name, string why, string cause, Actor actor, string requestId = "")
+    public async Task<WriteReply> DismissAsync(
+        string name,
+        string why,
+        string cause,
+        Actor actor,
+        string requestId = "",
+        bool isForced = false
+    )
     {
         var session = host.RequireMember();
         var node = session.Store.Read().State.Nodes.Find(name)
             ?? throw Errors.NotFound($"The cluster has no node {name}; see 'pryvd node list'.");
-        if (node.IsRemoved)
+        var reply = new WriteReply { Index = node.Changed.Value };
+        if (!node.IsRemoved)
         {
-            return new WriteReply { Index = node.Changed.Value };
-        }
-
-        RequireOtherVoter(session, node.Member);
-        _leaving[node.Id] = true;
-        try
-        {
-            await MarkLeavingAsync(session, node, cause.Length > 0 ? cause : why, actor);
-            if (!node.IsUnresponsive)
+            _leaving[node.Id] = true;
+            try
             {
-                await WaitForInstancesToStopAsync(session, node.Id);
+                await PrepareRemovalAsync(session, node, cause.Length > 0 ? cause : why, actor, isForced);
+                reply = await FinishLeavingAsync(session, node, why, cause, actor, requestId);
             }
-
-            var reply = await FinishLeavingAsync(session, node, why, cause, actor, requestId);
-
-            // Any member may have been a voter. One that is down is demoted, but cannot delete its keys.
-            if (!node.Member.IsNone && why == "decommissioned")
+            finally
             {
-                reply.Notes.Add(
-                    $"the disk of {node.Name} may hold the cluster's keys. Unless you destroy it, run "
-                        + "'pryvd cluster rotate-keys --new-recovery-key'."
-                );
+                _leaving.TryRemove(node.Id, out _);
             }
+        }
 
-            return reply;
-        }
-        finally
+        // Any member may have been a voter. One that is down is demoted, but cannot delete its keys.
+        if (!node.Member.IsNone && why == "decommissioned")
         {
-            _leaving.TryRemove(node.Id, out _);
+            reply.Notes.Add(
+                $"the disk of {node.Name} may hold the cluster's keys. Unless you destroy it, run "
+                    + "'pryvd cluster rotate-keys --new-recovery-key'."
+            );
         }
+
+        return reply;
     }
 
-    /// <summary>Whether this leader is currently handling a request to remove the given node.</summary>
-    public bool IsLeaving(NodeId node) => _leaving.ContainsKey(node);
+    /// <summary>
+    /// Whether to finish a removal whose request has ended. A new leader first gives the caller time to repeat the request.
+    /// </summary>
+    public bool IsRemovalDue(MemberSession session, Node node) =>
+        node.State == NodeState.Decommissioning
+        && !_leaving.ContainsKey(node.Id)
+        && session.LedFor > InstanceStopTimeout
+        && QuorumGate.Evaluate(session, node, Departure.Removal, mayHandOver: false) is { Outcome: QuorumOutcome.Spared };
+
+    /// <summary>Marks the node as leaving, and waits until its instances have stopped and its vote is passed on.</summary>
+    private async Task PrepareRemovalAsync(MemberSession session, Node node, string cause, Actor actor, bool isForced)
+    {
+        if (QuorumGate.Evaluate(session, node, Departure.Removal, mayHandOver: true) is { Outcome: QuorumOutcome.Needed })
+        {
+            RequireOtherVoter(session, node.Member);
+        }
+
+        await quorum.CommitAsync(session, node, Departure.Removal, isForced, async () =>
+        {
+            // A leader that removes itself could not finish the request, so the caller repeats it at the next leader.
+            if (node.Member == session.LogIdentity.Member && await LeaveFlow.HandOverAsync(session, CancellationToken.None))
+            {
+                throw new NotLeaderException();
+            }
+
+            await MarkLeavingAsync(session, node, cause, actor);
+            return node;
+        });
+        if (!node.IsUnresponsive)
+        {
+            await WaitForInstancesToStopAsync(session, node.Id);
+        }
+
+        var verdict = await QuorumGate.AwaitHandoverAsync(session, node, Departure.Removal);
+        if (verdict.Outcome == QuorumOutcome.Needed && !isForced)
+        {
+            throw Errors.Conflict(
+                $"{verdict.Message} {node.Name} is removed as soon as the cluster can spare it; keep it running."
+            );
+        }
+    }
 
     /// <summary>
     /// Waits until the instances whose data is on the leaving node have stopped. Once the node is removed, they may be restored
@@ -180,7 +220,13 @@ internal sealed class Members(NodeHost host)
         {
             // Remove the node from the cluster too, and not only from the Raft configuration. Otherwise the node would still be
             // shown as ready although it is no longer a Raft member.
-            return await DismissAsync(node.Name, "decommissioned", "the node was removed from the Raft group", actor);
+            return await DismissAsync(
+                node.Name,
+                "decommissioned",
+                "the node was removed from the Raft group",
+                actor,
+                isForced: request.Force
+            );
         }
 
         RequireOtherVoter(session, member.Id);

@@ -37,7 +37,7 @@ internal sealed class RespreadDuty(MemberSession session, Func<PlanInput?> input
         }
 
         _lastCheck = Stopwatch.GetTimestamp();
-        var move = Respreading.ChooseMove(now);
+        var move = Respreading.ChooseMove(FlappingNodes.Cordon(session, now));
         _interval = move is null ? CheckInterval * (1 + (now.Running.Assignments.Count / InstancesPerInterval)) : CheckInterval;
         _destinations.Update(move is null ? [] : [move.To!.Id]);
         if (move is null || !_destinations.IsSustained(move.To!.Id))

@@ -26,6 +26,7 @@ internal static class JoinFlow
     /// replicated.
     /// </summary>
     /// <param name="until">The deadline for retrying the join, or null to try each peer once.</param>
+    /// <param name="onRetry">Receives the reason for a failed attempt, whenever it is a new one.</param>
     public static async Task RunAsync(
         NodeHost host,
         IReadOnlyList<HostAndPort> peers,
@@ -33,12 +34,13 @@ internal static class JoinFlow
         string group,
         IEnumerable<VarWrite> vars,
         DateTime? until,
-        CancellationToken cancel
+        CancellationToken cancel,
+        Func<string, Task>? onRetry = null
     )
     {
         var token = JoinToken.Parse(tokenText);
         var request = CreateRequest(host, tokenText, group, vars);
-        var reply = await RequestWithRetryAsync(host, peers, token, request, until, cancel);
+        var reply = await RequestWithRetryAsync(host, peers, token, request, until, onRetry, cancel);
         if (AuthorityFingerprint.FromEncoded(reply.AuthorityCertificate.Span).Equals(token.Authority))
         {
             Install(host, reply);
@@ -71,18 +73,37 @@ internal static class JoinFlow
         JoinToken token,
         AdmitRequest request,
         DateTime? until,
+        Func<string, Task>? onRetry,
         CancellationToken cancel
     )
     {
+        RpcException? previous = null;
         while (true)
         {
+            // A retry ends at the deadline, so that the caller gets the last cause instead of a bare timeout.
+            using var retry = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+            if (previous is not null)
+            {
+                retry.CancelAfter(TimeSpan.FromTicks(Math.Max(0, (until!.Value - DateTime.UtcNow).Ticks)));
+            }
+
             try
             {
-                return await TryPeersAsync(host, peers, token, request, cancel);
+                return await TryPeersAsync(host, peers, token, request, retry.Token);
+            }
+            catch (RpcException) when (previous is not null && retry.IsCancellationRequested)
+            {
+                throw previous;
             }
             catch (RpcException failure)
                 when (failure.StatusCode == StatusCode.Unavailable && DateTime.UtcNow + RetryDelay < until)
             {
+                if (onRetry is not null && failure.Status.Detail != previous?.Status.Detail)
+                {
+                    await onRetry(failure.Status.Detail);
+                }
+
+                previous = failure;
                 host.Logger.LogInformation("{Reason} Retrying", failure.Status.Detail);
                 await Task.Delay(RetryDelay, host.Clock, cancel);
             }
@@ -98,6 +119,7 @@ internal static class JoinFlow
     )
     {
         var failures = new List<string>();
+        var wasAnswered = false;
         foreach (var peer in peers)
         {
             try
@@ -111,14 +133,17 @@ internal static class JoinFlow
                 when (failure.StatusCode is StatusCode.Unavailable or StatusCode.DeadlineExceeded or StatusCode.Internal)
             {
                 failures.Add($"{peer}: {ConnectionFailure.Reason(failure)}");
+                wasAnswered |= failure is { StatusCode: StatusCode.DeadlineExceeded, Status.Detail.Length: > 0 };
             }
         }
 
+        var advice = wasAnswered
+            ? ""
+            : " Check that the address is correct, that pryvd is running on the peer, and that its peer port is open.";
         throw new RpcException(
             new Status(
                 StatusCode.Unavailable,
-                $"No peer admitted this node. {string.Join("; ", failures)}. Check that the address is correct, that "
-                    + "pryvd is running on the peer, and that its peer port is open. The token can be used again."
+                $"No peer admitted this node. {string.Join("; ", failures)}.{advice} The token can be used again."
             )
         );
     }

@@ -30,6 +30,9 @@ public sealed class PeerNotices
     /// <summary>On the leader, the nodes that would be declared dead if failure detection were not paused.</summary>
     public IReadOnlyList<NodeId> Silent { get; set; } = [];
 
+    /// <summary>The address of a leader that other members know, but that this member does not hear from. Otherwise null.</summary>
+    internal string? UnheardLeader { get; set; }
+
     /// <summary>
     /// Returns the reason why a peer is unreachable, or an empty string if it is reachable or has not been contacted.
     /// </summary>

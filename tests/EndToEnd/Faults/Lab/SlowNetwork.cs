@@ -27,6 +27,31 @@ public sealed class SlowNetwork : IDisposable
     public Habitat[] Habitats =>
         [.. Enumerable.Range(1, _hosts).Select(host => LabNetwork.HabitatIn($"{_prefix}-{host}", $"10.78.0.{host}"))];
 
+    /// <summary>Limits what each host sends, with a queue of 50 ms.</summary>
+    public void LimitRate(string rate)
+    {
+        foreach (var host in Enumerable.Range(1, _hosts))
+        {
+            Shell.Run(
+                "tc",
+                "-n",
+                $"{_prefix}-{host}",
+                "qdisc",
+                "replace",
+                "dev",
+                "tap0",
+                "root",
+                "tbf",
+                "rate",
+                rate,
+                "burst",
+                "32kb",
+                "latency",
+                "50ms"
+            );
+        }
+    }
+
     public void Dispose()
     {
         Signals.Send(_switch, Terminate);

@@ -447,6 +447,7 @@ public sealed partial class AgentCore
                 _isListed,
                 PartAggregator.Aggregate(_instances.Values)
             );
+            report.NonExclusive.Add(ReportSchedule.NonExclusive(_instances.Values));
             AddPromises(report);
             _effects.Add(new AgentEffect.Report(report, _reporting.TimeoutMs));
 

@@ -157,6 +157,18 @@ public sealed record ReportSchedule(
     }
 
     /// <summary>
+    /// Lists the instances whose status says nothing about their processes on this node: those that have left it, and those that may
+    /// run twice and are therefore moved without waiting for their stop.
+    /// </summary>
+    /// <param name="programs">All programs on the node, also those without an assignment.</param>
+    internal static IEnumerable<HomeRecord> NonExclusive(IEnumerable<InstanceRuntime> programs) =>
+        programs
+            .Where(runtime => runtime is { IsIdle: false, Assignment: null or { Spec.Exclusive: false } })
+            .Select(runtime => runtime.Instance.Parent)
+            .Distinct()
+            .Select(instance => new HomeRecord { Component = instance.Component, Ordinal = instance.Number });
+
+    /// <summary>
     /// Whether this node asks the leader for a lease for the instance. It does so until the instance has exited, so that the
     /// leader does not reassign the instance during a slow stop. It also does so for an instance that should start, unless the
     /// machine is shutting down.

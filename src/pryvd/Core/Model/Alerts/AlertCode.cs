@@ -80,6 +80,15 @@ public sealed record AlertCode(
         "pryvd node list"
     );
 
+    public static readonly AlertCode ExtraVoters = Register(
+        "extra_voters",
+        NoticeKind.Cluster,
+        AlertSeverity.Info,
+        "More nodes vote than `pryvd.voters` says.",
+        "Writes wait for more nodes, and more nodes store the cluster's keys.",
+        "pryvd raft peers"
+    );
+
     public static readonly AlertCode VoterNotManager = Register(
         "voter_not_manager",
         NoticeKind.Cluster,
@@ -213,6 +222,15 @@ public sealed record AlertCode(
         "A node does not report, but is not declared dead because many nodes are unresponsive. `critical` if it has instances.",
         "Instances on {name} may not serve, and are not replaced.",
         "pryvd node list"
+    );
+
+    public static readonly AlertCode NodeFlapping = Register(
+        "node_flapping",
+        NoticeKind.Node,
+        AlertSeverity.Warning,
+        "A node has stopped answering three times, less than ten minutes apart.",
+        "Instances on {name} are interrupted again and again.",
+        "pryvd node show {name}"
     );
 
     public static readonly AlertCode InternalError = Register(

@@ -116,7 +116,7 @@ public sealed record Notice(AlertCode Code, string Subject, string Text)
 
         return type switch
         {
-            "network" or "ports" or "fault" => $"{type} of {name}",
+            "network" or "ports" or "fault" or "flapping" => $"{type} of {name}",
             "source" or "receiver" => $"{type} {name}",
             _ when type == kind || kind == NoticeKind.Instance.Word() => name,
             _ => $"{kind} of {name}",

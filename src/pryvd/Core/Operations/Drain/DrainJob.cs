@@ -17,6 +17,12 @@ public static class DrainJob
     private static readonly JobField<string> Before = JobField.Text("before");
     private static readonly JobField<bool> AcceptsLoss = JobField.Flag("accept_loss");
 
+    /// <summary>If set, instances are moved although they or others of their component do not start.</summary>
+    internal static readonly JobField<bool> Force = JobField.Flag("force");
+
+    /// <summary>An instance that has failed gets this long to recover before the drain gives up.</summary>
+    private static readonly TimeSpan FailureGrace = TimeSpan.FromSeconds(5);
+
     public static readonly JobKind Kind = new(Name, [new("drain", Drain, Restore), new("leave", Leave)]);
 
     public static Job Create(Node node, bool acceptsLoss = false) =>
@@ -29,6 +35,28 @@ public static class DrainJob
         }
             .With(Node, node.Name)
             .With(AcceptsLoss, acceptsLoss);
+
+    internal static Job? FindRunning(ClusterState state, Node node) =>
+        state.Jobs.Values.FirstOrDefault(job => job is { Kind: Name, State: JobState.Running } && job.Get(Node) == node.Name);
+
+    /// <summary>Returns the instances that must leave the node, and those that have left but whose process is still stopping.</summary>
+    internal static IReadOnlyList<string> RemainingInstances(StepInput input, Node node) =>
+        [.. InstancesToMove(input.State, node), .. input.LeftoversOn(node.Id).Select(instance => $"{instance}")];
+
+    /// <summary>Returns the lasting reason why an instance cannot leave the node without an outage, or null.</summary>
+    internal static string? FindFailure(StepInput input, Node node, IReadOnlyList<string> remaining) =>
+        input.Waited < FailureGrace
+            ? null
+            : input
+                .State.Running.Assignments.On(node.Id)
+                .Where(assignment =>
+                    input.State.Running.IsServing(assignment) && !input.Ignored.Contains(assignment.Instance.Component)
+                )
+                .IntersectBy(remaining, assignment => $"{assignment.Instance}")
+                .DistinctBy(assignment => assignment.Instance.Component)
+                .Select(assignment => input.HoldOf(assignment, null))
+                .FirstOrDefault(hold => hold is { NeedsOperator: true })
+                ?.Reason;
 
     /// <summary>
     /// Returns the instances that must leave the node: those that can run elsewhere, and primaries that can hand their role to a
@@ -79,7 +107,7 @@ public static class DrainJob
             return NodeRemoved(job);
         }
 
-        var leaving = InstancesToMove(input.State, node);
+        var leaving = RemainingInstances(input, node);
         if (leaving.Count == 0 && !job.Get(AcceptsLoss) && AwaitedStandby(input, node) is { } assignment)
         {
             return PreviousNodeState.Desired(node) == NodeState.Draining
@@ -93,6 +121,14 @@ public static class DrainJob
         if (leaving.Count == 0)
         {
             return StepResult.Done($"{node.Name} is drained; 'pryvd node restore {node.Name}' returns it to service");
+        }
+
+        if (PreviousNodeState.Desired(node) == NodeState.Draining && FindFailure(input, node, leaving) is { } failure)
+        {
+            return new StepResult(
+                StepOutcome.Fail,
+                $"the drain of {node.Name} is halted, and continues after a repair or with 'pryvd node drain {node.Name} --force': {failure}"
+            );
         }
 
         var have = leaving.Count == 1 ? "has" : "have";

@@ -24,7 +24,11 @@ public static class DrainMoves
 
     /// <summary>Returns the instances that may start moving now, at most one per component.</summary>
     /// <param name="timeMs">The cluster time.</param>
-    public static IEnumerable<Assignment> Due(ClusterState state, long timeMs)
+    public static IEnumerable<Assignment> Due(ClusterState state, long timeMs) => Due(state, timeMs, _ => true);
+
+    /// <inheritdoc cref="Due(ClusterState, long)"/>
+    /// <param name="mayMove">Whether the instance has a destination and may be stopped.</param>
+    internal static IEnumerable<Assignment> Due(ClusterState state, long timeMs, Func<Assignment, bool> mayMove)
     {
         var all = state
             .Nodes.Active.Where(node => node.State == NodeState.Draining)
@@ -37,6 +41,7 @@ public static class DrainMoves
         return all.Where(assignment =>
                 !moving.Contains(assignment.Instance.Component) && IsRetryDue(state, FindLastMove(state, assignment), timeMs)
             )
+            .Where(mayMove)
             .DistinctBy(assignment => assignment.Instance.Component)
             .Take(MaxConcurrentMoves - moving.Count);
     }

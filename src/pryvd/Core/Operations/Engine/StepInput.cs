@@ -1,4 +1,5 @@
 using Pryvd.Commands;
+using Pryvd.Health;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
@@ -54,6 +55,15 @@ public sealed record StepInput
     /// <summary>Returns the destination for moving an instance: the requested node, or otherwise the best one.</summary>
     public Func<Assignment, NodeId?, Destination> DestinationOf { get; init; } =
         (_, _) => Destination.None("the state of the nodes is not known yet");
+
+    /// <summary>Returns the instances that have left a node, but whose process there has not exited yet.</summary>
+    internal Func<NodeId, IEnumerable<InstanceId>> LeftoversOn { get; init; } = _ => [];
+
+    /// <summary>Returns why an instance must not be stopped to move it to a node, or to any node if that is null.</summary>
+    internal Func<Assignment, Node?, MoveHold?> HoldOf { get; init; } = (_, _) => null;
+
+    /// <summary>Says whether the quorum allows a node to be switched off. The flag allows waiting for a handover of its vote.</summary>
+    internal Func<Node, bool, QuorumVerdict> QuorumOf { get; init; } = (_, _) => QuorumVerdict.Spared;
 
     /// <summary>
     /// Returns the result that a node reported for a job task, or null if there is none yet. A task on a removed node counts as

@@ -141,6 +141,11 @@ public static class MoveJob
         var destination = error is null
             ? input.DestinationOf(ForPlacement(job, assignment), requested?.Id)
             : Destination.None(error);
+        if (destination.Node is not null && input.HoldOf(assignment, destination.Node) is { IsOwn: true } hold)
+        {
+            destination = Destination.None(hold.Reason);
+        }
+
         return destination.Node is { } to
             ? StepResult.Done() with
             {

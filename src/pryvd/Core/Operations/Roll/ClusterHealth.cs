@@ -7,11 +7,16 @@ namespace Pryvd.Operations;
 internal static class ClusterHealth
 {
     /// <summary>Describes what must become healthy first, or returns null if everything is healthy.</summary>
-    public static string? FindBlocker(StepInput input)
+    /// <param name="next">The node that is to be taken out of service.</param>
+    public static string? FindBlocker(StepInput input, NodeId next)
     {
         var state = input.State;
+
+        // Another member in maintenance may be switched off. The quorum budget says whether the cluster can spare one more.
+        bool IsExpected(Node node) => !node.Member.IsNone && (node.Id == next || node.State != NodeState.Maintenance);
+
         var unresponsive = state.Nodes.Active.FirstOrDefault(node =>
-            !input.IsResponsive(node.Id) && (!node.Member.IsNone || state.Running.Assignments.On(node.Id).Any())
+            !input.IsResponsive(node.Id) && (IsExpected(node) || state.Running.Assignments.On(node.Id).Any())
         );
         return unresponsive is not null
             ? DescribeWaitFor(unresponsive)
@@ -24,7 +29,7 @@ internal static class ClusterHealth
     }
 
     /// <summary>Describes what must become healthy on one node, or returns null if everything on it is healthy.</summary>
-    public static string? FindBlocker(StepInput input, Node node) =>
+    public static string? FindBlockerOn(StepInput input, Node node) =>
         !input.IsResponsive(node.Id)
             ? $"waiting until {node.Name} answers and has caught up"
             : input

@@ -23,6 +23,12 @@ public static class RollJob
     private static readonly JobField<bool> NeedsApproval = JobField.Flag("asks");
     private static readonly JobField<IReadOnlyList<string>> Ignored = JobField.List("ignored");
 
+    /// <summary>If set, a node is updated although the cluster could lose its quorum.</summary>
+    internal static readonly JobField<bool> Force = JobField.Flag("force");
+
+    /// <summary>How long a condition that needs an operator may last before the job halts. It may end by itself.</summary>
+    private static readonly TimeSpan HaltDelay = TimeSpan.FromSeconds(15);
+
     /// <summary>
     /// If no instance has moved for this long, the drain is considered stuck and the remaining instances are stopped with the
     /// machine.
@@ -80,6 +86,24 @@ public static class RollJob
                 .SelectMany(job => job.Get(Remaining)),
         ];
 
+    /// <summary>
+    /// Returns the node that a roll has put into maintenance. No operator will switch it off, so it is dead if it stays silent.
+    /// </summary>
+    internal static WatchedNode? FindNodeInMaintenance(ClusterState state)
+    {
+        var job = state.Jobs.Values.FirstOrDefault(job => job is { IsOpen: true, Kind: Name });
+        if (
+            job is null
+            || job.Get(Before) == NodeActions.Maintenance
+            || state.Nodes.FindActive(job.Get(Node)) is not { State: NodeState.Maintenance } node
+        )
+        {
+            return null;
+        }
+
+        return new WatchedNode(node, AllowedSilence: job.Work?.Action == JobWork.Reboot ? StepTimeout : TimeSpan.Zero);
+    }
+
     /// <summary>Counts the instances whose clients must wait while the node is drained.</summary>
     private static int CountInterruptions(ClusterState state, Node node) =>
         state
@@ -111,9 +135,14 @@ public static class RollJob
         }
 
         var node = remaining[0];
-        if (ClusterHealth.FindBlocker(input) is { } blocker)
+        if (ClusterHealth.FindBlocker(input, node.Id) is { } blocker)
         {
             return StepResult.Wait($"before {node.Name}: {blocker}");
+        }
+
+        if (input.QuorumOf(node, true) is { Outcome: QuorumOutcome.Needed } verdict && !job.Get(Force))
+        {
+            return WaitThenHalt(input, $"{verdict.Message} 'pryvd node roll --force' proceeds anyway");
         }
 
         if (job.Get(NeedsApproval) && !job.Get(JobRules.Approved))
@@ -153,14 +182,22 @@ public static class RollJob
 
     private static StepResult Drain(Job job, StepInput input) => WithNode(job, input, node =>
         {
-            var leaving = DrainJob.InstancesToMove(input.State, node);
+            var leaving = DrainJob.RemainingInstances(input, node);
+            if (
+                PreviousNodeState.Desired(node) == NodeState.Draining
+                && DrainJob.FindFailure(input, node, leaving) is { } failure
+            )
+            {
+                return new StepResult(StepOutcome.Halt, $"{node.Name} cannot be drained: {failure}");
+            }
+
             var isMoving = input
                 .State.Running.Assignments.On(node.Id)
                 .Any(assignment => DrainMoves.IsMoving(input.State, assignment));
-            var isStuck = !isMoving && input.Waited > StuckTimeout && ClusterHealth.FindBlocker(input) is null;
+            var isStuck = !isMoving && input.Waited > StuckTimeout && ClusterHealth.FindBlocker(input, node.Id) is null;
 
             // The node's own proxy may still hold requests for an instance that is starting elsewhere.
-            if (leaving.Count == 0 && input.Waited <= StuckTimeout && ClusterHealth.FindBlocker(input) is { } blocker)
+            if (leaving.Count == 0 && input.Waited <= StuckTimeout && ClusterHealth.FindBlocker(input, node.Id) is { } blocker)
             {
                 return StepResult.Wait(blocker);
             }
@@ -186,18 +223,18 @@ public static class RollJob
         });
 
     private static StepResult RunCommand(Job job, StepInput input) =>
-        job.Get(Run).Length == 0 ? StepResult.Done() : InMaintenance(job, input, node => WorkStep.Do(
-                    job,
-                    input,
-                    new JobWork
-                    {
-                        Node = node.Id,
-                        Action = JobWork.Run,
-                        Command = job.Get(Run),
-                    },
-                    "the command",
-                    TimeSpan.MaxValue
-                ));
+        job.Get(Run).Length == 0 ? StepResult.Done() : InMaintenance(job, input, node =>
+            {
+                var work = new JobWork
+                {
+                    Node = node.Id,
+                    Action = JobWork.Run,
+                    Command = job.Get(Run),
+                };
+                return node.State == NodeState.Dead
+                    ? WaitThenHalt(input, $"{node.Name} went down, and its command has not finished")
+                    : WorkStep.Do(job, input, work, "the command", TimeSpan.MaxValue);
+            });
 
     private static StepResult Restart(Job job, StepInput input) =>
         !job.Get(Reboot)
@@ -208,7 +245,7 @@ public static class RollJob
 
     private static StepResult Verify(Job job, StepInput input) => WithNode(job, input, node =>
         {
-            var blocker = ClusterHealth.FindBlocker(input, node);
+            var blocker = ClusterHealth.FindBlockerOn(input, node);
             if (blocker is null && input.Waited >= SettleTime)
             {
                 return StepResult.Done() with
@@ -238,15 +275,32 @@ public static class RollJob
         };
 
     /// <summary>
-    /// Runs a step only if the node is still in maintenance. Nothing new may start once an operator has returned the node to
-    /// service.
+    /// Runs a step only if the node is still in maintenance and the quorum can spare it. Nothing new may start once an operator
+    /// has returned the node to service.
     /// </summary>
-    private static StepResult InMaintenance(Job job, StepInput input, Func<Node, StepResult> step) =>
-        WithNode(job, input, node =>
-            job.Work is not null || PreviousNodeState.Desired(node) == NodeState.Maintenance
-                ? step(node)
-                : ReclaimNode(job, node, NodeActions.Maintenance)
-        );
+    private static StepResult InMaintenance(Job job, StepInput input, Func<Node, StepResult> step) => WithNode(job, input, node =>
+        {
+            if (job.Work is not null)
+            {
+                return step(node);
+            }
+
+            if (PreviousNodeState.Desired(node) != NodeState.Maintenance)
+            {
+                return ReclaimNode(job, node, NodeActions.Maintenance);
+            }
+
+            var verdict = input.QuorumOf(node, input.Waited < QuorumBudget.HandoverTimeout);
+            return verdict.Outcome switch
+            {
+                QuorumOutcome.AfterHandover => StepResult.Wait(verdict.Message),
+                QuorumOutcome.Needed when !job.Get(Force) => new StepResult(StepOutcome.Halt, verdict.Message),
+                _ => step(node),
+            };
+        });
+
+    private static StepResult WaitThenHalt(StepInput input, string reason) =>
+        input.Waited < HaltDelay ? StepResult.Wait(reason) : new StepResult(StepOutcome.Halt, reason);
 
     /// <summary>Halts the job until an operator resumes it, and then takes the node out of service again.</summary>
     private static StepResult ReclaimNode(Job job, Node node, string action) =>

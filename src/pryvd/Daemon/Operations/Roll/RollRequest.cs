@@ -62,7 +62,9 @@ internal static class RollRequest
         }
 
         return nodes.Count < Limits.JobSubjects
-            ? RollJob.Create(nodes, request.Run, request.Reboot, request.Approve, request.Ignore)
+            ? RollJob
+                .Create(nodes, request.Run, request.Reboot, request.Approve, request.Ignore)
+                .With(RollJob.Force, request.Force)
             : throw Errors.Invalid(
                 $"{nodes.Count} nodes are too many for one job (the limit is {Limits.JobSubjects - 1}); select some of them by their tags."
             );
