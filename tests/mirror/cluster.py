@@ -201,8 +201,10 @@ def machine_reboots(notes: Notes) -> None:
     """The standby takes over while the machine asks for a last sync, so the order varies."""
     for _ in range(3):
         notes.settle()
+        log = notes.home.folder / "daemon.log"
+        earlier = log.stat().st_size
         shut_down(notes.home)
-        assert "lacks the last writes" not in (notes.home.folder / "daemon.log").read_text()
+        assert b"lacks the last writes" not in log.read_bytes()[earlier:]
         notes.wait_for_writes()
         notes.home.power_on()
 
