@@ -3,7 +3,6 @@ using System.Net;
 using System.Net.Http.Headers;
 using System.Text;
 using Google.Protobuf.Reflection;
-using Pryvd.Api;
 using Pryvd.Membership;
 using Pryvd.Tests.Agent.Drivers;
 using Pryvd.Tests.Api;

@@ -5,7 +5,6 @@ using Grpc.Core;
 using Grpc.Net.Client;
 using Pryv.Internal.V1;
 using Pryv.V1;
-using Pryvd.Api;
 using Pryvd.Membership;
 using Pryvd.Peers;
 using Pryvd.Rpc;

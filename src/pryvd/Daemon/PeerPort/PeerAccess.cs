@@ -3,7 +3,6 @@ using System.Security.Cryptography.X509Certificates;
 using Google.Protobuf;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http.Features;
-using Pryvd.Api;
 using Pryvd.Commands;
 using Pryvd.Identity;
 using Pryvd.Membership;

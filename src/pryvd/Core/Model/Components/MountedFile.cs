@@ -10,8 +10,8 @@ internal sealed record MountedFile(string Local, string? Sent, string? Fetched)
 {
     public const string Folder = "folder";
 
-    public static string FingerprintOfFile(byte[] sha256, UnixFileMode mode) =>
-        $"{(mode.HasFlag(UnixFileMode.UserExecute) ? "program" : "file")} {Convert.ToHexStringLower(sha256)}";
+    public static string FingerprintOfFile(byte[] sha256, bool isExecutable) =>
+        $"{(isExecutable ? "program" : "file")} {Convert.ToHexStringLower(sha256)}";
 
     public static string FingerprintOfLink(string? target) => $"link {target}";
 

@@ -150,7 +150,7 @@ internal sealed class BundleCopy(string home, string homePath, UserAccount? acco
             case { IsFile: true } stat:
                 using (var content = OpenFile(path))
                 {
-                    return MountedFile.FingerprintOfFile(SHA256.HashData(content), stat.Mode);
+                    return MountedFile.FingerprintOfFile(SHA256.HashData(content), stat.Mode.HasFlag(UnixFileMode.UserExecute));
                 }
 
             default:

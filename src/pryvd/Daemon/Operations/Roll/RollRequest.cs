@@ -3,7 +3,6 @@ using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Rpc;
 using Job = Pryvd.Model.Jobs.Job;
-using Node = Pryvd.Model.Node;
 
 namespace Pryvd.Operations;
 
