@@ -95,7 +95,10 @@ internal static partial class LocalBundle
         using var content = OpenContent(entry);
         return entry is DirectoryInfo
             ? MountedFile.Folder
-            : MountedFile.FingerprintOfFile(SHA256.HashData(content ?? Stream.Null), ModeOf(entry).HasFlag(UnixFileMode.UserExecute));
+            : MountedFile.FingerprintOfFile(
+                SHA256.HashData(content ?? Stream.Null),
+                ModeOf(entry).HasFlag(UnixFileMode.UserExecute)
+            );
     }
 
     /// <summary>Summarizes the content of a folder or file. Stops at the first problem found.</summary>

@@ -20,8 +20,6 @@ public sealed partial class LeaderLoop
     /// </summary>
     private const int MaxStatusesPerCommand = 1_000;
 
-    private const uint PossibleShutdownsVersion = 9;
-
     private readonly Dictionary<long, NodeId> _verdicts = [];
     private readonly PendingStatuses _pendingStatuses = new();
     private long? _statusProposal;
@@ -94,7 +92,7 @@ public sealed partial class LeaderLoop
     {
         if (
             verdict.To is not (NodeState.Unreachable or NodeState.Dead)
-            || CommandVersions.FindNodeBehind(_state, PossibleShutdownsVersion) is not null
+            || CommandVersions.FindNodeBehind(_state, FeatureVersions.PossibleShutdowns) is not null
         )
         {
             return false;
