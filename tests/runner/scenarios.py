@@ -37,7 +37,7 @@ SCENARIOS = [
     suite("crowd", "PROJECTS=40"),
     Scenario("protection", PROTECTION, f"{PROTECTION} daemon_hangs machine_is_lost"),
     Scenario("protection-Speed", PROTECTION, checks_time_limits=True),
-    Scenario("mirror-cluster", MIRROR, f"{MIRROR} standby_dies sender_crashes backup"),
+    Scenario("mirror-cluster", MIRROR, f"{MIRROR} standby_dies sender_crashes backup all_machines_reboot"),
     Scenario("mirror-half-dead", f"HOMES_DISK=1 {MIRROR} {HALF_DEAD}", f"HOMES_DISK=1 {MIRROR} disk_hangs engine_dies", checks_time_limits=True),
     with_steps("mirror-upgrade", f'RELEASED="$PWD/out/machines/released/pryvd" {MIRROR}', "upgrade machine_dies"),
     Scenario("postgres", POSTGRES, POSTGRES),
