@@ -17,12 +17,21 @@ internal static class HealthyInstance
     /// <param name="port">Number of that port for the first instance. The other instances get the following numbers.</param>
     /// <param name="count">Number of instances.</param>
     /// <param name="on">Name of the node to place the instances on.</param>
-    public static async Task PutAsync(TestNode node, string component, string more, int port, int count = 1, string on = "n1")
+    public static async Task PutAsync(
+        TestNode node,
+        string component,
+        string more,
+        int port,
+        int count = 1,
+        string on = "n1",
+        bool isOnEachNode = false
+    )
     {
         var file = new ComponentFile
         {
             Name = "test.yaml",
-            Yaml = $"component: {component}\ncommand: [/bin/x]\ncount: {count}\nports: {{ http: auto }}\n{more}",
+            Yaml =
+                $"component: {component}\ncommand: [/bin/x]\ncount: {(isOnEachNode ? "each_node" : count)}\nports: {{ http: auto }}\n{more}",
         };
         await new Components.ComponentsClient(node.Channel).ApplyComponentsAsync(
             new ApplyComponentsRequest

@@ -94,6 +94,24 @@ public sealed class CommandsOnNodeTests : IAsyncLifetime
     }
 
     [Theory]
+    [InlineData("node decommission n1")]
+    [InlineData("leave")]
+    public async Task Removing_a_node_names_the_users_of_an_instance_that_ends_with_it(string command)
+    {
+        await HealthyInstance.PutAsync(_node, "core", "", 21_000, isOnEachNode: true);
+        await RunAsync("user add ana --to core/0");
+
+        var text = await RunAsync(new CliRun(null) { CanPrompt = true }.WithInput("n\nn\n"), command, ExitCode.Failed);
+
+        Assert.Contains(
+            "core/0 has 1 user, who cannot reach their data without the instance.\nMove them first?",
+            text,
+            StringComparison.Ordinal
+        );
+        Assert.Contains("only while its node is in the cluster", text, StringComparison.Ordinal);
+    }
+
+    [Theory]
     [InlineData("---\nport: 25\nhosts: [a, b]\nname: '{{ other }}'\n")]
     [InlineData("""{"port": 25, "hosts": ["a", "b"], "name": "{{ other }}"}""")]
     public async Task A_plain_mapping_is_imported_into_the_named_scope(string file)

@@ -7,7 +7,7 @@ namespace Pryvd.Cli.Client;
 
 /// <summary>
 /// The instances that would lose their data if a node were removed, because they have no healthy replica on another node.
-/// Components that run on every node are excluded.
+/// The instances of components that run on every node end with the node, and only their users count.
 /// </summary>
 internal sealed class StrandedHomes
 {
@@ -16,6 +16,8 @@ internal sealed class StrandedHomes
     private const string Anywhere = "anywhere";
 
     private IReadOnlyList<Instance> Lost { get; init; } = [];
+
+    private IReadOnlyList<Instance> Ending { get; init; } = [];
 
     private Call? DaemonCall { get; init; }
 
@@ -47,6 +49,18 @@ internal sealed class StrandedHomes
                         : $"'pryvd component move {Lost[0].Id}' moves the instance to another node first, and "
                             + $"'pryvd backup create {string.Join(' ', Lost.Take(10).Select(instance => instance.Id))}' backs it up."
                 );
+
+    /// <summary>Names the users whose instance ends with the node, and offers to move them. This needs a leader.</summary>
+    public async Task OfferToMoveUsersAsync(bool asks)
+    {
+        foreach (var instance in Ending)
+        {
+            if (InstanceId.TryParse(instance.Id, out var id))
+            {
+                await new UserEvacuation(DaemonCall!, id.Component).OfferBeforeNodeRemovalAsync(id, asks && !IsUnresponsive);
+            }
+        }
+    }
 
     /// <summary>Describes how to recover the instances after the node was removed. Starts with a space.</summary>
     public async Task<string> RecoveryAdvice()
@@ -118,6 +132,13 @@ internal sealed class StrandedHomes
                         && instance.Role != "follower"
                         && !all.Exists(other => TakesOver(other, instance))
                     ),
+                ],
+                Ending =
+                [
+                    .. components
+                        .Components.Where(IsOnEachNode)
+                        .SelectMany(component => component.Instances)
+                        .Where(instance => instance.Node == name),
                 ],
                 DaemonCall = call,
                 LastCopies = known.LastCopiesWarning,

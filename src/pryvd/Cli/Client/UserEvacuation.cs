@@ -24,9 +24,21 @@ internal sealed class UserEvacuation(Call call, string component)
     /// <summary>Says which users a lower count would leave without an instance, and moves them if the operator wants that.</summary>
     /// <param name="moves">True to move them without asking.</param>
     /// <param name="asks">False to go on without moving them.</param>
-    public async Task OfferAsync(int count, bool moves, bool asks)
+    public async Task OfferAsync(int count, bool moves, bool asks) =>
+        await OfferAsync(await FindAsync(count), count, moves, asks, "also afterwards");
+
+    /// <summary>The same for an instance of a component that runs on each node, before its node is removed.</summary>
+    public async Task OfferBeforeNodeRemovalAsync(InstanceId instance, bool asks) =>
+        await OfferAsync(
+            (await FindAsync(0)).FindAll(item => item.Instance == $"{instance}"),
+            ComponentSpec.MaxCount,
+            moves: false,
+            asks,
+            "but only while its node is in the cluster"
+        );
+
+    private async Task OfferAsync(List<UserCount> removed, int count, bool moves, bool asks, string howLong)
     {
-        var removed = await FindAsync(count);
         if (removed.Count == 0)
         {
             return;
@@ -40,7 +52,7 @@ internal sealed class UserEvacuation(Call call, string component)
 
         if (!moves)
         {
-            Report.Note(call.Terminal, $"{what} 'pryvd user move --from {removed[0].Instance}' moves them, also afterwards.");
+            Report.Note(call.Terminal, $"{what} 'pryvd user move --from {removed[0].Instance}' moves them, {howLong}.");
             return;
         }
 

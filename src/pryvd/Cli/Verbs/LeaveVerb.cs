@@ -37,12 +37,16 @@ internal static class LeaveVerb
         }.WithAction(globals, async call =>
         {
             var request = new LeaveRequest { Force = call.Value(force), Purge = call.Value(purge) };
-            await Question.Confirm(
-                call,
-                call.Value(yes),
-                ConfirmationText(request)
-                    + (call.Terminal.CanPrompt ? await StrandedHomes.Find(call, node: null) : StrandedHomes.None).Warning
-            );
+            var stranded =
+                call.Terminal.CanPrompt || (call.Value(yes) && !request.Force)
+                    ? await StrandedHomes.Find(call, node: null)
+                    : StrandedHomes.None;
+            if (!request.Force)
+            {
+                await stranded.OfferToMoveUsersAsync(asks: !call.Value(yes));
+            }
+
+            await Question.Confirm(call, call.Value(yes), ConfirmationText(request) + stranded.Warning);
             using var stream = call.Daemon.Cluster.Leave(request, call.StreamOptions(call.Timeout ?? DefaultTimeout));
             await ProgressLines.Show(call, stream, "the leave", "check 'pryvd status' and run the command again");
         });

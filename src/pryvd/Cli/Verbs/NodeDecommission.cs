@@ -30,6 +30,7 @@ internal static class NodeDecommission
         {
             var node = call.Value(name);
             var stranded = call.Value(yes) || call.Terminal.CanPrompt ? await StrandedHomes.Find(call, node) : StrandedHomes.None;
+            await stranded.OfferToMoveUsersAsync(asks: !call.Value(yes));
             await Question.Confirm(
                 call,
                 call.Value(yes),
