@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using EndToEnd.Components;
 using EndToEnd.Harness;
 using Pryvd.Tests.Agent.Drivers.Containers;
@@ -23,7 +24,7 @@ public sealed class NamespaceFeatureTests(ITestOutputHelper output) : NetworkTes
         services:
           web:
             image: localhost/programs:1
-            command: [sh, -c, "echo web-is-up; while sleep 1; do :; done"]
+            command: [sh, -c, "echo web-is-up; i=0; while sleep 0.2; do i=$$((i+1)); echo line-$$i; done"]
             environment: { GREETING: "${GREETING:?}" }
             stop_grace_period: 1s
           db:
@@ -50,7 +51,13 @@ public sealed class NamespaceFeatureTests(ITestOutputHelper output) : NetworkTes
 
     private Harness.Node Paris => Nodes[1];
 
-    [NetworkFact("podman", "runc", "bash", "curl", "/bin/busybox", "/usr/lib/postgresql")]
+    private string CollectorImage => Geneva.PathOf("collected.img");
+
+    private string CollectorFolder => Path.Combine(Geneva.DataDir, "collected");
+
+    private string Homes => Path.Combine(Paris.DataDir, "homes");
+
+    [NetworkFact("podman", "runc", "bash", "curl", "promtool", "mkfs.ext4", "/bin/busybox", "/usr/lib/postgresql")]
     public async Task Users_logs_tags_metrics_and_variables_work_until_a_purge_removes_them()
     {
         await FormAsync();
@@ -58,7 +65,10 @@ public sealed class NamespaceFeatureTests(ITestOutputHelper output) : NetworkTes
         await ExpectPluginTagsAsync();
         await ExpectMetricsAsync();
         await ExpectOutputStaysAsync();
+        await ExpectFileNamesAreEscapedAsync();
         await ExpectNoUserIsStrandedAsync();
+        await ExpectLogsSurvivePowerCutAsync();
+        await ExpectFullDiskLowersScoreAsync();
 
         await RunAsync("namespace", "delete", "team", "--purge", "--yes");
         await Until.Holds(
@@ -96,7 +106,13 @@ public sealed class NamespaceFeatureTests(ITestOutputHelper output) : NetworkTes
         );
         await Nodes.FormAsync(HabitatOf(0, "geneva"));
         (await Geneva.Cli("var", "set", "pryvd.dead_timeout_ms=30000", "pryvd.hold_ms=10000")).Ok();
-        await Nodes.Add(habitat: HabitatOf(1, "paris")).StartAsync();
+        Nodes.Add(habitat: HabitatOf(1, "paris"));
+
+        // Each host of the lab has a mount namespace of its own.
+        Lab.Run(0, "mkfs.ext4", "-q", CollectorImage, "64M");
+        Lab.Run(0, "mount", "--mkdir", "-o", "loop", CollectorImage, CollectorFolder);
+        Lab.Run(1, "mount", "--mkdir=0711", "-t", "tmpfs", "-o", "size=2g,mode=0711", "homes", Homes);
+        await Paris.StartAsync();
         (await Paris.JoinAsync(Geneva, await TestCluster.TokenAsync(Geneva), TestCluster.JoinTimeout)).Ok();
         await EnableAsync();
         foreach (var node in Nodes.Nodes)
@@ -126,6 +142,9 @@ public sealed class NamespaceFeatureTests(ITestOutputHelper output) : NetworkTes
             await UserAsync("add", $"{name}@example.com", "--tag", "disk=ssd");
             await UserAsync("show", $"{name}@example.com");
         }
+
+        var roll = (await Geneva.Cli("node", "roll", "--tag", "disk=ssd", "--run", "true", "--yes")).Ok();
+        Assert.Contains($"updated {Paris.Name}", roll.Out + roll.Error, StringComparison.Ordinal);
     }
 
     private async Task ExpectMetricsAsync()
@@ -148,6 +167,12 @@ public sealed class NamespaceFeatureTests(ITestOutputHelper output) : NetworkTes
             Task.FromResult(Lab.Run(1, "curl", "-s", "--unix-socket", Paris.Socket, "http://localhost/metrics"))
         );
         Assert.Equal("received", await listening.StandardOutput.ReadLineAsync());
+
+        // promtool exits with 3 for advice on names, which are the service's choice.
+        await ShellAsync("shop/0/web", "bash -c 'echo \"checkout:12|ms\" > /dev/udp/$PRYVD_STATSD_HOST/$PRYVD_STATSD_PORT'");
+        var scrape = $"curl -s --unix-socket {Paris.Socket} http://localhost/metrics";
+        await WaitForTextAsync("checkout", () => Task.FromResult(Lab.Run(1, "sh", "-c", scrape)));
+        Lab.Run(1, "sh", "-c", $"{scrape} | promtool check metrics; test $? != 1");
     }
 
     private async Task ExpectOutputStaysAsync()
@@ -181,6 +206,49 @@ public sealed class NamespaceFeatureTests(ITestOutputHelper output) : NetworkTes
 
         Assert.NotEmpty(Lab.TryRun(1, "grep", "-rlaF", Marker, Paris.DataDir).Text);
         Assert.Equal((1, ""), Lab.TryRun(0, "grep", "-rlasF", Marker, Geneva.DataDir));
+    }
+
+    private async Task ExpectFileNamesAreEscapedAsync()
+    {
+        await ShellAsync("shop/0/db", "busybox mkdir /data/pipes; busybox mkfifo \"/data/pipes/$(printf 'a\\033[2Jb')\"");
+
+        var text = await TryAsync(Paris, "cp", "shop/0/db:/data/pipes", Paris.PathOf("download"));
+
+        Assert.Contains("[2Jb", text, StringComparison.Ordinal);
+        Assert.DoesNotContain('\u001b', text);
+        await ShellAsync("shop/0/db", "busybox rm -r /data/pipes");
+    }
+
+    /// <summary>A copy of a mounted image lacks what the kernel has not written yet, as a disk does after a power cut.</summary>
+    private async Task ExpectLogsSurvivePowerCutAsync()
+    {
+        async Task<HashSet<string>> LinesAsync() =>
+            [
+                .. Regex
+                    .Matches(await TryAsync(Geneva, "logs", "--search", "shop/0/web", "--tail", "0"), @"line-\d+")
+                    .Select(match => match.Value),
+            ];
+
+        (await Geneva.Cli("var", "set", "pryvd.logs.send_to=geneva")).Ok();
+        (await Geneva.Cli("node", "tag", Paris.Name, "duty.logs=no")).Ok();
+        HashSet<string> collected = [];
+        await Until.Holds("lines arrive in geneva", async () => (collected = await LinesAsync()).Count > 40, Timeout, Poll);
+
+        Geneva.Kill();
+        Lab.Run(0, "cp", CollectorImage, $"{CollectorImage}.cut");
+        Lab.Run(0, "umount", CollectorFolder);
+        Lab.Run(0, "mount", "-o", "loop", $"{CollectorImage}.cut", CollectorFolder);
+        await Geneva.StartAsync();
+
+        await Until.Holds("geneva has all lines again", async () => collected.IsSubsetOf(await LinesAsync()), Timeout, Poll);
+    }
+
+    private async Task ExpectFullDiskLowersScoreAsync()
+    {
+        var usedKb = Lab.Run(1, "df", "--output=used", Homes).Split('\n')[^1].Trim();
+        Lab.Run(1, "mount", "-o", $"remount,size={usedKb}k", Homes);
+        await WaitForTextAsync("its score is 0 of 100", async () => (await Geneva.Cli("user", "plan")).Out);
+        Lab.Run(1, "mount", "-o", "remount,size=2g", Homes);
     }
 
     private async Task ExpectNoUserIsStrandedAsync()
