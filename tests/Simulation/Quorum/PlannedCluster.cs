@@ -50,6 +50,13 @@ internal sealed class PlannedCluster
             ? core.Configuration
             : null;
 
+    /// <summary>Whether a running learner lacks committed entries.</summary>
+    public bool IsCatchingUp =>
+        Configuration is { } configuration
+        && Members.Any(machine =>
+            machine.IsUp && !configuration.IsVoter(machine.Member) && machine.Process!.Core.LastIndex < Leader!.Core.Commit
+        );
+
     public long Ticks => Cluster.Scheduler.Now / SimOptions.Tick;
 
     public Node NodeOf(Machine machine) => _state.Nodes.Find(new NodeId($"id-{machine.Name}"))!;
@@ -57,22 +64,19 @@ internal sealed class PlannedCluster
     public void Change(Machine machine, Func<Node, Node> change) =>
         _state = _state with { Nodes = _state.Nodes.Put(change(NodeOf(machine))) };
 
-    /// <summary>Returns null while there is no leader, or the voters are being changed.</summary>
+    /// <summary>
+    /// Returns null while there is no leader, or the voters are being changed. Like the daemon, it also waits until each member has
+    /// either answered or been silent for long enough to count as dead.
+    /// </summary>
     public QuorumVerdict? Evaluate(Machine machine, Departure departure, bool mayHandOver) =>
-        Configuration is { } configuration
+        Configuration is { } configuration && !Cluster.Machines.Any(other => !other.IsUp && WasHeardRecently(other.Member))
             ? QuorumBudget
                 .Create(_state, configuration, node => Answers(node.Member))
                 .Evaluate(machine.Name, departure, mayHandOver)
             : null;
 
-    /// <summary>Whether the leader has heard from the member recently. The daemon also waits for a new answer.</summary>
     public bool Answers(MemberId member) =>
-        Leader?.Core is { } core
-        && Cluster.Machines.Any(machine => machine.Member == member && machine.IsUp)
-        && (
-            member == core.Self
-            || core.ReadProgress().Any(other => other.Id == member && other is { EverHeard: true, SilentTicks: < ElectionTicks })
-        );
+        Cluster.Machines.Any(machine => machine.Member == member && machine.IsUp) && WasHeardRecently(member);
 
     /// <summary>Proposes a write to the leader, if there is one.</summary>
     public void Write(int bytes, Action applied) =>
@@ -129,6 +133,13 @@ internal sealed class PlannedCluster
             Log = new LogOptions(1 << 16),
         };
     }
+
+    private bool WasHeardRecently(MemberId member) =>
+        Leader?.Core is { } core
+        && (
+            member == core.Self
+            || core.ReadProgress().Any(other => other.Id == member && other is { EverHeard: true, SilentTicks: < ElectionTicks })
+        );
 
     private NodeRole DrawRole(Machine machine) =>
         (machine.Number, Cluster.Random.Next(8)) switch

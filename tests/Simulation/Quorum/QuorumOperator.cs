@@ -17,6 +17,9 @@ internal sealed class QuorumOperator(PlannedCluster cluster)
     /// <summary>The nodes that a running command works on.</summary>
     private readonly HashSet<Machine> _busy = [];
 
+    /// <summary>The running commands that have switched off the only voter.</summary>
+    private int _announcedPauses;
+
     public int Accepted { get; private set; }
 
     public int Refused { get; private set; }
@@ -96,7 +99,13 @@ internal sealed class QuorumOperator(PlannedCluster cluster)
                 var off = Wait(cluster.Cluster.Random.Next(30)).Concat(Do(machine.CutPower));
 
                 // The operator has been told that writes pause, and starts the only voter again.
-                return verdict.Message.Length > 0 ? off.Concat(Wait(20)).Concat(Return(machine)) : off;
+                return verdict.Message.Length > 0
+                    ? Do(() => _announcedPauses++)
+                        .Concat(off)
+                        .Concat(Wait(20))
+                        .Concat(Return(machine))
+                        .Concat(Do(() => _announcedPauses--))
+                    : off;
             }
         );
 
@@ -152,7 +161,9 @@ internal sealed class QuorumOperator(PlannedCluster cluster)
 
     private void RequireLeader(QuorumVerdict verdict) =>
         SimulationException.Require(
-            verdict.Message.Length > 0 || cluster.Cluster.Machines.Any(machine => HasRunningMajority(machine)),
+            verdict.Message.Length > 0
+                || _announcedPauses > 0
+                || cluster.Cluster.Machines.Any(machine => HasRunningMajority(machine)),
             "an upgrade has ended the quorum"
         );
 
@@ -187,6 +198,8 @@ internal sealed class QuorumOperator(PlannedCluster cluster)
                         or { Outcome: QuorumOutcome.AfterHandover }
             )
             {
+                // The time that a learner needs for large entries does not count.
+                deadline = cluster.IsCatchingUp ? cluster.Ticks + HandoverTicks : deadline;
                 yield return true;
             }
         }
