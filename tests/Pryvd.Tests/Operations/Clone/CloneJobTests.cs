@@ -15,6 +15,7 @@ public sealed class CloneJobTests
 
     private readonly MemoryRecords _records = ComponentCommandBuilder.Cluster(2).WithLatestVersion();
     private readonly List<string> _work = [];
+    private readonly HashSet<string> _begun = [];
 
     public CloneJobTests()
     {
@@ -233,7 +234,11 @@ public sealed class CloneJobTests
     private WorkResult Do(JobWork work, string? failing)
     {
         var text = $"{work.Node.Value} {work.Action} {work.Command}";
-        _work.Add(text);
+        if (_begun.Add(work.Id))
+        {
+            _work.Add(text);
+        }
+
         return failing is not null && text.Contains(failing, StringComparison.Ordinal)
             ? new WorkResult(work.Id, WorkState.Failed, "the disk is full")
             : new WorkResult(work.Id, WorkState.Done, work.Action == JobWork.Snapshot ? "0a" : "");
