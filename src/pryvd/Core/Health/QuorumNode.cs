@@ -4,7 +4,7 @@ using Pryvd.Model;
 
 namespace Pryvd.Health;
 
-/// <summary>What <see cref="QuorumBudget"/> needs to know about a node.</summary>
+/// <summary>A node as input for <see cref="QuorumBudget"/>.</summary>
 /// <param name="Member">None for an observer.</param>
 /// <param name="MayGo">An operator has said that the machine may be switched off.</param>
 /// <param name="Role">The role that the node may have. <see cref="NodeRole.Observer"/> if it must not get a vote.</param>
