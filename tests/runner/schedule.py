@@ -1,8 +1,8 @@
 """Groups the tests with real daemons, and selects those that CI runs.
 
 Groups are taken in this order until their durations add up to the time budget:
-1. a fixed set: an upgrade from the previous release, its commands, random faults, a database failover, and the tests of the
-   native program
+1. a fixed set: an upgrade from the previous release, its commands, random faults, a database failover, a mirrored failover,
+   and the tests of the native program
 2. classes whose own file changed, with their long tests
 3. classes that cover a changed folder, according to EndToEnd/schedule.txt
 Within 2 and 3 the shortest groups come first.
@@ -52,7 +52,7 @@ class Group:
 
 UPGRADE = Group("Upgrade", "FullyQualifiedName~UpgradeTests.M13_an_upgrade_loses_no_write&DisplayName~0.8", 100)
 FIXED = ("EndToEnd.Components.ReplicaTests", "EndToEnd.PackagedProgramTests", "EndToEnd.Faults.ChaosTests",
-         "EndToEnd.Components.CommandUpgradeTests-Long")
+         "EndToEnd.Components.CommandUpgradeTests-Long", "EndToEnd.Components.ContinuousStandbyTests")
 
 
 def git(*arguments):
