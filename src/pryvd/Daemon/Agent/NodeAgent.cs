@@ -135,8 +135,8 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
                 Secrets = _secrets,
                 Files = new RenderedFiles(self.Paths),
                 IsService = IsService,
-                Mirror = stop => ArtifactMirror.RunAsync(session, artifacts, fetcher, stop),
-                FetchArtifacts = stop => ArtifactMirror.CopyAsync(session, artifacts, fetcher, stop),
+                ReplicateArtifacts = stop => ArtifactReplicator.RunAsync(session, artifacts, fetcher, stop),
+                FetchArtifacts = stop => ArtifactReplicator.CopyAsync(session, artifacts, fetcher, stop),
             };
             var runner = new AgentRunner(
                 context,

@@ -102,7 +102,7 @@ internal sealed record AgentContext
     public Action<InstanceId> SuspendForRemovedUsers { get; set; } = _ => { };
 
     /// <summary>Copies all artifacts that the cluster references to this node. Runs until cancelled.</summary>
-    public required Func<CancellationToken, Task> Mirror { get; init; }
+    public required Func<CancellationToken, Task> ReplicateArtifacts { get; init; }
 
     /// <summary>Tries once to fetch the artifacts that the cluster references and this node lacks.</summary>
     public required Func<CancellationToken, Task> FetchArtifacts { get; init; }

@@ -109,7 +109,7 @@ internal sealed class AgentRunner(
             RunWithRestart("reading the replication positions of replicas", () =>
                 new PositionPoller(context, PostAsync).RunAsync(_stop.Token)
             ),
-            RunWithRestart("prefetching artifacts", () => context.Mirror(_stop.Token)),
+            RunWithRestart("prefetching artifacts", () => context.ReplicateArtifacts(_stop.Token)),
             operations(_stop.Token),
             effectRunner.Fault.Task
         );

@@ -9,7 +9,7 @@ namespace Pryvd.Agent.Artifacts;
 /// Replicates all referenced artifacts to every cluster member, so that an artifact survives the loss of the node that received
 /// the upload.
 /// </summary>
-internal static class ArtifactMirror
+internal static class ArtifactReplicator
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(30);
