@@ -135,7 +135,7 @@ public static class Daemon
         await agent.ShutDownMachineAsync(systemd.Extend);
         if (agent.Context is { } parts)
         {
-            await LastRounds.RunAsync(parts, systemd.Extend);
+            await LastRounds.RunAsync(parts.Session, systemd.Extend);
         }
     }
 

@@ -35,6 +35,7 @@ internal sealed class NodeServices : IAsyncDisposable
         Agent = new NodeAgent(Host, Leader, Artifacts, driver, new NodeImages(options.ContainerEngine))
         {
             Operations = NodeOperations.RunAsync,
+            CreateStandbyKinds = StandbyScheduler.CreateKinds,
             BackupRepositoryCheck = RepositoryProbe.RunAsync,
             IsService = isService,
         };

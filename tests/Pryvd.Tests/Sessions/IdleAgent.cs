@@ -25,6 +25,7 @@ internal sealed class IdleAgent : IAsyncDisposable
         )
         {
             Operations = NodeOperations.RunAsync,
+            CreateStandbyKinds = StandbyScheduler.CreateKinds,
             BackupRepositoryCheck = RepositoryProbe.RunAsync,
         };
     }

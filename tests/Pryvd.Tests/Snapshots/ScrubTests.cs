@@ -141,7 +141,7 @@ public sealed class ScrubTests
         }
     }
 
-    private static int ScrubStandby(SnapshotLab lab) => Scrub(ProcessTable.BootId, slice => slice.ScrubStandby(lab.Standby));
+    private static int ScrubStandby(SnapshotLab lab) => Scrub(ProcessTable.BootId, slice => slice.ScrubStandby(lab.Standby.Path));
 
     private static int ScrubHome(SnapshotLab lab) => Scrub("boot", slice => slice.ScrubHome(lab.Home, lab.State));
 

@@ -101,7 +101,7 @@ internal sealed class SnapshotLab : IDisposable
             sender.Run(input, fromSender);
             return 0;
         });
-        var receiver = new StandbyReceiver(Standby, tree, isForced: false);
+        var receiver = new StandbyReceiver(Standby.Path, tree, isForced: false);
         var receiving = OnThread(fromReceiver, down.Reader, input => receiver.Run(input, fromReceiver));
         await ((Task)Task.WhenAll(sending, receiving)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         SentBytes = fromSender.Position + fromReceiver.Position;

@@ -155,7 +155,7 @@ internal sealed class DataWork(DataRun run, DataMachine machine)
         var folder = new StandbyFolder(Paths.Standby(MoveJob.InstanceOf(job)));
         var taken = folder.Take(job.Id);
         run.Checker.OnStandbyTaken(job.Id, DataFile.Read(folder.TreeOf(taken.Tree)).Write);
-        yield return $"{taken.MomentMs}";
+        yield return new Promotion(taken.MomentMs).Format();
     }
 
     private IEnumerable<string?> Hook(Job job, JobWork work)

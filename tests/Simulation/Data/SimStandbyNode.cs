@@ -7,29 +7,30 @@ using Pryvd.Operations;
 
 namespace Simulation.Data;
 
-/// <summary>The standby rounds of one machine. The loop and the transfer are imitated; the decisions are the daemon's.</summary>
+/// <summary>The standby rounds of one machine. The transfer is imitated; the timers and the decisions are the daemon's.</summary>
 internal sealed class SimStandbyNode(DataRun run, DataMachine machine)
 {
-    private const int PollIntervalMs = 500;
     private const int MaxStageMs = 400;
 
-    private readonly Dictionary<InstanceId, long> _lastRoundMs = [];
-    private readonly HashSet<InstanceId> _inRound = [];
+    private static readonly int PollIntervalMs = (int)StandbyTimers.PollInterval.TotalMilliseconds;
+
+    private StandbyTimers _timers = new();
+    private int _running;
 
     public StandbyRegistry Registry { get; private set; } = new();
 
-    public bool IsInRound => _inRound.Count > 0;
+    public bool IsInRound => _running > 0;
+
+    private TimeSpan Now => TimeSpan.FromMilliseconds(run.Cluster.Scheduler.Now);
 
     public void Start()
     {
-        Registry = new StandbyRegistry();
-        _lastRoundMs.Clear();
-        _inRound.Clear();
+        (Registry, _timers, _running) = (new StandbyRegistry(), new StandbyTimers(), 0);
         machine.Node.Later(PollIntervalMs, Poll);
     }
 
     /// <summary>The next poll starts a round for each standby.</summary>
-    public void MakeDue() => _lastRoundMs.Clear();
+    public void MakeDue() => _timers.Expire();
 
     /// <summary>The data of the standby that this node reports; null if it has none of the last hour.</summary>
     public int? FreshCopyOf(InstanceId instance)
@@ -47,27 +48,19 @@ internal sealed class SimStandbyNode(DataRun run, DataMachine machine)
     {
         machine.Node.Later(PollIntervalMs, Poll);
         var state = machine.State;
-        foreach (var assignment in state.Running.Assignments.All.Where(item => item.Standby == machine.Id))
+        var standbys = state.Running.Assignments.StandbysOn(machine.Id).ToList();
+        foreach (var instance in standbys.Select(assignment => assignment.Instance).Except(_timers.Instances))
         {
-            var instance = assignment.Instance;
-            if (Registry.Find(instance) is null)
-            {
-                Report(instance, "");
-            }
+            Report(instance, "");
+        }
 
-            if (_inRound.Contains(instance))
-            {
-                continue;
-            }
-
-            var lastRound = Registry.TakeLastRoundRequest(instance);
-            if (lastRound is not null || (IsDue(state, assignment) && StandbySchedule.MayCopy(state, assignment)))
-            {
-                _inRound.Add(instance);
-                _lastRoundMs[instance] = run.Cluster.Scheduler.Now;
-                var round = new Round(state, assignment, Registry.IsRoundRequested(instance), lastRound);
-                machine.Node.Later(run.Cluster.Delay(MaxStageMs), () => Transfer(round));
-            }
+        foreach (var order in _timers.Poll(state, standbys.ConvertAll(Registry.DemandOf), Now))
+        {
+            _running++;
+            var lastRound = order.Kind == RoundKind.Last ? Registry.TakeLastRoundRequest(order.Instance) : null;
+            var assignment = state.Running.Assignments.Find(order.Instance)!;
+            var round = new SimRound(order, state, assignment, Registry.IsRoundRequested(order.Instance), lastRound);
+            machine.Node.Later(run.Cluster.Delay(MaxStageMs), () => Transfer(round));
         }
 
         foreach (
@@ -87,21 +80,11 @@ internal sealed class SimStandbyNode(DataRun run, DataMachine machine)
         }
     }
 
-    private bool IsDue(ClusterState state, Assignment assignment)
-    {
-        var copy = Registry.Find(assignment.Instance);
-        return !_lastRoundMs.TryGetValue(assignment.Instance, out var last)
-            || run.Cluster.Scheduler.Now - last >= DataOptions.StandbyIntervalMs
-            || Registry.IsRoundRequested(assignment.Instance)
-            || StandbySchedule.IsAwaitedByUpdate(state, assignment, copy)
-            || StandbySchedule.IsAwaitedByFailover(state, assignment, copy);
-    }
-
-    private void Transfer(Round round)
+    private void Transfer(SimRound round)
     {
         var instance = round.Assignment.Instance;
         var folder = FolderOf(instance);
-        ReleaseUnneededTrees(round, folder);
+        folder.ReleaseUnneeded(round.State, instance, machine.Id, run.Cluster.NowMs);
         var source = run.MachineOf(round.Assignment.Node);
         var home = source.Paths.Home(instance);
         var known = source.State.Running.Assignments.Find(instance);
@@ -112,7 +95,7 @@ internal sealed class SimStandbyNode(DataRun run, DataMachine machine)
             && HomeFolders.FindDataError(known, home) is null;
         if (!isOffered)
         {
-            End(round, "the home is not available");
+            End(round, RoundResult.Failed("the home is not available"));
             return;
         }
 
@@ -131,25 +114,7 @@ internal sealed class SimStandbyNode(DataRun run, DataMachine machine)
         machine.Node.Later(run.Cluster.Delay(MaxStageMs), () => Complete(round, complete));
     }
 
-    private void ReleaseUnneededTrees(Round round, StandbyFolder folder)
-    {
-        var instance = round.Assignment.Instance;
-        var complete = folder.Complete;
-        if (complete is { Job: > 0 } && CopyPolicy.IsJobOver(round.State, complete.Job))
-        {
-            folder.Release();
-        }
-
-        if (
-            folder.Kept is { } preUpdate
-            && CopyPolicy.HasPreUpdateCopyExpired(round.State, instance, machine.Id, preUpdate.MomentMs, run.Cluster.NowMs)
-        )
-        {
-            folder.ReleasePreUpdateCopy();
-        }
-    }
-
-    private void Complete(Round round, CompleteCopy complete)
+    private void Complete(SimRound round, CompleteCopy complete)
     {
         var instance = round.Assignment.Instance;
         var folder = FolderOf(instance);
@@ -160,7 +125,7 @@ internal sealed class SimStandbyNode(DataRun run, DataMachine machine)
         }
         catch (IOException failure)
         {
-            End(round, failure.Message);
+            End(round, RoundResult.Failed(failure.Message));
             return;
         }
 
@@ -177,38 +142,27 @@ internal sealed class SimStandbyNode(DataRun run, DataMachine machine)
             Registry.RequestRounds(instance, rounds: 1);
         }
 
-        End(round, "");
+        End(round, RoundResult.Current);
     }
 
-    private void End(Round round, string error)
+    private void End(SimRound round, RoundResult result)
     {
-        _inRound.Remove(round.Assignment.Instance);
-        Report(round.Assignment.Instance, error);
-        round.LastRound?.TrySetResult(error);
+        _running--;
+        _timers.End(round.Order, result, Now);
+        Report(round.Assignment.Instance, result.Error);
+        round.LastRound?.TrySetResult(result);
     }
 
-    private void Report(InstanceId instance, string error)
-    {
-        var complete = FolderOf(instance).Complete;
-        Registry.Put(
-            instance,
-            new StandbyCopy(complete?.MomentMs ?? 0, complete?.HeldMs ?? 0, error)
-            {
-                PreUpdate = FolderOf(instance).Kept is { } preUpdate
-                    ? new PreUpdateSnapshot(preUpdate.Version, preUpdate.MomentMs)
-                    : null,
-                Lineage = complete?.Lineage ?? 0,
-                Term = complete?.Term ?? 0,
-            }
-        );
-    }
+    private void Report(InstanceId instance, string error) =>
+        Registry.Put(instance, FolderOf(instance).ReadStatus() with { Error = error });
 
     /// <param name="State">The state when the round began.</param>
     /// <param name="LastRound">The request of a machine that shuts down; null for a regular round.</param>
-    private sealed record Round(
+    private sealed record SimRound(
+        Round Order,
         ClusterState State,
         Assignment Assignment,
         bool IsRequested,
-        TaskCompletionSource<string>? LastRound
+        TaskCompletionSource<RoundResult>? LastRound
     );
 }

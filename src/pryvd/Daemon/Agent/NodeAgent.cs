@@ -69,6 +69,9 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
     /// <summary>Executes the job steps that are assigned to this node, until cancelled.</summary>
     public required Func<AgentContext, LocalStore, CancellationToken, Task> Operations { get; init; }
 
+    /// <summary>Both kinds of standby copy data with the code of operations, which is in a higher layer.</summary>
+    public required Func<StandbyContext, InstanceId, StandbyKinds> CreateStandbyKinds { get; init; }
+
     /// <summary>
     /// Checks that the backup repository can be opened. Returns an error message, or an empty string on success. The first
     /// argument is null while the node is not active in a cluster.
@@ -108,6 +111,8 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
             using var network = new NodeNetwork(session, leader, NetworkTools, () => SelfNow().Bind, () => images.Engine);
             var senders = new Mirroring.MirrorSenders(session, self.Paths, driver, leader);
             var receiver = new Mirroring.MirrorReceiver(session, self.Paths, driver);
+            var storage = new Storage.StorageManager(session, self.Paths, driver, senders, receiver);
+            var standbys = new StandbyContext(session, self.Paths, driver, receiver, new StandbyRegistry());
             var context = new AgentContext
             {
                 GetSelf = SelfNow,
@@ -128,9 +133,9 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
                 ReportReturnedProjects = projects => Returned = projects,
                 Hooks = new HookRunner(() => session.Store.Read().State, SelfNow, _secrets, driver),
                 Folders = new HomeFolders(self.Paths, session.ClusterId, host.Clock),
-                Storage = new Storage.StorageManager(session, self.Paths, driver, senders, receiver),
+                Storage = storage,
                 Senders = senders,
-                Receiver = receiver,
+                StandbyManager = new StandbyManager(standbys, storage, CreateStandbyKinds),
                 Leader = leader,
                 Secrets = _secrets,
                 Files = new RenderedFiles(self.Paths),

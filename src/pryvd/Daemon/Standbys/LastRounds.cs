@@ -1,8 +1,10 @@
 using Microsoft.Extensions.Logging;
 using Pryv.Internal.V1;
 using Pryvd.Agent.Runner;
+using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Rpc;
+using Pryvd.Sessions;
 
 namespace Pryvd.Operations.Work;
 
@@ -38,11 +40,11 @@ internal static class LastRounds
     /// only logged.
     /// </summary>
     /// <param name="extendTimeout">Asks the service manager to extend the shutdown timeout.</param>
-    public static async Task RunAsync(AgentContext parts, Action<TimeSpan> extendTimeout)
+    public static async Task RunAsync(ClusterSession session, Action<TimeSpan> extendTimeout)
     {
-        var assignments = parts
-            .Session.Store.Read()
-            .State.Running.Assignments.On(parts.Self.Node)
+        var assignments = session
+            .Store.Read()
+            .State.Running.Assignments.On(new NodeId(session.NodeId))
             .Where(assignment => assignment.Standby is not null)
             .ToList();
         if (assignments.Count == 0)
@@ -57,9 +59,9 @@ internal static class LastRounds
             new ParallelOptions { MaxDegreeOfParallelism = MaxParallel },
             async (assignment, _) =>
             {
-                if (await RequestAsync(parts, assignment, timeout.Token) is { } error)
+                if (await RequestAsync(session, assignment, timeout.Token) is { } error)
                 {
-                    parts.Session.Context.Logger.LogWarning(
+                    session.Context.Logger.LogWarning(
                         "The standby of {Instance} lacks the last writes before the shutdown: {Error}",
                         assignment.Instance,
                         error
@@ -71,19 +73,19 @@ internal static class LastRounds
 
     /// <summary>Requests a last sync of one instance's standby copy.</summary>
     /// <returns>The error message, or null on success.</returns>
-    private static async Task<string?> RequestAsync(AgentContext parts, Assignment assignment, CancellationToken cancel)
+    private static async Task<string?> RequestAsync(ClusterSession session, Assignment assignment, CancellationToken cancel)
     {
         for (var attempt = 1; ; attempt++)
         {
             if (
-                parts.Session.Store.Read().State.Nodes.Find(assignment.Standby!.Value)
+                session.Store.Read().State.Nodes.Find(assignment.Standby!.Value)
                 is not { IsRemoved: false, IsUnresponsive: false } node
             )
             {
                 return "the standby's node is down";
             }
 
-            var standby = new HomeSource(parts.Session, node, what => new StreamOpening
+            var standby = new HomeSource(session, node, what => new StreamOpening
             {
                 What = what,
                 Replica = $"{assignment.Instance}",
@@ -104,7 +106,7 @@ internal static class LastRounds
                 return ConnectionFailure.Reason(end.Failure);
             }
 
-            await Task.Delay(RetryDelay, parts.Session.Clock, CancellationToken.None);
+            await Task.Delay(RetryDelay, session.Clock, CancellationToken.None);
         }
     }
 
@@ -117,19 +119,19 @@ internal static class LastRounds
             throw NoStandby();
         }
 
-        Task<string>? round = null;
+        Task<RoundResult>? round = null;
         for (var deadline = Hosting.Deadline.In(StopTimeout); ; await Task.Delay(PollInterval, session.Clock, cancel))
         {
-            var error = round is { IsCompleted: true } ? await round : null;
+            var result = round is { IsCompleted: true } ? await round : null;
             var state = session.Store.Read().State;
-            if (error is "" || FailoverJob.HasTakenOver(state, instance, request.Caller))
+            if (result is { Outcome: not RoundOutcome.Failed } || FailoverJob.HasTakenOver(state, instance, request.Caller))
             {
                 return new BoundedCommand(["/bin/true"], new Dictionary<string, string>(), "/") { Timeout = StopTimeout };
             }
 
-            if (error is not null)
+            if (result is not null)
             {
-                throw Errors.Conflict(error);
+                throw Errors.Conflict(result.Error);
             }
 
             var assignment = state.Running.Assignments.Find(instance)!;

@@ -1,84 +1,74 @@
-using Pryvd.Agent.Data;
-using Pryvd.Agent.Mirroring;
-using Pryvd.Agent.Runner;
-using Pryvd.Hosting;
-using Pryvd.Model.Copies;
-
-namespace Pryvd.Operations.Work;
+namespace Pryvd.Agent.Runner;
 
 /// <summary>A copy on this node as a folder of plain files that does not change, however the copy is stored.</summary>
-internal sealed class OpenCopy(string folder, IDisposable? usage) : IDisposable
+/// <param name="usage">Keeps the folder as it is.</param>
+internal sealed class OpenCopy(string folder, IDisposable? usage = null) : IDisposable
 {
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(100);
+
+    private IDisposable? _usage = usage;
+
     public string Folder => folder;
 
-    public static async Task<OpenCopy> OpenAsync(AgentContext context, DataCopy copy, CancellationToken cancel)
+    /// <summary>Set for the present state of a standby.</summary>
+    public StandbyVersion? Version { get; init; }
+
+    /// <summary>False if an earlier reader keeps the standby at an older state.</summary>
+    public bool IsUpToDate { get; init; } = true;
+
+    /// <summary>Whether the standby receives no writes while this is open. A long read should use a snapshot then.</summary>
+    public bool DelaysRounds { get; init; }
+
+    /// <summary>The file with the hashes that the folder should have, or null. The file may be missing.</summary>
+    public string? Manifest { get; init; }
+
+    /// <summary>Throws an <see cref="IOException"/> if the folder may have changed since it was opened.</summary>
+    public Func<CancellationToken, Task> CheckAsync { get; init; } = _ => Task.CompletedTask;
+
+    /// <summary>Makes this copy release a lock when it is disposed. It must have no usage of its own.</summary>
+    public OpenCopy Holding(IDisposable standbyLock)
     {
-        var path = $"{context.Self.Paths.Homes}/{copy.DataFolder}";
-        if (copy is { Role: CopyRole.Standby, Tree: StandbyFolder.MirroredName })
-        {
-            return new OpenCopy(path, await context.Receiver.HoldAsync(copy.Instance!.Value, cancel));
-        }
-
-        if (copy.Role == CopyRole.History && SnapshotStorage.FindSnapshot(path) is { } snapshot)
-        {
-            return new OpenCopy(snapshot, usage: null);
-        }
-
-        if (copy.Role != CopyRole.History || MirroredHistory.PointOf(path) is not { } point)
-        {
-            return new OpenCopy(path, usage: null);
-        }
-
-        var instance = copy.Instance!.Value;
-        var standby = new StandbyFolder(context.Self.Paths.Standby(instance));
-        var former = FormerMirror
-            .For(context.Self.Paths.Home(instance))
-            .Find(one => FormerMirror.PointsOf(one.Tree).Contains(point));
-        var exported = HistoryExports.FolderIn(former?.Path ?? standby.Work, point);
-        return new OpenCopy(exported, await context.Receiver.Exports.UseAsync(exported, ExportAsync, cancel));
-
-        async Task ExportAsync()
-        {
-            if (former is null)
-            {
-                using var hold = await context.Receiver.HoldAsync(instance, cancel);
-                await MirroredHistory.ExportAsync(hold, point, exported, cancel);
-            }
-            else
-            {
-                await MirroredHistory.ExportAsync(context.Receiver, former, point, exported, cancel);
-            }
-
-            // A promotion changes the marker and the owners without an undo record.
-            OwnershipMapper.Repeat(MirroredHistory.OwnersRecordOf(former?.Tree ?? standby.Mirrored), exported);
-            HomeMarker.Read(path)?.Write(exported);
-        }
+        _usage = _usage is null ? standbyLock : throw new InvalidOperationException("The copy is kept by other means.");
+        return this;
     }
 
-    /// <summary>Returns a command that reads a copy, which stays open until the command has ended.</summary>
-    public static async Task<BoundedCommand> ReadAsync(
-        AgentContext context,
-        DataCopy copy,
-        Func<string, BoundedCommand> buildCommand,
-        CancellationToken cancel
-    )
+    /// <summary>Returns a command that reads the folder, which stays open until the command has ended.</summary>
+    public BoundedCommand ReadWith(Func<string, BoundedCommand> buildCommand)
     {
-        var open = await OpenAsync(context, copy, cancel);
         try
         {
-            return buildCommand(open.Folder) with { Release = open.CloseAsync };
+            return buildCommand(folder) with { Release = CloseAsync };
         }
         catch
         {
-            open.Dispose();
+            Dispose();
             throw;
         }
     }
 
-    /// <exception cref="IOException">The folder may have changed while it was read.</exception>
-    public Task CheckAsync(CancellationToken cancel) => usage is StandbyHold hold ? hold.CheckAsync(cancel) : Task.CompletedTask;
+    /// <summary>Runs work that reads the folder, and cancels it as soon as the folder may have changed.</summary>
+    public async Task ReadAsync(Func<CancellationToken, Task> read, CancellationToken cancel)
+    {
+        using var unchanged = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        var reading = read(unchanged.Token);
+        try
+        {
+            while (!reading.IsCompleted)
+            {
+                await Task.WhenAny(reading, Task.Delay(CheckInterval, TimeProvider.System, CancellationToken.None));
+                await CheckAsync(cancel);
+            }
+        }
+        finally
+        {
+            await unchanged.CancelAsync();
+            await reading.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
 
-    public void Dispose() => usage?.Dispose();
+        await reading;
+    }
+
+    public void Dispose() => Interlocked.Exchange(ref _usage, null)?.Dispose();
 
     private async Task<(int ExitCode, string LastWords)> CloseAsync()
     {
@@ -89,3 +79,8 @@ internal sealed class OpenCopy(string folder, IDisposable? usage) : IDisposable
         }
     }
 }
+
+/// <summary>Identifies a state of a standby.</summary>
+/// <param name="TimeMs">The state has every write before this cluster time.</param>
+/// <param name="ContentId">The same for states with the same files.</param>
+internal sealed record StandbyVersion(long TimeMs, string ContentId);

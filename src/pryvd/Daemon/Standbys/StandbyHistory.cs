@@ -1,71 +1,35 @@
 using System.Collections.Concurrent;
-using System.Diagnostics;
 using Microsoft.Extensions.Logging;
 using Pryvd.Agent.Data;
 using Pryvd.Agent.Drivers;
-using Pryvd.Agent.Runner;
-using Pryvd.Agent.Storage;
-using Pryvd.Hosting;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
+using Pryvd.Operations;
 
-namespace Pryvd.Operations.Work;
+namespace Pryvd.Agent.Runner;
 
-/// <summary>
-/// Keeps a snapshot of the standby copy after each sync, if the file system lets copies share disk blocks.
-/// <see cref="CopyPolicy"/> decides when to delete them.
-/// </summary>
-internal sealed class StandbyHistory(AgentContext context)
+/// <summary>Has the standbys keep points of their history. <see cref="CopyPolicy"/> decides when to delete them.</summary>
+internal sealed class StandbyHistory(StandbyContext context)
 {
-    /// <summary>
-    /// How often a new snapshot is taken even if the data has not changed. Without this, all snapshots of unchanged data would
-    /// eventually expire.
-    /// </summary>
+    /// <summary>Unchanged data gets a point this often, because all its points would expire otherwise.</summary>
     private const long IdleIntervalMs = 3_600_000;
 
-    /// <summary>A restore replays the project's database only up to the time of a snapshot, even if the files have not changed since.</summary>
+    /// <summary>A restore replays the project's database only up to the time of a point, even if the files have not changed since.</summary>
     private const long DatabaseIdleIntervalMs = 30_000;
 
-    /// <summary>
-    /// The last snapshot of each standby copy that has not changed since that snapshot, by instance.
-    /// </summary>
-    private readonly ConcurrentDictionary<InstanceId, (long TimeMs, string Folder)> _upToDate = new();
-
-    /// <summary>For each instance, the timestamp at which its last snapshot ended, and the wait until the next one.</summary>
-    private readonly ConcurrentDictionary<InstanceId, (long Ended, TimeSpan Delay)> _delays = new();
-
+    private readonly ConcurrentDictionary<InstanceId, (string ContentId, HistoryPoint Point)> _newest = new();
     private readonly ConcurrentDictionary<InstanceId, string> _lastErrors = new();
 
-    /// <summary>
-    /// Saves a snapshot of the instance's standby copy. A failure raises an alert but leaves the standby copy intact. The caller
-    /// must hold the instance's lock.
-    /// </summary>
-    /// <param name="hasChanged">False if the standby sync found no changed data and only updated the standby's timestamp.</param>
-    public async Task RecordAsync(InstanceId instance, StandbyFolder standby, bool hasChanged, CancellationToken cancel)
+    /// <summary>Keeps a point if one is due. A failure raises an alert, and leaves the standby intact.</summary>
+    public async Task RecordAsync(InstanceId instance, IStandby standby, CancellationToken cancel)
     {
-        if (hasChanged)
-        {
-            _upToDate.TryRemove(instance, out _);
-        }
-
-        // The alert of a failed snapshot stays until the next attempt.
-        if (_delays.TryGetValue(instance, out var wait) && Stopwatch.GetElapsedTime(wait.Ended) < wait.Delay)
-        {
-            return;
-        }
-
-        var began = Stopwatch.GetTimestamp();
-        var isContinuous = Standbys.IsContinuous(context.Session.Store.Read().State, instance.Component);
         try
         {
-            if (standby.Complete is { } complete && IsDue(instance, complete.MomentMs))
+            var contentId = standby.ContentId;
+            if (IsDue(instance, contentId, standby.ReadStatus()) && await standby.KeepPointAsync(cancel) is { } point)
             {
-                await (
-                    complete.IsMirrored
-                        ? AddPointAsync(instance, standby, cancel)
-                        : SnapshotAsync(instance, standby, complete, cancel)
-                );
+                _newest[instance] = (contentId, point);
             }
 
             _lastErrors.TryRemove(instance, out _);
@@ -75,11 +39,7 @@ internal sealed class StandbyHistory(AgentContext context)
         {
             if (_lastErrors.GetValueOrDefault(instance) != failure.Message)
             {
-                context.Session.Context.Logger.LogWarning(
-                    "The snapshot history of {Instance} has a gap: {Reason}",
-                    instance,
-                    failure.Message
-                );
+                context.Logger.LogWarning("The snapshot history of {Instance} has a gap: {Reason}", instance, failure.Message);
             }
 
             _lastErrors[instance] = failure.Message;
@@ -88,31 +48,32 @@ internal sealed class StandbyHistory(AgentContext context)
                 new NodeWarning(NodeWarningKind.HistoryFailed, $"{instance}") { Detail = failure.Message }
             );
         }
-
-        _delays[instance] = (
-            Stopwatch.GetTimestamp(),
-            StandbySchedule.HistoryDelay(Stopwatch.GetElapsedTime(began), isContinuous)
-        );
     }
 
-    /// <summary>Returns the time of the oldest retained snapshot of the instance's data, or 0 if there is none.</summary>
-    public long OldestMs(InstanceId instance) => SnapshotsOf(instance).Select(copy => copy.TimeMs).DefaultIfEmpty().Min();
+    /// <summary>Makes the next point due, even if the data has not changed.</summary>
+    public void Forget(InstanceId instance)
+    {
+        _newest.TryRemove(instance, out _);
+        _lastErrors.TryRemove(instance, out _);
+    }
 
-    /// <summary>Returns a snapshot with all writes before the given time, or null.</summary>
-    public DataCopy? FindSince(InstanceId instance, long timeMs) => SnapshotsOf(instance).Find(copy => copy.TimeMs >= timeMs);
+    /// <summary>Returns the time of the oldest point, or 0 if there is none.</summary>
+    public long OldestMs(InstanceId instance) => PointsOf(instance).Select(copy => copy.TimeMs).DefaultIfEmpty().Min();
+
+    /// <summary>Returns a point with all writes before the given time, or null.</summary>
+    public DataCopy? FindSince(InstanceId instance, long timeMs) => PointsOf(instance).Find(copy => copy.TimeMs >= timeMs);
 
     /// <summary>A folder that cannot be read counts as empty.</summary>
-    private List<DataCopy> SnapshotsOf(InstanceId instance)
+    private List<DataCopy> PointsOf(InstanceId instance)
     {
-        var paths = context.Self.Paths;
-        var prefix = paths.Home(instance) + CopyPolicy.HistorySuffix;
+        var prefix = context.Paths.Home(instance) + CopyPolicy.HistorySuffix;
         try
         {
             return
             [
                 .. Directory
                     .EnumerateDirectories(Path.GetDirectoryName(prefix)!, $"{Path.GetFileName(prefix)}*")
-                    .Select(folder => CopyCatalog.Classify(context.Self.Node, Path.GetRelativePath(paths.Homes, folder)))
+                    .Select(folder => CopyCatalog.Classify(context.Node, Path.GetRelativePath(context.Paths.Homes, folder)))
                     .Where(copy => copy.Role == CopyRole.History),
             ];
         }
@@ -122,59 +83,20 @@ internal sealed class StandbyHistory(AgentContext context)
         }
     }
 
-    private bool IsDue(InstanceId instance, long timeMs)
+    private bool IsDue(InstanceId instance, string contentId, StandbyCopy status)
     {
-        var state = context.Session.Store.Read().State;
+        var state = context.State;
         var idleMs = FrequentBackupSchedule.HasArchivedDatabase(state, instance.Component)
             ? DatabaseIdleIntervalMs
             : IdleIntervalMs;
         var isCovered =
-            _upToDate.TryGetValue(instance, out var last) && timeMs - last.TimeMs < idleMs && Directory.Exists(last.Folder);
-        return !isCovered && CopyPolicy.HistoryMs(state) > 0 && !CopyRetention.IsShortForHistory(context.Self.Paths);
-    }
-
-    private async Task AddPointAsync(InstanceId instance, StandbyFolder standby, CancellationToken cancel)
-    {
-        var unfinished = $"{standby.Work}/history";
-        CopyStore.Delete(unfinished);
-        var askedMs = context.Session.Time.NowMs;
-        using var hold = await context.Receiver.HoldAsync(instance, cancel);
-        await MirroredHistory.AddAsync(hold, unfinished, cancel);
-        var (timeMs, latestMs) = (hold.Status.TimeMs, Math.Max(hold.Status.TimeMs, context.Session.Time.MaxNowMs));
-        var folder = context.Self.Paths.History(instance, timeMs, latestMs);
-        CopyStore.Rename(unfinished, folder);
-
-        // A backup may have held the tree at an earlier state.
-        if (hold.Status.IsUpToDate)
-        {
-            _upToDate[instance] = (askedMs, folder);
-        }
-    }
-
-    /// <summary>
-    /// Creates the snapshot folder. The folder gets its final name only after it is complete and flushed to disk.
-    /// </summary>
-    private async Task SnapshotAsync(InstanceId instance, StandbyFolder standby, CompleteCopy complete, CancellationToken cancel)
-    {
-        // The recorded time of a standby is the earliest time at which its data can have been read. The standby sync has just
-        // ended, so the present is the latest such time.
-        var latestMs = Math.Max(complete.MomentMs, context.Session.Time.MaxNowMs);
-        var folder = context.Self.Paths.History(instance, complete.MomentMs, latestMs);
-        var (tree, unfinished) = (standby.TreeOf(complete.Tree), $"{standby.Work}/history");
-        await Task.Run(() => CopyStore.Delete(unfinished), cancel);
-        if (!await SharedCopy.TryCreateAsync(context.Driver, tree, unfinished, cancel))
-        {
-            return;
-        }
-
-        if (HomeMarker.Read(unfinished) is not { } marker || marker != HomeMarker.Read(tree))
-        {
-            throw new IOException($"The snapshot of {tree} does not contain the standby's marker file.");
-        }
-
-        await Task.Run(() => DurableFile.FlushAll(unfinished), cancel);
-        CopyStore.Rename(unfinished, folder);
-        standby.ChecksumOf(complete.Tree, complete.Content)?.Write(folder);
-        _upToDate[instance] = (complete.MomentMs, folder);
+            _newest.TryGetValue(instance, out var last)
+            && last.ContentId == contentId
+            && status.SnapshotTimeMs - last.Point.TimeMs < idleMs
+            && Directory.Exists(last.Point.Folder);
+        return status.IsComplete
+            && !isCovered
+            && CopyPolicy.HistoryMs(state) > 0
+            && !CopyRetention.IsShortForHistory(context.Paths);
     }
 }

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Pryv.Internal.V1;
 using Pryvd.Model.Components;
+using Pryvd.Operations;
 
 namespace Pryvd.Agent.Runner;
 
@@ -12,7 +13,7 @@ internal sealed class StandbyRegistry
     /// <summary>Number of requested standby refreshes that are still pending, per instance.</summary>
     private readonly ConcurrentDictionary<InstanceId, int> _requestedRounds = new();
 
-    private readonly ConcurrentDictionary<InstanceId, TaskCompletionSource<string>> _lastRounds = new();
+    private readonly ConcurrentDictionary<InstanceId, TaskCompletionSource<RoundResult>> _lastRounds = new();
 
     public IReadOnlyCollection<KeyValuePair<InstanceId, StandbyCopy>> All => _all.ToArray();
 
@@ -41,15 +42,22 @@ internal sealed class StandbyRegistry
     /// Requests a last sync of the standby copy, because the instance's machine is shutting down. The sync starts after this
     /// call.
     /// </summary>
-    /// <returns>The error of the final standby sync, or an empty string on success.</returns>
-    public Task<string> RequestLastRound(InstanceId instance) =>
+    public Task<RoundResult> RequestLastRound(InstanceId instance) =>
         _lastRounds.GetOrAdd(instance, _ => new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
 
     /// <summary>
     /// Takes the pending request to sync a standby copy one last time before a shutdown. Returns null if there is none.
     /// </summary>
-    public TaskCompletionSource<string>? TakeLastRoundRequest(InstanceId instance) =>
+    public TaskCompletionSource<RoundResult>? TakeLastRoundRequest(InstanceId instance) =>
         _lastRounds.TryRemove(instance, out var request) ? request : null;
+
+    public StandbyDemand DemandOf(Assignment assignment) =>
+        new(
+            assignment,
+            Find(assignment.Instance),
+            IsRoundRequested(assignment.Instance),
+            _lastRounds.ContainsKey(assignment.Instance)
+        );
 
     public IEnumerable<StandbyReport> Reports() =>
         _all.Select(item => new StandbyReport

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Globalization;
 using Pryvd.Agent.Data;
 using Pryvd.Agent.Runner;
@@ -48,7 +47,7 @@ internal static class StandbyStream
     private static async Task<BoundedCommand> WatchAsync(StreamRequest request, CancellationToken cancel)
     {
         var (instance, home) = HomeOf(request);
-        var openedAt = Stopwatch.GetTimestamp();
+        var openedAt = request.Context.Session.Clock.GetTimestamp();
         var isUnchanged = await ChangeWatch.StaysUnchangedAsync(
             home,
             SourceStates.Create(request.Context.Self.Paths, instance),
@@ -57,7 +56,7 @@ internal static class StandbyStream
         if (isUnchanged)
         {
             _ = HomeOf(request with { State = request.Context.Session.Store.Read().State });
-            RecordUse(request, (long)Stopwatch.GetElapsedTime(openedAt).TotalMilliseconds);
+            RecordUse(request, (long)request.Context.Session.Clock.GetElapsedTime(openedAt).TotalMilliseconds);
         }
 
         return new BoundedCommand([isUnchanged ? "/bin/true" : "/bin/false"], new Dictionary<string, string>(), "/")
@@ -91,7 +90,7 @@ internal static class StandbyStream
         var (instance, home) = HomeOf(request);
         var state = SourceStates.Create(request.Context.Self.Paths, instance);
         return long.TryParse(request.Opening.Since, NumberStyles.None, CultureInfo.InvariantCulture, out var from)
-            ? StandbyScrubber
+            ? SyncedScrub
                 .ProcessFor(request.State, instance)
                 .ScrubHome(home, state, from, StandbyScrubber.BytesPerSecond(request.State))
             : throw Errors.Invalid("A scrub needs a position to start from.");
@@ -100,7 +99,7 @@ internal static class StandbyStream
     private static BoundedCommand SendSnapshot(StreamRequest request)
     {
         var (instance, _) = HomeOf(request);
-        var openedAt = Stopwatch.GetTimestamp();
+        var openedAt = request.Context.Session.Clock.GetTimestamp();
         var pauseLimit = StandbySchedule.MaxHold(request.State, isRunning: true);
         return SnapshotProcess.Own.Send(request.Context.Self.Paths, instance, pauseLimit) with { Release = ConfirmAsync };
 
@@ -108,7 +107,7 @@ internal static class StandbyStream
         Task<(int ExitCode, string LastWords)> ConfirmAsync()
         {
             _ = HomeOf(request with { State = request.Context.Session.Store.Read().State });
-            RecordUse(request, (long)Stopwatch.GetElapsedTime(openedAt).TotalMilliseconds);
+            RecordUse(request, (long)request.Context.Session.Clock.GetElapsedTime(openedAt).TotalMilliseconds);
             return Task.FromResult((0, ""));
         }
     }

@@ -5,9 +5,11 @@ namespace Pryvd.Agent.Data;
 
 /// <summary>Sends a copy that no longer changes. The transfer succeeds only if the result has the copy's recorded digest.</summary>
 /// <param name="digest">Empty if the copy has no recorded digest.</param>
-/// <param name="standby">The instance's standby on this node, which need not exist.</param>
-internal sealed class CopySender(string folder, string digest, StandbyFolder standby, string bootId)
+/// <param name="standbyPath">The instance's standby on this node, which need not exist.</param>
+internal sealed class CopySender(string folder, string digest, string standbyPath, string bootId)
 {
+    private readonly StandbyFolder _standby = new(standbyPath);
+
     /// <exception cref="IOException">The copy was not sent. If it is damaged, it has been marked.</exception>
     public void Run(Stream input, Stream output)
     {
@@ -32,10 +34,10 @@ internal sealed class CopySender(string folder, string digest, StandbyFolder sta
         {
             const string reason = "the copy is damaged";
             (checksum with { IsDamaged = true }).Write(folder);
-            if (Directory.Exists(standby.Work))
+            if (Directory.Exists(_standby.Work))
             {
                 // The standby may share the damaged blocks, so its next scrub is due now.
-                (ScrubRecord.Read(standby) with { VerifiedMs = 0 }).Write(standby);
+                (ScrubRecord.Read(_standby) with { VerifiedMs = 0 }).Write(_standby);
             }
 
             writer.SendFailure(reason);
@@ -54,14 +56,14 @@ internal sealed class CopySender(string folder, string digest, StandbyFolder sta
         if (
             digest.Length == 0
             || FileSystem.KindOf(folder) is not (FileSystemKind.Btrfs or FileSystemKind.Xfs)
-            || standby.Complete is not { } complete
-            || ManifestFile.Load(standby.ManifestOf(complete.Tree), bootId) is not { } stored
+            || _standby.Complete is not { } complete
+            || ManifestFile.Load(_standby.ManifestOf(complete.Tree), bootId) is not { } stored
         )
         {
             return null;
         }
 
-        using var reference = DiskFolder.Open(standby.TreeOf(complete.Tree));
+        using var reference = DiskFolder.Open(_standby.TreeOf(complete.Tree));
         var diff = new TreeDiff(_ => { }, (_, _) => long.MaxValue, CancellationToken.None)
         {
             Tracker = new SubvolumeTracker(reference),

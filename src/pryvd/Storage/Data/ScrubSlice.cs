@@ -30,8 +30,9 @@ internal sealed class ScrubSlice(long from, long bytesPerSecond, string bootId)
 
     public TimeSpan Duration { get; init; } = DefaultDuration;
 
-    public ScrubResult ScrubStandby(StandbyFolder standby)
+    public ScrubResult ScrubStandby(string path)
     {
+        var standby = new StandbyFolder(path);
         using var standbyLock = standby.AcquireLock();
         var complete = standby.Complete ?? throw new SnapshotException("the standby is incomplete");
         var result = ScrubTree(standby, complete.Tree, TreeScrub.End, Duration) ?? new ScrubResult(from, 0);

@@ -5,6 +5,9 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using Pryvd.Agent.Core;
 using Pryvd.Hosting;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+using Pryvd.Model.Copies;
 
 namespace Pryvd.Agent.Data;
 
@@ -56,6 +59,34 @@ internal sealed partial record StandbyFolder(string Path)
     /// </summary>
     public DateTimeOffset? ExpiresAt =>
         File.Exists(ExpiryFile) ? DateTimeOffset.Parse(File.ReadAllText(ExpiryFile), CultureInfo.InvariantCulture) : null;
+
+    /// <summary>After a failover to this node, only the copy from before the last update is left.</summary>
+    public StandbyCopy ReadStatus()
+    {
+        var complete = Complete;
+        var preUpdate = complete is null ? Kept : complete.Kept;
+        return new StandbyCopy(complete?.MomentMs ?? 0, complete?.HeldMs ?? 0, Error: "")
+        {
+            Lineage = complete?.Lineage ?? 0,
+            Term = complete?.Term ?? 0,
+            ConfirmedMs = complete?.ConfirmedMs,
+            PreUpdate = preUpdate is null ? null : new PreUpdateSnapshot(preUpdate.Version, preUpdate.MomentMs),
+        };
+    }
+
+    /// <summary>Ends the reservation of a job that is over, and releases a copy from before an update that has expired.</summary>
+    public void ReleaseUnneeded(ClusterState state, InstanceId instance, NodeId node, long nowMs)
+    {
+        if (Complete is { Job: > 0 and var job } && CopyPolicy.IsJobOver(state, job))
+        {
+            Release();
+        }
+
+        if (Kept is { } preUpdate && CopyPolicy.HasPreUpdateCopyExpired(state, instance, node, preUpdate.MomentMs, nowMs))
+        {
+            ReleasePreUpdateCopy();
+        }
+    }
 
     /// <summary>Sets or clears <see cref="ExpiresAt"/>.</summary>
     /// <returns>True if an expiry was set.</returns>
@@ -419,7 +450,7 @@ internal sealed record CompleteCopy(string Tree, long MomentMs, int HeldMs, long
     /// <summary>Null if release 0.5 or a mirror wrote the copy.</summary>
     public CopyContent? Content { get; init; }
 
-    /// <inheritdoc cref="Model.Components.StandbyCopy.ConfirmedMs"/>
+    /// <inheritdoc cref="StandbyCopy.ConfirmedMs"/>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public long? ConfirmedMs { get; init; }
 

@@ -280,7 +280,7 @@ public static class FailoverJob
 
         return input.ResultOf(work) switch
         {
-            { State: WorkState.Done } taken => Reassign(job, input, assignment, standbyNode, taken.Detail),
+            { State: WorkState.Done } taken => Reassign(job, input, assignment, standbyNode, Promotion.Parse(taken.Detail)),
             { State: WorkState.Failed or WorkState.Lost } failed => StepResult.RollBack(
                 $"the standby on {standbyNode.Name} cannot be used: {failed.Detail}"
             ),
@@ -290,8 +290,7 @@ public static class FailoverJob
         };
     }
 
-    /// <param name="result">The standby node's report: the time of the data and, for a mirror, the stream that it has.</param>
-    private static StepResult Reassign(Job job, StepInput input, Assignment assignment, Node standbyNode, string result)
+    private static StepResult Reassign(Job job, StepInput input, Assignment assignment, Node standbyNode, Promotion promoted)
     {
         var destination = input.DestinationOf(assignment, standbyNode.Id);
         if (destination.Node is null)
@@ -299,14 +298,13 @@ public static class FailoverJob
             return StepResult.Wait(destination.Error);
         }
 
-        var (fields, sync) = (result.Split(' '), assignment.History.Sync);
-        var snapshotTime = fields[0];
+        var sync = assignment.History.Sync;
         var next = (job with { Work = null })
-            .With(Job.Lossless, sync.InSync && fields is [_, var stream] && Number(stream) == sync.Stream)
+            .With(Job.Lossless, sync.InSync && promoted.Stream == sync.Stream)
             .With(FailedOver, assignment.Instance)
             .With(FencedMs, LeaseEndMs(input, assignment))
-            .With(SnapshotMs, Number(snapshotTime))
-            .With(AgeMs, Math.Max(0, input.NowMs - Number(snapshotTime)));
+            .With(SnapshotMs, promoted.TimeMs)
+            .With(AgeMs, Math.Max(0, input.NowMs - promoted.TimeMs));
         return StepResult.Done($"starting {assignment.Instance} on {standbyNode.Name} {DescribeData(next)}") with
         {
             Job = next,
@@ -321,7 +319,7 @@ public static class FailoverJob
                     Node = standbyNode.Id,
                     Ports = destination.Ports,
                     NodeChanged = standbyNode.Changed,
-                    CopySnapshotTimeMs = assignment.Rollback.Copy is null ? 0 : Number(snapshotTime),
+                    CopySnapshotTimeMs = assignment.Rollback.Copy is null ? 0 : promoted.TimeMs,
                 },
             ],
         };
@@ -420,9 +418,6 @@ public static class FailoverJob
             CultureInfo.InvariantCulture,
             $"with its data of {DateTimeOffset.FromUnixTimeMilliseconds(job.Get(SnapshotMs)):yyyy-MM-dd HH:mm:ss} UTC, {Age.Format(job.Get(AgeMs))} old"
         ) + (job.Get(Replaced) ? ", from before its data was replaced" : "");
-
-    private static long Number(string text) =>
-        long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : 0;
 
     /// <summary>
     /// Describes the time range of the writes that a failover lost. After a clean shutdown, the range ends at the shutdown. After

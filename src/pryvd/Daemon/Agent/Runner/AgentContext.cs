@@ -48,7 +48,7 @@ internal sealed record AgentContext
 
     public required Mirroring.MirrorSenders Senders { get; init; }
 
-    public required Mirroring.MirrorReceiver Receiver { get; init; }
+    public required StandbyManager StandbyManager { get; init; }
 
     public required LeaderCalls Leader { get; init; }
 
@@ -88,8 +88,8 @@ internal sealed record AgentContext
 
     public ServedCertificates Certificates { get; } = new();
 
-    /// <summary>The standby copies of instance data that this node stores.</summary>
-    public StandbyRegistry Standbys { get; } = new();
+    /// <summary>The status of the standbys on this node, and the requests for their rounds.</summary>
+    public StandbyRegistry Standbys => StandbyManager.Context.Registry;
 
     public RecentBackups Backups { get; } = new();
 

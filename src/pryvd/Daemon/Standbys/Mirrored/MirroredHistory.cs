@@ -14,29 +14,14 @@ namespace Pryvd.Operations.Work;
 /// </summary>
 internal static class MirroredHistory
 {
-    private const string PointFile = ".pryvd-point";
-    private const int MaxPointBytes = 32;
-
     private static readonly TimeSpan ThinInterval = TimeSpan.FromSeconds(10);
-
-    /// <summary>Returns null if the folder is a full copy.</summary>
-    public static long? PointOf(string folder) =>
-        File.Exists($"{folder}/{PointFile}")
-        && long.TryParse(RegularFile.Read($"{folder}/{PointFile}", MaxPointBytes), out var point)
-            ? point
-            : null;
 
     /// <summary>Adds the held tree to the history, and fills a new folder as its placeholder.</summary>
     public static async Task AddAsync(StandbyHold hold, string placeholder, CancellationToken cancel)
     {
         var marker = HomeMarker.Read(hold.Tree) ?? throw new IOException("the data folder has lost its marker file");
         Directory.CreateDirectory(placeholder);
-        var point = await hold.AddPointAsync(cancel);
-        DurableFile.Write(
-            $"{placeholder}/{PointFile}",
-            System.Text.Encoding.ASCII.GetBytes($"{point}"),
-            UnixFileMode.UserRead | UnixFileMode.UserWrite
-        );
+        PointPlaceholder.Write(placeholder, await hold.AddPointAsync(cancel));
         marker.Write(placeholder);
     }
 
@@ -154,7 +139,7 @@ internal static class MirroredHistory
             $"{Path.GetFileName(home)}{CopyPolicy.HistorySuffix}*"
         )
         where !folder.Contains(CopyStore.TrashSuffix, StringComparison.Ordinal)
-        let point = PointOf(folder)
+        let point = PointPlaceholder.Read(folder)
         where point is not null
         select (folder, point.Value);
 }

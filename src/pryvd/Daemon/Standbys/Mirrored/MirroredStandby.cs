@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Pryv.Internal.V1;
 using Pryvd.Agent.Data;
 using Pryvd.Agent.Mirroring;
@@ -16,58 +15,53 @@ namespace Pryvd.Operations.Work;
 /// The daemon's part in one mirrored standby on this node. It introduces the receiver to the sender and records the receiver's
 /// status. No write depends on it.
 /// </summary>
-internal sealed class MirroredStandby(AgentContext context, InstanceId instance, StandbyHistory history)
+internal sealed class MirroredStandby(StandbyContext context, InstanceId instance) : IStandby
 {
-    /// <summary>Bounds how much older a restored disk of the instance's node can be without being noticed.</summary>
-    private static readonly TimeSpan ConfirmInterval = TimeSpan.FromSeconds(10);
-
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan CatchUpTimeout = TimeSpan.FromSeconds(30);
-    private static readonly TimeSpan LinkTimeout = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
 
-    private readonly StandbyFolder _folder = new(context.Self.Paths.Standby(instance));
-    private readonly Deadline _firstCopyDeadline = Deadline.In(TimeSpan.FromSeconds(10));
-    private Deadline _nextConfirmation = Deadline.In(TimeSpan.Zero);
-
-    /// <summary>Since when the instance's node has answered while its sender did not connect.</summary>
-    private long? _unreachableSince;
-
+    private readonly StandbyFolder _folder = new(context.Paths.Standby(instance));
     private long _confirmedMs;
+    private StandbyStatus? _status;
 
-    /// <summary>Whether changes have arrived that the history does not know of.</summary>
-    private bool _hasChanged;
+    /// <summary>The scrub as of the last round, or null if a step has used it since.</summary>
+    private MirroredScrub? _scrub;
 
-    public StandbyStatus? Status { get; private set; }
+    public string ContentId => _status is { } status ? ContentIdOf(status) : "";
 
-    /// <summary>Whether the standby needs syncs over the peer port instead, usually because of a firewall.</summary>
-    public bool IsUnreachable => _unreachableSince is { } since && Stopwatch.GetElapsedTime(since) > LinkTimeout;
-
-    /// <param name="isLast">Whether the instance's machine is shutting down.</param>
-    /// <returns>Why the standby does not follow the data, or null.</returns>
-    public async Task<string?> RoundAsync(ClusterState state, Assignment assignment, bool isLast, CancellationToken cancel)
+    public StandbyCopy ReadStatus()
     {
-        if (!Directory.Exists(_folder.Mirrored) && !await Task.Run(() => TryCreate(state, assignment), cancel))
+        var (stored, status) = (_folder.ReadStatus(), _status);
+        var timeMs = _folder.Complete is { IsMirrored: true } ? status?.TimeMs ?? 0 : 0;
+        return stored with { SnapshotTimeMs = Math.Max(stored.SnapshotTimeMs, timeMs), IsFull = status?.IsFull ?? false };
+    }
+
+    public async Task<RoundResult> CatchUpAsync(ClusterState state, Assignment assignment, Round round, CancellationToken cancel)
+    {
+        var isLast = round.Kind == RoundKind.Last;
+        if (!Directory.Exists(_folder.Mirrored) && !await Task.Run(() => TryCreate(state, assignment, round), cancel))
         {
-            return isLast ? "its first copy has not begun" : null;
+            return isLast ? RoundResult.Failed("its first copy has not begun") : RoundResult.Skipped;
         }
 
-        var isRequested = context.Standbys.IsRoundRequested(instance);
-        var version = StandbySchedule.VersionToKeep(state, assignment, context.Standbys.Find(instance)?.PreUpdate);
+        var isRequested = context.Registry.IsRoundRequested(instance);
+        var version = StandbySchedule.VersionToKeep(state, assignment, context.Registry.Find(instance)?.PreUpdate);
         var isAwaited = isLast || isRequested || version is not null;
-        var neededMs = isAwaited ? Math.Max(context.Session.Time.NowMs, StandbySchedule.StoppedAtMs(state, assignment) ?? 0) : 0;
-        var previous = Status;
-        var error = await RefreshAsync(state, assignment, neededMs, cancel);
-        _hasChanged |= (Status!.Stream, Status.Position) != (previous?.Stream, previous?.Position);
+        var neededMs = isAwaited ? Math.Max(context.NowMs, StandbySchedule.StoppedAtMs(state, assignment) ?? 0) : 0;
+        if (await RefreshAsync(state, assignment, round, neededMs, cancel) is { } failure)
+        {
+            return failure;
+        }
+
         if (
-            error is not null
-            || Status.TimeMs < neededMs
-            || Status.StandbyId != StandbyId.Format(assignment.History)
+            _status!.TimeMs < neededMs
+            || _status.StandbyId != StandbyId.Format(assignment.History)
             || _folder.Complete is not { IsMirrored: true }
         )
         {
-            return error ?? (isAwaited ? "it is still catching up" : null);
+            return isAwaited ? RoundResult.Failed("it is still catching up") : RoundResult.Behind;
         }
 
         if (isRequested || version is not null)
@@ -75,9 +69,101 @@ internal sealed class MirroredStandby(AgentContext context, InstanceId instance,
             await ServeRequestsAsync(isRequested, version, StandbySchedule.ReplacesPreUpdateCopy(state, assignment), cancel);
         }
 
-        await history.RecordAsync(instance, _folder, _hasChanged, cancel);
-        _hasChanged = false;
-        return null;
+        return RoundResult.Current;
+    }
+
+    public async Task<HistoryPoint?> KeepPointAsync(CancellationToken cancel)
+    {
+        var unfinished = $"{_folder.Work}/history";
+        CopyStore.Delete(unfinished);
+        var askedMs = context.NowMs;
+        using var hold = await context.Receiver.HoldAsync(instance, cancel);
+        await MirroredHistory.AddAsync(hold, unfinished, cancel);
+        var (timeMs, latestMs) = (hold.Status.TimeMs, Math.Max(hold.Status.TimeMs, context.Session.Time.MaxNowMs));
+        var point = context.Paths.History(instance, timeMs, latestMs);
+        CopyStore.Rename(unfinished, point);
+
+        // A backup may have held the tree at an earlier state.
+        return hold.Status.IsUpToDate ? new HistoryPoint(point, askedMs) : null;
+    }
+
+    public async Task<OpenCopy> OpenAsync(CancellationToken cancel)
+    {
+        var hold = await context.Receiver.HoldAsync(instance, cancel);
+        return new OpenCopy(hold.Tree, hold)
+        {
+            Version = new StandbyVersion(hold.Status.TimeMs, ContentIdOf(hold.Status)),
+            IsUpToDate = hold.Status.IsUpToDate,
+            CheckAsync = hold.CheckAsync,
+        };
+    }
+
+    public async Task<OpenCopy> OpenPointAsync(DataCopy point, CancellationToken cancel)
+    {
+        var placeholder = $"{context.Paths.Homes}/{point.DataFolder}";
+        var id = PointPlaceholder.Read(placeholder) ?? throw new IOException($"copy {point.Id} no longer exists");
+        var former = FormerMirror.For(context.Paths.Home(instance)).Find(one => FormerMirror.PointsOf(one.Tree).Contains(id));
+        var exported = HistoryExports.FolderIn(former?.Path ?? _folder.Work, id);
+        return new OpenCopy(exported, await context.Receiver.Exports.UseAsync(exported, ExportAsync, cancel));
+
+        async Task ExportAsync()
+        {
+            if (former is null)
+            {
+                using var hold = await context.Receiver.HoldAsync(instance, cancel);
+                await MirroredHistory.ExportAsync(hold, id, exported, cancel);
+            }
+            else
+            {
+                await MirroredHistory.ExportAsync(context.Receiver, former, id, exported, cancel);
+            }
+
+            // A promotion changes the marker and the owners without an undo record.
+            OwnershipMapper.Repeat(MirroredHistory.OwnersRecordOf(former?.Tree ?? _folder.Mirrored), exported);
+            HomeMarker.Read(placeholder)?.Write(exported);
+        }
+    }
+
+    public bool IsScrubDue(ClusterState state, Assignment assignment) =>
+        StandbySchedule.MayRunRound(state, assignment) && _scrub?.IsDue(state) == true;
+
+    public Task ScrubAsync(ClusterState state, Assignment assignment, CancellationToken cancel) =>
+        Interlocked.Exchange(ref _scrub, null)?.AdvanceAsync(state, cancel) ?? Task.CompletedTask;
+
+    /// <summary>The promoted tree is that of a sync if the link was down, and that tree is newer.</summary>
+    public async Task<Promotion> PromoteAsync(Assignment assignment, long job, CancellationToken cancel)
+    {
+        // If the data folder was emptied, the standby is empty too. Only its history helps then.
+        var isNodeUp = !JobPreemption.IsNodeDown(context.State, assignment.Node);
+        if (_folder.Complete is { IsMirrored: true, Job: 0 } && (isNodeUp || HomeMarker.Read(_folder.Mirrored) is null))
+        {
+            using var hold = await context.Receiver.HoldAsync(instance, cancel);
+            RequireMarker(hold.Tree);
+        }
+
+        var (taken, stream) = await context.Receiver.PromoteAsync(instance, job, cancel);
+        var tree = _folder.TreeOf(taken.Tree);
+        RequireMarker(tree);
+        OwnershipMapper.Remap(tree, assignment, taken.IsMirrored ? MirroredHistory.OwnersRecordOf(tree) : null);
+        return new Promotion(taken.MomentMs, stream);
+    }
+
+    public void Discard()
+    {
+        (_status, _scrub, _confirmedMs) = (null, null, 0);
+        _folder.DeleteMirrored();
+    }
+
+    private static string ContentIdOf(StandbyStatus status) => $"{status.Stream} {status.Position}";
+
+    private void RequireMarker(string tree)
+    {
+        if (HomeMarker.Read(tree) is null)
+        {
+            throw new WorkException(
+                $"the deletion of the data was mirrored to it. 'pryvd data list {instance}' shows earlier copies"
+            );
+        }
     }
 
     /// <summary>Removes erased data from the tree and the journal, and makes the copy that an update waits for.</summary>
@@ -99,121 +185,71 @@ internal sealed class MirroredStandby(AgentContext context, InstanceId instance,
         if (isRequested)
         {
             await hold.PurgeJournalAsync(cancel);
-            context.Standbys.CompleteRound(instance);
+            context.Registry.CompleteRound(instance);
         }
     }
 
     /// <param name="neededMs">Waits until the standby has all writes before this time.</param>
-    private async Task<string?> RefreshAsync(ClusterState state, Assignment assignment, long neededMs, CancellationToken cancel)
+    /// <returns>Null if the standby follows the data.</returns>
+    private async Task<RoundResult?> RefreshAsync(
+        ClusterState state,
+        Assignment assignment,
+        Round round,
+        long neededMs,
+        CancellationToken cancel
+    )
     {
         var reply = await context.Receiver.OpenAsync(instance, cancel);
-        var (status, isDue) = (reply.Status!, _nextConfirmation.IsExpired);
-        var failure = status.IsConnected && !isDue ? null : await IntroduceAsync(state, assignment, reply, cancel);
-        if (failure is null && !IsUnreachable)
+        var status = reply.Status!;
+        var failure = status.IsConnected && !round.Confirms ? null : await IntroduceAsync(state, assignment, reply, cancel);
+        if (failure is null && !round.MayBypassLink)
         {
             status = await WaitAsync(status, found => found.IsConnected, ConnectTimeout, cancel);
         }
 
         status = await WaitAsync(status, found => found.TimeMs >= neededMs || !found.IsConnected, CatchUpTimeout, cancel);
-        var isLinkDown = status is { IsConnected: false, Error: null } && failure is null;
-        _unreachableSince = isLinkDown ? _unreachableSince ?? Stopwatch.GetTimestamp() : null;
         var isNew =
-            (status.IsComplete, status.StandbyId, status.Stream) != (Status?.IsComplete, Status?.StandbyId, Status?.Stream);
-        if (isDue || isNew || neededMs > 0)
+            (status.IsComplete, status.StandbyId, status.Stream) != (_status?.IsComplete, _status?.StandbyId, _status?.Stream);
+        if (round.Confirms || isNew || neededMs > 0)
         {
             MirrorReceiver.Record(_folder, status, isInSync: false, _confirmedMs);
-            await Task.Run(_folder.DeleteSyncedTrees, cancel);
         }
 
-        Status = status;
-        if (isDue)
+        (_status, _scrub) = (status, new MirroredScrub(context, instance, reply));
+        if (round.Confirms)
         {
-            _nextConfirmation = Deadline.In(ConfirmInterval);
-            var kept = MirroredHistory.FindKept(context.Self.Paths.Home(instance), reply.Points!);
-            var thinned = await context.Receiver.OpenAsync(instance, cancel, kept, AdvanceScrub(state, reply.Scrub));
-            if (thinned.HistoryDamage is { } damage)
-            {
-                RecordDamage($"the standby's history was deleted, because it could not be continued ({damage}). Check the disk");
-            }
-
-            if (reply.Diverged is { } diverged && status.Error is null)
-            {
-                await KeepDivergedAsync(diverged, cancel);
-            }
+            await ThinHistoryAsync(reply.Points!, cancel);
         }
 
-        return status.Error
-            ?? (
-                status.IsConnected
-                    ? null
-                    : failure ?? $"the instance's node cannot reach TCP port {reply.Port} of {context.Self.Name}"
-            );
+        if ((status.Error ?? (status.IsConnected ? null : failure)) is { } error)
+        {
+            return RoundResult.Failed(error);
+        }
+
+        var unreachable = $"the instance's node cannot reach TCP port {reply.Port} of {context.Session.NodeName}";
+        return status.IsConnected ? null : RoundResult.Failed(unreachable) with { IsLinkDown = true };
     }
 
-    /// <summary>Turns the receiver's pinned point into a copy of its own, which outlasts the history and the standby.</summary>
-    private async Task KeepDivergedAsync(DivergedPoint diverged, CancellationToken cancel)
+    private async Task ThinHistoryAsync(List<long> points, CancellationToken cancel)
     {
-        const string finding =
-            "the live data differed from the standby, and no write explains that. Check both disks and the data";
-        var unfinished = $"{_folder.Work}/diverged";
-        using var hold = await context.Receiver.HoldAsync(instance, cancel);
-        try
+        var kept = MirroredHistory.FindKept(context.Paths.Home(instance), points);
+        if ((await context.Receiver.OpenAsync(instance, cancel, kept)).HistoryDamage is { } damage)
         {
-            await MirroredHistory.ExportAsync(hold, diverged.Point, unfinished, cancel);
-            var expiresMs = context.Session.Time.NowMs + CopyPolicy.DivergedRetentionMs;
-            _folder.Retire(unfinished, new RetentionTerms(CopyReason.Diverged, expiresMs, diverged.TimeMs));
-            RecordDamage(
-                $"{finding}. The standby from before is kept for a week: 'pryvd data list {instance}' shows it as 'diverged'"
-            );
+            var finding = $"the standby's history was deleted, because it could not be continued ({damage}). Check the disk";
+            new DamageRecord(finding, context.NowMs).Write(_folder);
         }
-        catch (IOException failure)
-        {
-            // If the hold has ended, the point stays pinned for the next attempt.
-            await hold.CheckAsync(cancel);
-            await Task.Run(() => CopyStore.Delete(unfinished), cancel);
-            RecordDamage($"{finding}. The standby from before could not be kept: {failure.Message}");
-        }
-
-        await hold.UnpinAsync(cancel);
-    }
-
-    private void RecordDamage(string finding) => new DamageRecord(finding, context.Session.Time.NowMs).Write(_folder);
-
-    /// <summary>Records the result of a scrub, and returns the next one if it is due. Its id is the time of the previous one.</summary>
-    private ScrubRequest? AdvanceScrub(ClusterState state, ScrubFindings? result)
-    {
-        var (verifiedMs, nowMs) = (ScrubRecord.Read(_folder).VerifiedMs, context.Session.Time.NowMs);
-        if (verifiedMs > 0 && result?.Id != verifiedMs)
-        {
-            var intervalMs = SettingRule.Scrub.Read(state.Vars);
-            return intervalMs > 0 && Math.Abs(nowMs - verifiedMs) >= intervalMs
-                ? new ScrubRequest(verifiedMs, StandbyScrubber.BytesPerSecond(state))
-                : null;
-        }
-
-        if (result is { Unreadable: > 0 })
-        {
-            RecordDamage("the live data has unreadable blocks. Check its disk, and restore from the standby");
-        }
-        else if (result is { Differences: > 0 })
-        {
-            RecordDamage("the standby differed from the live data, and was overwritten with it. Check both disks");
-        }
-
-        new ScrubRecord(VerifiedMs: nowMs).Write(_folder);
-        return null;
     }
 
     /// <summary>Creates the standby's folder. The data folder that a lossless failover left here becomes its start.</summary>
     /// <returns>False if that folder is about to become available, or if the copy would slow down a failover.</returns>
-    private bool TryCreate(ClusterState state, Assignment assignment)
+    private bool TryCreate(ClusterState state, Assignment assignment, Round round)
     {
-        var paths = context.Self.Paths;
+        var paths = context.Paths;
         var mayGetSeed =
             Directory.Exists(paths.Home(instance))
             || (Directory.Exists(paths.MovedAway(instance, assignment.HomeJob)) && !state.Running.IsServing(assignment));
-        var isStarting = FailoverPriority.FindRecovering(state, context.Session.Time.NowMs).Contains(instance);
-        if ((mayGetSeed || isStarting) && !_firstCopyDeadline.IsExpired)
+        var isStarting = FailoverPriority.FindRecovering(state, context.NowMs).Contains(instance);
+        if ((mayGetSeed || isStarting) && round.MayDelayFirstCopy)
         {
             return false;
         }
@@ -245,7 +281,7 @@ internal sealed class MirroredStandby(AgentContext context, InstanceId instance,
             return "the instance's node does not answer";
         }
 
-        var startedMs = context.Session.Time.NowMs;
+        var startedMs = context.NowMs;
         var source = new HomeSource(context.Session, home, what => new StreamOpening
         {
             What = what,
@@ -281,7 +317,7 @@ internal sealed class MirroredStandby(AgentContext context, InstanceId instance,
     {
         for (var deadline = Deadline.In(timeout); !isDone(status) && status.Error is null && !deadline.IsExpired; )
         {
-            await Task.Delay(PollInterval, TimeProvider.System, cancel);
+            await Task.Delay(PollInterval, context.Session.Clock, cancel);
             status = (await context.Receiver.OpenAsync(instance, cancel)).Status!;
         }
 

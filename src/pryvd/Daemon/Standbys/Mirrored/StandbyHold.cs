@@ -5,8 +5,6 @@ namespace Pryvd.Agent.Mirroring;
 /// <summary>A standby's tree that does not change until this is disposed.</summary>
 internal sealed class StandbyHold(ControlConnection receiver, string tree, StandbyStatus status) : IDisposable
 {
-    private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(100);
-
     public string Tree => tree;
 
     public StandbyStatus Status => status;
@@ -26,28 +24,6 @@ internal sealed class StandbyHold(ControlConnection receiver, string tree, Stand
     /// <exception cref="IOException">The hold has ended early, so the files that were read may not belong together.</exception>
     public Task CheckAsync(CancellationToken cancel) =>
         receiver.CallAsync(new ReceiverRequest(ReceiverAction.CheckHold, tree), cancel);
-
-    /// <summary>Runs work that reads the tree, and cancels it as soon as the hold has ended.</summary>
-    public async Task WhileHeldAsync(Func<CancellationToken, Task> read, CancellationToken cancel)
-    {
-        using var held = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        var reading = read(held.Token);
-        try
-        {
-            while (!reading.IsCompleted)
-            {
-                await Task.WhenAny(reading, Task.Delay(CheckInterval, TimeProvider.System, CancellationToken.None));
-                await CheckAsync(cancel);
-            }
-        }
-        finally
-        {
-            await held.CancelAsync();
-            await reading.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
-
-        await reading;
-    }
 
     public void Dispose() => receiver.Dispose();
 }

@@ -1,8 +1,7 @@
-using System.Diagnostics;
 using Pryv.Internal.V1;
-using Pryvd.Agent.Runner;
 using Pryvd.Hosting;
 using Pryvd.Model.Components;
+using Pryvd.Sessions;
 using Pryvd.Snapshots;
 
 namespace Pryvd.Operations.Work;
@@ -25,10 +24,10 @@ internal static class ChangeWatch
 
         bool Poll()
         {
-            for (var startedAt = Stopwatch.GetTimestamp(); ; cancel.WaitHandle.WaitOne(PollInterval))
+            for (var deadline = Deadline.In(StandbySchedule.ChangeTimeout); ; cancel.WaitHandle.WaitOne(PollInterval))
             {
                 cancel.ThrowIfCancellationRequested();
-                var isLast = Stopwatch.GetElapsedTime(startedAt) >= StandbySchedule.ChangeTimeout;
+                var isLast = deadline.IsExpired;
                 if (state.HasChanged(home) == false)
                 {
                     DurableFile.FlushAll(home);
@@ -45,11 +44,11 @@ internal static class ChangeWatch
 
     /// <summary>Asks from the standby's node. Call this only while the standby has the last snapshot that was sent.</summary>
     /// <returns>The time up to which the standby has all writes, or null if it may lack some.</returns>
-    public static async Task<long?> AskAsync(AgentContext context, Assignment assignment, CancellationToken cancel)
+    public static async Task<long?> AskAsync(ClusterSession session, Assignment assignment, CancellationToken cancel)
     {
-        var startedMs = context.Session.Time.NowMs;
-        var home = context.Session.Store.Read().State.Nodes.Find(assignment.Node)!;
-        var source = new HomeSource(context.Session, home, what => new StreamOpening
+        var startedMs = session.Time.NowMs;
+        var home = session.Store.Read().State.Nodes.Find(assignment.Node)!;
+        var source = new HomeSource(session, home, what => new StreamOpening
         {
             What = what,
             Replica = $"{assignment.Instance}",
@@ -59,7 +58,7 @@ internal static class ChangeWatch
         timeout.CancelAfter(2 * StandbySchedule.ChangeTimeout);
         var end = await source.ConnectAsync(StreamName, Stream.Null, Stream.Null, timeout.Token);
         return end.Exit is { ExitCode: 0 }
-            ? Math.Min(context.Session.Time.NowMs, startedMs + (long)StandbySchedule.ChangeTimeout.TotalMilliseconds)
+            ? Math.Min(session.Time.NowMs, startedMs + (long)StandbySchedule.ChangeTimeout.TotalMilliseconds)
             : null;
     }
 }

@@ -31,15 +31,16 @@ internal sealed partial record ReceivedSnapshot(bool IsNew, SnapshotTiming Timin
 /// </summary>
 /// <param name="tree">The name of the folder to write the copy to.</param>
 /// <param name="isForced">Whether to write a new standby copy even if nothing has changed.</param>
-internal sealed class StandbyReceiver(StandbyFolder folder, string tree, bool isForced)
+internal sealed class StandbyReceiver(string standbyPath, string tree, bool isForced)
 {
+    private readonly StandbyFolder _folder = new(standbyPath);
     private TreeReplica? _target;
 
     /// <summary>
     /// Path of a flag file that exists while a sync into this directory is unfinished. The directory then contains changes that
     /// are newer than the last complete copy.
     /// </summary>
-    private string AheadFlag => $"{folder.Work}/{tree}.ahead";
+    private string AheadFlag => $"{_folder.Work}/{tree}.ahead";
 
     /// <summary>
     /// Receives the snapshot into the directory tree, verifies it and flushes it to disk. The caller then records the tree as
@@ -48,11 +49,11 @@ internal sealed class StandbyReceiver(StandbyFolder folder, string tree, bool is
     /// <exception cref="IOException">The received directory tree is not a complete snapshot.</exception>
     public ReceivedSnapshot Run(Stream input, Stream output)
     {
-        using var standbyLock = folder.AcquireLock();
+        using var standbyLock = _folder.AcquireLock();
         try
         {
-            var complete = folder.Complete;
-            var continues = complete is null || (File.Exists(AheadFlag) && Directory.Exists(folder.TreeOf(tree)));
+            var complete = _folder.Complete;
+            var continues = complete is null || (File.Exists(AheadFlag) && Directory.Exists(_folder.TreeOf(tree)));
             var present = continues ? OpenTarget(complete: null) : Open(complete!.Tree);
             var found =
                 !continues && (present.WasReread || complete!.Content is null)
@@ -94,9 +95,9 @@ internal sealed class StandbyReceiver(StandbyFolder folder, string tree, bool is
         }
     }
 
-    private string ManifestOf(string name) => folder.ManifestOf(name);
+    private string ManifestOf(string name) => _folder.ManifestOf(name);
 
-    private TreeReplica Open(string name) => new(folder.TreeOf(name), ManifestOf(name), ProcessTable.BootId);
+    private TreeReplica Open(string name) => new(_folder.TreeOf(name), ManifestOf(name), ProcessTable.BootId);
 
     /// <summary>Opens the folder into which the snapshot is received.</summary>
     /// <param name="complete">
@@ -105,14 +106,14 @@ internal sealed class StandbyReceiver(StandbyFolder folder, string tree, bool is
     /// </param>
     private TreeReplica OpenTarget(TreeReplica? complete)
     {
-        MountTable.RequireNoMount(folder.TreeOf(tree));
-        folder.Open(tree);
+        MountTable.RequireNoMount(_folder.TreeOf(tree));
+        _folder.Open(tree);
         if (complete is not null)
         {
             ShareBlocks(complete.Folder);
         }
 
-        Subvolumes.CreateFolder(folder.TreeOf(tree));
+        Subvolumes.CreateFolder(_folder.TreeOf(tree));
         _target = Open(tree);
         if (complete is not null)
         {
@@ -128,7 +129,7 @@ internal sealed class StandbyReceiver(StandbyFolder folder, string tree, bool is
     /// </summary>
     private void ShareBlocks(string complete)
     {
-        var path = folder.TreeOf(tree);
+        var path = _folder.TreeOf(tree);
         if (FileSystem.KindOf(complete) == FileSystemKind.Btrfs)
         {
             // Only a Btrfs subvolume can be snapshotted. If the previous copy is a plain folder, create a new subvolume and copy
@@ -150,10 +151,10 @@ internal sealed class StandbyReceiver(StandbyFolder folder, string tree, bool is
 
     private void Finish()
     {
-        DurableFile.FlushAll(folder.TreeOf(tree));
-        File.WriteAllBytes(folder.FilesOf(tree), []);
-        File.Delete(folder.TouchedOf(tree));
+        DurableFile.FlushAll(_folder.TreeOf(tree));
+        File.WriteAllBytes(_folder.FilesOf(tree), []);
+        File.Delete(_folder.TouchedOf(tree));
         File.Delete(AheadFlag);
-        DurableFile.Flush(folder.Path);
+        DurableFile.Flush(_folder.Path);
     }
 }

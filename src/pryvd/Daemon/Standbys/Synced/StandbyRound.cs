@@ -63,7 +63,7 @@ internal sealed class StandbyRound(IDriver? driver, StandbyFolder folder, IHomeS
     private async Task<CompleteCopy> UpdateAsync(string tree, CancellationToken cancel)
     {
         var (startedAt, previous) = (clock(), folder.Complete);
-        var receiver = Process.ReceiveStandby(folder, tree, IsForced);
+        var receiver = Process.ReceiveStandby(folder.Path, tree, IsForced);
         var result = await new SnapshotTransfer(driver, source, StandbyStream.Snapshot).RunAsync(receiver, folder.Path, cancel);
         var received = ReceivedSnapshot.Parse(result) ?? throw new WorkException($"the receiving process failed: {result}");
         if (received.WasDamaged)

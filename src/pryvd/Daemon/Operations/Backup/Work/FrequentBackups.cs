@@ -234,84 +234,43 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
         CancellationToken cancel
     )
     {
-        var standby = new StandbyFolder(context.Self.Paths.Standby(assignment.Instance));
-        if (standby.Complete is { IsMirrored: true, Job: 0 } mirrored)
-        {
-            await SaveMirroredAsync(assignment, request, mirrored, series, cancel);
-            return;
-        }
-
-        CompleteCopy complete;
-        bool isSnapshot;
-        using (await context.UserLocks.EnterAsync(assignment.Instance, StandbyScheduler.LockKey, cancel))
-        {
-            complete = standby.Complete is { Job: 0, IsMirrored: false } current
-                ? current
-                : throw new OperationCanceledException();
-            if (
-                IsRecent(series)
-                && series.Saved is { } saved
-                && (saved.MomentMs == complete.MomentMs || (request.SkipsUnchanged && saved.Content == complete.Content))
-            )
-            {
-                return;
-            }
-
-            var tree = standby.TreeOf(complete.Tree);
-            request = request with { DataTimeMs = complete.MomentMs, SkipsUnchanged = false };
-            isSnapshot = await Task.Run(() => Subvolumes.TrySnapshot(tree, place.CurrentSnapshot), cancel);
-            series.DelaysSyncs = !isSnapshot;
-            if (!isSnapshot)
-            {
-                // The trees have different inodes, so each is compared with its own backup.
-                request = request with
-                {
-                    ParentFile = context.Self.Paths.LastBackupId(request.Subject, complete.Tree),
-                    CacheFolder = null,
-                };
-                await SaveWhileSyncsWaitAsync(assignment, new PreparedBackup(tree, request), cancel);
-            }
-        }
-
-        if (isSnapshot)
-        {
-            await RunProcessAsync(new PreparedBackup(place.CurrentSnapshot, request), cancel);
-        }
-
-        (series.Saved, series.SavedMs) = (complete, context.Session.Time.NowMs);
-    }
-
-    private async Task SaveMirroredAsync(
-        Assignment assignment,
-        BackupTaskSpec request,
-        CompleteCopy complete,
-        Series series,
-        CancellationToken cancel
-    )
-    {
-        using var hold = await context.Receiver.HoldAsync(assignment.Instance, cancel);
-        var position = (hold.Status.Stream, hold.Status.Position);
-        if (!hold.Status.IsUpToDate)
+        using var standby = await context.StandbyManager.OpenStandbyAsync(assignment.Instance, cancel);
+        if (standby is not { IsUpToDate: true, Version: { } version })
         {
             throw new OperationCanceledException();
         }
 
-        if (request.SkipsUnchanged && series.Saved is { IsMirrored: true } && series.SavedPosition == position)
+        if (
+            IsRecent(series)
+            && series.Saved is { } saved
+            && (saved == version || (request.SkipsUnchanged && saved.ContentId == version.ContentId))
+        )
         {
             return;
         }
 
-        _ = HomeMarker.Read(hold.Tree) ?? throw new WorkException("the data folder has lost its marker file");
-        request = request with
+        _ = HomeMarker.Read(standby.Folder) ?? throw new WorkException("the data folder has lost its marker file");
+        request = request with { DataTimeMs = version.TimeMs, SkipsUnchanged = false };
+        if (standby.DelaysRounds && await Task.Run(() => Subvolumes.TrySnapshot(standby.Folder, place.CurrentSnapshot), cancel))
         {
-            DataTimeMs = hold.Status.TimeMs,
-            SkipsUnchanged = false,
-            ParentFile = context.Self.Paths.LastBackupId(request.Subject, complete.Tree),
-            CacheFolder = null,
-        };
-        await hold.WhileHeldAsync(held => SaveWhileReadyAsync(assignment, new PreparedBackup(hold.Tree, request), held), cancel);
-        (series.Saved, series.SavedMs) = (complete with { MomentMs = hold.Status.TimeMs }, context.Session.Time.NowMs);
-        (series.SavedPosition, series.DelaysSyncs) = (position, false);
+            standby.Dispose();
+            series.DelaysSyncs = false;
+            await RunProcessAsync(new PreparedBackup(place.CurrentSnapshot, request), cancel);
+        }
+        else
+        {
+            // The trees of a standby have different inodes, so each is compared with its own backup.
+            var parent = context.Self.Paths.LastBackupId(request.Subject, Path.GetFileName(standby.Folder));
+            var backup = new PreparedBackup(standby.Folder, request with { ParentFile = parent, CacheFolder = null });
+            series.DelaysSyncs = standby.DelaysRounds;
+            await (
+                standby.DelaysRounds
+                    ? SaveWhileSyncsWaitAsync(assignment, backup, cancel)
+                    : standby.ReadAsync(unchanged => SaveWhileReadyAsync(assignment, backup, unchanged), cancel)
+            );
+        }
+
+        (series.Saved, series.SavedMs) = (version, context.Session.Time.NowMs);
     }
 
     private async Task SaveWhileSyncsWaitAsync(Assignment assignment, PreparedBackup backup, CancellationToken cancel)
@@ -344,7 +303,7 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
         }
 
         var databases = FrequentBackupSchedule.ArchivedDatabases(State, assignment.Instance.Component).ToList();
-        var saved = DateTimeOffset.FromUnixTimeMilliseconds(series.Saved?.MomentMs ?? series.SavedMs);
+        var saved = DateTimeOffset.FromUnixTimeMilliseconds(series.Saved?.TimeMs ?? series.SavedMs);
         return databases.Count == 0
             || !await new LogArchive(await runner.OpenForDaemonAsync(cancel)).HasGrownAsync(databases, saved, cancel);
     }
@@ -426,10 +385,7 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
 
         public bool DelaysSyncs { get; set; }
 
-        public CompleteCopy? Saved { get; set; }
-
-        /// <summary>The position of a mirrored standby at its last backup.</summary>
-        public (long Stream, long Position) SavedPosition { get; set; }
+        public StandbyVersion? Saved { get; set; }
 
         /// <summary>The cluster time of the last backup, or 0 if an attempt has failed since.</summary>
         public long SavedMs { get; set; }

@@ -23,7 +23,7 @@ internal static class NodeOperations
             new RollCommandWork(processes).Kind,
             new Reboot(context.Driver, context.IsService).Kind,
             new HomeMove(context).Kind,
-            new StandbyPromoter(context).Kind,
+            new StandbyPromoter(context.StandbyManager).Kind,
             new InstanceHook(context).Kind,
             .. backups.Kinds,
             .. new RestoreWork(context, backupRunner).Kinds,
@@ -33,7 +33,7 @@ internal static class NodeOperations
             .. new UserEraseWork(context, backupRunner).Kinds,
         ];
         var work = new WorkLoop(context, [.. kinds.Select(kind => WithStorage(context, kind))], backups);
-        var standbys = new StandbyScheduler(context);
+        var standbys = new StandbyScheduler(context.StandbyManager);
 
         // Failures of these tasks are logged and retried, because the daemon must keep supervising its instances.
         var (faults, ended) = (context.Session.Faults, context.Session.Ended);
@@ -55,14 +55,24 @@ internal static class NodeOperations
             faults.RunWithRestartAsync(new UserReplicator(context, local).Periodic, ended, cancel, FailurePolicy.LogAndRetryAll),
             faults.RunWithRestartAsync(context.Senders.Periodic, ended, cancel, FailurePolicy.LogAndRetryAll),
             faults.RunWithRestartAsync(
-                MirroredHistory.ThinFormer(context.Self.Paths, context.Receiver),
+                MirroredHistory.ThinFormer(context.Self.Paths, context.StandbyManager.Context.Receiver),
                 ended,
                 cancel,
                 FailurePolicy.LogAndRetryAll
             ),
-            faults.RunWithRestartAsync(context.Receiver.Watchdog, ended, cancel, FailurePolicy.LogAndRetryAll),
+            faults.RunWithRestartAsync(
+                context.StandbyManager.Context.Receiver.Watchdog,
+                ended,
+                cancel,
+                FailurePolicy.LogAndRetryAll
+            ),
             faults.RunWithRestartAsync(SourceStates.Cleanup(context), ended, cancel, FailurePolicy.LogAndRetryAll),
-            faults.RunWithRestartAsync(new StandbyScrubber(context).Periodic, ended, cancel, FailurePolicy.LogAndRetryAll),
+            faults.RunWithRestartAsync(
+                new StandbyScrubber(context.StandbyManager).Periodic,
+                ended,
+                cancel,
+                FailurePolicy.LogAndRetryAll
+            ),
             faults.RunWithRestartAsync(
                 new CloneDiskGuard(context, TimeProvider.System).Periodic,
                 ended,

@@ -178,9 +178,9 @@ internal sealed class WorkLoop(AgentContext context, IReadOnlyList<WorkKind> kin
         [
             .. CopyRetention.BlockingMounts(decisions),
             .. CopyRetention.LeftBehind(remaining),
-            .. StandbyScrubber.Warnings(context, remaining),
+            .. StandbyScrubber.Warnings(context.StandbyManager.Context, remaining),
         ];
-        MirroredHistory.CleanUp(context.Self.Paths, context.Receiver.Exports, remaining);
+        MirroredHistory.CleanUp(context.Self.Paths, context.StandbyManager.Context.Receiver.Exports, remaining);
         CopyStore.DeleteStaleRecords(context.Self.Paths);
         CopyStore.DeleteEmptyFolders(context.Self.Paths, State.Running);
         UserBackups.Prune(context.Self.Paths, State);

@@ -68,7 +68,7 @@ internal sealed class HomeMove(AgentContext context)
                 "the standby that a move reused was damaged, and was repaired from the live data. Check the disk";
             progress.Report(finding);
             context.Session.Context.Logger.LogWarning("{Instance}: {Finding}", instance, finding);
-            new DamageRecord(finding, context.Session.Time.NowMs).Write(new StandbyFolder(self.Paths.Standby(instance)));
+            context.StandbyManager.RecordDamage(instance, finding);
         }
 
         await Task.Run(() => DurableFile.FlushAll(folder), cancel);
@@ -91,17 +91,15 @@ internal sealed class HomeMove(AgentContext context)
         CancellationToken cancel
     )
     {
-        var acquiring = context.UserLocks.EnterAsync(instance, StandbyScheduler.LockKey, cancel);
-        if (!acquiring.IsCompleted)
+        var expected = manifest + SnapshotProcess.ExpectedSuffix;
+        var taking = context.StandbyManager.TryTakeSpareAsync(instance, folder, expected, cancel);
+        if (!taking.IsCompleted)
         {
             progress.Report("waiting for this node's standby to be updated, so that the move can reuse its data");
         }
 
-        using var instanceLock = await acquiring;
-        var standby = new StandbyFolder(context.Self.Paths.Standby(instance));
-        if (standby.TryMoveOutSpare(folder))
+        if (await taking)
         {
-            Expect(standby.Next);
             return 0;
         }
 
@@ -111,19 +109,19 @@ internal sealed class HomeMove(AgentContext context)
             copies: 1,
             cancel
         );
-        if (standby.Complete is not { } complete)
+        using var standby = await context.StandbyManager.OpenStandbyAsync(instance, cancel);
+        if (standby is null)
         {
             Subvolumes.CreateFolder(folder);
             return size;
         }
 
-        using var hold = complete.IsMirrored ? await context.Receiver.HoldAsync(instance, cancel) : null;
-        var tree = standby.TreeOf(complete.Tree);
+        var tree = standby.Folder;
         if (!await SharedCopy.TrySeedAsync(context.Driver, tree, folder, cancel))
         {
             Subvolumes.CreateFolder(folder);
             var local = new FolderSource(context.Self.Name, context.Driver, _ =>
-                SnapshotProcess.Own.SendCopy(tree, digest: "", standby)
+                SnapshotProcess.Own.SendCopy(tree, digest: "", context.Self.Paths.Standby(instance))
             );
             try
             {
@@ -140,16 +138,12 @@ internal sealed class HomeMove(AgentContext context)
             }
         }
 
-        Expect(complete.Tree);
-        return 0;
-
-        void Expect(string name)
+        if (File.Exists(standby.Manifest))
         {
-            if (File.Exists(standby.ManifestOf(name)))
-            {
-                File.Copy(standby.ManifestOf(name), manifest + SnapshotProcess.ExpectedSuffix, overwrite: true);
-            }
+            File.Copy(standby.Manifest, expected, overwrite: true);
         }
+
+        return 0;
     }
 
     /// <summary>Fetches the instance's artifacts before the instance stops.</summary>

@@ -69,8 +69,12 @@ internal sealed class CopyFetch(AgentContext parts)
             (request, cancel) => Task.Run(() => SendAsync(request.Context, offer(request), name, cancel), cancel)
         ));
 
-    private static Task<BoundedCommand> SendAsync(AgentContext parts, DataCopy copy, string stream, CancellationToken cancel) =>
-        OpenCopy.ReadAsync(parts, copy, folder => CommandOf(parts, copy, folder, stream), cancel);
+    private static async Task<BoundedCommand> SendAsync(
+        AgentContext parts,
+        DataCopy copy,
+        string stream,
+        CancellationToken cancel
+    ) => (await parts.StandbyManager.OpenAsync(copy, cancel)).ReadWith(folder => CommandOf(parts, copy, folder, stream));
 
     private static BoundedCommand CommandOf(AgentContext parts, DataCopy copy, string folder, string stream)
     {
@@ -85,12 +89,12 @@ internal sealed class CopyFetch(AgentContext parts)
 
         return stream == CopySpaceCheck.StreamName
             ? CopySpaceCheck.SizeCommand(folder)
-            : SnapshotProcess.Own.SendCopy(folder, copy.Digest, new StandbyFolder(paths.Standby(copy.Instance!.Value)));
+            : SnapshotProcess.Own.SendCopy(folder, copy.Digest, paths.Standby(copy.Instance!.Value));
     }
 
     private async Task<string> CopyLocalAsync(Job job, DataCopy copy, InstanceId instance, CancellationToken cancel)
     {
-        using var open = await OpenCopy.OpenAsync(parts, copy, cancel);
+        using var open = await parts.StandbyManager.OpenAsync(copy, cancel);
         var source = new FolderSource(parts.Self.Name, parts.Driver, stream => CommandOf(parts, copy, open.Folder, stream));
         var result = await TransferAsync(job, source, seed: open.Folder, instance, cancel);
         await open.CheckAsync(cancel);
@@ -199,7 +203,7 @@ internal sealed class CopyFetch(AgentContext parts)
 
     private static DataCopy? FindPreUpdate(AgentContext parts, Job job, InstanceId instance)
     {
-        var tree = new StandbyFolder(parts.Self.Paths.Standby(instance)).PreUpdateTreeOf(RestoreJob.SnapshotTimeOf(job));
+        var tree = parts.StandbyManager.FindPreUpdateCopy(instance, RestoreJob.SnapshotTimeOf(job));
         return CopyCatalog.Create(parts.Session).Scan().FirstOrDefault(copy => PathOf(parts, copy) == tree);
     }
 

@@ -23,7 +23,7 @@ internal static class CopyFilesStream
     /// <summary>No program writes to these copies, so no folder can become a link after it was checked.</summary>
     public static bool CanRead(DataCopy copy) => copy.Role is CopyRole.Retired or CopyRole.History or CopyRole.PreUpdate;
 
-    private static Task<BoundedCommand> OpenAsync(StreamRequest request, CancellationToken cancel)
+    private static async Task<BoundedCommand> OpenAsync(StreamRequest request, CancellationToken cancel)
     {
         if (request.State.Nodes.Find(request.Caller) is { } caller && !caller.MayOperate())
         {
@@ -37,7 +37,7 @@ internal static class CopyFilesStream
             throw Errors.NotFound($"Node {self.Name} no longer has copy {Clip.To(opening.Since, Names.MaxName)}.");
         }
 
-        return OpenCopy.ReadAsync(request.Context, copy, root => BuildCommand(request, copy, root), cancel);
+        return (await request.Context.StandbyManager.OpenAsync(copy, cancel)).ReadWith(root => BuildCommand(request, copy, root));
     }
 
     private static BoundedCommand BuildCommand(StreamRequest request, DataCopy copy, string root)

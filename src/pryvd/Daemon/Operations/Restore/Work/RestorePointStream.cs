@@ -1,4 +1,3 @@
-using Pryvd.Agent.Data;
 using Pryvd.Agent.Runner;
 using Pryvd.Model;
 using Pryvd.Model.Components;
@@ -40,11 +39,12 @@ internal sealed class RestorePointStream(AgentContext context, InstanceId instan
 
     private async Task CopyAsync(ClusterState state, Assignment assignment)
     {
-        var (history, time) = (new StandbyHistory(context), context.Session.Time);
+        var (standbys, time) = (context.StandbyManager, context.Session.Time);
         var isStandby = assignment.Standby == context.Self.Node;
-        if (isStandby && CopyPolicy.HistoryMs(state) > 0 && history.OldestMs(instance) > 0)
+        if (isStandby && CopyPolicy.HistoryMs(state) > 0 && standbys.HasHistory(instance))
         {
-            var snapshot = await SnapshotAsync(history, await SyncAsync());
+            var snapshot = await standbys.KeepPointAsync(instance, await SyncAsync(), cancel)
+                ?? throw Errors.Conflict("no snapshot could be taken; check the free space there");
 
             // A snapshot counts only for a deploy after its latest possible time.
             await UntilLeaderIsPastAsync(snapshot.LatestTimeMs);
@@ -67,24 +67,6 @@ internal sealed class RestorePointStream(AgentContext context, InstanceId instan
         context.Standbys.RequestRounds(instance, rounds: 1);
         await UntilAsync(() => context.Standbys.Find(instance)?.SnapshotTimeMs >= sinceMs);
         return sinceMs;
-    }
-
-    private async Task<DataCopy> SnapshotAsync(StandbyHistory history, long sinceMs)
-    {
-        using var storage = await context.Storage.UseAsync(instance.Component, cancel);
-        using var instanceLock = await context.UserLocks.EnterAsync(instance, StandbyScheduler.LockKey, cancel);
-        if (history.FindSince(instance, sinceMs) is null)
-        {
-            await history.RecordAsync(
-                instance,
-                new StandbyFolder(context.Self.Paths.Standby(instance)),
-                hasChanged: true,
-                cancel
-            );
-        }
-
-        return history.FindSince(instance, sinceMs)
-            ?? throw Errors.Conflict("no snapshot could be taken; check the free space there");
     }
 
     private Task UntilLeaderIsPastAsync(long timeMs) => UntilAsync(() => context.Session.Time.MinNowMs > timeMs);

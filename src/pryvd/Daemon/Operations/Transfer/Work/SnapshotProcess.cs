@@ -76,8 +76,8 @@ internal sealed record SnapshotProcess(IReadOnlyList<string> Executable)
         Command([MoveMode, home, state.ManifestFile, state.References, isFinal.ToString(), Text(bytesPerSecond), .. Excluded]);
 
     /// <summary>Returns the command that sends a copy that no longer changes; see <see cref="CopySender"/>.</summary>
-    public BoundedCommand SendCopy(string folder, string digest, StandbyFolder standby) =>
-        Command(CopyMode, folder, digest, standby.Path);
+    /// <param name="standby">The folder of the instance's standby on this node, which need not exist.</param>
+    public BoundedCommand SendCopy(string folder, string digest, string standby) => Command(CopyMode, folder, digest, standby);
 
     /// <summary>Returns the command that runs <see cref="CopyChecksum.Verify"/>.</summary>
     public BoundedCommand Verify(string folder, long nowMs, long bytesPerSecond) =>
@@ -86,8 +86,8 @@ internal sealed record SnapshotProcess(IReadOnlyList<string> Executable)
             Timeout = MaxRunTime,
         };
 
-    public BoundedCommand ScrubStandby(StandbyFolder folder, long from, long bytesPerSecond) =>
-        InBackground(Command(ScrubStandbyMode, Text(from), Text(bytesPerSecond), Text(SliceDuration.Ticks), folder.Path));
+    public BoundedCommand ScrubStandby(string folder, long from, long bytesPerSecond) =>
+        InBackground(Command(ScrubStandbyMode, Text(from), Text(bytesPerSecond), Text(SliceDuration.Ticks), folder));
 
     public BoundedCommand ScrubHome(string home, SourceState state, long from, long bytesPerSecond) =>
         InBackground(
@@ -108,8 +108,8 @@ internal sealed record SnapshotProcess(IReadOnlyList<string> Executable)
     public BoundedCommand Receive(string folder, string manifest) => Command([ReceiveMode, folder, manifest, .. Excluded]);
 
     /// <summary>Returns the command that receives a snapshot into a standby copy; see <see cref="StandbyReceiver"/>.</summary>
-    public BoundedCommand ReceiveStandby(StandbyFolder folder, string tree, bool isForced) =>
-        Command(StandbyMode, folder.Path, tree, isForced.ToString());
+    public BoundedCommand ReceiveStandby(string folder, string tree, bool isForced) =>
+        Command(StandbyMode, folder, tree, isForced.ToString());
 
     /// <param name="arguments">The command-line arguments after the subcommand name.</param>
     public static async Task<int> RunAsync(string[] arguments)
@@ -142,7 +142,7 @@ internal sealed record SnapshotProcess(IReadOnlyList<string> Executable)
 
                     return 0;
                 case [CopyMode, var folder, var digest, var standby]:
-                    new CopySender(folder, digest, new StandbyFolder(standby), ProcessTable.BootId).Run(input, output);
+                    new CopySender(folder, digest, standby, ProcessTable.BootId).Run(input, output);
                     return 0;
                 case [ReceiveMode, var folder, var manifest, .. var excluded]:
                     Receive(folder, manifest, ToDiskNames(excluded), input, output);
@@ -151,16 +151,14 @@ internal sealed record SnapshotProcess(IReadOnlyList<string> Executable)
                     CopyChecksum.Verify(folder, Number(now), Number(rate));
                     return 0;
                 case [ScrubStandbyMode, var from, var rate, var ticks, var folder]:
-                    await Console.Error.WriteLineAsync(
-                        SliceOf(from, rate, ticks).ScrubStandby(new StandbyFolder(folder)).Format()
-                    );
+                    await Console.Error.WriteLineAsync(SliceOf(from, rate, ticks).ScrubStandby(folder).Format());
                     return 0;
                 case [ScrubHomeMode, var from, var rate, var ticks, var home, var manifest, var references]:
                     var result = SliceOf(from, rate, ticks).ScrubHome(home, new SourceState(manifest, references));
                     await Console.Error.WriteLineAsync(result.Format());
                     return 0;
                 case [StandbyMode, var folder, var tree, var isForced]:
-                    var receiver = new StandbyReceiver(new StandbyFolder(folder), tree, bool.Parse(isForced));
+                    var receiver = new StandbyReceiver(folder, tree, bool.Parse(isForced));
                     await Console.Error.WriteLineAsync(receiver.Run(input, output).Format());
                     return 0;
                 case [
