@@ -29,7 +29,16 @@ internal sealed unsafe class Descriptor(int number) : IDisposable
         return this;
     }
 
-    public Descriptor Reopen(int flags) => new((int)Check(openat(CurrentFolder, ProcPath, flags | CloseOnExec, 0), "open"));
+    /// <summary>Follows links, and takes the status from the kernel's cache, so that the mirror's own mount gets no request.</summary>
+    public static FileId? FindCachedId(string path)
+    {
+        const int withoutSync = 0x4000;
+        FileStatus status;
+        return statx(CurrentFolder, Text(path), withoutSync, mask: 0x100, &status) == 0 ? status.Id : null;
+    }
+
+    public Descriptor Reopen(int flags) =>
+        new((int)Check(openat(CurrentFolder, ProcPath, flags | NoAccessTime | CloseOnExec, 0), "open"));
 
     public FileStatus Stat()
     {
@@ -45,22 +54,29 @@ internal sealed unsafe class Descriptor(int number) : IDisposable
         return status;
     }
 
+    public DiskType StatDiskType()
+    {
+        var status = stackalloc long[16];
+        Check(fstatfs(number, status), "statfs");
+        return (DiskType)status[0];
+    }
+
+    /// <summary>Reads once. After a short direct read, the next offset would not be aligned.</summary>
+    public int ReadSome(Span<byte> buffer, long offset)
+    {
+        fixed (byte* start = buffer)
+        {
+            return (int)Check(pread(number, start, buffer.Length, offset), "read");
+        }
+    }
+
     /// <summary>Fills the buffer, unless the file ends first.</summary>
     public int Read(Span<byte> buffer, long offset)
     {
         var total = 0;
-        fixed (byte* start = buffer)
+        while (total < buffer.Length && ReadSome(buffer[total..], offset + total) is > 0 and var count)
         {
-            while (total < buffer.Length)
-            {
-                var count = (int)Check(pread(number, start + total, buffer.Length - total, offset + total), "read");
-                if (count == 0)
-                {
-                    break;
-                }
-
-                total += count;
-            }
+            total += count;
         }
 
         return total;

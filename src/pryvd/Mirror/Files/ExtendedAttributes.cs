@@ -8,11 +8,8 @@ internal static unsafe class ExtendedAttributes
     public const string DefaultAcl = "system.posix_acl_default";
     public const string Capabilities = "security.capability";
 
-    /// <summary>Returns the names, each followed by a zero byte.</summary>
-    public static byte[] ListAttributes(this Descriptor file) => Read(file, name: null) ?? [];
-
     public static string[] AttributeNames(this Descriptor file) =>
-        Encoding.Latin1.GetString(file.ListAttributes()).Split('\0', StringSplitOptions.RemoveEmptyEntries);
+        Encoding.Latin1.GetString(Read(file, name: null) ?? []).Split('\0', StringSplitOptions.RemoveEmptyEntries);
 
     public static byte[]? GetAttribute(this Descriptor file, string name) => Read(file, Name(name));
 

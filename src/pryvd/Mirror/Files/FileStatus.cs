@@ -31,6 +31,12 @@ internal struct FileStatus
     public const uint TypeMask = 0xF000;
     public const uint PermissionMask = 0xFFF;
 
+    public const uint HasCreated = 0x800;
+
+    /// <summary>The fields that the file system has filled.</summary>
+    [FieldOffset(0)]
+    public uint Mask;
+
     [FieldOffset(4)]
     public uint BlockSize;
 
@@ -84,6 +90,13 @@ internal struct FileStatus
 
     /// <summary>The number of a device file, in the encoding of mknod.</summary>
     public readonly uint Device => (Minor & 0xFF) | (Major << 8) | ((Minor & ~0xFFu) << 12);
+}
+
+/// <summary>The magic numbers of the file systems that need special care.</summary>
+internal enum DiskType : long
+{
+    Xfs = 0x58465342,
+    Zfs = 0x2FC12FC1,
 }
 
 /// <summary>The C library's struct statvfs.</summary>

@@ -11,7 +11,7 @@ internal static unsafe class FolderCalls
     public const uint PrivateFolder = 0b111_000_000;
 
     public static Descriptor Open(this Descriptor folder, string name, int flags, uint mode = PrivateFile) =>
-        new((int)Check(openat(folder.Number, Name(name), flags | NoFollow | CloseOnExec, mode), "open"));
+        new((int)Check(openat(folder.Number, Name(name), flags | NoFollow | NoAccessTime | CloseOnExec, mode), "open"));
 
     /// <summary>Opens an entry of any type. A device or pipe is only referred to, because opening it would have effects.</summary>
     public static Descriptor Open(this Descriptor folder, string name, FileType type, int access = ReadOnly) =>

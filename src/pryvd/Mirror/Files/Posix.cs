@@ -13,6 +13,7 @@ internal static unsafe class Posix
     public const int Truncate = 0x200;
     public const int NonBlocking = 0x800;
     public const int DataSync = 0x1000;
+    public const int NoAccessTime = 0x40000;
     public const int CloseOnExec = 0x80000;
     public const int PathOnly = 0x200000;
     public const int CurrentFolder = -100;
@@ -96,6 +97,12 @@ internal static unsafe class Posix
     public static extern int fstatvfs(int file, DiskStatus* status);
 
     [DllImport(Library, SetLastError = true)]
+    public static extern int fstatfs(int file, long* status);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern int ioctl(int file, nuint request, void* argument);
+
+    [DllImport(Library, SetLastError = true)]
     public static extern int mkdirat(int folder, byte[] name, uint mode);
 
     [DllImport(Library, SetLastError = true)]
@@ -148,6 +155,12 @@ internal static unsafe class Posix
 
     [DllImport(Library, SetLastError = true)]
     public static extern int prctl(int option, nuint value, nuint third, nuint fourth, nuint fifth);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern int capget(uint* header, uint* sets);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern int capset(uint* header, uint* sets);
 
     [DllImport(Library, SetLastError = true)]
     public static extern int setfsuid(uint user);

@@ -12,11 +12,14 @@ internal enum Errno
     NoAddress = 6,
     TooBig = 7,
     Again = 11,
+    Busy = 16,
+    Exists = 17,
     NoDevice = 19,
     NotFolder = 20,
     Invalid = 22,
     NotTerminal = 25,
     TextBusy = 26,
+    FileTooLarge = 27,
     NoSpace = 28,
     ReadOnly = 30,
     TooManyLinks = 31,
@@ -28,6 +31,7 @@ internal enum Errno
     Aborted = 103,
     NotConnected = 107,
     Stale = 116,
+    QuotaExceeded = 122,
 }
 
 /// <summary>A system call failed. The message names no file, because file names can be personal data.</summary>

@@ -30,7 +30,12 @@ internal sealed unsafe class FuseMount
             Posix.mount(Posix.Text("pryvd"), Posix.Text(folder), Posix.Text(TypeName), flags, Posix.Text(options)),
             "mount"
         );
+        Device = Descriptor.FindCachedId(folder)?.Device ?? 0;
+        LiftDirtyLimit();
     }
+
+    /// <summary>The device number that programs see, with the major number in the lower half.</summary>
+    public ulong Device { get; }
 
     /// <summary>Unmounts the file system of a sender that has died. A working mount stays.</summary>
     public static void RemoveDead(string folder)
@@ -56,6 +61,22 @@ internal sealed unsafe class FuseMount
                 Posix.Check(Posix.umount2(Posix.Text(_folder), Detach), "umount");
                 _unmounted.Set();
             }
+        }
+    }
+
+    /// <summary>Returns false while a program has a file or its working directory in the mount.</summary>
+    public bool TryUnmount()
+    {
+        lock (_unmounted)
+        {
+            var isMounted = !_unmounted.IsSet && Descriptor.FindCachedId(_folder)?.Device == Device;
+            if (isMounted && Posix.umount2(Posix.Text(_folder), flags: 0) != 0 && Posix.LastError == Errno.Busy)
+            {
+                return false;
+            }
+
+            _unmounted.Set();
+            return true;
         }
     }
 
@@ -113,5 +134,22 @@ internal sealed unsafe class FuseMount
             }
         });
         isSeparate.Wait();
+    }
+
+    /// <summary>The kernel distrusts FUSE, and stops a program whenever a few of its mapped pages wait for writeback.</summary>
+    private void LiftDirtyLimit()
+    {
+        try
+        {
+            foreach (var (name, value) in new[] { ("max_ratio", "100"), ("strict_limit", "0") })
+            {
+                using var setting = Descriptor.OpenPath($"/sys/class/bdi/{(uint)Device}:{Device >> 32}/{name}", Posix.ReadWrite);
+                setting.Write(Posix.Text(value).AsSpan(..^1), 0);
+            }
+        }
+        catch (PosixException failure)
+        {
+            MirrorLog.Write($"Writes to mapped files are slow. Their limit can be lifted by root from Linux 6.2 on: {failure.Message}.");
+        }
     }
 }

@@ -40,6 +40,7 @@ internal enum Opcode : uint
     Rename2 = 45,
     Lseek = 46,
     TmpFile = 51,
+    Statx = 52,
 }
 
 [Flags]

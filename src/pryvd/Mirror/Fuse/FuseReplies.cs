@@ -23,6 +23,13 @@ internal static class FuseReplies
         return reply.Write(status.Device).Write(status.BlockSize).Write(0);
     }
 
+    /// <summary>Writes a fuse_statx_out, which ends with a struct statx.</summary>
+    public static void WriteStatus(this ByteWriter reply, in FileStatus status)
+    {
+        reply.Write(CacheSeconds).Extend(24).Clear();
+        reply.Write(status);
+    }
+
     /// <summary>Writes a fuse_open_out. Requests name their node, so there is no handle.</summary>
     public static void WriteOpened(this ByteWriter reply, bool keepsCache)
     {

@@ -11,9 +11,10 @@ namespace Pryvd.Mirror.Fuse;
 /// </summary>
 internal sealed class RequestHandler
 {
-    private const uint SetUserId = 0x800;
-    private const uint SetGroupId = 0x400;
-    private const uint GroupExecute = 0x8;
+    private const int FullDiskRetryMs = 100;
+
+    /// <summary>A program cannot exit or flush while the writeback of its pages is being retried.</summary>
+    private const int FullDiskTimeoutMs = 30_000;
 
     private readonly FuseServer _server;
     private readonly FuseMount _mount;
@@ -33,6 +34,8 @@ internal sealed class RequestHandler
 
     private Node Node => _nodes[_header.Node];
 
+    private Caller Caller => new(_header.User, _header.Group, _header.Thread);
+
     /// <param name="readReply">The buffer for data that is read. It overlaps the request.</param>
     public void Handle(ReadOnlySpan<byte> request, Span<byte> readReply)
     {
@@ -46,16 +49,6 @@ internal sealed class RequestHandler
         catch (PosixException failure)
         {
             Reply(failure.Error);
-        }
-    }
-
-    private static void ClearSetId(Descriptor file)
-    {
-        var permissions = file.Stat().Permissions;
-        var cleared = permissions & ~((permissions & GroupExecute) == 0 ? SetUserId : SetUserId | SetGroupId);
-        if (cleared != permissions)
-        {
-            file.SetPermissions(cleared);
         }
     }
 
@@ -108,6 +101,7 @@ internal sealed class RequestHandler
                 Reply();
                 break;
             case Opcode.GetAttr
+            or Opcode.Statx
             or Opcode.ReadLink
             or Opcode.ReadDir
             or Opcode.StatFs
@@ -164,6 +158,9 @@ internal sealed class RequestHandler
             case Opcode.GetAttr:
                 _reply.WriteAttributes(file.Stat());
                 break;
+            case Opcode.Statx:
+                _reply.WriteStatus(file.StatWithBirthTime());
+                break;
             case Opcode.ReadLink:
                 _reply.WriteRaw(Encoding.Latin1.GetBytes(Node.Kind.Target));
                 break;
@@ -186,10 +183,18 @@ internal sealed class RequestHandler
             case Opcode.GetXattr:
                 return WriteValue(body.Read<GetXattrIn>().Size, file.GetAttribute(body.ReadName()));
             case Opcode.ListXattr:
-                return WriteValue(body.Read<GetXattrIn>().Size, file.ListAttributes());
+                return WriteValue(body.Read<GetXattrIn>().Size, ListAttributes(file));
         }
 
         return Errno.None;
+    }
+
+    private byte[] ListAttributes(Descriptor file)
+    {
+        var visible = file.AttributeNames()
+            .Where(name => name != BirthTime.AttributeName)
+            .Where(name => !name.StartsWith("trusted.", StringComparison.Ordinal) || Caller.Has(Capability.Administer));
+        return [.. visible.SelectMany(Posix.Name)];
     }
 
     /// <param name="maxBytes">0 asks only for the length.</param>
@@ -212,6 +217,7 @@ internal sealed class RequestHandler
 
     private void Modify(ByteReader body)
     {
+        Caller.Assume();
         switch (_header.Opcode)
         {
             case Opcode.Create or Opcode.TmpFile:
@@ -272,7 +278,7 @@ internal sealed class RequestHandler
 
     private void Create(string? name, FileKind kind, uint mode, uint umask)
     {
-        var node = _names.Create(Node, name, kind, new Creator(_header.User, _header.Group, mode, umask), out var status);
+        var node = _names.Create(Node, name, kind, mode, umask, out var status);
 
         // The kernel subtracts one link from a new O_TMPFILE.
         _reply.WriteEntry(node.Number, name is null ? status with { Links = 1 } : status);
@@ -292,8 +298,15 @@ internal sealed class RequestHandler
 
         void Apply(Descriptor file)
         {
-            // An empty request stands for chown(-1, -1), or precedes a write to a setuid file. Both clear that bit.
-            if (Has(SetAttrFlags.User | SetAttrFlags.Group) || request.Valid == 0)
+            // An empty request stands for chown(-1, -1), or precedes a write to a setuid file.
+            var setsOwner = Has(SetAttrFlags.User | SetAttrFlags.Group) || request.Valid == 0;
+            var cleared = setsOwner || Has(SetAttrFlags.KillSetId) ? SetIdBits.ClearedBy(Caller, file.Stat()) : 0;
+            if (request.Valid == 0 && cleared != 0 && !SetIdBits.MayClear(Caller, file.Stat(), _mount.Device))
+            {
+                throw new PosixException(Errno.NotPermitted, "chown");
+            }
+
+            if (setsOwner)
             {
                 file.SetOwner(
                     Has(SetAttrFlags.User) ? request.User : unchanged,
@@ -306,11 +319,7 @@ internal sealed class RequestHandler
                 file.SetPermissions(request.Mode & FileStatus.PermissionMask);
             }
 
-            if (Has(SetAttrFlags.KillSetId))
-            {
-                ClearSetId(file);
-            }
-
+            SetIdBits.Clear(file, cleared);
             if (Has(SetAttrFlags.Accessed | SetAttrFlags.Modified))
             {
                 file.SetTimes(
@@ -329,19 +338,26 @@ internal sealed class RequestHandler
         _content.ChangeMetadata(Node, file =>
         {
             file.SetAttribute(name, value, flags);
-            if (clearsSetGroupId)
-            {
-                file.SetPermissions(file.Stat().Permissions & ~SetGroupId);
-            }
+            SetIdBits.Clear(file, clearsSetGroupId ? SetIdBits.Group : 0);
         });
     }
 
     private void Write(TransferIn request, ReadOnlySpan<byte> data)
     {
         var node = Node;
-        if (request.KillsSetId && HasSetId(node))
+        if (request.IsWriteback)
         {
-            _content.ChangeMetadata(node, ClearSetId);
+            // A killed program waits for the writeback of its mapped pages, so a lagging standby must not delay that.
+            WriteMappedPages(node, data, request.Offset);
+            _reply.Write<long>(data.Length);
+            ReplyAfter(WaitFor.Space, node.ChangedAt);
+            return;
+        }
+
+        Caller.Assume();
+        if (request.KillsSetId && SetIdBits.ClearedBy(Caller, Stat(node)) is not 0 and var cleared)
+        {
+            _content.ChangeMetadata(node, file => SetIdBits.Clear(file, cleared));
         }
 
         _reply.Write<long>(_content.Write(node, data, request.Offset, request.IsDirect));
@@ -353,14 +369,43 @@ internal sealed class RequestHandler
             return;
         }
 
-        // A killed program waits for the writeback of its mapped pages, so a lagging standby must not delay that.
-        ReplyAfter(request.IsWriteback ? WaitFor.Space : WaitFor.Progress, node.ChangedAt);
+        ReplyAfter(WaitFor.Progress, node.ChangedAt);
     }
 
-    private bool HasSetId(Node node)
+    /// <summary>The kernel forgets that a page was modified, whatever the answer is. A full disk therefore delays the answer.</summary>
+    private void WriteMappedPages(Node node, ReadOnlySpan<byte> data, long offset)
+    {
+        // The request names no user, so the limits of the file's owner apply.
+        var status = Stat(node);
+        new Caller(status.User, status.Group, Thread: 0).Assume();
+        var deadlineMs = Environment.TickCount64 + FullDiskTimeoutMs;
+        for (var written = 0; written < data.Length; )
+        {
+            try
+            {
+                written += _content.Write(node, data[written..], offset + written, isDirect: false);
+            }
+            catch (PosixException failure) when (failure.Error is Errno.NoSpace or Errno.QuotaExceeded)
+            {
+                if (Environment.TickCount64 > deadlineMs)
+                {
+                    // The plain disk would have ended the program with SIGBUS. It must not go on with data that is not stored.
+                    MirrorLog.Write(
+                        $"The disk has had no space for writes to a mapped file for {FullDiskTimeoutMs / 1_000} s, so they are lost."
+                    );
+                    Environment.Exit(1);
+                }
+
+                MirrorLog.Write($"Writes to a mapped file wait for space: {failure.Message}.");
+                _server.Unmounted.Wait(FullDiskRetryMs);
+            }
+        }
+    }
+
+    private FileStatus Stat(Node node)
     {
         using var file = _nodes.Open(node);
-        return (file.Stat().Permissions & (SetUserId | SetGroupId)) != 0;
+        return file.Stat();
     }
 
     /// <summary>Both disks flush at the same time.</summary>

@@ -114,10 +114,19 @@ internal sealed class Batch
                 break;
             case ChangeKind.Resize:
                 file.Extents.Put(new Extent(change.Offset, file.Size));
+                if (change.Offset <= file.Size)
+                {
+                    file.Space.Truncate(change.Offset);
+                }
+
                 file.Size = change.Offset;
                 break;
             case ChangeKind.Zero:
                 file.Extents.Put(new Extent(change.Offset, change.Offset + change.Length));
+                file.Space.Free(change.Offset, change.Offset + change.Length);
+                break;
+            case ChangeKind.Touch when change.Length > 0:
+                file.Space.Reserve(change.Offset, change.Offset + change.Length);
                 break;
             case ChangeKind.SetMetadata:
                 var data = new ByteReader(change.Data);

@@ -118,14 +118,17 @@ internal sealed class BatchApplier(Descriptor work, Descriptor tree, Journal jou
         }
 
         plan.Attached.ForEach(step => Attach(step.Path, staging, step.Staged));
-        foreach (var (staged, size, metadata, extents) in plan.Patches)
+        foreach (var (index, (staged, size, metadata, extents)) in plan.Patches.Index())
         {
             using var source = OpenParentOf(staged, staging, out var name);
             var type = source.Find(name)?.Type ?? throw new InvalidDataException("a staged file is missing");
             using var file = source.Open(name, type, Posix.ReadWrite);
             if (type == FileType.Regular)
             {
+                var space = plan.Spaces.ElementAtOrDefault(index);
+                space?.ApplyBeforeWrites(file);
                 writer.Write(file, size, extents);
+                space?.ApplyAfterWrites(file);
             }
 
             metadata.ApplyTo(file);

@@ -24,6 +24,8 @@ internal sealed class BatchFile(int number, FileKind kind, OriginalFile? origina
     /// <summary>The ranges that differ from the original. A part that was cut off is a hole.</summary>
     public ExtentMap Extents => field ??= new();
 
+    public SpaceChange Space => field ??= new();
+
     /// <summary>The entries of a folder that the batch has looked up. Null stands for a name that does not exist.</summary>
     public Dictionary<string, (BatchFile? Before, BatchFile? After)> Entries => field ??= new(StringComparer.Ordinal);
 

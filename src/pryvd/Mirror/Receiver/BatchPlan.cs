@@ -26,6 +26,9 @@ internal sealed record BatchPlan(Checkpoint End)
     /// <summary>Deleted files that the history keeps.</summary>
     public List<string> Trashed { get; init; } = [];
 
+    /// <summary>One for each of the <see cref="Patches"/>. A plan of release 0.8 has none.</summary>
+    public List<SpaceChange> Spaces { get; init; } = [];
+
     public static BatchPlan Decode(ref ByteReader reader) =>
         new(reader.Read<Checkpoint>())
         {
@@ -36,6 +39,7 @@ internal sealed record BatchPlan(Checkpoint End)
             ),
             Folders = reader.ReadList((ref item) => (item.ReadText(), Metadata.Decode(ref item))),
             Trashed = reader.ReadList((ref item) => item.ReadText()),
+            Spaces = reader.Rest.IsEmpty ? [] : reader.ReadList(SpaceChange.Decode),
         };
 
     public ByteWriter Encode()
@@ -47,7 +51,8 @@ internal sealed record BatchPlan(Checkpoint End)
             step.Metadata.Encode(writer.WriteText(step.Staged).Write(step.Size)).WriteExtents(step.Extents)
         );
         writer.WriteList(Folders, step => step.Metadata.Encode(writer.WriteText(step.Path)));
-        return writer.WriteList(Trashed, staged => writer.WriteText(staged));
+        writer.WriteList(Trashed, staged => writer.WriteText(staged));
+        return writer.WriteList(Spaces, space => space.Encode(writer));
     }
 }
 

@@ -33,6 +33,7 @@ internal sealed class BatchPreparer(Descriptor tree, Descriptor staging, ExtentW
             using var original = tree.OpenBelow(file.Original!.Path);
             undo?.SaveFile(file, original);
             _plan.Patches.Add((StageForPatch(file), file.Size, file.Metadata, [.. file.Extents.All]));
+            _plan.Spaces.Add(file.Space);
         }
 
         _plan.Detached.Sort((left, right) => right.Path.Length.CompareTo(left.Path.Length));
@@ -152,6 +153,7 @@ internal sealed class BatchPreparer(Descriptor tree, Descriptor staging, ExtentW
             if (file.Kind.IsRegular)
             {
                 writer.Write(created, file.Size, file.Extents.All);
+                file.Space.ApplyAfterWrites(created);
             }
 
             if (!file.Kind.IsFolder)

@@ -15,6 +15,9 @@ internal sealed class History(Descriptor folder) : IDisposable
     private const string TreeName = "tree";
     private const string DeletedName = "deleted";
 
+    /// <summary>Marks the files in a trash that had further names. Release 0.8 reads such a name as a number too.</summary>
+    private const string LinkedPrefix = "0";
+
     private readonly Descriptor _folder = folder;
     private string? _damage;
 
@@ -72,7 +75,7 @@ internal sealed class History(Descriptor folder) : IDisposable
         Points.Exists(point =>
         {
             using var trash = OpenTrash(point);
-            return trash.Has(UndoRecord.TrashedName(inode));
+            return trash.Has(UndoRecord.TrashedName(inode)) || trash.Has(LinkedPrefix + UndoRecord.TrashedName(inode));
         });
 
     public void MoveToTrash(Descriptor staging, List<string> names)
@@ -87,7 +90,43 @@ internal sealed class History(Descriptor folder) : IDisposable
         {
             if (staging.Find(name) is { } status)
             {
-                staging.Rename(name, trash, UndoRecord.TrashedName(status.Inode));
+                var prefix = status is { Type: not FileType.Folder, Links: > 1 } ? LinkedPrefix : "";
+                staging.Rename(name, trash, prefix + UndoRecord.TrashedName(status.Inode));
+            }
+        }
+    }
+
+    /// <summary>
+    /// Removes the history's names of files that are still in the tree, because a service would count them as hard links. Points
+    /// find those files in the tree or in its base.
+    /// </summary>
+    public void UnlinkLiveFiles()
+    {
+        var linked = new Dictionary<ulong, List<(long Point, string Name)>>();
+        foreach (var point in Points)
+        {
+            using var trash = OpenTrash(point);
+            foreach (var name in trash.Names())
+            {
+                var inode = ulong.Parse(name, CultureInfo.InvariantCulture);
+                if (name.StartsWith(LinkedPrefix, StringComparison.Ordinal))
+                {
+                    linked.TryAdd(inode, []);
+                }
+
+                linked.GetValueOrDefault(inode)?.Add((point, name));
+            }
+        }
+
+        foreach (var names in linked.Values)
+        {
+            foreach (var (index, (point, name)) in names.Index())
+            {
+                using var trash = OpenTrash(point);
+                if (trash.Find(name)?.Links > names.Count - index)
+                {
+                    trash.Remove(name);
+                }
             }
         }
     }

@@ -203,6 +203,7 @@ internal sealed class StandbyStore : IDisposable
         History.MoveToTrash(Tree, Tree.Names().FindAll(TreePath.IsUnnamed));
         Tree.Names().FindAll(TreePath.IsUnnamed).ForEach(name => Tree.Remove(name));
         metadata.ApplyTo(Tree);
+        History.UnlinkLiveFiles();
         Journal.DeleteSpares();
     }
 

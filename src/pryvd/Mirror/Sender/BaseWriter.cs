@@ -37,7 +37,12 @@ internal sealed class BaseWriter(HistoryBase saved, List<Descriptor> earlier)
             using var history = new History(work.OpenFolder(History.FolderName));
             using var folder = work.EnsureFolder($"{HistoryBase.FolderName}.new");
             folder.WaitForLock();
-            work.Rename($"{HistoryBase.FolderName}.new", work, HistoryBase.FolderName, NameOperations.NoReplace);
+            if (work.Has(HistoryBase.FolderName))
+            {
+                throw new IOException("an earlier process had begun to save it");
+            }
+
+            work.Rename($"{HistoryBase.FolderName}.new", work, HistoryBase.FolderName);
             work.Flush();
             if (!history.BelongsTo(root))
             {

@@ -29,6 +29,9 @@ internal sealed class CatchUp(
     private readonly BlockHashes _blocks = new();
     private readonly NameOperations _names = new(nodes, outbox);
 
+    /// <summary>The end of the last block of the current file that is not all zeros.</summary>
+    private long _dataEnd;
+
     /// <param name="position">The standby's position in this stream, or null if it has other data.</param>
     public void Run(long? position)
     {
@@ -107,7 +110,7 @@ internal sealed class CatchUp(
     {
         using var file = nodes.TryOpen(compared.Node);
         var size = file is null ? 0 : SendMetadata(compared, file);
-        long next = 0;
+        long next = _dataEnd = 0;
         foreach (var offset in RangesOf(compared))
         {
             hashes.MoveNext();
@@ -124,6 +127,22 @@ internal sealed class CatchUp(
             SendRange(compared.Node, file, offset, []);
             next = offset + BlockHashes.RangeBytes;
         }
+
+        if (file is not null && compared.Node.Kind.IsRegular)
+        {
+            using var content = compared.Node.Content.Enter();
+            var nextPage = (_dataEnd + ContentOperations.Alignment - 1) & -ContentOperations.Alignment;
+            SendReserved(compared.Node, file, nextPage, long.MaxValue);
+        }
+    }
+
+    /// <summary>Zeros are not sent, but the space that the file has for them must be reserved. The caller has locked the file.</summary>
+    private void SendReserved(Node node, Descriptor file, long from, long to)
+    {
+        foreach (var (start, end) in from < to ? file.AllocatedIn(from, to) : [])
+        {
+            _names.AppendIfNamed(node, Change.Reserve(start, end) with { Modified = file.Stat().Modified });
+        }
     }
 
     /// <returns>The size of a regular file, or else 0.</returns>
@@ -134,7 +153,8 @@ internal sealed class CatchUp(
 
         // The modification time of a folder changes under the table's lock.
         using var names = nodes.Gate.EnterScope();
-        var (metadata, size) = (Metadata.From(file), compared.Node.Kind.IsRegular ? file.Stat().Size : 0);
+        var status = file.Stat();
+        var (metadata, size) = (Metadata.From(file).WithBirthTime(status), compared.Node.Kind.IsRegular ? status.Size : 0);
         if (size != compared.StandbyBytes)
         {
             _names.AppendIfNamed(compared.Node, new Change(ChangeKind.Resize) { Offset = size, Modified = metadata.Modified });
@@ -171,6 +191,12 @@ internal sealed class CatchUp(
                             ? new Change(ChangeKind.Zero) { Length = BlockHashes.BlockBytes }
                             : new Change(ChangeKind.Write) { Data = block };
                     _names.AppendIfNamed(node, change with { Offset = offset + start, Modified = modified });
+                }
+
+                if (hash != 0)
+                {
+                    SendReserved(node, file, _dataEnd, offset + start);
+                    _dataEnd = offset + start + block.Length;
                 }
             }
         }

@@ -14,7 +14,13 @@ internal sealed class ContentOperations(NodeTable nodes, NameOperations names, O
 
     public int Read(Node node, Span<byte> buffer, long offset, bool isDirect)
     {
-        using var file = IsDirect(isDirect, offset, buffer.Length) ? nodes.OpenDirect(node) : nodes.Open(node);
+        if (IsDirect(isDirect, offset, buffer.Length))
+        {
+            using var direct = nodes.OpenDirect(node);
+            return direct.ReadSome(buffer, offset);
+        }
+
+        using var file = nodes.Open(node);
         var count = file.Read(buffer, offset);
         if (!isDirect && count >= MinUncachedBytes)
         {
@@ -42,15 +48,14 @@ internal sealed class ContentOperations(NodeTable nodes, NameOperations names, O
         using (node.Content.Enter())
         {
             file.Resize(size);
-            RecordSize(node, file);
+            Record(node, file, new Change(ChangeKind.Resize) { Offset = size });
         }
     }
 
     public void Allocate(Node node, int mode, long offset, long length)
     {
-        const int keepSize = 0x01;
         const int punchHoleOrZeroRange = 0x12;
-        if ((mode & ~(keepSize | punchHoleOrZeroRange)) != 0)
+        if ((mode & ~(Allocation.KeepSize | punchHoleOrZeroRange)) != 0)
         {
             throw new PosixException(Errno.NotSupported, "fallocate");
         }
@@ -58,6 +63,7 @@ internal sealed class ContentOperations(NodeTable nodes, NameOperations names, O
         using var file = nodes.OpenForChange(node, offset, offset + length);
         using (node.Content.Enter())
         {
+            var size = file.Stat().Size;
             try
             {
                 Posix.Check(Posix.fallocate(file.Number, mode, offset, length), "fallocate");
@@ -68,8 +74,13 @@ internal sealed class ContentOperations(NodeTable nodes, NameOperations names, O
             }
             finally
             {
-                // A call that runs out of space may still have extended the file.
-                RecordSize(node, file);
+                // The disk tells the result, because a call that runs out of space keeps what it has allocated.
+                var grown = file.Stat().Size;
+                Record(node, file, grown > size ? new Change(ChangeKind.Resize) { Offset = grown } : new Change(ChangeKind.Touch));
+                foreach (var (start, end) in file.AllocatedIn(offset, offset + length))
+                {
+                    Record(node, file, Change.Reserve(start, end));
+                }
             }
         }
     }
@@ -106,9 +117,6 @@ internal sealed class ContentOperations(NodeTable nodes, NameOperations names, O
         }
     }
 
-    private void RecordSize(Node node, Descriptor file) =>
-        Record(node, file, new Change(ChangeKind.Resize) { Offset = file.Stat().Size });
-
     /// <summary>A write removes the file's capabilities. Before a direct write, the kernel sends no request for that.</summary>
     private IDisposable EnterForWrite(Node node, Descriptor file, long start, long end)
     {
@@ -135,7 +143,7 @@ internal sealed class ContentOperations(NodeTable nodes, NameOperations names, O
     }
 
     private void RecordMetadata(Node node, Descriptor file) =>
-        Record(node, file, new Change(ChangeKind.SetMetadata) { Data = Metadata.From(file).Encode() });
+        Record(node, file, new Change(ChangeKind.SetMetadata) { Data = Metadata.From(file).WithBirthTime(file.Stat()).Encode() });
 
     private static bool IsDirect(bool isWanted, long offset, int length) =>
         isWanted && offset % Alignment == 0 && length % Alignment == 0;

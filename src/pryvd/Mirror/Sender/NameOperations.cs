@@ -3,30 +3,27 @@ using Pryvd.Mirror.Wire;
 
 namespace Pryvd.Mirror.Sender;
 
-/// <summary>The owner and mode that a program has asked for.</summary>
-internal readonly record struct Creator(uint User, uint Group, uint Mode, uint Umask);
-
 /// <summary>Creates, renames and removes files. The disk, the table and the stream change together, under the table's lock.</summary>
 internal sealed class NameOperations(NodeTable nodes, Outbox outbox)
 {
-    public const uint NoReplace = 1;
+    private const uint NoReplace = 1;
     private const uint Exchange = 2;
 
+    /// <summary>Leaves a device file with the number 0 under the old name. Overlay file systems hide lower files that way.</summary>
+    private const uint Whiteout = 4;
+
+    /// <summary>The file belongs to the user as whom the thread acts, so a crash never leaves it owned by root.</summary>
     /// <param name="name">Null for O_TMPFILE.</param>
-    public Node Create(Node parent, string? name, FileKind kind, Creator creator, out FileStatus status)
+    public Node Create(Node parent, string? name, FileKind kind, uint mode, uint umask, out FileStatus status)
     {
         lock (nodes.Gate)
         {
             RequireUnreserved(parent, name ?? "");
             using var folder = nodes.OpenForChange(parent);
             var inheritsAcl = parent.HasDefaultAcl ??= folder.GetAttribute(ExtendedAttributes.DefaultAcl) is not null;
-            using var file = CreateAs(inheritsAcl ? creator with { Umask = 0 } : creator, folder, name, kind);
+            using var file = CreateFile(folder, name, kind, (inheritsAcl ? mode : mode & ~umask) & FileStatus.PermissionMask);
             status = file.Stat();
-            var node = nodes.AddCreated(status.Id, kind, file);
-            node.IsUnnamed = name is null;
-            nodes.Attach(node.IsUnnamed ? nodes.Root : parent, name ?? $"{TreePath.UnnamedPrefix}{node.Number}", node);
-            var metadata = inheritsAcl ? Metadata.From(file) : Metadata.WithoutAttributes(status);
-            outbox.Append(Change.Create(nodes.PathOf(node)!, kind, metadata), node);
+            var node = AddCreated(parent, name, kind, file, status);
             Touch(parent, folder);
             return node;
         }
@@ -67,7 +64,7 @@ internal sealed class NameOperations(NodeTable nodes, Outbox outbox)
 
     public void Rename(Node parent, string name, Node newParent, string newName, uint flags)
     {
-        if (flags is not (0 or NoReplace or Exchange))
+        if (flags != Exchange && (flags & ~(NoReplace | Whiteout)) != 0)
         {
             throw new PosixException(Errno.Invalid, "rename");
         }
@@ -77,6 +74,13 @@ internal sealed class NameOperations(NodeTable nodes, Outbox outbox)
             RequireUnreserved(newParent, newName);
             var node = Find(parent, name) ?? throw new PosixException(Errno.NoEntry, "rename");
             var other = Find(newParent, newName);
+
+            // ZFS before 2.2 rejects this flag. The lock makes the check as good.
+            if (other is not null && (flags & NoReplace) != 0)
+            {
+                throw new PosixException(Errno.Exists, "rename");
+            }
+
             using var folder = nodes.OpenForChange(parent);
             using var newFolder = nodes.OpenForChange(newParent);
             using var staysOpen = other is null ? null : nodes.OpenForRemoval(other);
@@ -84,7 +88,7 @@ internal sealed class NameOperations(NodeTable nodes, Outbox outbox)
             // XFS changes the modification time of a folder that is exchanged.
             using var exchanged = flags == Exchange && node.Kind.IsFolder ? nodes.OpenForChange(node) : null;
             using var otherExchanged = flags == Exchange && other is { Kind.IsFolder: true } ? nodes.OpenForChange(other) : null;
-            folder.Rename(name, newFolder, newName, flags);
+            folder.Rename(name, newFolder, newName, flags & ~NoReplace);
             if (other == node)
             {
                 return;
@@ -107,6 +111,13 @@ internal sealed class NameOperations(NodeTable nodes, Outbox outbox)
             }
 
             nodes.Attach(newParent, newName, node);
+            if ((flags & Whiteout) != 0)
+            {
+                using var whiteout = folder.Open(name, Posix.PathOnly);
+                var status = whiteout.Stat();
+                Forget(AddCreated(parent, name, new FileKind(status.Type), whiteout, status), 1);
+            }
+
             Touch(node, exchanged);
             Touch(parent, folder);
             Touch(newParent, newFolder);
@@ -167,38 +178,39 @@ internal sealed class NameOperations(NodeTable nodes, Outbox outbox)
         return nodes.Gate.EnterScope();
     }
 
-    /// <summary>The file has its owner from the start, so that a crash never leaves it owned by root.</summary>
-    private static Descriptor CreateAs(Creator creator, Descriptor folder, string? name, FileKind kind)
+    private static Descriptor CreateFile(Descriptor folder, string? name, FileKind kind, uint permissions)
     {
-        var permissions = creator.Mode & ~creator.Umask & FileStatus.PermissionMask;
-        _ = (Posix.setfsgid(creator.Group), Posix.setfsuid(creator.User));
+        if (name is null)
+        {
+            return folder.Open(".", Posix.ReadWrite | Posix.Unnamed, permissions);
+        }
+
+        if (kind.IsRegular)
+        {
+            return folder.Open(name, Posix.ReadWrite | Posix.Create | Posix.Exclusive, permissions);
+        }
+
+        folder.Make(name, kind, permissions);
         try
         {
-            if (name is null)
-            {
-                return folder.Open(".", Posix.ReadWrite | Posix.Unnamed, permissions);
-            }
-
-            if (kind.IsRegular)
-            {
-                return folder.Open(name, Posix.ReadWrite | Posix.Create | Posix.Exclusive, permissions);
-            }
-
-            folder.Make(name, kind, permissions);
-            try
-            {
-                return folder.Open(name, kind.Type);
-            }
-            catch (PosixException)
-            {
-                folder.Remove(name, kind.IsFolder);
-                throw;
-            }
+            return folder.Open(name, kind.Type);
         }
-        finally
+        catch (PosixException)
         {
-            _ = (Posix.setfsuid(0), Posix.setfsgid(0));
+            folder.Remove(name, kind.IsFolder);
+            throw;
         }
+    }
+
+    /// <summary>Enters a new file into the table and the stream, with one reference.</summary>
+    private Node AddCreated(Node parent, string? name, FileKind kind, Descriptor file, in FileStatus status)
+    {
+        var node = nodes.AddCreated(status.Id, kind, file);
+        node.IsUnnamed = name is null;
+        nodes.Attach(node.IsUnnamed ? nodes.Root : parent, name ?? $"{TreePath.UnnamedPrefix}{node.Number}", node);
+        var metadata = parent.HasDefaultAcl == false ? Metadata.WithoutAttributes(status) : Metadata.From(file);
+        outbox.Append(Change.Create(nodes.PathOf(node)!, kind, metadata.WithBirthTime(status)), node);
+        return node;
     }
 
     private void RequireUnreserved(Node parent, string name)

@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using Pryvd.Mirror.Control;
 using Pryvd.Mirror.Files;
@@ -36,6 +37,12 @@ internal sealed class SenderProcess
         var control = new ControlServer(socketPath);
         PrepareThreads();
         var sender = new SenderProcess(folder, histories);
+        using var termination = PosixSignalRegistration.Create(PosixSignal.SIGTERM, signal =>
+        {
+            // Exiting now would fail the last writes of a service that has got the same signal, and leave a dead mount.
+            signal.Cancel = true;
+            Threads.Start("unmount", sender.UnmountWhenUnused);
+        });
         sender._server.Start();
         sender._mount.StartWriteback();
         Threads.Start("connect", sender._connector.Run);
@@ -45,7 +52,7 @@ internal sealed class SenderProcess
             Threads.Start("base", () => sender._nodes.Base.Run(sender._nodes));
         }
 
-        while (!sender._server.Unmounted.Wait(sender._outbox.Tick(CallerState.IsKilled) ? BusyIntervalMs : IdleIntervalMs)) { }
+        while (!sender._server.Unmounted.Wait(sender._outbox.Tick(Caller.IsKilled) ? BusyIntervalMs : IdleIntervalMs)) { }
     }
 
     /// <summary>Threads that start later inherit these settings.</summary>
@@ -63,6 +70,24 @@ internal sealed class SenderProcess
         if (Posix.prctl(setIoFlusher, 1, 0, 0, 0) != 0)
         {
             MirrorLog.Write($"PR_SET_IO_FLUSHER is not available ({Posix.LastError}), so writes may stall when memory is short.");
+        }
+
+        Caller.ObeyLimits();
+    }
+
+    /// <summary>The process exits once the bind mounts of containers are gone too.</summary>
+    private void UnmountWhenUnused()
+    {
+        MirrorLog.Write("The mirror was asked to end. It unmounts the folder as soon as no program uses it.");
+        for (long seen = -1; !_server.Unmounted.Wait(IdleIntervalMs); )
+        {
+            var end = _outbox.End;
+            if (end == seen && _mount.TryUnmount())
+            {
+                return;
+            }
+
+            seen = end;
         }
     }
 

@@ -24,7 +24,8 @@ internal sealed class BlockHashes
     /// <summary>Returns the content of a range, which is empty for a hole and valid until the next call.</summary>
     public ReadOnlySpan<byte> Read(Descriptor file, long offset)
     {
-        if (file.NextData(offset) - offset >= RangeBytes)
+        // Callers hold the file's lock, and ZFS looks for holes in a modified file only after a sync of its pool.
+        if (file.StatDiskType() != DiskType.Zfs && file.NextData(offset) - offset >= RangeBytes)
         {
             return [];
         }

@@ -13,14 +13,14 @@ internal enum ChangeKind : byte
     Exchange = 5,
     Write = 6,
 
-    /// <summary>The offset is the new size.</summary>
+    /// <summary>The offset is the new size. Unless the file grows, the space that is reserved beyond its end is freed.</summary>
     Resize = 7,
 
     /// <summary>Replaces a range with a hole, and keeps the size.</summary>
     Zero = 8,
     SetMetadata = 9,
 
-    /// <summary>Sets only the modification time.</summary>
+    /// <summary>Sets the modification time, and reserves space for the range, if any. Release 0.8 ignores the range.</summary>
     Touch = 10,
 
     /// <summary>The data is the sender's hash from <see cref="ScrubHashes"/>, or empty if it could not read the range.</summary>
@@ -51,6 +51,8 @@ internal readonly ref struct Change(ChangeKind kind, string path = "")
 
     public static Change Create(string path, FileKind kind, Metadata metadata) =>
         new(ChangeKind.Create, path) { Data = metadata.Encode(new ByteWriter().WriteKind(kind)).Written };
+
+    public static Change Reserve(long start, long end) => new(ChangeKind.Touch) { Offset = start, Length = end - start };
 
     public static Change Decode(scoped ref ByteReader reader)
     {

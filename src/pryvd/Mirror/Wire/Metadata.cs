@@ -3,7 +3,8 @@ using Pryvd.Mirror.Files;
 
 namespace Pryvd.Mirror.Wire;
 
-/// <summary>The changeable properties of a file, apart from its names and content. ACLs are among the attributes.</summary>
+/// <summary>The changeable properties of a file, apart from its names and content.</summary>
+/// <param name="Attributes">The extended attributes, ordered by name. ACLs and the <see cref="BirthTime"/> are among them.</param>
 internal sealed record Metadata(
     uint Permissions,
     uint User,
@@ -41,6 +42,19 @@ internal sealed record Metadata(
             reader.ReadList((ref item) => (item.ReadText(), item.ReadBytes().ToArray()))
         );
 
+    /// <summary>Adds the time at which the file was created, unless the file is a copy that has its original's.</summary>
+    public Metadata WithBirthTime(in FileStatus status)
+    {
+        if (Attributes.Exists(attribute => attribute.Name == BirthTime.AttributeName) || BirthTime.Encode(status) is not { } born)
+        {
+            return this;
+        }
+
+        var attributes = new List<(string Name, byte[] Value)>(Attributes) { (BirthTime.AttributeName, born) };
+        attributes.Sort((left, right) => string.CompareOrdinal(left.Name, right.Name));
+        return this with { Attributes = attributes };
+    }
+
     public ByteWriter Encode(ByteWriter writer) =>
         writer
             .Write(Permissions)
@@ -73,6 +87,10 @@ internal sealed record Metadata(
             try
             {
                 file.SetAttribute(name, value);
+            }
+            catch (PosixException failure) when (failure.Error == Errno.NotPermitted && name == BirthTime.AttributeName)
+            {
+                MirrorLog.Write("The standby keeps no times of creation, because the mirror does not run as root.");
             }
             catch (PosixException failure)
                 when (failure.Error is Errno.NotSupported or Errno.TooBig or Errno.Range or Errno.NoSpace)
