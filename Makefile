@@ -72,15 +72,15 @@ install: linux publish
 	packaging/install.sh $(OUT)/publish/pryvd $(or $(PREFIX),/usr/local) $(DESTDIR)
 
 # Builds $(OUT)/publish/pryvd, the native program that the packages ship and the benchmark measures, and its symbols in pryvd.dbg.
-# pryvd-guard beside it is the same as 'pryvd guard', but needs less memory.
+# pryvd-guard and pryvd-mirror beside it are the parts of it that run the guard and the mirror, and need less memory.
 # MANAGED=1 builds a larger and slower program that needs no linker and runs with glibc 2.28.
 publish:
 	@[ -n "$(MANAGED)" ] || command -v $(TOOLCHAIN)gcc >/dev/null || { echo "The linker $(TOOLCHAIN)gcc is missing:" \
 	  "'apt-get install $(if $(TOOLCHAIN),crossbuild-essential-$(subst x64,amd64,$(RUNTIME:linux-%=%)),build-essential)'." \
 	  "Or run 'make quick-deb' for a slower program that needs no linker." >&2; exit 1; }
 	@echo "Compiling pryvd for $(RUNTIME). This takes $(PUBLISH_TIME) on two cores."
-	rm -f $(OUT)/$(TO)/pryvd-guard
-	for project in src/pryvd $(if $(MANAGED),,src/pryvd/GuardProgram); do \
+	rm -f $(OUT)/$(TO)/pryvd-guard $(OUT)/$(TO)/pryvd-mirror
+	for project in src/pryvd $(if $(MANAGED),,src/pryvd/GuardProgram src/pryvd/MirrorProgram); do \
 	  $(COMPILER) publish $$project --nologo -v quiet -c Release -r $(RUNTIME) -o $(OUT)/$(TO) $(WITHOUT_ANALYZERS) \
 	    -p:ProgramVersion=$$(packaging/version.sh program) -p:ContinuousIntegrationBuild=true $(PUBLISH) \
 	    $(if $(MANAGED),-p:Managed=true,-p:CppCompilerAndLinker=$(TOOLCHAIN)gcc -p:ObjCopyName=$(TOOLCHAIN)objcopy) || exit 1; \

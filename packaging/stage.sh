@@ -24,13 +24,15 @@ print() {
 }
 
 put 755 "$binary" /usr/bin/pryvd
-# Only a native build has a separate guard.
-if [ -f "$binary-guard" ]; then
-  put 755 "$binary-guard" /usr/libexec/pryvd-guard
-else
-  mkdir "$stage/usr/libexec"
-  ln -s ../bin/pryvd "$stage/usr/libexec/pryvd-guard"
-fi
+# Only a native build has separate programs for the guard and the mirror.
+mkdir "$stage/usr/libexec"
+for part in guard mirror; do
+  if [ -f "$binary-$part" ]; then
+    put 755 "$binary-$part" "/usr/libexec/pryvd-$part"
+  else
+    ln -s ../bin/pryvd "$stage/usr/libexec/pryvd-$part"
+  fi
+done
 put 644 "$common/pryvd.service" /usr/lib/systemd/system/pryvd.service
 put 644 "$common/pryvd-guard.service" /usr/lib/systemd/system/pryvd-guard.service
 put 644 "$common/container-scope.conf" /usr/lib/systemd/system/libpod-.scope.d/pryvd.conf

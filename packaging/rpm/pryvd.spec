@@ -62,6 +62,7 @@ install -D -m 644 %{pryvd_license} %{buildroot}/usr/share/licenses/pryvd/LICENSE
 %config(noreplace) /etc/needrestart/conf.d/pryvd.conf
 /usr/bin/pryvd
 /usr/libexec/pryvd-guard
+/usr/libexec/pryvd-mirror
 /usr/lib/systemd/system/docker-.scope.d
 /usr/lib/systemd/system/libpod-.scope.d
 /usr/lib/systemd/system/pryvd.service
@@ -95,6 +96,10 @@ if [ $1 -eq 0 ] && [ -d /run/systemd/system ]; then
   systemctl daemon-reload || :
   systemctl --no-reload disable --now pryvd-guard.service >/dev/null 2>&1 || :
   rm -r /run/systemd/system/pryvd-guard.service.d
+  # A mirror unmounts by itself once its instance has stopped. One that had to be killed would hide its data folder.
+  findmnt --list --noheadings --types fuse.pryvd --output TARGET | while read -r folder; do
+    /usr/libexec/pryvd-mirror mirror-process unmount "$folder" || :
+  done
   # The table that forwards ports to containers is named after a hash of this path.
   nft delete table inet "pryvd_ports_$(printf /var/lib/pryvd/network | sha256sum | cut -c 1-8)" 2>/dev/null || :
   # The private network lives in the kernel and in the hosts file, so it outlasts the daemon.

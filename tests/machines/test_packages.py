@@ -59,7 +59,7 @@ class Packages(unittest.TestCase):
             own = {"deb": r"usr/share/(doc|lintian)/|zsh/vendor-completions", "rpm": r"system-preset/|usr/share/licenses/|zsh/site-functions"}
             for kind, pattern in own.items():
                 self.assertEqual([], [name for name in set(content[kind]) - common if not re.search(pattern, name)])
-            self.assertLessEqual({"usr/bin/pryvd", "usr/libexec/pryvd-guard", "etc/pryvd/pryvd.yaml", "usr/lib/systemd/system/pryvd.service", "usr/share/man/man1/pryvd.1.gz", "usr/share/doc/pryvd/README.md", "usr/share/doc/pryvd/reference/components.md"}, common)
+            self.assertLessEqual({"usr/bin/pryvd", "usr/libexec/pryvd-guard", "usr/libexec/pryvd-mirror", "etc/pryvd/pryvd.yaml", "usr/lib/systemd/system/pryvd.service", "usr/share/man/man1/pryvd.1.gz", "usr/share/doc/pryvd/README.md", "usr/share/doc/pryvd/reference/components.md"}, common)
             manual = [name for name in common if re.fullmatch(r"usr/share/doc/pryvd/(?!examples/)[\w/-]+\.md", name)]
             named = {example for page in manual for example in re.findall(r"examples/[\w./-]*\w", content["deb"][page].decode())}
             self.assertGreater(len(named), 5)

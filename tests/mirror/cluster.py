@@ -2,7 +2,7 @@
 """Runs a compose project with a mirrored standby on three machines, through faults and operations. Requires root.
 
 Usage: cluster.py [STEP...]     After each step, every acknowledged write must exist, and the standby must be in sync.
-The step "upgrade" must come first. It starts on release 0.7, whose program is named by RELEASED.
+The steps "upgrade" and "upgrade_mirror" must come first. They start on release 0.7 and 0.8, whose program is named by RELEASED.
 """
 
 import contextlib
@@ -55,10 +55,10 @@ printf 'Content-Type: text/plain\\r\\n\\r\\nstored'
 
 
 class Notes:
-    def __init__(self, machines: list[Machine]) -> None:
+    def __init__(self, machines: list[Machine], is_mirrored: bool) -> None:
         self.machines, self.releases, self.writing = machines, itertools.count(), threading.Lock()
         self.acknowledged: dict[str, float] = {}
-        self.is_mirrored = machines[0].program == PRYVD
+        self.is_mirrored = is_mirrored
         create_cluster(machines)
         run("sh", "-ec", "mkdir -p image/bin image/www/cgi-bin; cp /bin/busybox image/bin; image/bin/busybox --install image/bin")
         Path("image/www/cgi-bin/write").write_text(WRITE)
@@ -128,7 +128,7 @@ class Notes:
 
 
 def find(arguments: str, machine: Machine) -> list[int]:
-    return machine.find(f"^[^ ]*pryvd {arguments} ")
+    return machine.find(f"^[^ ]*pryvd(-mirror)? {arguments} ")
 
 
 def send(sign: int, arguments: str, *machines: Machine) -> None:
@@ -378,6 +378,27 @@ def upgrade(notes: Notes) -> None:
     notes.pryvd("var", "set", "pryvd.standby.history_hours=24")
 
 
+def upgrade_mirror(notes: Notes) -> None:
+    def outdated(role: str) -> list[int]:
+        running = [pid for machine in notes.machines for pid in find(f"mirror-process {role}", machine)]
+        assert running
+        return [pid for pid in running if os.path.samefile(f"/proc/{pid}/exe", os.environ["RELEASED"])]
+
+    with notes.writing:
+        at, numbers = wait_for_history(notes), set(notes.acknowledged)
+    assert outdated("send") and outdated("receive")
+    replace_daemons(notes)
+    assert outdated("send") and not outdated("receive")
+    until("the old sender is reported", lambda: notes.alerts("mirror_outdated"))
+    assert "'pryvd component restart notes'" in notes.pryvd("status")
+    notes.pryvd("component", "restart", "notes", "--yes")
+    notes.settle()
+    assert not outdated("send") and not outdated("receive")
+    until("the report ends", lambda: not notes.alerts("mirror_outdated"))
+    assert not notes.alerts("copy_damaged")
+    check_clone(notes, at, numbers)
+
+
 def backup(notes: Notes) -> None:
     with notes.writing:
         notes.pryvd("backup", "setup", Path("repository").resolve(), "--schedule", "none")
@@ -540,18 +561,18 @@ FAULTS = [machine_dies, power_cut_damages_containers, standby_dies, all_machines
 FAULTS += [machine_reboots, all_machines_reboot, standby_returns_with_old_disk, home_returns_with_old_disk, failover_in_namespace]
 OPERATIONS = [line_is_added_during_a_sync, replace_daemons, history, history_after_failover, history_after_move, backup, backup_during_failover, scrub, rollback_with_data]
 HALF_DEAD = [*map(half_dead_step, half_dead.FAULTS), standby_disk_hangs, forced_failover, busy_machine, network_outage, cut_off_proxy]
-STEPS = {step.__name__: step for step in [upgrade, *FAULTS, port_is_closed, standby_is_full, *OPERATIONS, without_fuse, *HALF_DEAD]}
+STEPS = {step.__name__: step for step in [upgrade, upgrade_mirror, *FAULTS, port_is_closed, standby_is_full, *OPERATIONS, without_fuse, *HALF_DEAD]}
 
 
 def main() -> None:
-    steps, folder = [STEPS[name] for name in sys.argv[1:] or list(STEPS)[1:]], Path(f"/tmp/pryvd-mirror-{time.time_ns() // 1000}")
+    steps, folder = [STEPS[name] for name in sys.argv[1:] or list(STEPS)[2:]], Path(f"/tmp/pryvd-mirror-{time.time_ns() // 1000}")
     enter(folder)
     say(f"logs in {folder}")
     machines = [Machine(number, disk_gb=8) for number in (1, 2, 3)]
-    for machine in machines if upgrade in steps else []:
+    for machine in machines if {upgrade, upgrade_mirror} & set(steps) else []:
         machine.program = os.environ["RELEASED"]
     try:
-        notes = Notes(machines)
+        notes = Notes(machines, is_mirrored=upgrade not in steps)
         for step in steps:
             say(step.__name__)
             started = time.monotonic()

@@ -3,8 +3,11 @@
 Usage: operations.py SEED COUNT FOLDER [MODEL]
 """
 
+import collections
+import contextlib
 import ctypes
 import errno
+import itertools
 import mmap
 import os
 import random
@@ -15,6 +18,8 @@ from collections.abc import Callable
 
 LIBC = ctypes.CDLL(None, use_errno=True)
 NAMES = ["a", "b", "c", "d", os.fsdecode(b"\xff \n"), "x" * 40]
+# One request cannot list all of these.
+CROWD = [f"{number:0250}" for number in range(160)]
 USERS = [0, 1000, 1001]
 NOISE = random.Random(0).randbytes(1 << 20)
 CAPABILITY = struct.pack("<5I", 0x02000001, 1 << 10, 0, 0, 0)
@@ -32,7 +37,13 @@ class Program:
         self.steps: list[Callable[[], object]] = [self.open, self.write, self.write, self.rename, self.make_folder] * 3
         self.steps += [self.read, self.resize, self.allocate, self.map, self.write_direct, self.flush, self.open_unnamed, self.link]
         self.steps += [self.link, self.make_special, self.remove, self.remove, self.inspect, self.set_mode, self.set_owner]
-        self.steps += [self.set_time, self.set_attribute, self.copy_range]
+        self.steps += [self.set_time, self.set_attribute, self.copy_range, self.list_twice]
+        self.crowded, self.own_name = f"{folder}/crowded", f"{seed}-0"
+        os.makedirs(self.crowded, exist_ok=True)
+        os.chmod(self.crowded, 0o777)
+        for name in (*CROWD, self.own_name):
+            with contextlib.suppress(FileExistsError):
+                os.mknod(f"{self.crowded}/{name}")
 
     def step(self) -> tuple[str, object]:
         step, user = self.dice.choice(self.steps), self.dice.choice([0, 0, 0, *USERS])
@@ -87,7 +98,7 @@ class Program:
         os.ftruncate(self.file(), self.size())
 
     def allocate(self) -> None:
-        mode = self.dice.choice([0, 0x01, 0x03, 0x10])
+        mode = self.dice.choice([0, 0x01, 0x03, 0x10, 0x11])
         check(LIBC.fallocate(self.file(), mode, ctypes.c_long(self.size()), ctypes.c_long(self.size())))
 
     def copy_range(self) -> int:
@@ -115,7 +126,7 @@ class Program:
         check(LIBC.linkat(-100, os.fsencode(source), -100, os.fsencode(self.path()), 0x400 * source.startswith("/proc")))
 
     def rename(self) -> None:
-        check(LIBC.renameat2(-100, os.fsencode(self.path()), -100, os.fsencode(self.path()), self.dice.choice([0, 0, 1, 2])))
+        check(LIBC.renameat2(-100, os.fsencode(self.path()), -100, os.fsencode(self.path()), self.dice.choice([0, 0, 0, 1, 2, 2, 4, 5])))
 
     def make_folder(self) -> None:
         os.mkdir(self.path())
@@ -135,8 +146,20 @@ class Program:
         content = sorted(os.listdir(path)) if stat.S_ISDIR(status.st_mode) else status.st_size
         return oct(status.st_mode), status.st_nlink, status.st_uid, status.st_gid, content
 
+    def list_twice(self) -> None:
+        """A listing has every file that did not change meanwhile, although an older listing is still being read."""
+        with os.scandir(self.crowded) as older:
+            list(itertools.islice(older, self.dice.randrange(len(CROWD))))
+            previous, self.own_name = self.own_name, f"{self.own_name.split('-')[0]}-{self.dice.getrandbits(60)}"
+            os.rename(f"{self.crowded}/{previous}", f"{self.crowded}/{self.own_name}")
+            with os.scandir(self.crowded) as newer:
+                first = next(newer)
+                list(older)
+                names = collections.Counter(entry.name for entry in (first, *newer))
+        assert not names[previous] and all(names[name] == 1 for name in (*CROWD, self.own_name)), "a listing is wrong"
+
     def set_mode(self) -> None:
-        os.chmod(self.path(), self.dice.choice([0o777, 0o755, 0o600, 0o1777, 0o2777, 0o6777]))
+        os.chmod(self.path(), self.dice.choice([0o777, 0o755, 0o600, 0o1777, 0o2777, 0o6777, 0o6666]))
 
     def set_owner(self) -> None:
         os.lchown(self.path(), self.dice.choice(USERS), self.dice.choice([-1, *USERS]))

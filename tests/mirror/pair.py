@@ -21,6 +21,8 @@ T = TypeVar("T")
 Tree = dict[str, tuple[Any, ...]]
 HERE = Path(__file__).resolve().parent
 PRYVD = os.path.abspath(os.environ.get("PRYVD", HERE / "../../src/pryvd/bin/Release/net10.0/pryvd"))
+# A native build has a smaller program for the mirror.
+MIRROR = f"{PRYVD}-mirror" if os.path.exists(f"{PRYVD}-mirror") else PRYVD
 PORT = 7414
 SHUTDOWN, KEEP_METADATA, KEEP_NOTHING = 0x8004587D, 1, 2
 
@@ -70,8 +72,8 @@ def describe(root: Path, with_times: bool = True) -> Tree:
             content = status.st_size, hashlib.sha1(Path(path).read_bytes()).hexdigest()
         elif stat.S_ISLNK(status.st_mode):
             content = os.readlink(path)
-        # XFS lists every ACL under a second name.
-        keys = [key for key in os.listxattr(path, follow_symlinks=False) if not key.startswith("trusted.SGI_ACL_")]
+        # XFS lists every ACL under a second name, and only copies have their time of birth as an attribute.
+        keys = [key for key in os.listxattr(path, follow_symlinks=False) if not key.startswith(("trusted.SGI_ACL_", "trusted.pryvd."))]
         attributes = {key: os.getxattr(path, key, follow_symlinks=False) for key in keys}
         owner, link = (status.st_uid, status.st_gid), first_names.setdefault(status.st_ino, name)
         tree[name] = (oct(status.st_mode), owner, content, attributes, link, with_times and status.st_mtime_ns)
@@ -119,13 +121,13 @@ class Process:
     def __init__(self, folder: Path, *arguments: object) -> None:
         folder.mkdir()
         self.socket, self.log = folder / "socket", folder / "log"
-        self.command = [PRYVD, "mirror-process", *map(str, arguments), str(self.socket)]
+        self.command = [MIRROR, "mirror-process", *map(str, arguments), str(self.socket)]
         self.start()
 
     def start(self, prefix: Sequence[str] = (), more: Sequence[str] = ()) -> None:
         self.socket.unlink(missing_ok=True)
         with self.log.open("ab") as log:
-            environment = os.environ | {"DOTNET_EnableDiagnostics": "0", "SSL_CERT_FILE": "/dev/null", "SSL_CERT_DIR": "/dev/null"}
+            environment = os.environ | {"DOTNET_EnableDiagnostics": "0", "DOTNET_GCgen0size": "200000", "SSL_CERT_FILE": "/dev/null", "SSL_CERT_DIR": "/dev/null"}
             self.process = subprocess.Popen([*prefix, *self.command, *more], stderr=log, env=environment, start_new_session=True)
         until("the process listens", lambda: self.listens() or self.process.poll() is not None)
         assert self.process.poll() is None, self.log.read_text()
@@ -176,7 +178,7 @@ class Pair:
         self.record: dict[str, Any] = {"Epoch": 0, "Stream": 0, "InSync": False}
         self.standby_id, self.has_leader, self.is_open = 1, True, True
         self.formers: list[Path] = []
-        self.clock_offset_ms = 0
+        self.clock_offset_ms, self.port = 0, PORT
         self.configuring = threading.RLock()
         self.sender = Process(self.base / "sender", "send", self.home)
         self.receiver = Process(self.base / "receiver", "receive", f"127.0.0.1:{PORT}")
@@ -216,7 +218,7 @@ class Pair:
         return self.receiver.call(Action="Open", Tree=str(self.tree), StandbyId=str(self.standby_id), ClockOffsetMs=self.clock_offset_ms, **more)
 
     def connect(self, **more: object) -> None:
-        target = {"StandbyId": str(self.standby_id), "Host": "127.0.0.1", "Port": PORT, "Key": self.open()["Key"]}
+        target = {"StandbyId": str(self.standby_id), "Host": "127.0.0.1", "Port": self.port, "Key": self.open()["Key"]}
         self.configure(Target=target | more)
 
     def disconnect(self) -> None:
@@ -297,7 +299,7 @@ class Pair:
         assert self.sender.process.wait(60) == 0
 
     def remove_mount(self) -> None:
-        run(PRYVD, "mirror-process", "unmount", self.home)
+        run(MIRROR, "mirror-process", "unmount", self.home)
 
     def assert_mirrored(self) -> None:
         self.sync()

@@ -39,7 +39,7 @@ SCENARIOS = [
     Scenario("protection-Speed", PROTECTION, checks_time_limits=True),
     Scenario("mirror-cluster", MIRROR, f"{MIRROR} standby_dies sender_crashes backup all_machines_reboot"),
     Scenario("mirror-half-dead", f"HOMES_DISK=1 {MIRROR} {HALF_DEAD}", f"HOMES_DISK=1 {MIRROR} disk_hangs engine_dies", checks_time_limits=True),
-    with_steps("mirror-upgrade", f'RELEASED="$PWD/out/machines/released/pryvd" {MIRROR}', "upgrade machine_dies"),
+    with_steps("mirror-upgrade", f'RELEASED="$PWD/out/machines/released/pryvd" {MIRROR}', "upgrade_mirror machine_dies"),
     Scenario("postgres", POSTGRES, POSTGRES),
     with_steps("postgres-user", f"{ON_DOCKER} {POSTGRES}", "create_with_own_user cut_primary"),
     with_steps("postgres-alone", f"{POSTGRES} --nodes 1", "create_plain add_archive restart_with_archive restore_to_second",

@@ -14,11 +14,14 @@ internal static class MirrorProgram
     public const string Receive = "receive";
     public const string Unmount = "unmount";
 
+    /// <summary>Begins an optional last argument, by which the daemon recognizes the processes of an earlier installation.</summary>
+    public const string BuildPrefix = "--build=";
+
     public static int Run(string[] arguments)
     {
         try
         {
-            switch (arguments)
+            switch (Array.FindAll(arguments, argument => !argument.StartsWith(BuildPrefix, StringComparison.Ordinal)))
             {
                 case [Send, var folder, var socket, .. var histories]:
                     SenderProcess.Run(folder, socket, histories);

@@ -3,21 +3,26 @@
 
 import argparse
 import contextlib
+import io
+import mmap
 import os
+import random
 import re
 import sqlite3
 import statistics
 import subprocess
 import sys
+import tarfile
 import threading
 import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "mirror"))
-from pair import HERE, Pair, enter, run, until
+from pair import HERE, PORT, Pair, enter, run, until
 
 HISTORY_INTERVAL, HISTORY_POINTS = 10, 6
+MAPPED_BYTES, MAPPED_SECONDS = 200 << 20, 5
 
 
 def cpu_seconds(pair: Pair) -> float:
@@ -51,33 +56,103 @@ def measure_idle(pair: Pair) -> None:
     before = cpu_seconds(pair)
     time.sleep(10)
     memory = [re.findall(r"(?:VmRSS|RssAnon):\s+(\d+)", Path(f"/proc/{end.process.pid}/status").read_text()) for end in (pair.sender, pair.receiver)]
-    sizes = " and ".join(f"{int(own) >> 10} MB private of {int(total) >> 10} MB" for total, own in memory)
+    sizes = " and ".join(f"{int(own) / 1024:.1f} MB private of {int(total) >> 10} MB" for total, own in memory)
     print(f"idle sender and receiver: {(cpu_seconds(pair) - before) * 10:.2f} % of a core, {sizes}")
 
 
-def measure_files(pair: Pair) -> None:
+@contextlib.contextmanager
+def distance(pair: Pair, round_trip_ms: int) -> Iterator[None]:
+    if not round_trip_ms:
+        yield
+        return
+    with subprocess.Popen([sys.executable, Path(__file__).with_name("delay.py"), str(PORT + 1), str(PORT), str(round_trip_ms)]) as relay:
+        pair.port = PORT + 1
+        try:
+            yield
+        finally:
+            relay.kill()
+
+
+def create_archive(path: Path) -> None:
+    """Sizes and folders are like those of an application's source."""
+    dice = random.Random(0)
+    with tarfile.open(path, "w") as archive:
+        for number in range(2000):
+            member = tarfile.TarInfo(f"app/{number // 200}/{number // 10}/{number}")
+            member.size = dice.randrange(dice.choice([2_000, 10_000, 50_000]))
+            archive.addfile(member, io.BytesIO(dice.randbytes(member.size)))
+
+
+def timed(step: Callable[[Path], object]) -> Callable[[Path], float]:
+    def measure(folder: Path) -> float:
+        started = time.monotonic()
+        step(folder)
+        return time.monotonic() - started
+
+    return measure
+
+
+def cached(step: Callable[[Path], object]) -> Callable[[Path], float]:
+    def measure(folder: Path) -> float:
+        step(folder)
+        return timed(step)(folder)
+
+    return measure
+
+
+def update_mapping(folder: Path) -> float:
+    """Returns the seconds for a million updates. A fixed number of updates could end before the first writeback."""
+    with open(folder / "index", "w+b") as file:
+        file.truncate(MAPPED_BYTES)
+        with mmap.mmap(file.fileno(), 0) as index:
+            assert not any(index[:: mmap.PAGESIZE])
+            started, count = time.monotonic(), 0
+            while time.monotonic() - started < MAPPED_SECONDS:
+                index[random.randrange(MAPPED_BYTES)] = count % 255 + 1
+                count += 1
+    return MAPPED_SECONDS * 1e6 / count
+
+
+def measure_files(pair: Pair, names: list[str]) -> None:
     def commit(folder: Path) -> None:
         with contextlib.closing(sqlite3.connect(folder / "small.db", isolation_level=None)) as db:
             db.executescript("pragma journal_mode=wal; create table t (body);" + "insert into t values (randomblob(200));" * 2000)
 
-    steps: dict[str, Callable[[Path], object]] = {
-        "2,000 SQLite commits": commit,
-        "creating 10,000 files of 4 kB": lambda folder: [(folder / f"f{n}").write_bytes(b"x" * 4096) for n in range(10_000)],
-        "reading them from the cache": lambda folder: [(folder / f"f{n}").read_bytes() for n in range(10_000)],
-        "writing 500 MB": lambda folder: run("dd", "if=/dev/zero", f"of={folder}/large", "bs=1M", "count=500", "conv=fsync"),
-        "reading it from the cache": lambda folder: run("dd", f"if={folder}/large", "of=/dev/null", "bs=1M"),
+    def append(folder: Path) -> None:
+        with open(folder / "log", "ab", buffering=0) as log:
+            for number in range(20_000):
+                log.write(noise[100 * number :][:100])
+
+    def write_large(folder: Path) -> None:
+        with open(folder / "large", "wb", buffering=0) as file:
+            for number in range(500):
+                file.write(noise[number % 50 << 20 :][: 1 << 20])
+            os.fsync(file.fileno())
+
+    noise = memoryview(os.urandom(50 << 20))
+    create_archive(archive := pair.base / "app.tar")
+    steps: dict[str, Callable[[Path], float]] = {
+        "2,000 SQLite commits": timed(commit),
+        "20,000 appends of 100 bytes": timed(append),
+        "creating 5,000 files of 4 kB": timed(lambda folder: [(folder / f"f{n}").write_bytes(noise[4096 * n :][:4096]) for n in range(5000)]),
+        "reading those files from the cache": cached(lambda folder: [(folder / f"f{n}").read_bytes() for n in range(5000)]),
+        "unpacking an archive of 2,000 files": timed(lambda folder: run("tar", "-xf", archive, cwd=folder)),
+        "writing a large file of 500 MB": timed(write_large),
+        "reading the large file from the cache": cached(lambda folder: run("dd", f"if={folder}/large", "of=/dev/null", "bs=1M")),
+        "a million random writes to a mapped file": update_mapping,
     }
     for name, step in steps.items():
+        if not any(part in name for part in names):
+            continue
         seconds = []
         for folder in (pair.home_disk.path, pair.home):
+            pair.sync()
             with pair.held():
                 run("sync", "-f", pair.base)
-            if "cache" in name:
-                step(folder)
-            started = time.monotonic()
-            step(folder)
-            seconds.append(time.monotonic() - started)
-        print(f"{name}: plain {seconds[0]:.2f} s, mirrored {seconds[1]:.2f} s, {seconds[0] / seconds[1]:.2f} ×", flush=True)
+            epoch = pair.record["Epoch"]
+            seconds.append(step(folder))
+        remark = "" if pair.record["Epoch"] == epoch else ", and the standby fell behind"
+        print(f"{name}: plain {seconds[0]:.2f} s, mirrored {seconds[1]:.2f} s, {seconds[0] / seconds[1]:.2f} ×{remark}", flush=True)
 
 
 def measure_wordpress(pair: Pair, images: Path) -> None:
@@ -120,15 +195,18 @@ def measure_wordpress(pair: Pair, images: Path) -> None:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--only", choices=["files", "wordpress"])
+    parser.add_argument("--round-trips", type=int, nargs="+", default=[0, 1, 5], metavar="MS")
+    parser.add_argument("--steps", nargs="+", default=[""], metavar="PART_OF_A_NAME")
     parser.add_argument("--images", type=Path, default=HERE / "../../out/machines/apps")
     options, base = parser.parse_args(), enter(in_memory=False)
-    print(f"load average {os.getloadavg()[0]:.1f}")
-    if options.only in (None, "files"):
-        with Pair(base, size=None) as pair:
+    for round_trip_ms in options.round_trips if options.only in (None, "files") else []:
+        print(f"round trip of {round_trip_ms} ms, load average {os.getloadavg()[0]:.1f}")
+        with Pair(base, size=None) as pair, distance(pair, round_trip_ms):
             pair.sync()
-            measure_idle(pair)
+            if not round_trip_ms:
+                measure_idle(pair)
             with history(pair):
-                measure_files(pair)
+                measure_files(pair, options.steps)
     if options.only in (None, "wordpress"):
         with Pair(base, size=None) as pair:
             pair.sync()

@@ -97,6 +97,23 @@ public sealed class UpgradeChecksTests
         Assert.Equal(isRefused, UpgradeChecks.QuorumOf(status, node).Outcome == Pryvd.Health.QuorumOutcome.Needed);
     }
 
+    [Fact]
+    public void Only_mirrored_components_on_upgraded_nodes_need_a_restart()
+    {
+        Component[] components = [Create("shop", "n1", true), Create("wiki", "n1", false), Create("blog", "n2", true)];
+
+        var note = Assert.Single(UpgradeChecks.OutdatedMirrors(components, upgraded: ["n1"]));
+
+        Assert.Contains("'pryvd component restart shop'", note, StringComparison.Ordinal);
+
+        static Component Create(string name, string node, bool isMirrored)
+        {
+            var component = ComponentOf(name, missing: "");
+            (component.Instances[0].Node, component.Instances[0].Standby) = (node, new Standby { Mirrored = isMirrored });
+            return component;
+        }
+    }
+
     private static Component ComponentOf(string name, string missing) =>
         new()
         {

@@ -15,7 +15,7 @@ internal sealed class CompiledProgram : IDisposable
         [
             .. Directory
                 .EnumerateFiles(Path.Combine(Repository.Root, "src/pryvd"), "*.csproj", SearchOption.AllDirectories)
-                .Where(project => !project.EndsWith("pryvd-guard.csproj", StringComparison.Ordinal))
+                .Where(project => Path.GetFileName(project) is not ("pryvd-guard.csproj" or "pryvd-mirror.csproj"))
                 .Select(Path.GetFileNameWithoutExtension)
                 .Select(name => new AssemblyNameReference(name, typeof(Daemon).Assembly.GetName().Version))
                 .Select(name => _resolver.Resolve(name).MainModule),

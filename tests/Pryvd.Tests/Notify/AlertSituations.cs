@@ -153,6 +153,7 @@ internal static class AlertSituations
         ["copy_damaged"] = Warn(NodeWarningKind.CopyDamaged, "db/0"),
         ["snapshot_storage_failed"] = Warn(NodeWarningKind.SnapshotStorageFailed, "db"),
         ["machine_fault"] = Warn(NodeWarningKind.MachineFault, "disk"),
+        ["mirror_outdated"] = Warn(NodeWarningKind.GuardOutdated, "db/0"),
         ["mirror_failed"] = Warn(NodeWarningKind.MirrorFailed, "db/0"),
         ["history_failed"] = Warn(NodeWarningKind.HistoryFailed, "db/0"),
         ["user_task_failed"] = Warn(NodeWarningKind.UserTaskFailed, "db/0"),

@@ -31,6 +31,9 @@ internal sealed class ClusterUpgrader(
     private readonly IReadOnlyList<PackageFile> _packages = PackageFile.Find(call.Value(options.Packages) ?? []);
     private readonly ContextFile _contexts = ContextFile.Read(call.Terminal);
 
+    /// <summary>The components as the last health check saw them.</summary>
+    public IReadOnlyList<Component> Components { get; private set; } = [];
+
     /// <summary>The name of the context, or null if the command does not reach the cluster over ssh.</summary>
     private string? Context => call.Daemon.Address is null ? null : call.ContextName ?? _contexts.Current;
 
@@ -244,8 +247,8 @@ internal sealed class ClusterUpgrader(
 
     private async Task<IEnumerable<string>> BlockersAsync()
     {
-        var components = await Pages.All(call, new ListComponentsRequest());
-        return UpgradeChecks.Blockers(await StatusAsync(), await NodesAsync(), components.Components, ignored);
+        Components = (await Pages.All(call, new ListComponentsRequest())).Components;
+        return UpgradeChecks.Blockers(await StatusAsync(), await NodesAsync(), Components, ignored);
     }
 
     private Task<StatusReply> StatusAsync() => call.Read(read => call.Daemon.Cluster.GetStatusAsync(new StatusRequest(), read));

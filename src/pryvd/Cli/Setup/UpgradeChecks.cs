@@ -75,6 +75,12 @@ internal static class UpgradeChecks
         return new QuorumBudget(new Configuration(members, []), nodes).Evaluate(node, Departure.SwitchOff, mayHandOver: false);
     }
 
+    /// <summary>Names the components whose mirrors were running on the upgraded nodes, and how to renew them.</summary>
+    public static IEnumerable<string> OutdatedMirrors(IEnumerable<Component> components, IReadOnlyList<string> upgraded) =>
+        from component in components
+        where component.Instances.Any(instance => instance.Standby is { Mirrored: true } && upgraded.Contains(instance.Node))
+        select $"The mirror of {component.Name} keeps its version until the next restart: 'pryvd component restart {component.Name}'.";
+
     /// <summary>Lists the reasons not to restart a daemon now.</summary>
     /// <param name="ignored">The components that need not be healthy.</param>
     public static IEnumerable<string> Blockers(

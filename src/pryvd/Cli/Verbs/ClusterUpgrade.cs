@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
+using Pryvd.Cli.Client;
 using Pryvd.Cli.Formatting;
 using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Setup;
@@ -38,13 +39,8 @@ internal static class ClusterUpgrade
         }.WithAction(globals, async call =>
         {
             using var setup = new MachineSetup(call, options);
-            var (upgraded, snapshot) = await new ClusterUpgrader(
-                call,
-                setup,
-                options,
-                call.Value(ignore) ?? [],
-                call.Value(force)
-            ).RunAsync();
+            var upgrader = new ClusterUpgrader(call, setup, options, call.Value(ignore) ?? [], call.Value(force));
+            var (upgraded, snapshot) = await upgrader.RunAsync();
 
             // The recovery file that 0.5 saved has only the recovery key.
             call.AffectsRecoveryFile = true;
@@ -54,6 +50,10 @@ internal static class ClusterUpgrade
                     ? "The nodes already run this package."
                     : $"Upgraded {Lines.Names(upgraded)}. Each guard keeps its version until its machine reboots: 'pryvd node roll --reboot'."
             );
+            foreach (var note in UpgradeChecks.OutdatedMirrors(upgrader.Components, upgraded))
+            {
+                Report.Note(call.Terminal, note);
+            }
         });
     }
 }

@@ -235,6 +235,12 @@ internal static class MachineAlerts
                 $"instance/{warning.Subject}",
                 $"The writes of {warning.Subject} on {node} are not mirrored{CauseOf(warning)}"
             ),
+            NodeWarningKind.GuardOutdated when warning.IsOutdatedMirror => new Notice(
+                AlertCode.MirrorOutdated,
+                $"instance/{warning.Subject}",
+                $"The mirror of {warning.Subject} on {node} still runs the program from before the upgrade. "
+                    + $"'pryvd component restart {warning.Subject.Split('/')[0]}' renews it."
+            ),
             NodeWarningKind.HistoryFailed => new Notice(
                 AlertCode.HistoryFailed,
                 $"instance/{warning.Subject}",

@@ -74,7 +74,9 @@ internal static class UpgradeAlerts
     private static IEnumerable<string> Guards(ClusterState state)
     {
         var waiting = state
-            .Nodes.Active.Where(node => node.Warnings.Any(warning => warning.Kind == NodeWarningKind.GuardOutdated))
+            .Nodes.Active.Where(node =>
+                node.Warnings.Any(warning => warning is { Kind: NodeWarningKind.GuardOutdated, IsOutdatedMirror: false })
+            )
             .ToList();
         return waiting.Count == 0
             ? []

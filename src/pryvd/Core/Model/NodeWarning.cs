@@ -15,6 +15,8 @@ public sealed record NodeWarning(NodeWarningKind Kind, string Subject = "", long
     /// <summary>The cause, for operators. May be empty.</summary>
     public string Detail { get; init; } = "";
 
+    internal bool IsOutdatedMirror => Kind == NodeWarningKind.GuardOutdated && Subject.Contains('/', StringComparison.Ordinal);
+
     public DateTimeOffset Expires =>
         DateTimeOffset.FromUnixTimeMilliseconds(Math.Clamp(ExpiresMs, 0, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()));
 }
@@ -27,7 +29,8 @@ public enum NodeWarningKind
 
     /// <summary>
     /// The process that supervises the instances was not restarted after an upgrade. <c>Subject</c> is the release that it still
-    /// runs.
+    /// runs. If <c>Subject</c> is an instance id, the process is that instance's mirror. A kind of its own could not be reported
+    /// right after an upgrade, when the cluster's version is still the old one.
     /// </summary>
     GuardOutdated,
 

@@ -156,6 +156,21 @@ internal static unsafe class Posix
     [DllImport(Library, SetLastError = true)]
     public static extern int prctl(int option, nuint value, nuint third, nuint fourth, nuint fifth);
 
+    /// <summary>Returns pages that <see cref="munmap"/> gives back to the system. The C library would keep them.</summary>
+    public static byte* MapMemory(nuint length)
+    {
+        const int readWrite = 0x3;
+        const int privateAnonymous = 0x22;
+        var start = mmap(null, length, readWrite, privateAnonymous, file: -1, offset: 0);
+        return start == (byte*)-1 ? throw new PosixException(LastError, "mmap") : start;
+    }
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern byte* mmap(byte* start, nuint length, int protection, int flags, int file, long offset);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern int munmap(byte* start, nuint length);
+
     [DllImport(Library, SetLastError = true)]
     public static extern int capget(uint* header, uint* sets);
 

@@ -80,18 +80,21 @@ internal readonly record struct Caller(uint User, uint Group, uint Thread)
     {
         var folder = Folder;
         return Read(() =>
-            Directory.EnumerateFiles($"{folder}/fdinfo").Any(info =>
-                Descriptor.FindCachedId($"{folder}/fd/{Path.GetFileName(info)}") == file
-                && FieldsOf(File.ReadAllLines(info), "flags:") is [var flags]
-                && (Convert.ToInt64(flags, 8) & 3) != Posix.ReadOnly
-            )
+            Directory
+                .EnumerateFiles($"{folder}/fdinfo")
+                .Any(info =>
+                    Descriptor.FindCachedId($"{folder}/fd/{Path.GetFileName(info)}") == file
+                    && FieldsOf(File.ReadAllLines(info), "flags:") is [var flags]
+                    && (Convert.ToInt64(flags, 8) & 3) != Posix.ReadOnly
+                )
         );
     }
 
     private static string FolderOf(uint thread) => $"/proc/{thread}/task/{thread}";
 
     private static string[]? FieldsOf(string[] lines, string label) =>
-        Array.Find(lines, line => line.StartsWith(label, StringComparison.Ordinal))
+        Array
+            .Find(lines, line => line.StartsWith(label, StringComparison.Ordinal))
             ?[label.Length..].Split(['\t', ' '], StringSplitOptions.RemoveEmptyEntries);
 
     private static T? Read<T>(Func<T> read)

@@ -37,6 +37,8 @@ internal sealed unsafe class FuseMount
     /// <summary>The device number that programs see, with the major number in the lower half.</summary>
     public ulong Device { get; }
 
+    private string DeviceName => $"{(uint)Device}:{Device >> 32}";
+
     /// <summary>Unmounts the file system of a sender that has died. A working mount stays.</summary>
     public static void RemoveDead(string folder)
     {
@@ -62,6 +64,13 @@ internal sealed unsafe class FuseMount
                 _unmounted.Set();
             }
         }
+    }
+
+    /// <summary>Whether a process, usually of a container, has mounted a part of this file system at another path.</summary>
+    public bool IsBoundElsewhere()
+    {
+        var own = PointsOf("/proc/self").Take(1).ToList();
+        return Directory.EnumerateDirectories("/proc").SelectMany(PointsOf).Except(own).Any();
     }
 
     /// <summary>Returns false while a program has a file or its working directory in the mount.</summary>
@@ -136,6 +145,20 @@ internal sealed unsafe class FuseMount
         isSeparate.Wait();
     }
 
+    private IEnumerable<string> PointsOf(string process)
+    {
+        try
+        {
+            var mounts = File.ReadAllLines($"{process}/mountinfo").Select(line => line.Split(' '));
+            return mounts.Where(fields => fields[2] == DeviceName).Select(fields => fields[4]);
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            // The process has ended, or the folder is not that of a process.
+            return [];
+        }
+    }
+
     /// <summary>The kernel distrusts FUSE, and stops a program whenever a few of its mapped pages wait for writeback.</summary>
     private void LiftDirtyLimit()
     {
@@ -143,13 +166,15 @@ internal sealed unsafe class FuseMount
         {
             foreach (var (name, value) in new[] { ("max_ratio", "100"), ("strict_limit", "0") })
             {
-                using var setting = Descriptor.OpenPath($"/sys/class/bdi/{(uint)Device}:{Device >> 32}/{name}", Posix.ReadWrite);
+                using var setting = Descriptor.OpenPath($"/sys/class/bdi/{DeviceName}/{name}", Posix.ReadWrite);
                 setting.Write(Posix.Text(value).AsSpan(..^1), 0);
             }
         }
         catch (PosixException failure)
         {
-            MirrorLog.Write($"Writes to mapped files are slow. Their limit can be lifted by root from Linux 6.2 on: {failure.Message}.");
+            MirrorLog.Write(
+                $"Writes to mapped files are slow. Their limit can be lifted by root from Linux 6.2 on: {failure.Message}."
+            );
         }
     }
 }

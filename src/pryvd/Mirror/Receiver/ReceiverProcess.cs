@@ -29,6 +29,7 @@ internal sealed class ReceiverProcess(IPEndPoint address, TcpListener listener)
         var receiver = new ReceiverProcess(address, Listen(address));
         control.Start(receiver.ServeDaemon);
         Threads.Start("accept", receiver.Accept);
+        IdleMemory.Start(() => receiver.Standbys.Aggregate(0L, (sum, standby) => sum + standby.Store.Journal.Received), () => 0);
         while (!receiver._exit.Wait(CleanupIntervalMs) && receiver.IsNeeded()) { }
     }
 

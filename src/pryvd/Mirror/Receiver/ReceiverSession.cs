@@ -206,7 +206,7 @@ internal sealed class ReceiverSession(Standby standby, Link link)
         }
 
         var tree = standby.Store.Tree;
-        var root = new ListedFile("", new FileKind(FileType.Folder), tree.Stat().Inode, Size: 0, Metadata.From(tree).Hash());
+        var root = new ListedFile("", new FileKind(FileType.Folder), tree.Stat().Inode, Size: 0, Metadata.ForCopyOf(tree).Hash());
         var files = tree.Walk()
             .Select(entry =>
             {
@@ -216,7 +216,7 @@ internal sealed class ReceiverSession(Standby standby, Link link)
                     entry.Parent.KindOf(entry.Name, entry.Status),
                     entry.Status.Inode,
                     entry.Status.Size,
-                    Metadata.From(file).Hash()
+                    Metadata.ForCopyOf(file).Hash()
                 );
             });
         foreach (var group in files.Prepend(root).Chunk(FilesPerMessage))

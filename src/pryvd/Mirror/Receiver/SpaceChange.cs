@@ -37,11 +37,13 @@ internal sealed class SpaceChange
     {
         if (_truncatedAt != NotTruncated)
         {
+            // The first call may grow the file, which frees nothing.
+            file.Resize(_truncatedAt);
             file.Resize(_truncatedAt);
         }
     }
 
-    /// <summary>A reservation holds no data, so one that does not fit blocks neither the batch nor a promotion.</summary>
+    /// <summary>A reservation holds no data, so it is left out if it would block the batch or displace the history.</summary>
     public void ApplyAfterWrites(Descriptor file)
     {
         try
@@ -51,7 +53,7 @@ internal sealed class SpaceChange
                 for (var start = range.Start; start < range.End; start += StepBytes)
                 {
                     var length = Math.Min(StepBytes, range.End - start);
-                    if (DiskSpace.IsShort(file, reserves: 1, bytes: length))
+                    if (DiskSpace.IsShort(file, reserves: 2, bytes: length))
                     {
                         throw new PosixException(Errno.NoSpace, "fallocate");
                     }

@@ -153,8 +153,7 @@ internal sealed class CatchUp(
 
         // The modification time of a folder changes under the table's lock.
         using var names = nodes.Gate.EnterScope();
-        var status = file.Stat();
-        var (metadata, size) = (Metadata.From(file).WithBirthTime(status), compared.Node.Kind.IsRegular ? status.Size : 0);
+        var (metadata, size) = (Metadata.ForCopyOf(file), compared.Node.Kind.IsRegular ? file.Stat().Size : 0);
         if (size != compared.StandbyBytes)
         {
             _names.AppendIfNamed(compared.Node, new Change(ChangeKind.Resize) { Offset = size, Modified = metadata.Modified });

@@ -48,6 +48,14 @@ internal sealed class ChangeQueue
         return bytes.Written[(int)(position - start)..];
     }
 
+    /// <summary>Lets go of the chunks that wait to be reused, and returns their size.</summary>
+    public long DropSpares()
+    {
+        var bytes = 2L * ChunkBytes * _spares.Count;
+        _spares.Clear();
+        return bytes;
+    }
+
     public void DropBefore(long position)
     {
         Start = Math.Max(Start, position);

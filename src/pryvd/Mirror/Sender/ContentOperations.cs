@@ -49,6 +49,9 @@ internal sealed class ContentOperations(NodeTable nodes, NameOperations names, O
         {
             file.Resize(size);
             Record(node, file, new Change(ChangeKind.Resize) { Offset = size });
+
+            // The last page keeps its space, even if all that was written to it is cut off.
+            RecordReserved(node, file, size & -Alignment, size);
         }
     }
 
@@ -76,11 +79,12 @@ internal sealed class ContentOperations(NodeTable nodes, NameOperations names, O
             {
                 // The disk tells the result, because a call that runs out of space keeps what it has allocated.
                 var grown = file.Stat().Size;
-                Record(node, file, grown > size ? new Change(ChangeKind.Resize) { Offset = grown } : new Change(ChangeKind.Touch));
-                foreach (var (start, end) in file.AllocatedIn(offset, offset + length))
-                {
-                    Record(node, file, Change.Reserve(start, end));
-                }
+                Record(
+                    node,
+                    file,
+                    grown > size ? new Change(ChangeKind.Resize) { Offset = grown } : new Change(ChangeKind.Touch)
+                );
+                RecordReserved(node, file, offset, offset + length);
             }
         }
     }
@@ -142,8 +146,22 @@ internal sealed class ContentOperations(NodeTable nodes, NameOperations names, O
         }
     }
 
-    private void RecordMetadata(Node node, Descriptor file) =>
-        Record(node, file, new Change(ChangeKind.SetMetadata) { Data = Metadata.From(file).WithBirthTime(file.Stat()).Encode() });
+    private void RecordReserved(Node node, Descriptor file, long from, long to)
+    {
+        foreach (var (start, end) in file.AllocatedIn(from, to))
+        {
+            Record(node, file, Change.Reserve(start, end));
+        }
+    }
+
+    /// <summary>The modification time of a folder changes under the table's lock, so the metadata is read under it too.</summary>
+    private void RecordMetadata(Node node, Descriptor file)
+    {
+        using (names.EnterWithName(node, file))
+        {
+            Record(node, file, new Change(ChangeKind.SetMetadata) { Data = Metadata.ForCopyOf(file).Encode() });
+        }
+    }
 
     private static bool IsDirect(bool isWanted, long offset, int length) =>
         isWanted && offset % Alignment == 0 && length % Alignment == 0;

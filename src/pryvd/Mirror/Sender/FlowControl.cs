@@ -49,6 +49,11 @@ internal sealed class FlowControl(long stream)
     /// <summary>Whether the standby is too far away for commits to wait for it.</summary>
     public bool IsDistant { get; set; }
 
+    /// <summary>Whether the folder is about to be unmounted, after which writes would miss the standby.</summary>
+    public bool IsEnding { get; set; }
+
+    public bool MayContinueAlone => _agreement.MayContinueAlone;
+
     /// <summary>The position that the standby must flush.</summary>
     public long FlushPosition { get; private set; }
 
@@ -134,6 +139,7 @@ internal sealed class FlowControl(long stream)
         var mustLeave =
             isStalled
             || IsDistant
+            || IsEnding
             || Standby?.Phase == ReceiverPhase.CatchingUp
             || (Standby is not null && !_agreement.IsStandbyCertain);
         return _agreement.NextRequest(hasAllFlushes: isKeepingUp && Standby?.Durable >= _confirmedAlone, mustLeave);
@@ -152,7 +158,7 @@ internal sealed class FlowControl(long stream)
     private bool IsStalled(long nowMs) => Math.Max(_unreceived.AgeMs(nowMs), _unflushed.AgeMs(nowMs)) >= StallTimeoutMs;
 
     private bool IsKeepingUp(long nowMs) =>
-        Standby?.Phase == ReceiverPhase.Ready && !IsDistant && nowMs >= _rejoinMs && !IsStalled(nowMs);
+        Standby?.Phase == ReceiverPhase.Ready && !IsDistant && !IsEnding && nowMs >= _rejoinMs && !IsStalled(nowMs);
 
     /// <summary>The times since which positions have been waiting.</summary>
     private sealed class PendingTimes

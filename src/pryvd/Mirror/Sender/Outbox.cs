@@ -161,9 +161,19 @@ internal sealed class Outbox(long stream)
         return Locked(() => _waiting.Count > 0 || _flow.Standby?.Received < _queue.End);
     }
 
+    /// <inheritdoc cref="ChangeQueue.DropSpares"/>
+    public long DropSpares() => Locked(_queue.DropSpares);
+
     public void SetRecord(SyncRecord record) => Update(() => _flow.Record = record);
 
     public void SetDistant(bool isDistant) => Update(() => _flow.IsDistant = isDistant);
+
+    /// <summary>Asks for good to continue without the standby, and returns whether the cluster has recorded that.</summary>
+    public bool LeaveSync()
+    {
+        Update(() => _flow.IsEnding = true);
+        return Locked(() => _flow.MayContinueAlone);
+    }
 
     public SyncRecord? NextRequest() => Locked(() => _flow.NextRequest(NowMs));
 

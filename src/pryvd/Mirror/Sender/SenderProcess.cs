@@ -11,6 +11,10 @@ internal sealed class SenderProcess
 {
     private const int BusyIntervalMs = 100;
     private const int IdleIntervalMs = 1_000;
+    private const int QuietMs = 500;
+
+    /// <summary>A daemon asks for the status every two seconds.</summary>
+    private const int DaemonTimeoutMs = 5_000;
 
     private readonly Lock _configuring = new();
     private readonly FuseMount _mount;
@@ -20,6 +24,7 @@ internal sealed class SenderProcess
     private readonly StandbyConnector _connector;
     private readonly FuseServer _server;
     private readonly NodeTable _nodes;
+    private long _requestedAtMs;
 
     private SenderProcess(string folder, string[] histories)
     {
@@ -47,6 +52,7 @@ internal sealed class SenderProcess
         sender._mount.StartWriteback();
         Threads.Start("connect", sender._connector.Run);
         control.Start(sender.Serve);
+        IdleMemory.Start(() => sender._outbox.End, sender._outbox.DropSpares);
         if (sender._nodes.Base is not null)
         {
             Threads.Start("base", () => sender._nodes.Base.Run(sender._nodes));
@@ -75,16 +81,20 @@ internal sealed class SenderProcess
         Caller.ObeyLimits();
     }
 
-    /// <summary>The process exits once the bind mounts of containers are gone too.</summary>
+    /// <summary>
+    /// A service without open files could go on writing to the plain folder. The standby therefore leaves sync first, unless the
+    /// daemon has stopped, as it has at a removal or a shutdown.
+    /// </summary>
     private void UnmountWhenUnused()
     {
         MirrorLog.Write("The mirror was asked to end. It unmounts the folder as soon as no program uses it.");
-        for (long seen = -1; !_server.Unmounted.Wait(IdleIntervalMs); )
+        for (long seen = -1; !_server.Unmounted.Wait(QuietMs); )
         {
             var end = _outbox.End;
-            if (end == seen && _mount.TryUnmount())
+            var hasDaemon = Environment.TickCount64 - Volatile.Read(ref _requestedAtMs) < DaemonTimeoutMs;
+            if (end == seen && !_mount.IsBoundElsewhere() && (_outbox.LeaveSync() || !hasDaemon) && _mount.TryUnmount())
             {
-                return;
+                _server.Unmounted.Set();
             }
 
             seen = end;
@@ -95,6 +105,7 @@ internal sealed class SenderProcess
     {
         while (connection.Read(ControlJson.Default.SenderRequest) is { } request)
         {
+            Volatile.Write(ref _requestedAtMs, Environment.TickCount64);
             if (request.Unmount)
             {
                 _mount.Unmount();

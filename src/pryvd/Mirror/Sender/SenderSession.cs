@@ -131,9 +131,6 @@ internal sealed class SenderSession(NodeTable nodes, Outbox outbox, Link link, T
         MirrorLog.Write($"The standby needs a catch-up. Comparing {(position is null ? "all" : "the changed")} files.");
         new CatchUp(nodes, outbox, link, _replies, _ended.Token).Run(position);
         MirrorLog.Write("The catch-up is complete.");
-
-        // The list of all files is garbage now, and an idle process would keep its memory.
-        GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
     }
 
     private void Send()

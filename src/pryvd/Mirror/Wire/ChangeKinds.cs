@@ -18,7 +18,7 @@ internal readonly record struct ChangeKinds(ulong Bits)
     public string? FindMismatch(ChangeKinds receiver) =>
         (Bits & ~receiver.Bits) == 0
             ? null
-            : "the standby's mirror process is too old for the instance's. Upgrade pryvd on the standby's machine, and reboot it";
+            : "the standby's mirror process is too old for the instance's. Upgrade pryvd on the standby's machine";
 
     public bool Contains(ChangeKind kind) => (int)kind < Capacity && (Bits & (1UL << (int)kind)) != 0;
 

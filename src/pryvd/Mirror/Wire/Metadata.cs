@@ -42,6 +42,9 @@ internal sealed record Metadata(
             reader.ReadList((ref item) => (item.ReadText(), item.ReadBytes().ToArray()))
         );
 
+    /// <summary>Returns the metadata that a copy of the file must get.</summary>
+    public static Metadata ForCopyOf(Descriptor file) => From(file).WithBirthTime(file.Stat());
+
     /// <summary>Adds the time at which the file was created, unless the file is a copy that has its original's.</summary>
     public Metadata WithBirthTime(in FileStatus status)
     {
@@ -82,7 +85,8 @@ internal sealed record Metadata(
             file.RemoveAttribute(name);
         }
 
-        foreach (var (name, value) in Attributes)
+        // The space for attributes is limited, and the service's own come first.
+        foreach (var (name, value) in Attributes.OrderBy(attribute => attribute.Name == BirthTime.AttributeName))
         {
             try
             {

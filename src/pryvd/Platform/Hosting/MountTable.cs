@@ -16,6 +16,7 @@ internal sealed partial class MountTable
     /// <summary>The kernel's limit on the number of symbolic links in one path.</summary>
     private const int MaxLinks = 40;
 
+    private readonly string[] _lines;
     private readonly string[] _points;
     private readonly HashSet<string> _mirrors;
 
@@ -26,6 +27,7 @@ internal sealed partial class MountTable
     public MountTable(IEnumerable<string> lines)
     {
         var mounts = lines.Select(line => (Line: line, Point: Unescape(line.Split(' ')[MountPointField]))).ToList();
+        _lines = [.. mounts.Select(mount => mount.Line)];
         _points = [.. mounts.Select(mount => mount.Point)];
         _mirrors =
         [
@@ -63,6 +65,19 @@ internal sealed partial class MountTable
     /// <summary>Whether a mirror is mounted over a data folder. This does not touch the mount, whose process may hang.</summary>
     public bool IsMirror(string home) =>
         PointsIn(home).Any(point => _mirrors.Contains(point) && Path.GetFileName(point) == Path.GetFileName(home));
+
+    /// <summary>Returns the type and the source of the file system that contains a folder. Both are empty if it is not listed.</summary>
+    public (string Type, string Source) FileSystemOf(string folder)
+    {
+        var real = $"{RealPath(folder)}/";
+        var line = _lines
+            .Zip(_points, (text, point) => (Text: text, Folder: $"{point.TrimEnd('/')}/"))
+            .Where(mount => real.StartsWith(mount.Folder, StringComparison.Ordinal))
+            .OrderBy(mount => mount.Folder.Length)
+            .LastOrDefault()
+            .Text;
+        return line?.Split(" - ")[^1].Split(' ') is [var type, var source, ..] ? (type, Unescape(source)) : ("", "");
+    }
 
     /// <summary>Returns the absolute path without symbolic links.</summary>
     public static string RealPath(string path)

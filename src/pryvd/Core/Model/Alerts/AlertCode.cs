@@ -550,6 +550,15 @@ public sealed record AlertCode(
         "pryvd data list {name}"
     );
 
+    public static readonly AlertCode MirrorOutdated = Register(
+        "mirror_outdated",
+        NoticeKind.Standby,
+        AlertSeverity.Info,
+        "The mirror of an instance still runs the program from before an upgrade.",
+        "{name} is mirrored as before, but without the fixes of the new version.",
+        "pryvd component restart {component}"
+    );
+
     public static readonly AlertCode SnapshotStorageFailed = Register(
         "snapshot_storage_failed",
         NoticeKind.Standby,

@@ -10,24 +10,29 @@ internal sealed class DiskProbe
     private const long MinFreeBytes = 8 << 20;
     private const int NoSpace = 28;
     private const int QuotaExceeded = 122;
-    private const int CompletedWritesField = 4;
 
     private static readonly byte[] Block = new byte[4_096];
 
     private string _folder = "";
-    private ulong _device;
-    private string? _completedWrites;
+    private DiskCounters _counters = DiskCounters.None;
+    private long _completedWrites;
 
     /// <param name="components">The folders in <paramref name="homes"/> that may be on other disks.</param>
     public NodeWarning? Run(string homes, IEnumerable<string> components)
     {
         try
         {
-            var probed = new HashSet<ulong>();
+            var (probed, mounts) = (new HashSet<ulong>(), MountTable.Read());
             foreach (var folder in components.Distinct().Where(folder => !new SnapshotStorage(folder).Exists).Prepend(homes))
             {
                 _folder = folder;
-                if (FileStat.FromPath($"{folder}/.") is { } stat && probed.Add(_device = stat.Device) && !TryWrite(folder))
+                if (FileStat.FromPath($"{folder}/.") is not { } stat || !probed.Add(stat.Device))
+                {
+                    continue;
+                }
+
+                _counters = DiskCounters.For(stat.Device, mounts.FileSystemOf(folder));
+                if (!TryWrite(folder))
                 {
                     return Full();
                 }
@@ -44,11 +49,8 @@ internal sealed class DiskProbe
     /// <summary>A disk that still completes other writes is slow, and not dead.</summary>
     public NodeWarning? FindHang()
     {
-        var path = $"/sys/dev/block/{(uint)_device}:{_device >> 32}/stat";
         var before = _completedWrites;
-        _completedWrites = File.Exists(path)
-            ? File.ReadAllText(path).Split(' ', StringSplitOptions.RemoveEmptyEntries)[CompletedWritesField]
-            : null;
+        _completedWrites = _counters.ReadCompletedWrites();
         return _completedWrites == before ? Failed("hangs") : null;
     }
 

@@ -66,6 +66,33 @@ internal sealed class MirrorLauncher(AgentPaths paths, IDriver driver)
         return connection is not null;
     }
 
+    /// <summary>Returns the id of the process in a folder if an upgrade has replaced its program, and otherwise null.</summary>
+    public static int? FindOutdated(string folder)
+    {
+        using var connection = ControlConnection.TryOpen(MirrorMount.SocketIn(folder));
+        return connection is not null && MirrorExecutable.IsOutdated(connection.Pid) ? connection.Pid : null;
+    }
+
+    /// <summary>Kills a receiver whose program was replaced. It is built to continue from its journals after any interruption.</summary>
+    /// <exception cref="IOException">The process has not ended.</exception>
+    public static async Task EndOutdatedReceiverAsync(string folder, CancellationToken cancel)
+    {
+        if (FindOutdated(folder) is not { } pid || Sys.Kill(pid, PosixSignals.Kill) != 0)
+        {
+            return;
+        }
+
+        for (var deadline = Deadline.In(Timeout); IsRunning(folder); )
+        {
+            if (deadline.IsExpired)
+            {
+                throw new IOException("the mirror's process from before the upgrade does not exit");
+            }
+
+            await Task.Delay(PollInterval, TimeProvider.System, cancel);
+        }
+    }
+
     private static IOException Failure(string folder) =>
         new(File.ReadLines(LogIn(folder)).LastOrDefault()?.Split(' ', 3)[^1].TrimEnd('.') ?? "the mirror's process has exited");
 
@@ -86,7 +113,17 @@ internal sealed class MirrorLauncher(AgentPaths paths, IDriver driver)
             ["SSL_CERT_FILE"] = "/dev/null",
             ["SSL_CERT_DIR"] = "/dev/null",
         };
-        string[] command = ["/bin/sh", "-c", Script, "sh", .. OwnProgram.Command, MirrorProgram.Verb, .. arguments];
+        string[] command =
+        [
+            "/bin/sh",
+            "-c",
+            Script,
+            "sh",
+            .. MirrorExecutable.Command,
+            MirrorProgram.Verb,
+            .. arguments,
+            MirrorExecutable.BuildArgument,
+        ];
         var outcome = await new BoundedCommand(command, environment, "/")
         {
             Driver = driver,

@@ -174,6 +174,11 @@ internal sealed class MirrorReceiver(ClusterSession session, AgentPaths paths, I
         await _starting.WaitAsync(cancel);
         try
         {
+            if (_process == default)
+            {
+                await MirrorLauncher.EndOutdatedReceiverAsync(paths.MirrorReceiver, cancel);
+            }
+
             var receiver = ControlConnection.TryOpen(MirrorMount.SocketIn(paths.MirrorReceiver))
                 ?? await _launcher.StartAsync(paths.MirrorReceiver, MirrorProgram.Receive, ListenAddress, cancel);
             _process = (receiver.Pid, ProcessTable.Find(receiver.Pid)?.StartTicks);

@@ -166,7 +166,8 @@ internal sealed class MirrorSenders(ClusterSession session, AgentPaths paths, ID
         if (MirrorLauncher.IsRunning(folder))
         {
             StartRelay(instance, entry, cancel);
-            if (IsWanted(instance) || !await IsIdleAsync(instance, entry, cancel))
+            var isRenewed = mayMount && MirrorLauncher.FindOutdated(folder) is not null;
+            if ((IsWanted(instance) && !isRenewed) || !await IsIdleAsync(instance, entry, cancel))
             {
                 return;
             }
@@ -242,11 +243,23 @@ internal sealed class MirrorSenders(ClusterSession session, AgentPaths paths, ID
     {
         if (entry.Relay.IsCompleted && Connect(instance) is { } sender)
         {
-            entry.Relay = Task.Run(
-                () => new SyncRelay(session, leader, instance).RunAsync(sender, cancel),
-                CancellationToken.None
-            );
+            entry.Relay = Task.Run(() => RelayAsync(instance, sender, cancel), CancellationToken.None);
             session.Problems.Set($"mirror of {instance}", null);
+        }
+    }
+
+    private async Task RelayAsync(InstanceId instance, ControlConnection sender, CancellationToken cancel)
+    {
+        var task = $"renewing the mirror of {instance}";
+        var isOutdated = MirrorExecutable.IsOutdated(sender.Pid);
+        session.Problems.Set(task, isOutdated ? new NodeWarning(NodeWarningKind.GuardOutdated, $"{instance}") : null);
+        try
+        {
+            await new SyncRelay(session, leader, instance).RunAsync(sender, cancel);
+        }
+        finally
+        {
+            session.Problems.Set(task, null);
         }
     }
 
