@@ -146,14 +146,27 @@ internal static class InstanceAlerts
                 $"{node.Name} {CleanShutdown.Describe(state, shutDown[true].First())}; "
                     + $"{ListNames([.. shutDown[true]])} will fail over only if the standby has the last "
                     + $"writes. 'pryvd component explain {first}' shows the state of the standby, and "
-                    + $"'pryvd component failover {first}' fails over now."
+                    + $"'pryvd component failover {first}' fails over now, and loses {LossOf(shutDown[true])}."
             );
         }
 
-        if (shutDown[false].Any())
+        var isLimited = shutDown[false]
+            .ToLookup(assignment => StandbyLoss.MaxMs(state, assignment) is not null && !assignment.History.Sync.InSync);
+        if (isLimited[true].Any())
+        {
+            var first = isLimited[true].First().Instance;
+            yield return Create(
+                isLimited[true],
+                $"{node.Name} is dead; {ListNames([.. isLimited[true]])} will fail over only if 'standby_max_loss' allows it. "
+                    + $"'pryvd component explain {first}' shows the state of the standby, and "
+                    + $"'pryvd component failover {first}' fails over now, and loses {LossOf(isLimited[true])}."
+            );
+        }
+
+        if (isLimited[false].Any())
         {
             // A lease from before the delay was lowered must expire too.
-            var delayMs = shutDown[false]
+            var delayMs = isLimited[false]
                 .Max(assignment =>
                     Math.Max(
                         Operations.FailoverJob.IsUnderWay(state, assignment)
@@ -165,10 +178,10 @@ internal static class InstanceAlerts
             var failoverMs = downMs == 0 ? 0 : downMs + (long)delayMs;
             var when = failoverMs > nowMs ? $"in {Age.Format(failoverMs - nowMs)}" : "as soon as possible";
             yield return Create(
-                shutDown[false],
-                $"{node.Name} is dead; {ListNames([.. shutDown[false]])} will fail over to a standby {when}. "
-                    + $"If the machine is off, 'pryvd component failover {shutDown[false].First().Instance} --machine-off' "
-                    + "fails over now."
+                isLimited[false],
+                $"{node.Name} is dead; {ListNames([.. isLimited[false]])} will fail over to a standby {when}. "
+                    + $"If the machine is off, 'pryvd component failover {isLimited[false].First().Instance} --machine-off' "
+                    + $"fails over now, and loses {LossOf(isLimited[false])}."
                     + WithoutStandby(state, node, isAutomatic[true])
             ) with
             {
@@ -207,6 +220,8 @@ internal static class InstanceAlerts
                 Command = $"pryvd component explain {down.First().Instance}",
             };
     }
+
+    private static string LossOf(IEnumerable<Assignment> instances) => StandbyLoss.Describe(instances.First());
 
     /// <summary>
     /// Returns advice on recovering an instance in case its standby copy is unusable. The advice is always shown, because only

@@ -241,6 +241,11 @@ internal static class MachineAlerts
                 $"The mirror of {warning.Subject} on {node} still runs the program from before the upgrade. "
                     + $"'pryvd component restart {warning.Subject.Split('/')[0]}' renews it."
             ),
+            NodeWarningKind.StandbyBehind => new Notice(
+                AlertCode.StandbyBehind,
+                $"instance/{warning.Subject}",
+                $"The standby of {warning.Subject} does not stay in sync{CauseOf(warning)}"
+            ),
             NodeWarningKind.HistoryFailed => new Notice(
                 AlertCode.HistoryFailed,
                 $"instance/{warning.Subject}",

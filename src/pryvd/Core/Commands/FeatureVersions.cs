@@ -85,4 +85,5 @@ public static class FeatureVersions
     // Release 0.9
     public const uint CompletePurges = 9;
     public const uint PossibleShutdowns = 9;
+    public const uint StandbyChecks = 9;
 }

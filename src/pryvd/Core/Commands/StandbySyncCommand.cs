@@ -5,7 +5,7 @@ using Pryvd.Model.Copies;
 
 namespace Pryvd.Commands;
 
-/// <summary>Records whether the standby of a mirrored instance is in sync. Only the instance's node asks for this.</summary>
+/// <summary>Records whether the standby of a mirrored instance is in sync. Only the instance's node can ask for that state.</summary>
 internal static class StandbySyncCommand
 {
     /// <summary>Returns why the command would be rejected, or null.</summary>

@@ -35,6 +35,12 @@ public sealed record NodeReport
     /// <summary>The instances with a process on the node that may run twice, or that are no longer assigned to the node.</summary>
     internal IReadOnlyList<InstanceId> NonExclusive { get; init; } = [];
 
+    /// <summary>Whether the node cannot mount a mirror.</summary>
+    internal bool LacksFuse { get; init; }
+
+    /// <summary>Whether a mirrored standby on the node would refuse writes for lack of space.</summary>
+    internal bool LacksStandbySpace { get; init; }
+
     public HomeList Homes { get; init; } = HomeList.Empty;
 
     /// <summary>The node has applied everything up to this index.</summary>

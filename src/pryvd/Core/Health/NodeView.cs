@@ -35,6 +35,12 @@ public sealed record NodeView
     /// <inheritdoc cref="NodeReport.NonExclusive"/>
     internal IReadOnlyList<InstanceId> NonExclusive { get; init; } = [];
 
+    /// <summary>Whether the node cannot mount a mirror.</summary>
+    internal bool LacksFuse { get; init; }
+
+    /// <summary>Whether a mirrored standby on the node would refuse writes for lack of space.</summary>
+    internal bool LacksStandbySpace { get; init; }
+
     public required HomeList Homes { get; init; }
 
     public required long Applied { get; init; }
@@ -109,6 +115,8 @@ public sealed record NodeView
                 Claimed = ClaimedIn(report, previous),
                 Claims = report.Claims,
                 NonExclusive = report.NonExclusive,
+                LacksFuse = report.LacksFuse,
+                LacksStandbySpace = report.LacksStandbySpace,
                 Homes = (previous?.Homes ?? HomeList.Empty).Merge(report.Homes),
                 Applied = report.Applied,
                 RoutingIndex = report.RoutingIndex,

@@ -76,6 +76,8 @@ internal static class ReportReader
             [
                 .. report.NonExclusive.Take(MaxItems).Select(item => InstanceId.FromNumber(item.Component, item.Ordinal)),
             ],
+            LacksFuse = report.LacksFuse,
+            LacksStandbySpace = report.LacksStandbySpace,
             Applied = report.Applied,
             RoutingIndex = report.HasRoutingIndex ? report.RoutingIndex : null,
             AwaitsRouting = report.AwaitsRouting,
@@ -109,6 +111,7 @@ internal static class ReportReader
                         Lineage = item.Lineage,
                         Term = item.Term,
                         IsFull = item.Full,
+                        IsBroken = item.Broken,
                         HistoryMs = item.HistoryMs,
                         PreUpdate = item.KeptVersion > 0 ? new PreUpdateSnapshot(item.KeptVersion, item.KeptMomentMs) : null,
                     }

@@ -148,6 +148,9 @@ public enum NodeWarningKind
 
     /// <summary>The list of warnings was truncated. <c>Subject</c> contains the number of omitted warnings.</summary>
     MoreOmitted,
+
+    /// <summary>The mirrored standby of an instance on this node is not in sync. <c>Subject</c> contains the instance id.</summary>
+    StandbyBehind,
 }
 
 /// <summary>A bounded list of a node's warnings, compared by value.</summary>

@@ -363,7 +363,16 @@ internal static class Buckets
                 when CleanShutdown.LacksLastWrites(input.State, assignment, input.StandbyOf(assignment)) =>
                 $"the machine {CleanShutdown.Describe(input.State, assignment)}, and the standby on node "
                     + $"{input.NameOf(standbyNode)} lacks the last writes. Start the machine, "
-                    + $"or accept the loss with 'pryvd component failover {assignment.Instance}'",
+                    + $"or accept the loss of {LossOf(input, assignment)} with 'pryvd component failover {assignment.Instance}'",
+            ({ } standbyNode, HomePolicy.Standby)
+                when StandbyLoss.ExceedsLimit(
+                    input.State,
+                    assignment,
+                    input.StandbyOf(assignment),
+                    input.View.SilenceOf(assignment.Node, input.Now),
+                    input.TimeMs
+                ) => $"the standby on node {input.NameOf(standbyNode)} is further behind than 'standby_max_loss' allows. Start the "
+                + $"machine, or accept the loss of {LossOf(input, assignment)} with 'pryvd component failover {assignment.Instance}'",
             ({ } standbyNode, HomePolicy.Standby)
                 when Standbys.ShortestFailoverDelay(input.State, assignment) < Standbys.FailoverDelay(input.State, assignment) =>
                 $"the instance fails over to its standby on node {input.NameOf(standbyNode)} at once if that standby was "
@@ -374,9 +383,12 @@ internal static class Buckets
             ({ } standbyNode, _) =>
                 "automatic failover is off: the 'home' setting makes the instance wait until the node is back. 'pryvd "
                     + $"component failover {assignment.Instance}' starts the instance from its standby on node "
-                    + $"{input.NameOf(standbyNode)}",
+                    + $"{input.NameOf(standbyNode)}, and loses {LossOf(input, assignment)}",
             _ => "automatic failover is off: the 'home' setting makes the instance wait until the node is back",
         };
+
+    private static string LossOf(PlanInput input, Assignment assignment) =>
+        StandbyLoss.Describe(assignment, input.StandbyOf(assignment));
 
     /// <summary>
     /// Returns the reason why automatic failover to the standby is not possible. Returns null if failover is possible or the
@@ -399,7 +411,7 @@ internal static class Buckets
                     + "would restore that older data",
             StandbyVerdict.TooOld when assignment.Spec.Home == HomePolicy.Standby =>
                 $"its standby on node {standbyNode} is too old for an automatic failover. Run {failover} to fail over "
-                    + "anyway and lose the newer writes",
+                    + $"anyway and lose {LossOf(input, assignment)}",
             _ => null,
         };
     }

@@ -35,6 +35,9 @@ public sealed class MachineLoss(ClusterState state, IReadOnlyList<NodeId> voters
     /// <summary>The ages of standbys and frequent backups, which only the leader knows.</summary>
     public GetRestartsReply Reported { get; init; } = new();
 
+    /// <summary>Null unless a plan is made, which may add a mirror.</summary>
+    internal MirrorFitness? Fitness { get; init; }
+
     private string Detection => $"after {state.Settings.DeadTimeoutMs / 1_000} s";
 
     public Protection Assess(Assignment assignment) => Assess(SpecOf(assignment), assignment, assignment.Node);
@@ -50,12 +53,13 @@ public sealed class MachineLoss(ClusterState state, IReadOnlyList<NodeId> voters
         var hasStandby = HasStandby(member, assignment, node);
         var standby = hasStandby ? Reported.Standbys.GetValueOrDefault($"{assignment?.Instance}") : null;
         var standbyMs = !hasStandby || standby is { Replaced: true } ? 0 : standby?.MomentMs;
+        var obstacle = AddsMirror(member, assignment) ? Fitness?.FindObstacle(node, CandidatesFor(member)) : null;
         return new Protection
         {
             Copy = member switch
             {
                 { IsReplicated: true } when HasFollower(member, assignment, node) => SurvivingCopy.Replica,
-                _ when hasStandby && IsMirrored(member, assignment) => SurvivingCopy.Mirror,
+                _ when hasStandby && obstacle is null && IsMirrored(member, assignment) => SurvivingCopy.Mirror,
                 _ when standbyMs != 0 => SurvivingCopy.Standby,
                 _ when !hasBackup || hostsRepository => SurvivingCopy.None,
                 { HasLog: true, Backup: true } when repository.Length > 0 && !IsArchiveBehind(assignment) =>
@@ -67,7 +71,7 @@ public sealed class MachineLoss(ClusterState state, IReadOnlyList<NodeId> voters
             BackupMs = backupMs,
             HostsRepository = hostsRepository,
             KeepsQuorum = KeepsQuorum(node),
-            StandbyFault = assignment?.Standby is { } other ? FindStandbyFault(assignment, other) : null,
+            StandbyFault = obstacle ?? (assignment?.Standby is { } other ? FindStandbyFault(assignment, other) : null),
         };
     }
 
@@ -230,6 +234,8 @@ public sealed class MachineLoss(ClusterState state, IReadOnlyList<NodeId> voters
         {
             { KeepsQuorum: false } => NoQuorum,
             { StandbyFault: { } fault } => $"a restart is not certain, because {fault}",
+            { Copy: SurvivingCopy.Standby } when member.StandbyMaxLossMs < Standbys.IntervalMs(state.Settings, member) =>
+                "a restart is not certain, because of 'standby_max_loss'",
             _ => $"restart on another node after {(member.StandbyAfterMs ?? defaultMs) / 1_000} s",
         };
     }
@@ -270,17 +276,16 @@ public sealed class MachineLoss(ClusterState state, IReadOnlyList<NodeId> voters
             );
     }
 
-    private bool IsMirrored(ComponentSpec member, Assignment? assignment)
-    {
-        if (assignment is not { HomeMade: true } || !Standbys.IsContinuous(SpecOf(assignment)))
-        {
-            return Standbys.WantsMirror(state, member);
-        }
+    private bool AddsMirror(ComponentSpec member, Assignment? assignment) =>
+        Standbys.WantsMirror(state, member) && (assignment is not { HomeMade: true } || !Standbys.IsContinuous(SpecOf(assignment)));
 
-        return Standbys.IsContinuous(member)
-            && assignment.History.Sync.InSync
-            && !HasWarning(assignment, NodeWarningKind.MirrorFailed);
-    }
+    private bool IsMirrored(ComponentSpec member, Assignment? assignment) =>
+        AddsMirror(member, assignment)
+        || (
+            Standbys.IsContinuous(member)
+            && assignment is { History.Sync.InSync: true }
+            && !HasWarning(assignment, NodeWarningKind.MirrorFailed)
+        );
 
     private long BackupMsOf(InstanceId instance) =>
         Math.Max(BackupJob.DataMsOf(state, instance), Reported.BackupMs.GetValueOrDefault($"{instance}"));
@@ -318,16 +323,17 @@ public sealed class MachineLoss(ClusterState state, IReadOnlyList<NodeId> voters
 
     private bool KeepsQuorum(NodeId? lost) => CountWithout([.. voters.Where(IsResponsive)], lost) > voters.Count / 2;
 
-    private bool HasOtherNode(ComponentSpec member, NodeId? lost)
-    {
-        var suitable =
-            from node in state.Nodes.Active
+    private bool HasOtherNode(ComponentSpec member, NodeId? lost) =>
+        CountWithout(CandidatesFor(member).ConvertAll(node => node.Id), lost) > 0;
+
+    private List<Node> CandidatesFor(ComponentSpec member) =>
+        [
+            .. from node in state.Nodes.Active
             where node is { State: NodeState.Ready, Cordoned: false, Role: not NodeRole.Witness } && node.Has(Duty.Worker)
             let slot = new NodeSlot(node, view: null, node.EffectiveTags, ineligibility: null)
             where member.Constraints.All(constraint => Tags.Meets(slot, constraint))
-            select node.Id;
-        return CountWithout([.. suitable], lost) > 0;
-    }
+            select node,
+        ];
 
     private static int CountWithout(List<NodeId> nodes, NodeId? lost) =>
         lost is null ? nodes.Count - 1 : nodes.Count(node => node != lost);

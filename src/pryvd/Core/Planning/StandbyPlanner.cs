@@ -216,6 +216,8 @@ internal static class StandbyPlanner
             { } node when MachineFaults.Find(node)?.Subject == MachineFaults.Disk => "has a failed disk",
             _ when assignment.History.PreviousStandby is null && input.StandbyOf(assignment) is { IsFull: true } =>
                 "has a full disk",
+            _ when assignment.History.PreviousStandby is null && input.StandbyOf(assignment) is { IsBroken: true } =>
+                "cannot apply the writes",
             { } node
                 when assignment.Spec.StaysIn is { Length: > 0 } key
                     && input.State.Nodes.Find(assignment.Node) is { } home
@@ -238,6 +240,7 @@ internal static class StandbyPlanner
                     is null
             )
             .OrderBy(slot => MachineFaults.Find(slot.Node) is not null)
+            .ThenBy(slot => builder.Input.View.Find(slot.Node.Id) is { LacksStandbySpace: true })
             .ThenBy(slot => DomainSortKey(builder, assignment, slot), StringComparer.Ordinal)
             .ThenBy(slot => FindFailoverObstacle(builder.Input, assignment, slot) is not null)
             .ThenBy(slot => standbyCounts.GetValueOrDefault(slot.Node.Id))

@@ -112,7 +112,7 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
             var senders = new Mirroring.MirrorSenders(session, self.Paths, driver, leader);
             var receiver = new Mirroring.MirrorReceiver(session, self.Paths, driver);
             var storage = new Storage.StorageManager(session, self.Paths, driver, senders, receiver);
-            var standbys = new StandbyContext(session, self.Paths, driver, receiver, new StandbyRegistry());
+            var standbys = new StandbyContext(session, leader, self.Paths, driver, receiver, new StandbyRegistry());
             var context = new AgentContext
             {
                 GetSelf = SelfNow,
@@ -135,6 +135,7 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
                 Folders = new HomeFolders(self.Paths, session.ClusterId, host.Clock),
                 Storage = storage,
                 Senders = senders,
+                MirrorReadiness = new Mirroring.MirrorReadiness(self.Paths, IsService ? driver : null),
                 StandbyManager = new StandbyManager(standbys, storage, CreateStandbyKinds),
                 Leader = leader,
                 Secrets = _secrets,

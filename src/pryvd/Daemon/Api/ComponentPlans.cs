@@ -161,8 +161,12 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop, NodeHost host
         }
 
         reply.Notes.AddRange(specs.SelectMany(spec => Model.Components.UpdateOrders.FindGaps(input.Running, spec)));
-        var loss = new MachineLoss(input.State, host.RequireSession().Voters)
+        var session = host.RequireSession();
+        var loss = new MachineLoss(input.State, session.Voters)
         {
+            Fitness = new MirrorFitness(input.State, input.View, new NodeId(session.NodeId), node =>
+                (session as Sessions.MemberSession)?.Transport.MinRoundTripTo(node.Member) ?? TimeSpan.Zero
+            ),
             Reported = { Standbys = { StandbysIn(input) }, BackupMs = { BackupsIn(input) } },
         };
         reply.Notes.AddRange(specs.SelectMany(loss.Describe));

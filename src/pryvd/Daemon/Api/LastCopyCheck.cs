@@ -76,7 +76,8 @@ internal static class LastCopyCheck
 
         var advice = first.Kind switch
         {
-            LastCopyKind.Standby => $"Bring the instance's node back or run 'pryvd component failover {first.Instance}' first",
+            LastCopyKind.Standby => $"Bring the instance's node back or run 'pryvd component failover {first.Instance}' first, "
+                + "which loses the writes that the standby lacks",
             LastCopyKind.ScaledDown =>
                 $"Scale {first.Instance.Component} up again and move {first.Instance} to another node first",
             _ => $"'pryvd component explain {first.Instance}' shows how to recover the instance first",

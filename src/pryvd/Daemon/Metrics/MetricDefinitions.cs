@@ -115,6 +115,18 @@ internal static class MetricDefinitions
                     .Select(standby => new MetricSample(standby.Value.SnapshotTimeMs / 1_000, $"{standby.Key}"))
         ),
         Gauge(
+            "pryvd_standby_unprotected_seconds",
+            "Time since the continuous standby of each instance on the node was last in sync. 0 while it is.",
+            ["instance"],
+            s => (s.Session?.Unprotected ?? []).Select(item => new MetricSample(item.Current.TotalSeconds, $"{item.Instance}"))
+        ),
+        Counter(
+            "pryvd_standby_behind_seconds_total",
+            "Time for which the continuous standby of each instance on the node was not in sync.",
+            ["instance"],
+            s => (s.Session?.Unprotected ?? []).Select(item => new MetricSample(item.Total.TotalSeconds, $"{item.Instance}"))
+        ),
+        Gauge(
             "pryvd_replica_replay_lag_seconds",
             "How long ago each follower on the node received the oldest log record that it has not replayed.",
             ["instance"],

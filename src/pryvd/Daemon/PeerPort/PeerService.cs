@@ -17,6 +17,7 @@ namespace Pryvd.PeerPort;
 internal sealed class PeerService(NodeHost host, LeaderCalls leader, ArtifactStore artifacts, PeerAccess access) : Peer.PeerBase
 {
     private readonly ArtifactSender _artifacts = new(artifacts);
+    private readonly WitnessedPositions _positions = new();
     private readonly LogIntake _collected = new(host);
     private readonly LogService _logs = new(host, new Watches(host, WatchLimits.Default));
 
@@ -288,6 +289,12 @@ internal sealed class PeerService(NodeHost host, LeaderCalls leader, ArtifactSto
     {
         access.RequireNode(context);
         return Task.FromResult(host.Workloads.ReadRequestCounts(request));
+    }
+
+    public override Task<StandbyPositions> RememberPositions(StandbyPositions request, ServerCallContext context)
+    {
+        var node = new Model.NodeId(access.RequireNode(context));
+        return Task.FromResult(_positions.Exchange(host.RequireSession().Store.Read().State, node, request));
     }
 
     public override Task<Pryv.V1.GetFiguresReply> ReadFigures(Pryv.V1.GetFiguresRequest request, ServerCallContext context)

@@ -1,3 +1,4 @@
+using Pryvd.Membership;
 using Microsoft.Extensions.Logging;
 using Pryvd.Agent.Core;
 using Pryvd.Agent.Drivers;
@@ -10,12 +11,15 @@ namespace Pryvd.Agent.Runner;
 /// <summary>The dependencies of the standbys on this node.</summary>
 internal sealed record StandbyContext(
     ClusterSession Session,
+    LeaderCalls Leader,
     AgentPaths Paths,
     IDriver Driver,
     MirrorReceiver Receiver,
     StandbyRegistry Registry
 )
 {
+    public PositionWitnesses Witnesses { get; } = new(Session);
+
     public NodeId Node => new(Session.NodeId);
 
     public ClusterState State => Session.Store.Read().State;

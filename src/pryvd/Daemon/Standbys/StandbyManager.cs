@@ -88,6 +88,7 @@ internal sealed class StandbyManager(
     {
         _standbys.TryRemove(instance, out _);
         _history.Forget(instance);
+        context.Witnesses.Forget(instance);
     }
 
     public bool HasHistory(InstanceId instance) => _history.OldestMs(instance) > 0;
@@ -194,11 +195,13 @@ internal sealed class StandbyManager(
     }
 
     /// <summary>A failover must not wait for a round, so this takes no lock. A round that ends later cannot store its result.</summary>
-    public Task<Promotion> PromoteAsync(Assignment assignment, long job, CancellationToken cancel)
+    public async Task<Promotion> PromoteAsync(Assignment assignment, long job, CancellationToken cancel)
     {
         var kinds = KindsOf(assignment.Instance);
         var standby = Directory.Exists(FolderOf(assignment.Instance).Mirrored) ? kinds.Mirrored : kinds.Synced;
-        return standby.PromoteAsync(assignment, job, cancel);
+        var promotion = await standby.PromoteAsync(assignment, job, cancel);
+        MarkerKeeper.RemoveForeign(FolderOf(assignment.Instance).TakenBy(job)!, context.Session.ClusterId, assignment.Instance);
+        return promotion;
     }
 
     private Task<IDisposable> LockAsync(InstanceId instance, CancellationToken cancel) => _locks.EnterAsync(instance, "", cancel);

@@ -72,6 +72,7 @@ internal sealed class StandbyRegistry
             Lineage = item.Value.Lineage,
             Term = item.Value.Term,
             Full = item.Value.IsFull,
+            Broken = item.Value.IsBroken,
             HistoryMs = item.Value.HistoryMs,
         });
 }

@@ -29,7 +29,17 @@ internal sealed record SenderRequest(
 
 /// <param name="Request">The change that the cluster's record needs, or null.</param>
 /// <param name="Phase">Null while no standby takes changes.</param>
-internal sealed record SenderStatus(long Stream, SyncRecord? Request, ReceiverPhase? Phase, string Error);
+internal sealed record SenderStatus(long Stream, SyncRecord? Request, ReceiverPhase? Phase, string Error)
+{
+    /// <summary>The round trip to a standby that is too far away for flushes to wait for it, or null.</summary>
+    public double? DistantMs { get; init; }
+
+    /// <summary>Null unless a catch-up is comparing files.</summary>
+    public CatchUpProgress? Progress { get; init; }
+}
+
+/// <param name="Bytes">How much the sender has read.</param>
+internal sealed record CatchUpProgress(int Files, int TotalFiles, long Bytes);
 
 internal enum ReceiverAction
 {
@@ -77,7 +87,28 @@ internal sealed record ScrubFindings(long Id, int Differences, int Unreadable);
 
 /// <summary>The standby's state from before it was overwritten with data whose difference no write explains.</summary>
 /// <param name="TimeMs">That state has every change before this time.</param>
-internal sealed record DivergedPoint(long Point, long TimeMs);
+/// <param name="Path">The first file that differs, or null if it is unknown.</param>
+internal sealed record DivergedPoint(long Point, long TimeMs, string? Path = null);
+
+internal enum DamageKind
+{
+    /// <summary>Changes that the standby had confirmed were lost from its journal.</summary>
+    Journal,
+    StandbyUnreadable,
+    LiveUnreadable,
+
+    /// <summary>Unreadable blocks of the live data were written again from the standby.</summary>
+    LiveRepaired,
+
+    /// <summary>A promotion has left out a file that the standby's file system cannot store.</summary>
+    NotStored,
+
+    /// <summary>A promotion has given a file's further names to a copy, because the file system allows no more.</summary>
+    LinksSplit,
+}
+
+/// <param name="Path">The first affected file, with one character for each byte of its name. Empty for the journal.</param>
+internal sealed record Damage(DamageKind Kind, string Path = "");
 
 internal sealed record ReceiverRequest(
     ReceiverAction Action,
@@ -98,6 +129,15 @@ internal sealed record ReceiverRequest(
 internal sealed record StandbyStatus(bool IsComplete, long Stream, string StandbyId, long Position, long TimeMs, long LatestMs)
 {
     public bool IsConnected { get; init; }
+
+    /// <summary>The position up to which a promotion would find the stream after a power cut.</summary>
+    public long Durable { get; init; }
+
+    /// <summary>Whether no sender has compared the position with its own since the standby was read from the disk.</summary>
+    public bool IsUnverified { get; init; }
+
+    /// <summary>For how long the standby has been unable to apply its changes.</summary>
+    public long FailingMs { get; init; }
 
     /// <summary>For a hold: whether the tree has all changes that were received before the request.</summary>
     public bool IsUpToDate { get; init; }
@@ -124,6 +164,9 @@ internal sealed record ReceiverReply
 
     /// <summary>The damage that has ended the history. It is reported once, to a request that names the kept points.</summary>
     public string? HistoryDamage { get; init; }
+
+    /// <summary>Other damage. It is reported once, to a promotion or to a request that names the kept points.</summary>
+    public List<Damage>? Damage { get; init; }
 
     public long Point { get; init; }
 

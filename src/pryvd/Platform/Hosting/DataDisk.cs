@@ -8,6 +8,9 @@ namespace Pryvd.Hosting;
 /// </summary>
 internal sealed class DataDisk(string folder)
 {
+    private const long MinFreeInodes = 1_000;
+    private const long MaxHistoryFreeInodes = 200_000;
+
     private readonly DriveInfo _own = new(folder);
 
     private readonly DriveInfo? _below =
@@ -19,4 +22,14 @@ internal sealed class DataDisk(string folder)
 
     public long AvailableFreeSpace =>
         _own.AvailableFreeSpace + Math.Max(0, (_below?.AvailableFreeSpace ?? 0) - StorageSpace.DiskReserveBytes);
+
+    /// <summary>Whether too few inodes are free for a copy to go on, because the rest is left to the instances.</summary>
+    public bool IsOutOfInodes => LacksInodes(MinFreeInodes);
+
+    /// <summary>Whether the history must give way. The receiver of a mirror uses the same limit.</summary>
+    public bool IsShortOfInodes => LacksInodes(MaxHistoryFreeInodes);
+
+    /// <summary>A file system without a limit, such as Btrfs, reports no inodes at all.</summary>
+    private bool LacksInodes(long reserve) =>
+        OperatingSystem.IsLinux() && FileSystem.SpaceOf(folder) is var space && space.FreeFiles < Math.Min(reserve, space.Files / 50);
 }

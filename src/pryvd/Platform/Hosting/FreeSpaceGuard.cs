@@ -52,25 +52,28 @@ internal sealed class FreeSpaceGuard : IDisposable
 
     private void Check()
     {
-        if (AbortReason is null && Free() is { } free && free < _minFreeBytes)
+        if (AbortReason is null && FindShortage() is { } shortage)
         {
-            AbortReason =
-                $"the disk of {_disk.Name} has no space for the remaining data: "
-                + $"{Model.Quantities.FormatApproximateSize(free)} are free, of which "
-                + $"{Model.Quantities.FormatApproximateSize(_minFreeBytes)} are reserved for the instances that run there";
+            AbortReason = $"the disk of {_disk.Name} has no space for the remaining data: {shortage}";
             _cancellation.Cancel();
         }
     }
 
     /// <summary>
-    /// Returns the free bytes, or null if the disk cannot be queried. Errors are ignored because an exception in a timer callback
-    /// would crash the daemon, and the copy operation will hit the same error.
+    /// Returns null if there is enough space, or if the disk cannot be queried. Errors are ignored because an exception in a timer
+    /// callback would crash the daemon, and the copy operation will hit the same error.
     /// </summary>
-    private long? Free()
+    private string? FindShortage()
     {
         try
         {
-            return _disk.AvailableFreeSpace;
+            if (_disk.AvailableFreeSpace is var free && free < _minFreeBytes)
+            {
+                return $"{Model.Quantities.FormatApproximateSize(free)} are free, of which "
+                    + $"{Model.Quantities.FormatApproximateSize(_minFreeBytes)} are reserved for the instances that run there";
+            }
+
+            return _disk.IsOutOfInodes ? "its last inodes are reserved for the instances that run there" : null;
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {

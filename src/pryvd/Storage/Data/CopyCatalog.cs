@@ -150,7 +150,7 @@ internal sealed partial class CopyCatalog(AgentPaths paths, string clusterId, No
             return copy.Role switch
             {
                 CopyRole.Home => [ReadHome(copy, path)],
-                CopyRole.History => [WithChecksum(WithMarker(copy, HomeMarker.TryRead(path)), CopyChecksum.Read(path))],
+                CopyRole.History => [WithChecksum(ReadHistory(copy, path, stat.Inode), CopyChecksum.Read(path))],
                 CopyRole.Retired => [WithChecksum(ReadRetired(copy, path, stat.Inode), CopyChecksum.Read(path))],
                 CopyRole.Standby => ReadStandby(copy, new StandbyFolder(path)),
                 _ => [copy],
@@ -173,6 +173,9 @@ internal sealed partial class CopyCatalog(AgentPaths paths, string clusterId, No
                 Role = CopyRole.Orphaned,
                 Reason = CopyReason.NoMarker,
             };
+
+    private DataCopy ReadHistory(DataCopy copy, string path, ulong inode) =>
+        WithMarker(copy with { Reason = RetentionRecord.Read(path, inode)?.Reason ?? copy.Reason }, HomeMarker.TryRead(path));
 
     private DataCopy ReadRetired(DataCopy copy, string path, ulong inode)
     {

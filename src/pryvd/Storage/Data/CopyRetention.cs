@@ -46,7 +46,8 @@ internal sealed class CopyRetention(CopyCatalog catalog)
             .All(paths.Homes)
             .Where(storage => storage.IsMounted)
             .Sum(storage => storage.Measure().SpareBytes);
-        return CopyPolicy.IsShortForHistory(disk.AvailableFreeSpace + inStorage, disk.TotalSize);
+        return CopyPolicy.IsShortForHistory(disk.AvailableFreeSpace + inStorage, disk.TotalSize)
+            || new DataDisk(paths.Homes).IsShortOfInodes;
     }
 
     /// <summary>Scans the data folders and applies the retention policy. The cluster state must be current.</summary>

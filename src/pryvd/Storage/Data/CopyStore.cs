@@ -221,7 +221,7 @@ internal static class CopyStore
     }
 
     private static IEnumerable<string> StaleRecords(string folder) =>
-        RecordFile.Stale(folder, RetentionRecord.Kind).Concat(RecordFile.Stale(folder, CopyChecksum.Kind));
+        new[] { RetentionRecord.Kind, CopyChecksum.Kind, MarkerKeeper.Kind }.SelectMany(kind => RecordFile.Stale(folder, kind));
 
     private static void WriteTerms(string folder, string finalPath, RetentionTerms terms)
     {

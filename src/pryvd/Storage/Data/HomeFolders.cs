@@ -30,6 +30,8 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
     private List<string>? _marked;
     private HomeList _homes = HomeList.NotScanned;
 
+    public MarkerKeeper Markers { get; } = new(paths, clusterId, clock);
+
     /// <summary>Ensures that the instance's folder exists and belongs to the instance.</summary>
     /// <returns>A warning if the folder already contained data, and otherwise null.</returns>
     /// <exception cref="DataLostException">
@@ -235,7 +237,8 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
 
         var fromStandby = assignment.Standby is null
             ? ""
-            : $"from its standby with 'pryvd component failover {assignment.Instance}', ";
+            : $"from its standby with 'pryvd component failover {assignment.Instance}', which loses "
+                + $"{StandbyLoss.Describe(assignment)}, ";
         var problem = marker is null
             ? $"does not exist or lacks its marker {HomeMarker.FileName}"
             : $"is an older copy, from before job {assignment.HomeJob} moved the data here";
@@ -319,6 +322,7 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
         }
 
         var warning = InstallCopiedHome(assignment);
+        var repair = Markers.Check(assignment);
         var marker = HomeMarker.Read(folder);
         if (marker is not null && (marker.ClusterId != clusterId || marker.Instance != assignment.Instance.ToString()))
         {
@@ -354,7 +358,7 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
 
         if (mustExist)
         {
-            return warning;
+            return warning ?? repair;
         }
 
         if (marker is not null)
@@ -377,6 +381,7 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
         DurableFile.CreateFolder(Path.GetDirectoryName(folder)!);
         Subvolumes.CreateFolder(folder);
         HomeMarker.Write(folder, clusterId, assignment, clock.GetUtcNow());
+        Markers.Check(assignment);
         return retired is null
             ? null
             : $"{assignment.Instance}: its data folder contained files without a marker file. They were moved to "

@@ -218,12 +218,27 @@ internal sealed partial record HomeMarker(
     public static void Write(string folder, string clusterId, Assignment assignment, DateTimeOffset now) =>
         Create(clusterId, assignment, now).Write(folder);
 
-    public void Write(string folder) =>
+    public void Write(string folder)
+    {
+        ClearNames(folder);
         DurableFile.Write(
             Path.Combine(folder, FileName),
             JsonSerializer.SerializeToUtf8Bytes(this, MarkerFormat.Default.HomeMarker),
             UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead
         );
+    }
+
+    /// <summary>Renames the folders that a service has given the name of the marker or of its temporary file.</summary>
+    public static void ClearNames(string folder)
+    {
+        foreach (var path in (string[])[$"{folder}/{FileName}", $"{folder}/{FileName}.tmp"])
+        {
+            if (FileStat.FromPath(path) is { IsFolder: true })
+            {
+                CopyStore.RenameToFree(path, $"{path}-");
+            }
+        }
+    }
 
     private static IOException Damaged(string path, string reason) =>
         new(

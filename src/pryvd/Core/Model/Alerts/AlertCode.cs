@@ -559,6 +559,15 @@ public sealed record AlertCode(
         "pryvd component restart {component}"
     );
 
+    public static readonly AlertCode StandbyBehind = Register(
+        "standby_behind",
+        NoticeKind.Standby,
+        AlertSeverity.Warning,
+        "A continuous standby has not been in sync for a minute, or has dropped out five times in ten minutes.",
+        "A failover of {name} would be delayed, and would lose the latest writes.",
+        "pryvd component show {component}"
+    );
+
     public static readonly AlertCode SnapshotStorageFailed = Register(
         "snapshot_storage_failed",
         NoticeKind.Standby,

@@ -47,6 +47,7 @@ public static class Clones
             Backup = false,
             StandbyMs = original.KeepsData ? 0 : null,
             StandbyAfterMs = null,
+            StandbyMaxLossMs = null,
             Home = original.Home == HomePolicy.Standby ? HomePolicy.Wait : original.Home,
             Priority = 0,
             Update = original.Update is { } policy ? policy with { Canary = 0, Rollback = true, RollsBackData = false } : null,

@@ -140,6 +140,9 @@ public sealed record ComponentSpec : ProcessSpec
     /// <summary>The delay of an automatic failover to the standby, or null to use the cluster's setting.</summary>
     public int? StandbyAfterMs { get; init; }
 
+    /// <summary>How far behind the standby may be and still take over automatically, or null for no limit of its own.</summary>
+    public int? StandbyMaxLossMs { get; init; }
+
     /// <summary>Whether cluster-wide backups include the component's data.</summary>
     public bool Backup { get; init; } = true;
 

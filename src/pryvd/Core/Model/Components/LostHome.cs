@@ -83,7 +83,8 @@ public static class LostHome
 
     private static string StandbyAdvice(ClusterState state, Assignment assignment) =>
         StandbyNodeOf(state, assignment) is { } node
-            ? $"'pryvd component failover {assignment.Instance}' {LegacyPhrases.Standby} {node.Name}, "
+            ? $"'pryvd component failover {assignment.Instance}' {LegacyPhrases.Standby} {node.Name} and loses "
+                + $"{StandbyLoss.Describe(assignment)}, "
             : "";
 
     private static bool ReportsDataLost(ClusterState state, Assignment assignment) =>

@@ -87,6 +87,22 @@ public static partial class SpecRules
             );
         }
 
+        if (spec.StandbyMaxLossMs is < 0 or > Standbys.MaxIntervalMs)
+        {
+            yield return new SpecError(
+                "standby_max_loss",
+                $"standby_max_loss must be at most {FormatDuration(Standbys.MaxIntervalMs)}"
+            );
+        }
+
+        if (spec is { StandbyMaxLossMs: not null, Home: not HomePolicy.Standby })
+        {
+            yield return new SpecError(
+                "standby_max_loss",
+                "only a component with 'home: standby' fails over automatically; add that, or remove 'standby_max_loss'"
+            );
+        }
+
         if (spec is { Home: HomePolicy.Standby, StandbyMs: 0 })
         {
             yield return new SpecError(

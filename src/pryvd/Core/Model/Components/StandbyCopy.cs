@@ -28,6 +28,9 @@ public sealed record StandbyCopy(long SnapshotTimeMs, int PausedMs, string Error
     /// <summary>Whether a mirrored standby takes no more writes, because its disk is almost full.</summary>
     public bool IsFull { get; init; }
 
+    /// <summary>Whether a mirrored standby has been unable to apply its writes for so long that another node should take it.</summary>
+    internal bool IsBroken { get; init; }
+
     /// <summary>
     /// For a mirrored standby: the last time that the instance's node is known to have recorded on its disk. A mirror advances
     /// without that record, so its own time proves nothing about the age of the disk. Only the standby's node knows this value.

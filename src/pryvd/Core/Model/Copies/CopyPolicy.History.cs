@@ -83,6 +83,13 @@ public static partial class CopyPolicy
                     expiries[point] = point.TimeMs + historyMs;
                 }
             }
+
+            // Data that differs again and again keeps only its oldest such point and the two newest.
+            var diverged = oldestFirst.FindAll(copy => copy.Reason == CopyReason.Diverged);
+            foreach (var point in diverged.Take(1).Union(diverged.TakeLast(2)))
+            {
+                expiries[point] = Math.Max(point.TimeMs, point.LatestTimeMs) + Math.Max(historyMs, DivergedRetentionMs);
+            }
         }
 
         return expiries;
@@ -119,10 +126,12 @@ public static partial class CopyPolicy
         var deletable = expiries
             .Keys.GroupBy(copy => copy.Instance)
             .SelectMany(history => DeletableHistory([.. history.OrderBy(copy => copy.TimeMs)], copies, context))
-            .OrderBy(copy => copy.TimeMs)
+            .OrderBy(copy => copy.Reason == CopyReason.Diverged)
+            .ThenBy(copy => copy.TimeMs)
             .ToList();
         var obsolete = deletable.Where(copy =>
-            HasHistoryExpired(expiries[copy], context) || DataResidency.Excludes(state, copy.Instance!.Value, copy.Node)
+            HasHistoryExpired(expiries[copy], context)
+            || (HistoryMs(state) == 0 && copy.Reason != CopyReason.Diverged) || DataResidency.Excludes(state, copy.Instance!.Value, copy.Node)
         );
         return isDiskShort ? obsolete.Union(deletable.Take(1 + (deletable.Count / ShortageDivisor))) : obsolete;
     }
@@ -180,7 +189,7 @@ public static partial class CopyPolicy
     private static bool HasHistoryExpired(long expiresMs, RetentionContext context)
     {
         var isLate = expiresMs < context.RunningSinceMs && context.NowMs - expiresMs > MsPerHour;
-        return (isLate ? context.RunningSinceMs + MsPerHour : expiresMs) < context.NowMs || HistoryMs(context.State) == 0;
+        return (isLate ? context.RunningSinceMs + MsPerHour : expiresMs) < context.NowMs;
     }
 
     private static bool IsBeingCloned(ClusterState state, InstanceId instance) =>

@@ -53,7 +53,7 @@ public static partial class CopyPolicy
         }
 
         var maxAgeMs = Math.Max(DefaultMaxStandbyAgeMs, MaxMissedRounds * Standbys.IntervalMs(state.Settings, assignment.Spec));
-        if (nowMs - copy.SnapshotTimeMs > maxAgeMs)
+        if (nowMs - copy.SnapshotTimeMs > Math.Max(maxAgeMs, StandbyLoss.MaxMs(state, assignment) ?? 0))
         {
             return StandbyVerdict.TooOld;
         }
@@ -95,7 +95,9 @@ public static partial class CopyPolicy
             && (!copy.AwaitsHealth || HasBeenHealthy(state, copy))
             && !OpenJobsOn(state, assignment.Instance).Any(job => job.Id != assignment.HomeJob)
             && !IsBeingCloned(state, assignment.Instance)
-            && state.Jobs.GetValueOrDefault(copy.Job)?.Get(Jobs.Job.Lossless) == true
+            && state.Jobs.GetValueOrDefault(copy.Job) is { } failover
+            && failover.Get(Jobs.Job.Lossless)
+            && !failover.Get(Jobs.Job.Unverified)
         );
 
     /// <summary>

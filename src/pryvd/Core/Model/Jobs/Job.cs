@@ -23,6 +23,9 @@ public sealed record Job
     /// <summary>Set if a failover has promoted a mirrored standby that was in sync.</summary>
     public static readonly JobField<bool> Lossless = JobField.Flag("lossless");
 
+    /// <summary>Set if no other machine could confirm the position of that standby, which had restarted.</summary>
+    internal static readonly JobField<bool> Unverified = JobField.Flag("unverified");
+
     /// <summary>The job number, or 0 until the job has been started.</summary>
     public long Id { get; init; }
 

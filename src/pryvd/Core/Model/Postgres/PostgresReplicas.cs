@@ -75,6 +75,7 @@ public static class PostgresReplicas
             Home = isLikeOwner ? owner.Home : HomePolicy.Wait,
             StandbyMs = isLikeOwner ? owner.StandbyMs : null,
             StandbyAfterMs = isLikeOwner ? owner.StandbyAfterMs : null,
+            StandbyMaxLossMs = isLikeOwner ? owner.StandbyMaxLossMs : null,
             Constraints = owner.Constraints,
             Spread = owner.Spread,
             StaysIn = owner.StaysIn,

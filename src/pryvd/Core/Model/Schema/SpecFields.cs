@@ -643,6 +643,16 @@ internal static class SpecFields
                 since: 6
             )
             .Add(
+                "standby_max_loss",
+                Codecs.OptionalTime,
+                s => s.StandbyMaxLossMs,
+                (s, ms) => s with { StandbyMaxLossMs = ms },
+                "how far behind the standby may be and still take over automatically; `0s` refuses any loss",
+                "an hour, or three standby intervals",
+                isHotReloadable: true,
+                scope: KeyScope.Component
+            )
+            .Add(
                 "unit",
                 new MapCodec<IReadOnlyList<string>>(
                     Codecs.Strings,

@@ -168,7 +168,8 @@ public static class DrainJob
         if (CopyPolicy.IsHomeUnavailable(input.State, assignment))
         {
             return $"{job.Get(Node)} has the newest copy of {assignment.Instance}, whose own node is unavailable. Waiting "
-                + $"until that node is back, or until you run 'pryvd component failover {assignment.Instance}'";
+                + $"until that node is back, or until you run 'pryvd component failover {assignment.Instance}', which loses "
+                + StandbyLoss.Describe(assignment, input.StandbyOf(assignment));
         }
 
         return $"waiting until another node has a complete standby of {assignment.Instance}; 'pryvd component show "

@@ -36,6 +36,7 @@ public static class AutomaticFailovers
                 )
                 && CopyPolicy.MayStartFromStandby(state, assignment, copyOf(assignment), timeMs) == StandbyVerdict.Allowed
                 && !CleanShutdown.LacksLastWrites(state, assignment, copyOf(assignment))
+                && !StandbyLoss.ExceedsLimit(state, assignment, copyOf(assignment), silenceOf(assignment.Node), timeMs)
                 && IsRetryDue(state, assignment, timeMs)
             )
             .Take(MaxPerBatch);
@@ -68,8 +69,7 @@ public static class AutomaticFailovers
             return false;
         }
 
-        // After a planned stop of the daemon, the instance keeps writing without syncs for the grace period.
-        var lastWriteMs = timeMs - (long)silence.TotalMilliseconds + state.Running.Graces.GetValueOrDefault(node.Id);
+        var lastWriteMs = StandbyLoss.LastContactMs(state, node.Id, silence, timeMs);
         var sync = assignment.History.Sync;
         var wasCurrent = sync.IsMirrored ? sync.InSync : lastWriteMs - copy?.SnapshotTimeMs <= Standbys.MaxContinuousLagMs;
         return silence >= DelayOf(state, assignment, wasCurrent);

@@ -1,3 +1,4 @@
+using Pryvd.Commands;
 using System.Collections.Immutable;
 using System.Globalization;
 using Pryvd.Model;
@@ -48,6 +49,10 @@ public static class FailoverJob
 
     private static readonly JobField<string> To = JobField.Text("to");
     private static readonly JobField<long> SnapshotMs = JobField.Integer("moment_ms");
+
+    /// <summary>The time of the standby's data as its node reported it when the job began.</summary>
+    private static readonly JobField<long> ReportedMs = JobField.Integer("reported_ms");
+
     private static readonly JobField<long> AgeMs = JobField.Integer("age_ms");
     private static readonly JobField<bool> MachineOff = JobField.Flag("machine_off");
 
@@ -169,7 +174,9 @@ public static class FailoverJob
             );
         }
 
-        job = job.With(Lineage, assignment.History.Lineage).With(Replaced, isReplaced);
+        job = job.With(Lineage, assignment.History.Lineage)
+            .With(Replaced, isReplaced)
+            .With(ReportedMs, input.StandbyOf(assignment)?.SnapshotTimeMs ?? 0);
         return
             (
                 FindError(job, input.State, assignment, input.StandbyOf(assignment))
@@ -292,15 +299,20 @@ public static class FailoverJob
 
     private static StepResult Reassign(Job job, StepInput input, Assignment assignment, Node standbyNode, Promotion promoted)
     {
+        if (job.Get(ByItself) && LacksPromisedWrites(job, input, assignment, promoted))
+        {
+            return StepResult.RollBack($"the standby on {standbyNode.Name} has lost writes that it had confirmed");
+        }
+
         var destination = input.DestinationOf(assignment, standbyNode.Id);
         if (destination.Node is null)
         {
             return StepResult.Wait(destination.Error);
         }
 
-        var sync = assignment.History.Sync;
-        var next = (job with { Work = null })
-            .With(Job.Lossless, sync.InSync && promoted.Stream == sync.Stream)
+        var isLossless = promoted.IsLossless(assignment.History.Sync);
+        var next = (isLossless && promoted.IsUnverified ? job.With(Job.Unverified, true) : job) with { Work = null };
+        next = next.With(Job.Lossless, isLossless)
             .With(FailedOver, assignment.Instance)
             .With(FencedMs, LeaseEndMs(input, assignment))
             .With(SnapshotMs, promoted.TimeMs)
@@ -323,6 +335,21 @@ public static class FailoverJob
                 },
             ],
         };
+    }
+
+    /// <summary>
+    /// Whether the standby has less than the leader assumed when it began the failover. The standby's node then corrects the
+    /// record, and the rules for a standby that is behind apply.
+    /// </summary>
+    private static bool LacksPromisedWrites(Job job, StepInput input, Assignment assignment, Promotion promoted)
+    {
+        if (assignment.History.Sync.InSync)
+        {
+            return promoted.Disproves(assignment.History.Sync)
+                && CommandVersions.FindNodeBehind(input.State, FeatureVersions.StandbyChecks) is null;
+        }
+
+        return StandbyLoss.MaxMs(input.State, assignment) is not null && promoted.TimeMs < job.Get(ReportedMs);
     }
 
     /// <summary>
@@ -429,6 +456,12 @@ public static class FailoverJob
         if (shutdownMs > 0 && fromMs >= shutdownMs)
         {
             return "No write is lost";
+        }
+
+        if (job.Get(Job.Unverified))
+        {
+            return $"Flushed writes after {ClusterTimeText.Format(fromMs)} are lost only if the disk of {job.Get(To)} was reset "
+                + "to an older image. No other machine could rule that out";
         }
 
         if (job.Get(Job.Lossless))

@@ -1,20 +1,38 @@
 using System.Globalization;
+using Pryvd.Model.Copies;
 
 namespace Pryvd.Operations;
 
-/// <summary>What a standby had when it was promoted. Its node reports this as the result of the failover's work.</summary>
+/// <summary>What a standby has for a failover. Its node reports this as the result of the failover's work.</summary>
 /// <param name="TimeMs">The standby has every write before this cluster time.</param>
-/// <param name="Stream">The sender whose flushed writes the standby has, or 0 if it is not a mirror.</param>
-internal sealed record Promotion(long TimeMs, long Stream = 0)
+/// <param name="Stream">The sender whose flushed writes the standby has, or 0 if it is not a mirror or has lost some.</param>
+/// <param name="IsUnverified">Whether the standby's disk could have been reset to an older image without being noticed.</param>
+internal sealed record Promotion(long TimeMs, long Stream = 0, bool IsUnverified = false)
 {
+    private const string UnverifiedWord = "unverified";
+
+    /// <summary>Compares a mirrored standby's position with the one that it is known to have reached.</summary>
+    /// <param name="known">The last position that another machine knows, or null if none does.</param>
+    public static Promotion Check(long timeMs, long stream, long position, long? known) =>
+        position < known ? new Promotion(timeMs) : new Promotion(timeMs, stream, IsUnverified: stream != 0 && known is null);
+
     /// <summary>A field that is missing or invalid counts as 0, which claims nothing.</summary>
     public static Promotion Parse(string text)
     {
         var fields = text.Split(' ');
-        return new Promotion(Number(fields[0]), fields is [_, var stream] ? Number(stream) : 0);
+        return new Promotion(Number(fields[0]), fields is [_, var stream, ..] ? Number(stream) : 0, fields is [_, _, UnverifiedWord]);
     }
 
-    public string Format() => Stream == 0 ? Text(TimeMs) : $"{Text(TimeMs)} {Text(Stream)}";
+    public bool IsLossless(StandbySync sync) => sync.InSync && Stream == sync.Stream;
+
+    /// <summary>Whether the standby lacks writes although the cluster's record says that it is in sync.</summary>
+    public bool Disproves(StandbySync sync) => sync.InSync && !IsLossless(sync);
+
+    public string Format()
+    {
+        var text = Stream == 0 ? Text(TimeMs) : $"{Text(TimeMs)} {Text(Stream)}";
+        return IsUnverified ? $"{text} {UnverifiedWord}" : text;
+    }
 
     private static string Text(long number) => number.ToString(CultureInfo.InvariantCulture);
 

@@ -76,6 +76,11 @@ internal static class HostWarnings
             yield return need;
         }
 
+        foreach (var behind in context?.Senders.Monitor.Warnings ?? [])
+        {
+            yield return behind;
+        }
+
         foreach (var orphaned in context?.OrphanedData.All ?? [])
         {
             yield return orphaned;

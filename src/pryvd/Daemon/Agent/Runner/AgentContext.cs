@@ -50,6 +50,8 @@ internal sealed record AgentContext
 
     public required StandbyManager StandbyManager { get; init; }
 
+    public required Mirroring.MirrorReadiness MirrorReadiness { get; init; }
+
     public required LeaderCalls Leader { get; init; }
 
     public required SecretCache Secrets { get; init; }
@@ -127,6 +129,7 @@ internal sealed record AgentContext
         );
         report.Restarts.Add(Restarts.Reports());
         report.Standbys.Add(Standbys.Reports());
+        MirrorReadiness.AddTo(report);
         report.BackupMs.MergeFrom(Backups.Report(Session.Store.Read().State));
         var sentAt = Session.Clock.GetTimestamp();
         var reply = await Leader.CallAsync<AgentReportReply>(

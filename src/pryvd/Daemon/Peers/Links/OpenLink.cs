@@ -15,18 +15,24 @@ public sealed record OpenLink(Stream Stream, CancellationToken Superseded, IPAdd
 {
     private const int TcpInfo = 11;
     private const int SmoothedRoundTripOffset = 68;
+    private const int MinRoundTripOffset = 148;
 
     /// <summary>The socket below <see cref="Stream"/>, which owns it.</summary>
     internal Socket? Socket { get; init; }
 
     /// <summary>Returns the kernel's estimate, which includes the time in the network's queues. Zero if there is none.</summary>
-    internal TimeSpan ReadRoundTrip()
+    internal TimeSpan ReadRoundTrip() => ReadTime(SmoothedRoundTripOffset);
+
+    /// <summary>Returns the shortest recent round trip. Zero if there is none.</summary>
+    internal TimeSpan ReadMinRoundTrip() => ReadTime(MinRoundTripOffset);
+
+    private TimeSpan ReadTime(int offset)
     {
-        Span<byte> info = stackalloc byte[SmoothedRoundTripOffset + sizeof(uint)];
+        Span<byte> info = stackalloc byte[offset + sizeof(uint)];
         try
         {
             return Socket?.GetRawSocketOption((int)ProtocolType.Tcp, TcpInfo, info) == info.Length
-                ? TimeSpan.FromMicroseconds(MemoryMarshal.Read<uint>(info[SmoothedRoundTripOffset..]))
+                ? TimeSpan.FromMicroseconds(MemoryMarshal.Read<uint>(info[offset..]))
                 : TimeSpan.Zero;
         }
         catch (ObjectDisposedException)

@@ -104,6 +104,9 @@ internal sealed class PeerLink : IAsyncDisposable
     /// <summary>Zero while the connection is closed.</summary>
     public TimeSpan RoundTrip => _connection?.Link.ReadRoundTrip() ?? TimeSpan.Zero;
 
+    /// <inheritdoc cref="OpenLink.ReadMinRoundTrip"/>
+    internal TimeSpan MinRoundTrip => _connection?.Link.ReadMinRoundTrip() ?? TimeSpan.Zero;
+
     /// <summary>
     /// Reconnects without waiting for the rest of the backoff delay. Called when the peer has connected to this node, which shows
     /// that the peer is reachable again.

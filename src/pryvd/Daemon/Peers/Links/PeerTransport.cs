@@ -75,6 +75,9 @@ public sealed class PeerTransport : ITransport, IAsyncDisposable
     /// <summary>The round trip of the connection that carries heartbeats or their replies. Zero while it is closed.</summary>
     internal TimeSpan RoundTripTo(MemberId member) => _links.GetValueOrDefault(member)?.Control.RoundTrip ?? TimeSpan.Zero;
 
+    /// <inheritdoc cref="OpenLink.ReadMinRoundTrip"/>
+    internal TimeSpan MinRoundTripTo(MemberId member) => _links.GetValueOrDefault(member)?.Control.MinRoundTrip ?? TimeSpan.Zero;
+
     /// <summary>Members whose current address differs from the one in the configuration.</summary>
     public IEnumerable<PeerAddress> Moved =>
         _channels

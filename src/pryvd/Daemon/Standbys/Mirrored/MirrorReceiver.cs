@@ -117,17 +117,16 @@ internal sealed class MirrorReceiver(ClusterSession session, AgentPaths paths, I
     }
 
     /// <summary>Disconnects the sender for good, applies the journal, and reserves the newest copy for a failover.</summary>
-    /// <returns>The copy, and the stream whose flushed writes it has, or 0.</returns>
-    public async Task<(CompleteCopy Copy, long Stream)> PromoteAsync(InstanceId instance, long job, CancellationToken cancel)
+    public async Task<(CompleteCopy Copy, ReceiverReply Reply)> PromoteAsync(InstanceId instance, long job, CancellationToken cancel)
     {
         using var gate = await _locks.EnterAsync(instance, "", cancel);
         using var receiver = await ConnectAsync(cancel);
         var folder = new StandbyFolder(paths.Standby(instance));
-        var status = (await receiver.CallAsync(new ReceiverRequest(ReceiverAction.Promote, folder.Mirrored), cancel)).Status!;
+        var reply = await receiver.CallAsync(new ReceiverRequest(ReceiverAction.Promote, folder.Mirrored), cancel);
+        var status = reply.Status!;
         var sync = session.Store.Read().State.Running.Assignments.Find(instance)?.History.Sync;
         Record(folder, status, isInSync: sync is { InSync: true, Stream: var stream } && stream == status.Stream, confirmedMs: 0);
-        var taken = folder.Take(job);
-        return (taken, taken.IsMirrored ? status.Stream : 0);
+        return (folder.Take(job), reply);
     }
 
     /// <summary>Sends a request that needs no hold.</summary>

@@ -1,3 +1,4 @@
+using Pryvd.Guard.Native;
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
 using Pryvd.Agent.Core;
@@ -21,11 +22,15 @@ namespace Pryvd.Agent.Mirroring;
 internal sealed class MirrorSenders(ClusterSession session, AgentPaths paths, IDriver driver, LeaderCalls leader)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MountCheckInterval = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
 
     private readonly ConcurrentDictionary<InstanceId, Entry> _entries = new();
     private readonly MirrorLauncher _launcher = new(paths, driver);
+    private Deadline _nextMountCheck = Deadline.In(MountCheckInterval);
+
+    public SyncMonitor Monitor { get; } = new(session);
 
     public PeriodicTask Periodic => new("supervising mirrors", Interval, SuperviseAsync);
 
@@ -107,6 +112,7 @@ internal sealed class MirrorSenders(ClusterSession session, AgentPaths paths, ID
 
     private async Task SuperviseAsync(CancellationToken cancel)
     {
+        Monitor.Observe(State);
         var recorded = State
             .Running.Assignments.On(new NodeId(session.NodeId))
             .Where(assignment => assignment.History.Sync.IsMirrored);
@@ -115,10 +121,13 @@ internal sealed class MirrorSenders(ClusterSession session, AgentPaths paths, ID
             .Select(AgentPaths.InstanceOfSender)
             .OfType<InstanceId>()
             .Union(recorded.Select(assignment => assignment.Instance));
+        var mounts = !_entries.IsEmpty && _nextMountCheck.IsExpired ? MountTable.Read() : null;
+        _nextMountCheck = mounts is null ? _nextMountCheck : Deadline.In(MountCheckInterval);
         foreach (var instance in instances)
         {
             var entry = _entries.GetOrAdd(instance, _ => new Entry());
-            if (entry.Supervision.IsCompleted && (entry.Relay.IsCompleted || Find(instance) is null))
+            var isDue = entry.Relay.IsCompleted || Find(instance) is null || mounts?.IsMirror(paths.Home(instance)) == false;
+            if (entry.Supervision.IsCompleted && isDue)
             {
                 var finished = entry.Supervision;
                 entry.Supervision = Task.Run(() => SuperviseAsync(instance, entry, cancel), cancel);
@@ -163,6 +172,11 @@ internal sealed class MirrorSenders(ClusterSession session, AgentPaths paths, ID
     private async Task ReconcileAsync(InstanceId instance, Entry entry, bool mayMount, CancellationToken cancel)
     {
         var (home, folder) = (paths.Home(instance), paths.MirrorSender(instance));
+        if (MirrorLauncher.IsRunning(folder) && !MountTable.Read().IsMirror(home))
+        {
+            await EndDetachedSenderAsync(instance, entry, cancel);
+        }
+
         if (MirrorLauncher.IsRunning(folder))
         {
             StartRelay(instance, entry, cancel);
@@ -255,7 +269,7 @@ internal sealed class MirrorSenders(ClusterSession session, AgentPaths paths, ID
         session.Problems.Set(task, isOutdated ? new NodeWarning(NodeWarningKind.GuardOutdated, $"{instance}") : null);
         try
         {
-            await new SyncRelay(session, leader, instance).RunAsync(sender, cancel);
+            await new SyncRelay(session, leader, instance).RunAsync(sender, Monitor, cancel);
         }
         finally
         {
@@ -277,6 +291,34 @@ internal sealed class MirrorSenders(ClusterSession session, AgentPaths paths, ID
             instance,
             MirrorLauncher.LogIn(folder)
         );
+        await KillProcessesAsync(instance, entry, cancel);
+        await _launcher.UnmountAsync(folder, home, cancel);
+    }
+
+    /// <summary>
+    /// A sender outlives its mount while another mount namespace has a copy of it. Processes of the instance may use either that
+    /// copy or the plain folder, so they restart too.
+    /// </summary>
+    private async Task EndDetachedSenderAsync(InstanceId instance, Entry entry, CancellationToken cancel)
+    {
+        session.Context.Logger.LogWarning("The mirror of {Instance} was unmounted, so it restarts with the instance.", instance);
+        using (var sender = Connect(instance))
+        {
+            if (sender is { Pid: > 0 })
+            {
+                _ = Sys.Kill(sender.Pid, PosixSignals.Kill);
+            }
+        }
+
+        await KillProcessesAsync(instance, entry, cancel);
+        for (var deadline = Deadline.In(Timeout); MirrorLauncher.IsRunning(paths.MirrorSender(instance)); )
+        {
+            await WaitAsync(deadline, "its mirror was unmounted, and has not exited yet", cancel);
+        }
+    }
+
+    private async Task KillProcessesAsync(InstanceId instance, Entry entry, CancellationToken cancel)
+    {
         for (var deadline = Deadline.In(Timeout); !await IsIdleAsync(instance, entry, cancel); )
         {
             foreach (var run in await RunsOfAsync(instance, cancel))
@@ -286,8 +328,6 @@ internal sealed class MirrorSenders(ClusterSession session, AgentPaths paths, ID
 
             await WaitAsync(deadline, "its mirror has exited, and its processes have not ended yet", cancel);
         }
-
-        await _launcher.UnmountAsync(folder, home, cancel);
     }
 
     /// <summary>Nothing may write to the plain folder while the cluster could take the standby to be in sync.</summary>

@@ -16,12 +16,13 @@ internal static class MirroredHistory
 {
     private static readonly TimeSpan ThinInterval = TimeSpan.FromSeconds(10);
 
-    /// <summary>Adds the held tree to the history, and fills a new folder as its placeholder.</summary>
-    public static async Task AddAsync(StandbyHold hold, string placeholder, CancellationToken cancel)
+    /// <summary>Creates a folder that stands for a point of a held tree.</summary>
+    public static void WritePlaceholder(string tree, long point, string placeholder)
     {
-        var marker = HomeMarker.Read(hold.Tree) ?? throw new IOException("the data folder has lost its marker file");
+        var marker = HomeMarker.Read(tree) ?? throw new IOException("the data folder has lost its marker file");
+        CopyStore.Delete(placeholder);
         Directory.CreateDirectory(placeholder);
-        PointPlaceholder.Write(placeholder, await hold.AddPointAsync(cancel));
+        PointPlaceholder.Write(placeholder, point);
         marker.Write(placeholder);
     }
 

@@ -12,6 +12,7 @@ namespace Pryvd.Operations.Work;
 internal sealed class MirroredScrub(StandbyContext context, InstanceId instance, ReceiverReply reply)
 {
     private readonly StandbyFolder _folder = new(context.Paths.Standby(instance));
+    private readonly MirrorDamage _damage = new(context, instance);
 
     private DivergedPoint? Diverged => reply.Status!.Error is null ? reply.Diverged : null;
 
@@ -45,44 +46,28 @@ internal sealed class MirroredScrub(StandbyContext context, InstanceId instance,
 
     private void RecordResult()
     {
-        if (reply.Scrub is { Unreadable: > 0 })
+        if (reply.Scrub is { } findings)
         {
-            RecordDamage("the live data has unreadable blocks. Check its disk, and restore from the standby");
-        }
-        else if (reply.Scrub is { Differences: > 0 })
-        {
-            RecordDamage("the standby differed from the live data, and was overwritten with it. Check both disks");
+            _damage.Record(findings);
         }
 
         new ScrubRecord(VerifiedMs: context.NowMs).Write(_folder);
     }
 
-    /// <summary>Turns the receiver's pinned point into a copy of its own, which outlasts the history and the standby.</summary>
+    /// <summary>Gives the receiver's pinned point a placeholder, which the retention policy keeps for a week.</summary>
     private async Task KeepDivergedAsync(DivergedPoint diverged, CancellationToken cancel)
     {
-        const string finding =
-            "the live data differed from the standby, and no write explains that. Check both disks and the data";
-        var unfinished = $"{_folder.Work}/diverged";
+        var folder = context.Paths.History(instance, diverged.TimeMs, Math.Max(diverged.TimeMs, diverged.Point));
         using var hold = await context.Receiver.HoldAsync(instance, cancel);
-        try
+        if (reply.Points!.Contains(diverged.Point) && !Directory.Exists(folder))
         {
-            await MirroredHistory.ExportAsync(hold, diverged.Point, unfinished, cancel);
-            var expiresMs = context.NowMs + CopyPolicy.DivergedRetentionMs;
-            _folder.Retire(unfinished, new RetentionTerms(CopyReason.Diverged, expiresMs, diverged.TimeMs));
-            RecordDamage(
-                $"{finding}. The standby from before is kept for a week: 'pryvd data list {instance}' shows it as 'diverged'"
-            );
-        }
-        catch (IOException failure)
-        {
-            // If the hold has ended, the point stays pinned for the next attempt.
-            await hold.CheckAsync(cancel);
-            await Task.Run(() => CopyStore.Delete(unfinished), cancel);
-            RecordDamage($"{finding}. The standby from before could not be kept: {failure.Message}");
+            var unfinished = $"{_folder.Work}/history";
+            MirroredHistory.WritePlaceholder(hold.Tree, diverged.Point, unfinished);
+            CopyStore.Retire(unfinished, folder, new RetentionTerms(CopyReason.Diverged, ExpiresMs: null));
         }
 
+        var copies = CopyCatalog.Create(context.Session).Scan();
+        _damage.Record(diverged, copies.FirstOrDefault(copy => $"{context.Paths.Homes}/{copy.Folder}" == folder)?.Id);
         await hold.UnpinAsync(cancel);
     }
-
-    private void RecordDamage(string finding) => new DamageRecord(finding, context.NowMs).Write(_folder);
 }

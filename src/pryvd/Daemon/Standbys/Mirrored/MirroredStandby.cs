@@ -1,3 +1,6 @@
+using Microsoft.Extensions.Logging;
+using Pryvd.Membership;
+using Pryvd.Commands;
 using Pryv.Internal.V1;
 using Pryvd.Agent.Data;
 using Pryvd.Agent.Mirroring;
@@ -17,6 +20,9 @@ namespace Pryvd.Operations.Work;
 /// </summary>
 internal sealed class MirroredStandby(StandbyContext context, InstanceId instance) : IStandby
 {
+    /// <summary>A standby that fails for this long is replaced.</summary>
+    private const long MaxFailingMs = 60_000;
+
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan CatchUpTimeout = TimeSpan.FromSeconds(30);
@@ -35,7 +41,7 @@ internal sealed class MirroredStandby(StandbyContext context, InstanceId instanc
     {
         var (stored, status) = (_folder.ReadStatus(), _status);
         var timeMs = _folder.Complete is { IsMirrored: true } ? status?.TimeMs ?? 0 : 0;
-        return stored with { SnapshotTimeMs = Math.Max(stored.SnapshotTimeMs, timeMs), IsFull = status?.IsFull ?? false };
+        return stored with { SnapshotTimeMs = Math.Max(stored.SnapshotTimeMs, timeMs), IsFull = status?.IsFull ?? false, IsBroken = status?.FailingMs > MaxFailingMs };
     }
 
     public async Task<RoundResult> CatchUpAsync(ClusterState state, Assignment assignment, Round round, CancellationToken cancel)
@@ -75,10 +81,9 @@ internal sealed class MirroredStandby(StandbyContext context, InstanceId instanc
     public async Task<HistoryPoint?> KeepPointAsync(CancellationToken cancel)
     {
         var unfinished = $"{_folder.Work}/history";
-        CopyStore.Delete(unfinished);
         var askedMs = context.NowMs;
         using var hold = await context.Receiver.HoldAsync(instance, cancel);
-        await MirroredHistory.AddAsync(hold, unfinished, cancel);
+        MirroredHistory.WritePlaceholder(hold.Tree, await hold.AddPointAsync(cancel), unfinished);
         var (timeMs, latestMs) = (hold.Status.TimeMs, Math.Max(hold.Status.TimeMs, context.Session.Time.MaxNowMs));
         var point = context.Paths.History(instance, timeMs, latestMs);
         CopyStore.Rename(unfinished, point);
@@ -135,17 +140,18 @@ internal sealed class MirroredStandby(StandbyContext context, InstanceId instanc
     {
         // If the data folder was emptied, the standby is empty too. Only its history helps then.
         var isNodeUp = !JobPreemption.IsNodeDown(context.State, assignment.Node);
-        if (_folder.Complete is { IsMirrored: true, Job: 0 } && (isNodeUp || HomeMarker.Read(_folder.Mirrored) is null))
+        if (_folder.Complete is { IsMirrored: true, Job: 0 } && (isNodeUp || IsEmpty(_folder.Mirrored)))
         {
             using var hold = await context.Receiver.HoldAsync(instance, cancel);
-            RequireMarker(hold.Tree);
+            RequireData(hold.Tree);
         }
 
-        var (taken, stream) = await context.Receiver.PromoteAsync(instance, job, cancel);
+        var (taken, reply) = await context.Receiver.PromoteAsync(instance, job, cancel);
+        new MirrorDamage(context, instance).Record(reply);
         var tree = _folder.TreeOf(taken.Tree);
-        RequireMarker(tree);
+        RequireData(tree);
         OwnershipMapper.Remap(tree, assignment, taken.IsMirrored ? MirroredHistory.OwnersRecordOf(tree) : null);
-        return new Promotion(taken.MomentMs, stream);
+        return taken.IsMirrored ? await CheckAsync(reply.Status!, taken.MomentMs, cancel) : new Promotion(taken.MomentMs);
     }
 
     public void Discard()
@@ -156,9 +162,40 @@ internal sealed class MirroredStandby(StandbyContext context, InstanceId instanc
 
     private static string ContentIdOf(StandbyStatus status) => $"{status.Stream} {status.Position}";
 
-    private void RequireMarker(string tree)
+    private static bool IsEmpty(string tree) => !Directory.EnumerateFileSystemEntries(tree).Any();
+
+    private async Task<Promotion> CheckAsync(StandbyStatus status, long timeMs, CancellationToken cancel)
     {
-        if (HomeMarker.Read(tree) is null)
+        var needsWitness =
+            status is { IsUnverified: true, Stream: not 0 }
+            && CommandVersions.FindNodeBehind(context.State, FeatureVersions.StandbyChecks) is null;
+        var known = needsWitness ? await context.Witnesses.AskAsync(instance, status.Stream, cancel) : status.Position;
+        return Promotion.Check(timeMs, status.IsComplete ? status.Stream : 0, status.Position, known);
+    }
+
+    /// <summary>A sender would notice that the standby has lost writes, but its machine may be gone.</summary>
+    private async Task CorrectRecordAsync(Assignment assignment, StandbyStatus status, CancellationToken cancel)
+    {
+        var sync = assignment.History.Sync;
+        if (!sync.InSync || !(await CheckAsync(status, status.TimeMs, cancel)).Disproves(sync))
+        {
+            return;
+        }
+
+        var command = new SetStandbySync
+        {
+            Instance = $"{instance}",
+            NodeId = assignment.Node.Value,
+            Epoch = sync.Epoch,
+            Stream = sync.Stream,
+        };
+        context.Logger.LogWarning("The standby of {Instance} has lost writes that it had confirmed.", instance);
+        await DataReports.RecordStandbySyncAsync(context.Leader, context.Session, command, cancel);
+    }
+
+    private void RequireData(string tree)
+    {
+        if (IsEmpty(tree))
         {
             throw new WorkException(
                 $"the deletion of the data was mirrored to it. 'pryvd data list {instance}' shows earlier copies"
@@ -218,7 +255,16 @@ internal sealed class MirroredStandby(StandbyContext context, InstanceId instanc
         (_status, _scrub) = (status, new MirroredScrub(context, instance, reply));
         if (round.Confirms)
         {
-            await ThinHistoryAsync(reply.Points!, cancel);
+            await ThinHistoryAsync(reply, cancel);
+        }
+
+        if (status is { IsConnected: true, IsUnverified: false, Durable: > 0 })
+        {
+            context.Witnesses.Note(instance, status.Stream, status.Durable);
+        }
+        else if (!status.IsConnected && (round.Confirms || isNew))
+        {
+            await CorrectRecordAsync(assignment, status, cancel);
         }
 
         if ((status.Error ?? (status.IsConnected ? null : failure)) is { } error)
@@ -230,14 +276,17 @@ internal sealed class MirroredStandby(StandbyContext context, InstanceId instanc
         return status.IsConnected ? null : RoundResult.Failed(unreachable) with { IsLinkDown = true };
     }
 
-    private async Task ThinHistoryAsync(List<long> points, CancellationToken cancel)
+    private async Task ThinHistoryAsync(ReceiverReply reply, CancellationToken cancel)
     {
-        var kept = MirroredHistory.FindKept(context.Paths.Home(instance), points);
-        if ((await context.Receiver.OpenAsync(instance, cancel, kept)).HistoryDamage is { } damage)
+        var kept = MirroredHistory.FindKept(context.Paths.Home(instance), reply.Points!);
+
+        // The receiver may act on this list after the pinned point has got its placeholder, and is no longer pinned.
+        if (reply.Diverged is { } pinned)
         {
-            var finding = $"the standby's history was deleted, because it could not be continued ({damage}). Check the disk";
-            new DamageRecord(finding, context.NowMs).Write(_folder);
+            kept.Points.Add(pinned.Point);
         }
+
+        new MirrorDamage(context, instance).Record(await context.Receiver.OpenAsync(instance, cancel, kept));
     }
 
     /// <summary>Creates the standby's folder. The data folder that a lossless failover left here becomes its start.</summary>

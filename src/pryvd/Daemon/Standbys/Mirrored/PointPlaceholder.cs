@@ -9,9 +9,12 @@ internal static class PointPlaceholder
     private const string FileName = ".pryvd-point";
     private const int MaxBytes = 32;
 
-    /// <summary>Returns null if the folder is a full copy.</summary>
+    /// <summary>This file and the marker.</summary>
+    private const int Entries = 2;
+
+    /// <summary>Returns null if the folder is a full copy, in which the service may have a file of this name.</summary>
     public static long? Read(string folder) =>
-        File.Exists($"{folder}/{FileName}") && long.TryParse(RegularFile.Read($"{folder}/{FileName}", MaxBytes), out var point)
+        File.Exists($"{folder}/{FileName}") && !Directory.EnumerateFileSystemEntries(folder).Skip(Entries).Any() && long.TryParse(RegularFile.Read($"{folder}/{FileName}", MaxBytes), out var point)
             ? point
             : null;
 

@@ -35,7 +35,7 @@ internal sealed class SyncRelay(ClusterSession session, LeaderCalls leader, Inst
     }
 
     /// <summary>Runs until the sender exits. A sender that hangs is killed, because every user of its mount hangs with it.</summary>
-    public async Task RunAsync(ControlConnection sender, CancellationToken cancel)
+    public async Task RunAsync(ControlConnection sender, SyncMonitor monitor, CancellationToken cancel)
     {
         using var connection = sender;
         try
@@ -44,6 +44,7 @@ internal sealed class SyncRelay(ClusterSession session, LeaderCalls leader, Inst
             {
                 var request = Assignment is { } assignment ? RequestFor(assignment) : new SenderRequest();
                 var status = await CallAsync(sender, request with { WaitMs = PollMs }, cancel);
+                monitor.Note(instance, status);
                 if (status.Request is { } wanted && !await TryRecordAsync(wanted, status.Error, cancel))
                 {
                     await Task.Delay(RetryDelay, TimeProvider.System, cancel);
@@ -53,6 +54,7 @@ internal sealed class SyncRelay(ClusterSession session, LeaderCalls leader, Inst
         catch (IOException ended)
         {
             session.Context.Logger.LogDebug("The mirror of {Instance} has ended: {Reason}", instance, ended.Message);
+            monitor.Note(instance, status: null);
         }
     }
 

@@ -42,6 +42,7 @@ internal sealed class StandbySpace(StandbyFolder folder, IHomeSource source)
             // it.
             if (
                 new DataDisk(folder.Path).AvailableFreeSpace < 2 * FreeSpaceGuard.MinFreeBytes
+                || new DataDisk(folder.Path).IsShortOfInodes
                 || (File.Exists(folder.TouchedOf(tree)) && !Directory.Exists(folder.TreeOf(tree)))
             )
             {

@@ -186,6 +186,10 @@ internal sealed class WorkLoop(AgentContext context, IReadOnlyList<WorkKind> kin
         UserBackups.Prune(context.Self.Paths, State);
         DeleteOutputBefore(context.Self.Paths.Logs, State.Jobs.Keys.FirstOrDefault());
         new Agent.Logs.PurgedOutput(context.Self.Paths, () => State).DeleteAll();
+        var idle = State
+            .Running.Assignments.On(context.Self.Node)
+            .Where(item => item is { HomeMade: true, Spec.KeepsData: true } && JobRules.OpenJobOn(State, item.Instance) is null);
+        context.Folders.Markers.Poll([.. idle]).ForEach(message => Log.LogWarning("{Message}", message));
     }
 
     /// <summary>Deletes the log output of old jobs that the cluster no longer keeps in its job history.</summary>

@@ -1,0 +1,39 @@
+using Pryvd.Health;
+using Pryvd.Model;
+
+namespace Pryvd.Planning;
+
+/// <summary>Finds out in advance why the nodes could not keep a mirrored standby in sync.</summary>
+/// <param name="leader">The node from which the round trips were measured.</param>
+/// <param name="roundTripTo">Returns zero if the round trip to a node is unknown.</param>
+internal sealed class MirrorFitness(ClusterState state, ClusterView view, NodeId leader, Func<Node, TimeSpan> roundTripTo)
+{
+    /// <summary>Returns null if nothing is known against a mirror.</summary>
+    /// <param name="home">The instance's node, or null if it could be any of the candidates.</param>
+    /// <param name="candidates">The nodes that could run the instance.</param>
+    public string? FindObstacle(NodeId? home, List<Node> candidates)
+    {
+        if (candidates.Find(node => (home ?? node.Id) == node.Id && view.Find(node.Id) is { LacksFuse: true }) is { } withoutFuse)
+        {
+            return $"{withoutFuse.Name} has no /dev/fuse";
+        }
+
+        var others = candidates.FindAll(node => node.Id != home);
+        var full = others.FindAll(node => view.Find(node.Id) is { LacksStandbySpace: true });
+        if (full.Count > 0 && others.Count - full.Count < (home is null ? 2 : 1))
+        {
+            return $"the disk of {full[0].Name} is too full for a standby";
+        }
+
+        // Only the leader's distances are known, so they stand for those between the other nodes.
+        var limitMs = SettingRule.StandbyMaxRoundTrip.Read(state.Vars);
+        var nearestMs = candidates
+            .Where(node => node.Id != leader)
+            .Select(node => roundTripTo(node).TotalMilliseconds)
+            .DefaultIfEmpty()
+            .Min();
+        return nearestMs > limitMs && candidates.Exists(node => node.Id == leader)
+            ? $"the round trip between the nodes is {nearestMs:0} ms, more than the {limitMs} ms of {SettingRule.StandbyMaxRoundTrip.Key}"
+            : null;
+    }
+}
