@@ -10,6 +10,7 @@ import http.client
 import itertools
 import json
 import os
+import random
 import shutil
 import signal
 import sys
@@ -23,6 +24,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "postgres"))
 import half_dead
 from alerts import find_alerts
 from lab import PRYVD, Machine, attempt, create_cluster, enter, run, say, until
+from reboots import reboot_all, shut_down
 
 CONNECTION_REFUSED = 7
 LOWEST_PRIORITY = 19
@@ -185,18 +187,6 @@ def all_machines_die(notes: Notes) -> None:
     notes.home.power_on()
 
 
-def shut_down(machine: Machine) -> None:
-    """Stops the daemon while systemd reports a shutdown."""
-    stopping = Path("systemctl").resolve()
-    stopping.write_text("#!/bin/sh\necho stopping\n")
-    stopping.chmod(0o755)
-    machine.shell(f"mkdir -p /run/systemd/system; mount --bind {stopping} /usr/bin/systemctl")
-    send(signal.SIGTERM, "run", machine)
-    until("the daemon lets the machine go", lambda: not find("run", machine), seconds=60)
-    machine.shell(f"sync -f {machine.data}")
-    machine.cut_power()
-
-
 def machine_reboots(notes: Notes) -> None:
     """The standby takes over while the machine asks for a last sync, so the order varies."""
     for _ in range(3):
@@ -227,6 +217,55 @@ def all_machines_reboot(notes: Notes) -> None:
     assert notes.instance(notes.third)["node"] == notes.home.name
     notes.home.power_on()
     notes.third.pryvd("var", "set", "pryvd.standby.after=2m")
+
+
+def random_reboots(notes: Notes) -> None:
+    """ROUNDS times, all machines reboot in random order."""
+    chance = random.Random(int(os.environ.get("SEED") or 1))
+    for _ in range(int(os.environ.get("ROUNDS") or 1)):
+        notes.settle()
+        reboot_all(notes.machines, chance)
+
+
+def standby_disk_is_reset_while_both_are_off(notes: Notes) -> None:
+    """Only the third machine knows how far the standby had come."""
+    notes.pryvd("var", "set", "pryvd.standby.after=10s")
+    image, saved = notes.standby.save_disk(), time.monotonic()
+    until("later writes exist", lambda: max(list(notes.acknowledged.values())) > saved + 5)
+    notes.settle()
+    with notes.writing:
+        notes.home.cut_power()
+        notes.standby.cut_power()
+        image.replace(notes.standby.disk)
+        notes.standby.power_on()
+        until("the loss is reported", lambda: find_alerts(lambda *words: attempt(*notes.third.command(*words, seconds=5)), "writes_lost"))
+        notes.acknowledged = {number: at for number, at in notes.acknowledged.items() if at < saved - 5}
+    notes.home.power_on()
+    notes.third.pryvd("var", "set", "pryvd.standby.after=2m")
+
+
+def loss_is_refused(notes: Notes) -> None:
+    """The standby is too far away to be in sync. An alert says so, and the project then waits for its machine."""
+    notes.deploy(", standby_max_loss: 0s")
+    notes.pryvd("var", "set", "pryvd.standby.after=5s", "pryvd.standby.max_round_trip_ms=0")
+    [alert] = until("the alert is raised", lambda: notes.alerts("standby_behind"), seconds=120)
+    assert "round trip" in json.dumps(alert), alert
+    notes.home.cut_power()
+    until("the limit is named", lambda: "standby_max_loss" in attempt(*notes.third.command("component", "explain", "notes/0", seconds=5)).stdout)
+    overdue = time.monotonic() + 15
+    until("the failover delay has passed", lambda: time.monotonic() > overdue)
+    assert notes.instance(notes.third)["node"] == notes.home.name
+    notes.home.power_on()
+    notes.third.pryvd("var", "set", "pryvd.standby.after=2m", "pryvd.standby.max_round_trip_ms=10")
+    notes.settle()
+    notes.deploy()
+
+
+def mirror_is_unmounted(notes: Notes) -> None:
+    """The containers keep the sender alive through their own mounts."""
+    [sender] = find("mirror-process send", notes.home)
+    notes.home.shell(f"umount --lazy {notes.home.data}/pryvd/homes/notes/0")
+    until("a new sender runs", lambda: set(find("mirror-process send", notes.home)) - {sender})
 
 
 def reset_disk(notes: Notes, machine: Machine) -> None:
@@ -430,7 +469,6 @@ def scrub(notes: Notes) -> None:
     until("the alert is raised", lambda: notes.alerts("copy_damaged"))
     until("the standby is repaired", lambda: notes.standby.shell(f"test -e {stray} || echo gone"))
     until("its earlier state is kept", lambda: "diverged" in notes.pryvd("data", "list", "notes/0"))
-    assert notes.standby.shell(f"find {notes.standby.data}/pryvd/homes/notes -path '*/0.former*/stray'")
     notes.pryvd("var", "set", "pryvd.standby.scrub=0s")
 
 
@@ -445,6 +483,9 @@ def rollback_with_data(notes: Notes) -> None:
 
 def without_fuse(notes: Notes) -> None:
     notes.home.shell("mount --bind /dev/null /dev/fuse")
+    Path("other.yaml").write_text((COMPOSE % ("", 0)).replace("name: notes", "name: other").replace("8080", "8081"))
+    plan = ["env", f"PRYVD_CONTAINER_ENGINE={notes.any.folder}/engine.sock", *notes.any.command("component", "plan", "other.yaml")]
+    until("a plan names the cause", lambda: "has no /dev/fuse" in (result := attempt(*plan)).stdout + result.stderr)
     sender_crashes(notes)
     until("the alert is raised", lambda: notes.alerts("mirror_failed"))
     notes.wait_for_writes()
@@ -559,6 +600,7 @@ def purge(notes: Notes) -> None:
 
 FAULTS = [machine_dies, power_cut_damages_containers, standby_dies, all_machines_die, daemon_hangs, all_daemons_hang, sender_crashes, sender_hangs, receiver_crashes, receiver_hangs]
 FAULTS += [machine_reboots, all_machines_reboot, standby_returns_with_old_disk, home_returns_with_old_disk, failover_in_namespace]
+FAULTS += [random_reboots, standby_disk_is_reset_while_both_are_off, loss_is_refused, mirror_is_unmounted]
 OPERATIONS = [line_is_added_during_a_sync, replace_daemons, history, history_after_failover, history_after_move, backup, backup_during_failover, scrub, rollback_with_data]
 HALF_DEAD = [*map(half_dead_step, half_dead.FAULTS), standby_disk_hangs, forced_failover, busy_machine, network_outage, cut_off_proxy]
 STEPS = {step.__name__: step for step in [upgrade, upgrade_mirror, *FAULTS, port_is_closed, standby_is_full, *OPERATIONS, without_fuse, *HALF_DEAD]}

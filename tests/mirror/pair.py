@@ -65,7 +65,7 @@ def describe(root: Path, with_times: bool = True) -> Tree:
     paths = [os.path.join(folder, name) for folder, folders, files in os.walk(root) for name in folders + files]
     for path in [str(root), *sorted(paths)]:
         name, status = os.path.relpath(path, root), os.lstat(path)
-        if name.startswith(".pryvd-unnamed-"):
+        if name.startswith(".pryvd-unnamed-9c41e7b2d05a4f68b3d7-"):
             continue
         content: object = status.st_rdev
         if stat.S_ISREG(status.st_mode):

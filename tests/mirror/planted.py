@@ -22,6 +22,8 @@ BUGS = [
     ("Receiver/Batch.cs", "file.Extents.Put(new Extent(change.Offset, file.Size));", "", "random_operations"),
     ("Receiver/BatchPreparer.cs", "undo?.SaveFolder(file);", "", "random_operations"),
     ("Sender/NameDiff.cs", "item.HasMoved ||", "changed is null ||", "reads_only_the_changes"),
+    ("Receiver/Journal.cs", "(timeMs & 1) == 1", "timeMs == long.MaxValue", "flipped_bit"),
+    ("Sender/FlowControl.cs", "_safe = (0, -1)", "_safe = (0, 0)", "predecessors_record"),
     ("Receiver/BatchApplier.cs", "work.FlushDisk();", "", "survive_a_cut"),
     ("Receiver/StandbyStore.cs", "Applied = applied, IsCatchingUp = true", "Applied = start", "cut_during_a_catch_up"),
 ]

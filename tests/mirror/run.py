@@ -9,6 +9,7 @@ import sys
 import time
 import traceback
 
+import damage
 import likeness
 import model
 import power_cuts
@@ -22,7 +23,7 @@ def main() -> None:
     base, first = enter(), int(os.environ.get("SEED") or 1)
     tests = {
         f"{module.__name__}.{name}": test
-        for module in (rules, likeness, versions, model, power_cuts, programs)
+        for module in (rules, damage, likeness, versions, model, power_cuts, programs)
         for name, test in vars(module).items()
         if name.startswith("test_")
     }

@@ -1,5 +1,6 @@
 using Pryvd.Api;
 using Pryvd.Cli.Formatting;
+using Pryvd.Health;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Planning;
@@ -58,6 +59,34 @@ public sealed class ProtectionTests
 
         _cluster.Apply(Make.Set("cluster", BackupSettings.ToKey, $"\"{NameOf(_blog.Node)}:/backups\""));
         Require("all data is lost", "NO COPY, backup 30 s (untested); the backups are on the same machine");
+    }
+
+    [Theory]
+    [InlineData(false, false, 10, "no flushed write is lost")]
+    [InlineData(true, false, 10, "has no /dev/fuse, and the writes since the last sync are lost")]
+    [InlineData(false, true, 10, "is too full for a standby, and the writes since the last sync are lost")]
+    [InlineData(false, false, 12, "the round trip between the nodes is 12 ms")]
+    public void A_plan_promises_no_mirror_that_the_nodes_cannot_keep(bool lacksFuse, bool isFull, int roundTripMs, string inPlan)
+    {
+        var (state, view) = (_cluster.State, ClusterView.Create(TimeSpan.Zero));
+        var nodes = state.Nodes.Active.Select(node => node.Id).ToList();
+        foreach (var node in nodes)
+        {
+            var report = new Pryv.Internal.V1.AgentReport
+            {
+                NodeId = node.Value,
+                LacksFuse = lacksFuse,
+                LacksStandbySpace = isFull,
+            };
+            view = view.Observe(Pryvd.Leader.ReportReader.Read(report), TimeSpan.Zero);
+        }
+
+        var loss = new MachineLoss(state, nodes)
+        {
+            Fitness = new(state, view, nodes[0], _ => TimeSpan.FromMilliseconds(roundTripMs)),
+        };
+
+        Assert.Contains(inPlan, Assert.Single(loss.Describe(state.Running.Components["blog"].Spec)), StringComparison.Ordinal);
     }
 
     private string NameOf(NodeId node) => _cluster.State.Nodes.Find(node)!.Name;

@@ -46,6 +46,8 @@ internal sealed class MirroredCluster
     public bool TryRecord(SyncRecord request, string node = "id1") =>
         _records.Apply(Make.Envelope(envelope => envelope.SetStandbySync = CommandFor(request, node))).Code == "ok";
 
+    public void Put(ComponentSpec spec) => Apply(ComponentCommandBuilder.Put(spec));
+
     public void Decide(string action, string node = "") =>
         Apply(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, action, "db", 0, node)));
 

@@ -102,6 +102,61 @@ public sealed class MirroredFailoverTests
         Assert.Empty(change.Instances);
     }
 
+    [Theory]
+    [InlineData(0, true, 60_000, true)]
+    [InlineData(0, false, 0, false)]
+    [InlineData(5_000, false, 5_000, true)]
+    [InlineData(5_000, false, 5_001, false)]
+    public void A_standby_takes_over_by_itself_only_within_the_allowed_loss(int maxLossMs, bool inSync, int lagMs, bool isDue)
+    {
+        const int silenceMs = 600_000;
+        _cluster.Put(_cluster.Assignment.Spec with { StandbyMaxLossMs = maxLossMs });
+        Record(inSync);
+        _cluster.KillHome();
+
+        var nowMs = Copy.SnapshotTimeMs + lagMs + silenceMs;
+        Assert.Equal(
+            isDue,
+            AutomaticFailovers.Due(_cluster.State, _ => TimeSpan.FromMilliseconds(silenceMs), _ => Copy, nowMs).Any()
+        );
+    }
+
+    [Theory]
+    [InlineData(10L, "5 7", true)]
+    [InlineData(11L, "5", false)]
+    [InlineData(null, "5 7 unverified", true)]
+    public void A_promotion_claims_only_what_another_machine_confirms(long? known, string text, bool isLossless)
+    {
+        var promotion = Promotion.Check(timeMs: 5, Stream, position: 10, known);
+
+        Assert.Equal((text, promotion), (promotion.Format(), Promotion.Parse(text)));
+        Assert.Equal(isLossless, promotion.IsLossless(_cluster.Assignment.History.Sync));
+    }
+
+    [Fact]
+    public void A_long_gap_and_repeated_dropouts_count_as_unprotected()
+    {
+        var (time, epoch, seconds) = (new UnprotectedTime(), 0, 0);
+        Observe(inSync: true, after: 0);
+        Observe(inSync: false, after: 59);
+        Assert.False(time.IsTooLong);
+        Observe(inSync: false, after: 1);
+        Assert.True(time.IsTooLong);
+
+        for (var returns = 0; returns < 5; returns++)
+        {
+            Assert.False(time.KeepsDroppingOut);
+            Observe(inSync: true, after: 10);
+        }
+
+        Assert.Equal((true, 0, 60), (time.KeepsDroppingOut, time.Current.TotalSeconds, time.Total.TotalSeconds));
+        time.Observe(new(epoch, Stream, InSync: true), TimeSpan.FromSeconds(seconds) + UnprotectedTime.DropoutPeriod);
+        Assert.False(time.KeepsDroppingOut);
+
+        void Observe(bool inSync, int after) =>
+            time.Observe(new(++epoch, Stream, inSync), TimeSpan.FromSeconds(seconds += after));
+    }
+
     [Fact]
     public void The_record_does_not_change_while_the_standby_is_promoted()
     {

@@ -89,6 +89,7 @@ internal static class SpecEdits
         ["schedule"] = ["'0 4 1 1 *'"],
         ["standby"] = ["30s", "none"],
         ["standby_after"] = ["30s"],
+        ["standby_max_loss"] = ["0s"],
         ["unit"] = ["{ ProtectSystem: strict }"],
         ["networks"] = ["[shared]"],
         ["allow_from"] = ["[staging]"],

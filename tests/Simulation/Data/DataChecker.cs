@@ -6,7 +6,7 @@ using Pryvd.Operations;
 namespace Simulation.Data;
 
 /// <summary>
-/// Checks rules 1 to 6 of promises.md. It judges copies by the writes that they really contain, and never by markers,
+/// Checks rules 1 to 6 and invariants 16, 23 and 25 of promises.md. It judges copies by the writes that they really contain, and never by markers,
 /// lineages or the catalogue.
 /// </summary>
 internal sealed class DataChecker(DataRun run)
@@ -14,7 +14,14 @@ internal sealed class DataChecker(DataRun run)
     /// <summary>Nodes agree on the cluster's time only within a second, so copies this close cannot be ordered.</summary>
     private const int ClockToleranceMs = 1_600;
 
+    /// <summary>Higher numbers are those of invariants.</summary>
+    private const int LastRule = 6;
+
     private const int MaxFailoverDelayMs = DataRun.FailoverAfterMs + 15_000;
+
+    /// <summary>Covers the lease, and the retry of a failover that an earlier fault has interrupted.</summary>
+    private const int MaxTakeOverMs = 50_000;
+
     private const int MaxFrozenMs = 10_000;
 
     private readonly SortedDictionary<InstanceId, InstanceModel> _models = [];
@@ -25,25 +32,29 @@ internal sealed class DataChecker(DataRun run)
     public InstanceModel this[InstanceId instance] =>
         _models.TryGetValue(instance, out var model) ? model : _models[instance] = new InstanceModel();
 
+    /// <summary>Set by a test in which nothing fails, so that no failover may lose a write.</summary>
+    public bool HasOnlyCleanShutdowns { get; set; }
+
     private long Now => run.Cluster.Scheduler.Now;
 
     /// <summary>The first words of a violation.</summary>
-    public static string Heading(int rule) => $"Rule {rule} is broken";
+    public static string Heading(int rule) => $"{(rule <= LastRule ? "Rule" : "Invariant")} {rule} is broken";
 
     /// <returns>The number of the new write.</returns>
-    public int OnWrite(InstanceId instance, int data, int format, bool isAcknowledged)
+    public int OnWrite(InstanceId instance, int data, int format)
     {
         var model = this[instance];
         Require(data == model.Current.Head, 1, $"{instance} writes on top of #{data}, but its data is #{model.Current.Head}");
-        var write = model.History.Add(new Write(data, format, Now, isAcknowledged));
+        var write = model.History.Add(new Write(data, format, Now, IsAcknowledged: false));
         model.Current = model.Current with { Head = write };
         model.HasLostDisk = false;
-        if (isAcknowledged)
-        {
-            model.LastAcknowledgedMs = Now;
-        }
-
         return write;
+    }
+
+    public void OnAcknowledged(InstanceId instance, int write)
+    {
+        this[instance].History.Acknowledge(write);
+        this[instance].LastAcknowledgedMs = Now;
     }
 
     public void OnStart(DataMachine machine, InstanceId instance, int data, int format)
@@ -214,6 +225,14 @@ internal sealed class DataChecker(DataRun run)
                 throw Violation(6, $"job {job!.Id} ({job.Kind}, step {job.Step}) delays the failover of {instance}");
             }
 
+            var isAwaited = assignment.History.Sync.InSync && ShouldFailOver(assignment, model);
+            model.TakeOverDueSinceMs = isAwaited ? model.TakeOverDueSinceMs ?? Now : null;
+            Require(
+                !(Now - model.TakeOverDueSinceMs > MaxTakeOverMs),
+                25,
+                $"the standby of {instance} is in sync, but does not take over"
+            );
+
             var home = run.MachineOf(assignment.Node);
             if (
                 home.ProgramOf(instance)?.FrozenSinceStartMs is { } startedMs
@@ -265,6 +284,7 @@ internal sealed class DataChecker(DataRun run)
         var home = run.MachineOf(previous.Node);
         run.Count("failover done");
         run.Note($"{instance} fails over with #{data}; its last write was #{model.Current.Head}");
+        CheckClaim(job, previous, data);
         if (job.Cause == DataOperator.Cause && !model.Branches.Any(branch => model.IsOn(branch, data)))
         {
             OnChosen(instance, data);
@@ -279,8 +299,33 @@ internal sealed class DataChecker(DataRun run)
             4,
             $"{home} was shut down cleanly, but the failover of {instance} loses {lost} acknowledged writes"
         );
+        Require(
+            lost == 0 || !HasOnlyCleanShutdowns,
+            16,
+            $"{instance} loses {lost} acknowledged writes, although all machines were shut down cleanly"
+        );
         model.Alternatives.Clear();
         model.Current = branch with { Head = data };
+    }
+
+    /// <summary>A failover that reports no loss must have the present data, with all acknowledged writes.</summary>
+    private void CheckClaim(Job job, Assignment previous, int data)
+    {
+        var model = this[previous.Instance];
+        if (!job.Get(Job.Lossless))
+        {
+            return;
+        }
+
+        run.Count("lossless failover");
+        Require(
+            model.Branches.Any(branch =>
+                !model.History.Missing(branch.Head, data).Any(write => write.IsAcknowledged)
+                && !model.History.Missing(data, branch.Head).Any(write => write.IsAcknowledged)
+            ),
+            23,
+            $"the failover of {previous.Instance} with #{data} counts as lossless, but its data is #{model.Current.Head}"
+        );
     }
 
     private void CheckOlderStart(DataMachine machine, InstanceId instance, int data)

@@ -30,6 +30,7 @@ internal sealed class DataMachine : INodeStorage, IDisposable
         Folders = new HomeFolders(Paths, ClusterId, new ClusterClock(run));
         Work = new DataWork(run, this);
         Standbys = new SimStandbyNode(run, this);
+        Mirrors = new SimMirrors(run, this);
         Catalog = new CopyCatalog(Paths, ClusterId, node.Id);
         _retention = new CopyRetention(Catalog);
     }
@@ -47,6 +48,14 @@ internal sealed class DataMachine : INodeStorage, IDisposable
     public DataWork Work { get; }
 
     public SimStandbyNode Standbys { get; }
+
+    public SimMirrors Mirrors { get; }
+
+    /// <summary>The space that the disk has for a mirrored standby.</summary>
+    public int FreeMb { get; set; } = int.MaxValue;
+
+    /// <summary>Since when mirrored standbys on this machine cannot apply their changes, or null.</summary>
+    public long? FailingSinceMs { get; set; }
 
     public ClusterState State => Node.State;
 
@@ -74,6 +83,12 @@ internal sealed class DataMachine : INodeStorage, IDisposable
         Node.Later(CleanupIntervalMs, CleanUp);
     }
 
+    public void CutPower()
+    {
+        Node.CutPower();
+        Mirrors.CutPower();
+    }
+
     public void KillDaemon() => Work.KillDaemon();
 
     public void Wipe() => Directory.Delete(Paths.Homes, recursive: true);
@@ -84,6 +99,7 @@ internal sealed class DataMachine : INodeStorage, IDisposable
     {
         report.Work.Add(Work.Reports(State));
         report.Standbys.Add(Standbys.Registry.Reports());
+        report.LacksStandbySpace = FreeMb < _run.Options.SizeMb;
     }
 
     public void MakeFolder(Assignment order)
@@ -122,6 +138,7 @@ internal sealed class DataMachine : INodeStorage, IDisposable
             return;
         }
 
+        Mirrors.Mount(order.Instance);
         var program = new SimProgram(order, Paths.Home(order.Instance), _run.Cluster.NowMs);
         _programs.Add(program);
         _run.Note($"{this} opens {order.Instance} with #{program.Data.Write}, format {program.Format}");
@@ -149,7 +166,8 @@ internal sealed class DataMachine : INodeStorage, IDisposable
         CloseEndedPrograms();
         foreach (var program in _programs.Where(program => IsHomeOf(program.Request.Instance)))
         {
-            if (!program.Data.IsFrozen && !program.Request.Command.Contains(ComponentRun.Unhealthy))
+            var isFlushing = Mirrors.SenderOf(program.Request.Instance)?.Flushing is not null;
+            if (!isFlushing && !program.Data.IsFrozen && !program.Request.Command.Contains(ComponentRun.Unhealthy))
             {
                 Write(program, isAcknowledged: true);
             }
@@ -162,6 +180,7 @@ internal sealed class DataMachine : INodeStorage, IDisposable
     {
         var program = ProgramOf(instance);
         program?.Save(program.Data with { IsFrozen = isFrozen });
+        Mirrors.SenderOf(instance)?.Append(flushed: null);
         return program is not null;
     }
 
@@ -214,8 +233,17 @@ internal sealed class DataMachine : INodeStorage, IDisposable
 
     private void Write(SimProgram program, bool isAcknowledged)
     {
-        var write = _run.Checker.OnWrite(program.Request.Instance, program.Data.Write, program.Format, isAcknowledged);
+        var instance = program.Request.Instance;
+        var write = _run.Checker.OnWrite(instance, program.Data.Write, program.Format);
         program.Save(program.Data with { Write = write });
+        if (Mirrors.SenderOf(instance) is { } sender)
+        {
+            sender.Append(isAcknowledged ? write : null);
+        }
+        else if (isAcknowledged)
+        {
+            _run.Checker.OnAcknowledged(instance, write);
+        }
     }
 
     private void CloseEndedPrograms()

@@ -13,6 +13,27 @@ internal sealed record DataOptions(HomePolicy Home, bool RollsDataBack, bool Fre
 
     private static readonly HookSpec Hook = new(["hook"], 1_000);
 
+    public bool IsContinuous { get; init; }
+
+    /// <summary>The size of an instance's data, which a catch-up must read and a standby must fit.</summary>
+    public int SizeMb { get; init; } = 100;
+
+    public int LinkMbPerSecond { get; init; } = 100;
+
+    public int CatchUpMs => 1_000 * SizeMb / LinkMbPerSecond;
+
+    public static DataOptions Continuous(ulong seed)
+    {
+        var random = new SeededRandom(seed);
+        return FromSeed(seed) with
+        {
+            Home = HomePolicy.Standby,
+            IsContinuous = true,
+            SizeMb = 10 << random.Next(6),
+            LinkMbPerSecond = 40 << random.Next(3),
+        };
+    }
+
     public static DataOptions FromSeed(ulong seed)
     {
         var random = new SeededRandom(~seed);
@@ -27,7 +48,7 @@ internal sealed record DataOptions(HomePolicy Home, bool RollsDataBack, bool Fre
             Count = Count,
             Command = CommandOf(format: 1, fails: false),
             Home = Home,
-            StandbyMs = StandbyIntervalMs,
+            StandbyMs = IsContinuous ? Standbys.Continuous : StandbyIntervalMs,
             Checks = [new CheckSpec("check", CheckKind.Command, "", "", ["true"], 1_000, 1_000, 1, 1, 0)],
             Restart = new RestartPolicy(FirstDelayMs: 500, LastDelayMs: 4_000, LoopCrashes: 3, LoopWindowMs: 9_000),
             Update = new UpdatePolicy(

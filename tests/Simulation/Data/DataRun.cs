@@ -25,6 +25,7 @@ internal sealed class DataRun : IDisposable
     private readonly List<DataMachine> _machines = [];
     private readonly List<(Func<bool> Condition, Action Action, long DeadlineMs)> _waiting = [];
     private LogIndex _checked = LogIndex.Zero;
+    private long _streams;
 
     public DataRun(ulong seed, DataOptions options)
     {
@@ -76,6 +77,8 @@ internal sealed class DataRun : IDisposable
     }
 
     public void Note(string what) => Cluster.Log(what.Replace(_root, "", StringComparison.Ordinal));
+
+    public long NextStream() => ++_streams;
 
     public void Count(string what) => Counts[what] = Counts.GetValueOrDefault(what) + 1;
 
@@ -161,6 +164,7 @@ internal sealed class DataRun : IDisposable
     private void Step()
     {
         Cluster.Advance(StepMs);
+        _machines.ForEach(machine => machine.Mirrors.Tick());
         CheckCommitted();
         if (Cluster.Scheduler.Now % WriteIntervalMs == 0)
         {

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Pryv.Internal.V1;
 using Pryvd.Agent.Core;
 using Pryvd.Agent.Data;
+using Pryvd.Agent.Mirroring;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
@@ -152,10 +153,22 @@ internal sealed class DataWork(DataRun run, DataMachine machine)
 
     private IEnumerable<string?> Take(Job job)
     {
-        var folder = new StandbyFolder(Paths.Standby(MoveJob.InstanceOf(job)));
+        var instance = MoveJob.InstanceOf(job);
+        var folder = new StandbyFolder(Paths.Standby(instance));
+        var assignment = machine.State.Running.Assignments.Find(instance)
+            ?? throw new WorkException($"{instance} no longer exists");
+        var receiver = Directory.Exists(folder.Mirrored) ? machine.Mirrors.Open(assignment) : null;
+        if (receiver is not null)
+        {
+            receiver.Close();
+            MirrorReceiver.Record(folder, receiver.Status, isInSync: false, confirmedMs: 0);
+        }
+
         var taken = folder.Take(job.Id);
         run.Checker.OnStandbyTaken(job.Id, DataFile.Read(folder.TreeOf(taken.Tree)).Write);
-        yield return new Promotion(taken.MomentMs).Format();
+        yield return (
+            taken.IsMirrored ? machine.Mirrors.Check(instance, receiver!, taken.MomentMs) : new Promotion(taken.MomentMs)
+        ).Format();
     }
 
     private IEnumerable<string?> Hook(Job job, JobWork work)

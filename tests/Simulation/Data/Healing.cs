@@ -116,7 +116,8 @@ internal sealed partial class Healing(DataRun run)
         var standby = assignment.Standby is { } standbyNode ? run.MachineOf(standbyNode) : null;
         var copy = standby is { Node.IsUp: true } ? standby.Standbys.FreshCopyOf(instance) : null;
         var isCurrent =
-            copy is { } data
+            assignment.History.Sync.InSync == run.Options.IsContinuous
+            && copy is { } data
             && model.IsOn(model.Current, data)
             && run.Cluster.Scheduler.Now - model.History[data].TimeMs < 2 * DataOptions.StandbyIntervalMs;
         return isCurrent ? null : $"{instance} has no current standby";

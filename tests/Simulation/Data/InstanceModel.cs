@@ -30,6 +30,9 @@ internal sealed class InstanceModel
     /// <summary>Since when nothing but a job has kept a failover from starting; null if that is not so.</summary>
     public long? FailoverBlockedSinceMs { get; set; }
 
+    /// <summary>Since when a standby that is in sync could have taken over; null if that is not so.</summary>
+    public long? TakeOverDueSinceMs { get; set; }
+
     /// <summary>Since when the program has refused writes although no job works on it; null if that is not so.</summary>
     public long? FrozenSinceMs { get; set; }
 

@@ -4,6 +4,7 @@ using Pryvd.Agent.Core;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
+using Pryvd.Operations;
 
 namespace Simulation.Data;
 
@@ -35,7 +36,7 @@ internal sealed class MachineFaults(DataRun run)
     public void CutPower(DataMachine machine, int awayMs)
     {
         Announce("power cut", $"{machine} loses its power for {awayMs} ms");
-        machine.Node.CutPower();
+        machine.CutPower();
         BootLater(machine, awayMs);
     }
 
@@ -55,7 +56,7 @@ internal sealed class MachineFaults(DataRun run)
 
     public static void SwitchOffForGood(DataMachine machine)
     {
-        machine.Node.CutPower();
+        machine.CutPower();
         machine.Node.IsOffForGood = true;
     }
 
@@ -76,6 +77,20 @@ internal sealed class MachineFaults(DataRun run)
         Announce("machine broken", $"programs crash on {machine} for {forMs} ms");
         machine.IsBroken = true;
         run.Cluster.Scheduler.After(forMs, () => machine.IsBroken = false);
+    }
+
+    public void FailBatches(DataMachine machine, int forMs)
+    {
+        Announce("batches fail", $"standbys on {machine} cannot apply their changes for {forMs} ms");
+        machine.FailingSinceMs ??= run.Cluster.Scheduler.Now;
+        run.Cluster.Scheduler.After(forMs, () => machine.FailingSinceMs = null);
+    }
+
+    public void FillDisk(DataMachine machine, int forMs)
+    {
+        machine.FreeMb = run.Cluster.Next(3 * run.Options.SizeMb / 2);
+        Announce("disk filled", $"{machine} has {machine.FreeMb} MiB for standbys for {forMs} ms");
+        run.Cluster.Scheduler.After(forMs, () => machine.FreeMb = int.MaxValue);
     }
 
     /// <summary>A clean shutdown, and a boot after a while.</summary>
@@ -103,7 +118,7 @@ internal sealed class MachineFaults(DataRun run)
         void PowerOff()
         {
             machine.HadStandbysAtShutdown.UnionWith(protectedInstances);
-            machine.Node.CutPower();
+            machine.CutPower();
             run.Note($"{machine} is off");
             _busy.Remove(machine);
             BootLater(machine, awayMs);
@@ -132,7 +147,7 @@ internal sealed class MachineFaults(DataRun run)
         }
 
         Announce("old disk", $"{machine} loses its power and returns with an old disk after {awayMs} ms");
-        machine.Node.CutPower();
+        machine.CutPower();
         run.Checker.OnDiskLost(machine);
         image.Folder.WriteTo(machine.Paths.Data);
         machine.Node.Memory = image.Memory;
@@ -168,7 +183,7 @@ internal sealed class MachineFaults(DataRun run)
         run.Cluster.HealLinks();
         foreach (var machine in run.Machines)
         {
-            machine.IsBroken = false;
+            (machine.IsBroken, machine.FailingSinceMs, machine.FreeMb) = (false, null, int.MaxValue);
             Boot(machine);
         }
     }
@@ -190,7 +205,9 @@ internal sealed class MachineFaults(DataRun run)
                 rounds[assignment.Instance] = standbyNode.Standbys.Registry.RequestLastRound(assignment.Instance);
             }
 
-            isOver &= rounds[assignment.Instance].IsCompleted;
+            isOver &=
+                rounds[assignment.Instance].IsCompleted
+                || FailoverJob.HasTakenOver(machine.State, assignment.Instance, machine.Id);
         }
 
         return isOver;

@@ -45,19 +45,30 @@ public sealed class MixedOperationTests(ITestOutputHelper output)
 
     [Fact]
     [Trait("Length", "Slow")]
-    public void Mixed_operations_keep_the_data_rules_and_the_cluster_heals()
+    public void Mixed_operations_keep_the_data_rules_and_the_cluster_heals() =>
+        RunSeeds(output, DefaultSeeds, DataOptions.FromSeed, Live, ExpectedEvents);
+
+    /// <param name="defaultSeeds">SIM_SEEDS raises this number in proportion.</param>
+    internal static void RunSeeds(
+        ITestOutputHelper output,
+        int defaultSeeds,
+        Func<ulong, DataOptions> optionsOf,
+        Action<DataRun> live,
+        IEnumerable<string> expectedEvents
+    )
     {
         var only = Setting("SIM_DATA_SEED");
-        var count = Setting("SIM_DATA_SEEDS") ?? Math.Max(DefaultSeeds, (Setting("SIM_SEEDS") ?? 0) / RelativeCost);
+        var count = Setting("SIM_DATA_SEEDS")
+            ?? Math.Max(defaultSeeds, (Setting("SIM_SEEDS") ?? 0) / RelativeCost * defaultSeeds / DefaultSeeds);
         var failures = new ConcurrentDictionary<int, (string Message, string Trace)>();
         var counts = new ConcurrentDictionary<string, int>();
         var parallel = new ParallelOptions { MaxDegreeOfParallelism = Environment.ProcessorCount };
         Parallel.ForEach(only is { } one ? [one] : Enumerable.Range(1, count), parallel, seed =>
         {
-            using var run = new DataRun((ulong)seed, DataOptions.FromSeed((ulong)seed));
+            using var run = new DataRun((ulong)seed, optionsOf((ulong)seed));
             try
             {
-                Live(run);
+                live(run);
             }
             catch (Exception failure)
             {
@@ -94,16 +105,16 @@ public sealed class MixedOperationTests(ITestOutputHelper output)
             );
         }
 
-        if (only is null && count >= DefaultSeeds)
+        if (only is null && count >= defaultSeeds)
         {
-            Assert.Empty(ExpectedEvents.Except(counts.Keys));
+            Assert.Empty(expectedEvents.Except(counts.Keys));
         }
     }
 
     internal static int? Setting(string name) =>
         int.TryParse(Environment.GetEnvironmentVariable(name), CultureInfo.InvariantCulture, out var value) ? value : null;
 
-    private static void Live(DataRun run)
+    internal static void Live(DataRun run)
     {
         run.Pass(8_000);
         if (run.Cluster.Next(3) > 0)
@@ -157,8 +168,14 @@ public sealed class MixedOperationTests(ITestOutputHelper output)
         }
 
         var durationMs = run.Cluster.Delay(run.Cluster.Next(2) == 0 ? 5_000 : 45_000);
-        switch (run.Cluster.Next(10))
+        switch (run.Cluster.Next(run.Options.IsContinuous ? 12 : 10))
         {
+            case 10:
+                run.Faults.FailBatches(machine, 4 * durationMs);
+                break;
+            case 11:
+                run.Faults.FillDisk(machine, durationMs);
+                break;
             case 0 or 1:
                 run.Faults.CutPower(machine, durationMs);
                 break;

@@ -1,4 +1,6 @@
+using Pryv.Internal.V1;
 using Pryvd.Agent.Data;
+using Pryvd.Agent.Mirroring;
 using Pryvd.Agent.Runner;
 using Pryvd.Model;
 using Pryvd.Model.Components;
@@ -11,6 +13,8 @@ namespace Simulation.Data;
 internal sealed class SimStandbyNode(DataRun run, DataMachine machine)
 {
     private const int MaxStageMs = 400;
+    private const int MaxFailingMs = 60_000;
+    private const int CatchUpTimeoutMs = 30_000;
 
     private static readonly int PollIntervalMs = (int)StandbyTimers.PollInterval.TotalMilliseconds;
 
@@ -93,6 +97,12 @@ internal sealed class SimStandbyNode(DataRun run, DataMachine machine)
             && known?.Node == source.Id
             && CopyPolicy.MayOverwriteStandby(known, machine.Id, isDiskVerified: true)
             && HomeFolders.FindDataError(known, home) is null;
+        if (round.Assignment.History.Sync.IsMirrored)
+        {
+            Introduce(round, isOffered ? source : null);
+            return;
+        }
+
         if (!isOffered)
         {
             End(round, RoundResult.Failed("the home is not available"));
@@ -112,6 +122,90 @@ internal sealed class SimStandbyNode(DataRun run, DataMachine machine)
             Term = history.StandbyTerm,
         };
         machine.Node.Later(run.Cluster.Delay(MaxStageMs), () => Complete(round, complete));
+    }
+
+    /// <param name="source">Null if the instance's node does not offer its data.</param>
+    private void Introduce(SimRound round, DataMachine? source)
+    {
+        var instance = round.Assignment.Instance;
+        if (
+            FolderOf(instance).Complete is { Job: > 0 }
+            || machine.State.Running.Assignments.Find(instance)?.Standby != machine.Id
+        )
+        {
+            End(round, RoundResult.Failed("the standby has moved, or is being promoted"));
+            return;
+        }
+
+        var receiver = machine.Mirrors.Open(round.Assignment);
+        source?.Mirrors.SenderOf(instance)?.SetTarget(source.State.Running.Assignments.Find(instance)!, receiver);
+        var version = StandbySchedule.VersionToKeep(round.State, round.Assignment, Registry.Find(instance)?.PreUpdate);
+        var isAwaited = round.LastRound is not null || round.IsRequested || version is not null;
+        var (neededMs, deadline) = (isAwaited ? run.Cluster.NowMs + 1 : 0, run.Cluster.Scheduler.Now + CatchUpTimeoutMs);
+        Wait();
+
+        void Wait() => machine.Node.Later(PollIntervalMs / 5, () =>
+            {
+                var mayCatchUp =
+                    receiver is { IsConnected: true, IsOpen: true, Refusal: null } && run.Cluster.Scheduler.Now < deadline;
+                if (receiver.Status.TimeMs < neededMs && mayCatchUp)
+                {
+                    Wait();
+                }
+                else
+                {
+                    End(round, RecordMirror(round, receiver, neededMs, version));
+                }
+            });
+    }
+
+    private RoundResult RecordMirror(SimRound round, SimReceiver receiver, long neededMs, long? version)
+    {
+        var (instance, sync, status) = (round.Assignment.Instance, round.Assignment.History.Sync, receiver.Status);
+        var folder = FolderOf(instance);
+        if (!receiver.IsOpen || folder.Complete is { Job: > 0 })
+        {
+            return RoundResult.Failed("the standby was closed");
+        }
+
+        MirrorReceiver.Record(folder, status, isInSync: false, confirmedMs: 0);
+        if (!receiver.IsConnected && run.IsConnected(machine) && machine.Mirrors.Check(instance, receiver, 0).Disproves(sync))
+        {
+            run.Count("record corrected");
+            var command = new SetStandbySync
+            {
+                Instance = $"{instance}",
+                NodeId = round.Assignment.Node.Value,
+                Epoch = sync.Epoch,
+                Stream = sync.Stream,
+            };
+            run.Cluster.Commit(new CommandEnvelope { Cause = "mirror", SetStandbySync = command });
+        }
+
+        if ((receiver.Refusal ?? (receiver.IsConnected ? null : "the home is not available")) is { } error)
+        {
+            return RoundResult.Failed(error);
+        }
+
+        if (status.TimeMs < neededMs || status.StandbyId != receiver.StandbyId || folder.Complete is not { IsMirrored: true })
+        {
+            return neededMs > 0 ? RoundResult.Failed("it is still catching up") : RoundResult.Behind;
+        }
+
+        folder.DeleteSyncedTrees();
+        if (version is not null)
+        {
+            var tree = folder.Next;
+            new FolderImage(folder.Mirrored).WriteTo(folder.TreeOf(tree));
+            folder.KeepPreUpdateCopy(version.Value, StandbySchedule.ReplacesPreUpdateCopy(round.State, round.Assignment), tree);
+        }
+
+        if (round.IsRequested)
+        {
+            Registry.CompleteRound(instance);
+        }
+
+        return RoundResult.Current;
     }
 
     private void Complete(SimRound round, CompleteCopy complete)
@@ -153,8 +247,17 @@ internal sealed class SimStandbyNode(DataRun run, DataMachine machine)
         round.LastRound?.TrySetResult(result);
     }
 
-    private void Report(InstanceId instance, string error) =>
-        Registry.Put(instance, FolderOf(instance).ReadStatus() with { Error = error });
+    private void Report(InstanceId instance, string error)
+    {
+        var receiver = machine.Mirrors.ReceiverOf(instance);
+        var status = FolderOf(instance).ReadStatus() with
+        {
+            Error = error,
+            IsFull = receiver is { IsFull: true },
+            IsBroken = receiver is not null && run.Cluster.Scheduler.Now - machine.FailingSinceMs > MaxFailingMs,
+        };
+        Registry.Put(instance, status);
+    }
 
     /// <param name="State">The state when the round began.</param>
     /// <param name="LastRound">The request of a machine that shuts down; null for a regular round.</param>

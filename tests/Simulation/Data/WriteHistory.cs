@@ -16,6 +16,8 @@ internal sealed class WriteHistory
         return _writes.Count - 1;
     }
 
+    public void Acknowledge(int write) => _writes[write] = _writes[write] with { IsAcknowledged = true };
+
     public bool Contains(int copy, int write)
     {
         while (copy > write)

@@ -29,6 +29,7 @@ public sealed partial class MutationTests(ITestOutputHelper output)
                 .. DatabaseMutants.All,
                 .. DataMutants.All,
                 .. KeyMutants.All,
+                .. MirrorMutationTests.All,
                 .. PromiseMutants.All,
                 .. QuorumMutants.All,
             ],

@@ -37,7 +37,9 @@ internal static class DataReports
 
             // The standby's own node may say that it lacks writes.
             var state = host.RequireSession().Store.Read().State;
-            var standby = InstanceId.TryParse(command.Instance, out var instance) ? state.Running.Assignments.Find(instance)?.Standby : null;
+            var standby = InstanceId.TryParse(command.Instance, out var instance)
+                ? state.Running.Assignments.Find(instance)?.Standby
+                : null;
             var isFromStandby = command is { InSync: false, Stream: not 0 } && state.Nodes.FindActive(actor.Node)?.Id == standby;
             var owner = (isFromStandby ? standby : null) ?? new NodeId(command.NodeId);
             return ProposeAsync(host.RequireSession(), envelope, owner, actor);

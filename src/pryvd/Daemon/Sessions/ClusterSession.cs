@@ -73,7 +73,8 @@ public abstract class ClusterSession : IAsyncDisposable
     public LastingProblems Problems { get; }
 
     /// <summary>For how long each mirrored instance on this node has lacked a standby in sync: at present, and in total.</summary>
-    internal IReadOnlyList<(Model.Components.InstanceId Instance, TimeSpan Current, TimeSpan Total)> Unprotected { get; set; } = [];
+    internal IReadOnlyList<(Model.Components.InstanceId Instance, TimeSpan Current, TimeSpan Total)> Unprotected { get; set; } =
+    [];
 
     /// <summary>Until when this node's idle databases have committed nothing, in Unix milliseconds, by the end of their archive.</summary>
     public IReadOnlyList<KeyValuePair<string, long>> IdleLogs { get; set; } = [];

@@ -1,8 +1,8 @@
-using Pryvd.Membership;
 using Microsoft.Extensions.Logging;
 using Pryvd.Agent.Core;
 using Pryvd.Agent.Drivers;
 using Pryvd.Agent.Mirroring;
+using Pryvd.Membership;
 using Pryvd.Model;
 using Pryvd.Sessions;
 

@@ -29,6 +29,9 @@ internal sealed class Batch
 
     public IEnumerable<BatchFile> Originals => _originals.Values;
 
+    /// <summary>After <see cref="Add"/> has failed, the path of the change that does not fit.</summary>
+    public string? FailedPath { get; private set; }
+
     /// <summary>The number of created files that still have a name.</summary>
     public int NewFiles => _created.Count(file => file.Links > 0);
 
@@ -40,6 +43,7 @@ internal sealed class Batch
         {
             var change = Change.Decode(ref reader);
             var dataOffset = offset + changes.Length - reader.Rest.Length - change.Data.Length;
+            FailedPath = change.Path;
             switch (change.Kind)
             {
                 case ChangeKind.Check:
@@ -56,6 +60,8 @@ internal sealed class Batch
                     break;
             }
         }
+
+        FailedPath = null;
     }
 
     private void ChangeNames(in Change change)

@@ -1,4 +1,6 @@
+using Pryvd.Mirror.Control;
 using Pryvd.Mirror.Files;
+using Pryvd.Mirror.Wire;
 
 namespace Pryvd.Mirror.Receiver;
 
@@ -7,7 +9,15 @@ namespace Pryvd.Mirror.Receiver;
 /// is finished after any interruption.
 /// </summary>
 /// <param name="commit">Durably records the place that the tree has reached.</param>
-internal sealed class BatchApplier(Descriptor work, Descriptor tree, Journal journal, History history, Action<Checkpoint> commit)
+internal sealed class BatchApplier(
+    Descriptor work,
+    Descriptor tree,
+    Journal journal,
+    History history,
+    UnstoredFiles unstored,
+    DamageLog damage,
+    Action<Checkpoint> commit
+)
 {
     private const int MaxSegments = 8;
     private const string StagingName = "staging";
@@ -16,23 +26,44 @@ internal sealed class BatchApplier(Descriptor work, Descriptor tree, Journal jou
     /// <summary>The plan gets this name once the old names are detached. That step must not remove the new ones.</summary>
     private const string DetachedPlanName = "plan-detached";
 
+    /// <summary>Whether some names of a file have become a copy, which later changes through other names would miss.</summary>
+    private bool _hasSplitLinks;
+
     public ScrubChecker Scrub { get; } = new(tree);
+
+    /// <summary>The path of the change that did not fit the tree, if that ended the last batch.</summary>
+    public string? Misfit { get; private set; }
+
+    /// <summary>Whether a batch may have changed the tree without finishing.</summary>
+    public bool HasPlan => work.Has(PlanName) || work.Has(DetachedPlanName);
 
     /// <summary>Applies the next segments before a given one.</summary>
     public void ApplyNext(Checkpoint start, long endSegment)
     {
         using var segments = new OpenSegments(journal, start.Segment);
         var (batch, end) = (new Batch(tree, segments.Get, Scrub), start);
-        for (var source = 0; source < MaxSegments && end.Segment < endSegment; source++)
+        try
         {
-            end = Journal.Read(segments.Get(source), end, (changes, offset) => batch.Add(changes, source, offset));
+            for (var source = 0; source < MaxSegments && end.Segment < endSegment; source++)
+            {
+                end = Journal.Read(segments.Get(source), end, (changes, offset) => batch.Add(changes, source, offset));
+            }
+        }
+        finally
+        {
+            Misfit = batch.FailedPath;
+        }
+
+        if (_hasSplitLinks)
+        {
+            unstored.RecordLoss();
         }
 
         var writer = new ExtentWriter(segments.Get);
         using (var staging = work.EnsureFolder(StagingName))
         {
             MakeRoom(batch.NewFiles);
-            var plan = Prepare(undo => new BatchPreparer(tree, staging, writer, undo, end).Prepare(batch));
+            var plan = Prepare(undo => new BatchPreparer(tree, staging, writer, undo, unstored, end).Prepare(batch));
             work.FlushDisk();
             CheckedFile.Write(work, PlanName, plan.Encode());
             Execute(plan, staging, writer);
@@ -117,32 +148,100 @@ internal sealed class BatchApplier(Descriptor work, Descriptor tree, Journal jou
             work.Flush();
         }
 
-        plan.Attached.ForEach(step => Attach(step.Path, staging, step.Staged));
+        var surplusLinks = new List<(string Path, string Staged)>();
+        foreach (var step in plan.Attached)
+        {
+            try
+            {
+                Attach(step.Path, staging, step.Staged);
+            }
+            catch (PosixException failure) when (failure.Error == Errno.TooManyLinks && unstored.IsPromoting)
+            {
+                surplusLinks.Add(step);
+            }
+            catch (PosixException failure) when (unstored.MaySkip(failure))
+            {
+                unstored.Skip(step.Path, failure, writer, []);
+            }
+        }
+
         foreach (var (index, (staged, size, metadata, extents)) in plan.Patches.Index())
         {
             using var source = OpenParentOf(staged, staging, out var name);
-            var type = source.Find(name)?.Type ?? throw new InvalidDataException("a staged file is missing");
-            using var file = source.Open(name, type, Posix.ReadWrite);
-            if (type == FileType.Regular)
+            var status = source.Find(name) ?? throw new InvalidDataException("a staged file is missing");
+            try
             {
-                var space = plan.Spaces.ElementAtOrDefault(index);
-                space?.ApplyBeforeWrites(file);
-                writer.Write(file, size, extents);
-                space?.ApplyAfterWrites(file);
-            }
+                using var file = source.Open(name, status.Type, Posix.ReadWrite);
+                if (status.Type == FileType.Regular)
+                {
+                    var space = plan.Spaces.ElementAtOrDefault(index);
+                    space?.ApplyBeforeWrites(file);
+                    writer.Write(file, size, extents);
+                    space?.ApplyAfterWrites(file);
+                }
 
-            metadata.ApplyTo(file);
+                metadata.ApplyTo(file);
+            }
+            catch (PosixException failure) when (unstored.MaySkip(failure))
+            {
+                unstored.Skip(
+                    tree.Walk().FirstOrDefault(entry => entry.Status.Inode == status.Inode).Path ?? "",
+                    failure,
+                    writer,
+                    extents
+                );
+            }
+        }
+
+        foreach (var names in surplusLinks.GroupBy(step => step.Staged, step => step.Path))
+        {
+            SplitLinks(names, staging, names.Key);
         }
 
         foreach (var (path, metadata) in plan.Folders)
         {
-            using var folder = tree.OpenFolder(path);
-            metadata.ApplyTo(folder);
+            try
+            {
+                using var folder = tree.OpenFolder(path);
+                metadata.ApplyTo(folder);
+            }
+            catch (PosixException failure) when (unstored.MaySkip(failure))
+            {
+                unstored.Skip(path, failure, writer, []);
+            }
         }
 
         history.MoveToTrash(staging, plan.Trashed);
         work.FlushDisk();
         commit(plan.End);
+    }
+
+    /// <summary>Gives the names that a file cannot take to copies of it.</summary>
+    private void SplitLinks(IEnumerable<string> paths, Descriptor staging, string staged)
+    {
+        const string copyName = "copy";
+        using var source = OpenParentOf(staged, staging, out var name);
+        var status = source.Find(name) ?? throw new InvalidDataException("a staged file is missing");
+        using var original = source.Open(name, status.Type);
+        foreach (var group in paths.Chunk(Math.Max(1, (int)status.Links - 1)))
+        {
+            staging.RemoveAll(copyName);
+            using var copy = staging.Create(copyName, source.KindOf(name, status));
+            if (status.Type == FileType.Regular)
+            {
+                new ExtentWriter(_ => original).Write(
+                    copy,
+                    status.Size,
+                    ExtentWriter.DataIn(original, new Extent(0, status.Size), 0)
+                );
+            }
+
+            Metadata.From(original).ApplyTo(copy);
+            work.FlushDisk();
+            Array.ForEach(group, path => Attach(path, staging, copyName));
+            damage.Add(DamageKind.LinksSplit, group[0]);
+            _hasSplitLinks = true;
+        }
     }
 
     private void Detach(string path, Descriptor staging, string staged)

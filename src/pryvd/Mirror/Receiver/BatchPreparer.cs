@@ -7,7 +7,14 @@ namespace Pryvd.Mirror.Receiver;
 /// ones there, and saves their old content for the history.
 /// </summary>
 /// <param name="undo">The newest point of the history, if there is one.</param>
-internal sealed class BatchPreparer(Descriptor tree, Descriptor staging, ExtentWriter writer, UndoRecord? undo, Checkpoint end)
+internal sealed class BatchPreparer(
+    Descriptor tree,
+    Descriptor staging,
+    ExtentWriter writer,
+    UndoRecord? undo,
+    UnstoredFiles unstored,
+    Checkpoint end
+)
 {
     private readonly BatchPlan _plan = new(end);
     private readonly HashSet<BatchFile> _staged = [];
@@ -62,7 +69,7 @@ internal sealed class BatchPreparer(Descriptor tree, Descriptor staging, ExtentW
                 }
                 else if (after != before)
                 {
-                    _plan.Attached.Add((path, Stage(after!)));
+                    _plan.Attached.Add((path, StageNew(after!, path)));
                 }
 
                 if (after!.Kind.IsFolder)
@@ -110,7 +117,7 @@ internal sealed class BatchPreparer(Descriptor tree, Descriptor staging, ExtentW
     /// </summary>
     private void PlanHardLinks(BatchFile file, HardLinks links)
     {
-        List<string> staged = file.Original is null ? [Stage(file)] : links.Detached;
+        List<string> staged = file.Original is null ? [StageNew(file, links.Path!)] : links.Detached;
         foreach (var (index, path) in links.Added.Index())
         {
             _plan.Attached.Add((path, index < staged.Count ? BatchPlan.Moved + staged[index] : BatchPlan.InTree + links.Path));
@@ -134,6 +141,19 @@ internal sealed class BatchPreparer(Descriptor tree, Descriptor staging, ExtentW
             // A repeated patch must still find this name. The history can use any of the others.
             _plan.Trashed.Remove(detached);
             return detached;
+        }
+    }
+
+    private string StageNew(BatchFile file, string path)
+    {
+        try
+        {
+            return Stage(file);
+        }
+        catch (PosixException failure) when (file.Original is null && unstored.MaySkip(failure))
+        {
+            unstored.Skip(path, failure, writer, file.Extents.All);
+            return StagedName(file);
         }
     }
 

@@ -21,7 +21,8 @@ internal sealed class DivergenceCheck(Descriptor tree, long treeTimeMs)
     private readonly ByteWriter _block = new();
     private (string? Path, FileStatus? Status) _last;
 
-    public bool HasDiverged => _isExplained.ContainsValue(false);
+    /// <summary>The first file whose difference nothing explains, or null.</summary>
+    public string? DivergedPath => _isExplained.FirstOrDefault(file => !file.Value).Key;
 
     public void Add(ReadOnlySpan<byte> changes)
     {
@@ -62,7 +63,12 @@ internal sealed class DivergenceCheck(Descriptor tree, long treeTimeMs)
         var length = change.Kind == ChangeKind.Write ? change.Data.Length : (int)Math.Min(change.Length, BlockHashes.BlockBytes);
         var block = _block.Clear().Extend(length);
         using var file = tree.OpenBelow(change.Path);
-        block[file.Read(block, change.Offset)..].Clear();
+        if (BlockHashes.TryRead(file, block, change.Offset) is not (>= 0 and var count))
+        {
+            return 0;
+        }
+
+        block[count..].Clear();
         long bits = 0;
         for (var index = 0; index < length; index++)
         {

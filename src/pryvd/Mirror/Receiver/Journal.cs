@@ -20,6 +20,8 @@ internal sealed class Journal(Descriptor folder) : IDisposable
     /// <summary>A checksum, a position, a time and a length.</summary>
     private const int HeaderBytes = 28;
 
+    private const int ScanBytes = 64 << 10;
+
     private readonly Lock _gate = new();
     private readonly ByteWriter _frame = new();
     private readonly Queue<string> _spares = [];
@@ -49,35 +51,19 @@ internal sealed class Journal(Descriptor folder) : IDisposable
     }
 
     /// <summary>Passes on the valid frames of a segment, and returns the place after them.</summary>
-    /// <exception cref="InvalidDataException">Changes are missing before this segment.</exception>
+    /// <exception cref="InvalidDataException">Changes are missing before this segment, or it is unreadable.</exception>
     public static Checkpoint Read(Descriptor segment, Checkpoint start, FrameReader read)
     {
         var (end, frame) = (start with { Segment = start.Segment + 1 }, new ByteWriter());
-        for (long offset = 0; segment.Read(frame.Clear().Extend(HeaderBytes), offset) == HeaderBytes; offset += frame.Length)
+        for (long offset = 0; ReadFrame(segment, start.Segment, offset, frame) is var (position, timeMs); offset += frame.Length)
         {
-            var header = new ByteReader(frame.Written);
-            var (checksum, position, timeMs, length) = (
-                header.Read<ulong>(),
-                header.Read<long>(),
-                header.Read<long>(),
-                header.Read<int>()
-            );
-            if (
-                length is <= 0 or > Link.MaxMessageBytes
-                || segment.Read(frame.Extend(length), offset + HeaderBytes) != length
-                || checksum != ChecksumOf(frame, start.Segment)
-            )
-            {
-                break;
-            }
-
             if (position != end.Position)
             {
                 throw new InvalidDataException("the journal is damaged");
             }
 
             read(frame.Written[HeaderBytes..], offset + HeaderBytes);
-            end = end with { Position = position + length, TimeMs = Math.Max(end.TimeMs, timeMs) };
+            end = end with { Position = position + frame.Length - HeaderBytes, TimeMs = Math.Max(end.TimeMs, timeMs) };
         }
 
         return end;
@@ -86,18 +72,25 @@ internal sealed class Journal(Descriptor folder) : IDisposable
     public Descriptor OpenSegment(long number) => folder.Open(NameOf(number), Posix.ReadOnly);
 
     /// <summary>Finds the end of the journal, and deletes the files that are not part of it.</summary>
-    public void Recover(Checkpoint applied)
+    /// <param name="reportDamage">Called before that if flushed changes are lost. The journal then ends at the damage.</param>
+    public void Recover(Checkpoint applied, Action reportDamage)
     {
         lock (_gate)
         {
             var (end, unused) = (applied, folder.Names().ToHashSet());
-            while (unused.Remove(NameOf(end.Segment)))
+            for (var isIntact = true; isIntact && unused.Contains(NameOf(end.Segment)); )
             {
-                // After a crash of the process or a failed flush, the cache can have frames that the disk lacks.
-                using var segment = OpenSegment(end.Segment);
-                segment.Flush();
-                segment.DropCache(0, 0);
-                end = Read(segment, end, (_, _) => { });
+                var number = end.Segment;
+                isIntact = TryRecoverSegment(ref end);
+                if (end.Segment > number)
+                {
+                    unused.Remove(NameOf(number));
+                }
+
+                if (!isIntact)
+                {
+                    reportDamage();
+                }
             }
 
             Restart(end, unused);
@@ -134,7 +127,12 @@ internal sealed class Journal(Descriptor folder) : IDisposable
 
             BeginWrite();
             _file ??= CreateSegment();
-            _frame.Clear().Write(0UL).Write(position).Write(TimeMs).WriteBytes(changes);
+            _frame
+                .Clear()
+                .Write(0UL)
+                .Write(position)
+                .Write(MarkTime(TimeMs, followsFlush: Durable == position))
+                .WriteBytes(changes);
             MemoryMarshal.Write(_frame.Written, ChecksumOf(_frame, _segment));
             _file.Write(_frame.Written, _length);
             (_length, Received, _hasFailed) = (_length + _frame.Length, position + changes.Length, false);
@@ -209,6 +207,82 @@ internal sealed class Journal(Descriptor folder) : IDisposable
     /// <summary>The segment's number is the seed, so the frames from an earlier use of the file are invalid.</summary>
     private static ulong ChecksumOf(ByteWriter frame, long segment) =>
         XxHash3.HashToUInt64(frame.Written[sizeof(ulong)..], segment);
+
+    /// <summary>An odd time says that all earlier frames were flushed. The time is rounded down for that.</summary>
+    private static long MarkTime(long timeMs, bool followsFlush) => followsFlush ? (timeMs - 1) | 1 : timeMs & ~1;
+
+    /// <summary>Returns null if no valid frame begins at the offset.</summary>
+    private static (long Position, long TimeMs)? ReadFrame(Descriptor segment, long number, long offset, ByteWriter frame)
+    {
+        if (ReadBytes(segment, frame.Clear().Extend(HeaderBytes), offset) != HeaderBytes)
+        {
+            return null;
+        }
+
+        var header = new ByteReader(frame.Written);
+        var (checksum, position, timeMs, length) = (
+            header.Read<ulong>(),
+            header.Read<long>(),
+            header.Read<long>(),
+            header.Read<int>()
+        );
+        var isValid =
+            length is > 0 and <= Link.MaxMessageBytes
+            && ReadBytes(segment, frame.Extend(length), offset + HeaderBytes) == length
+            && checksum == ChecksumOf(frame, number);
+        return isValid ? (position, timeMs) : null;
+    }
+
+    private static int ReadBytes(Descriptor segment, Span<byte> buffer, long offset) =>
+        BlockHashes.TryRead(segment, buffer, offset) is >= 0 and var count
+            ? count
+            : throw new InvalidDataException("the journal is unreadable");
+
+    /// <summary>
+    /// Whether a frame beyond the valid ones proves that the next one had been flushed. Other frames prove nothing, because a power
+    /// cut can keep a later write and lose an earlier one.
+    /// </summary>
+    /// <param name="from">The offset at which the valid frames end.</param>
+    /// <param name="end">The position at which they end.</param>
+    private static bool HasLostFlushedFrame(Descriptor segment, long number, long from, long end)
+    {
+        var (chunk, frame) = (new byte[ScanBytes + HeaderBytes], new ByteWriter());
+        for (var start = from; ReadBytes(segment, chunk, start) is var count && count > HeaderBytes; start += ScanBytes)
+        {
+            for (var index = 0; index < count - HeaderBytes; index++)
+            {
+                // The bytes between two frames are their difference in position, and a header for each frame.
+                var ahead = MemoryMarshal.Read<long>(chunk.AsSpan(index + sizeof(ulong))) - end;
+                var headers = start + index - from - ahead;
+                var isPlausible = ahead > 0 && headers > 0 && headers % HeaderBytes == 0 && headers <= ahead;
+                if (isPlausible && ReadFrame(segment, number, start + index, frame) is var (_, timeMs) && (timeMs & 1) == 1)
+                {
+                    return true;
+                }
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>Advances over the valid frames of the next segment, and returns whether the segment is free of damage.</summary>
+    private bool TryRecoverSegment(ref Checkpoint end)
+    {
+        // After a crash of the process or a failed flush, the cache can have frames that the disk lacks.
+        using var segment = OpenSegment(end.Segment);
+        segment.Flush();
+        segment.DropCache(0, 0);
+        try
+        {
+            var (number, length) = (end.Segment, 0L);
+            end = Read(segment, end, (changes, offset) => length = offset + changes.Length);
+            return !HasLostFlushedFrame(segment, number, length, end.Position);
+        }
+        catch (InvalidDataException)
+        {
+            return false;
+        }
+    }
 
     private void BeginWrite() => _hasFailed = _hasFailed ? throw new IOException("a write to the journal has failed") : true;
 

@@ -1,3 +1,4 @@
+using Pryvd.Mirror.Control;
 using Pryvd.Mirror.Files;
 using Pryvd.Mirror.Wire;
 
@@ -39,6 +40,7 @@ internal sealed class ReceiverSession(Standby standby, Link link)
     private long _catchUpTimeMs;
     private long? _scrubId;
     private bool _holdsTree;
+    private bool _hasOffer;
     private long _flushedAtMs;
     private long _spaceCheckedAt;
     private double _throttleMs;
@@ -74,16 +76,17 @@ internal sealed class ReceiverSession(Standby standby, Link link)
         // A sender of release 0.8 makes no offer.
         if (kind is MessageKind.Resume or MessageKind.ListFiles)
         {
-            standby.Mismatch = null;
+            (standby.Mismatch, standby.SenderSkipsUnreadable) = (null, _hasOffer);
         }
 
         switch (kind)
         {
             case MessageKind.Offer when _phase is null:
                 standby.Mismatch = ChangeKinds.Decode(ref body).FindMismatch(ChangeKinds.Known);
+                _hasOffer = true;
                 break;
             case MessageKind.Resume when _phase is null && ResumableStream != 0:
-                _phase = ReceiverPhase.Applying;
+                (_phase, standby.IsUnverified) = (ReceiverPhase.Applying, false);
                 Acknowledge(flushes: true);
                 break;
             case MessageKind.ListFiles when _phase is null && !_holdsTree:
@@ -103,6 +106,13 @@ internal sealed class ReceiverSession(Standby standby, Link link)
                 break;
             case MessageKind.HashRange when _holdsTree:
                 SendHashes(body.ReadText(), body.Read<long>());
+                break;
+            case MessageKind.ReadBlock when _holdsTree:
+                SendBlock(body.ReadText(), body.Read<long>());
+                break;
+            case MessageKind.Unreadable:
+                var path = body.ReadText();
+                standby.Store.Damage.Add(body.Read<bool>() ? DamageKind.LiveRepaired : DamageKind.LiveUnreadable, path);
                 break;
             case MessageKind.EndCatchUp when _phase == ReceiverPhase.CatchingUp:
                 standby.Use(EndCatchUp);
@@ -125,12 +135,13 @@ internal sealed class ReceiverSession(Standby standby, Link link)
 
     private void EndCatchUp()
     {
-        if (_divergence is { HasDiverged: true })
+        if (_divergence?.DivergedPath is { } path)
         {
-            standby.Store.PinDiverged(standby.NowMs);
+            standby.Store.PinDiverged(standby.NowMs, path);
         }
 
         standby.Store.EndCatchUp(_catchUp.Stream, _catchUp.Start, standby.StandbyId);
+        standby.IsUnverified = false;
     }
 
     private void Append(long position, bool flushes, ReadOnlySpan<byte> changes)
@@ -231,13 +242,32 @@ internal sealed class ReceiverSession(Standby standby, Link link)
     private void SendHashes(string path, long offset)
     {
         using var file = standby.Store.Tree.OpenBelow(path);
-        var range = Blocks.Read(file, offset);
+        var range = Blocks.Read(file, offset, out var unreadable);
         Link.Begin(MessageKind.Hashes, _message);
         for (var start = 0; start < range.Length; start += BlockHashes.BlockBytes)
         {
-            _message.Write(BlockHashes.Hash(BlockHashes.BlockAt(range, start)));
+            // No block has this hash, so the sender sends its own.
+            _message.Write(
+                BlockHashes.IsUnreadable(unreadable, start)
+                    ? UInt128.MaxValue
+                    : BlockHashes.Hash(BlockHashes.BlockAt(range, start))
+            );
         }
 
+        if (unreadable != 0)
+        {
+            standby.Store.Damage.Add(DamageKind.StandbyUnreadable, path);
+        }
+
+        link.Send(_message);
+    }
+
+    private void SendBlock(string path, long offset)
+    {
+        using var file = standby.Store.Tree.OpenBelow(path);
+        var block = new byte[BlockHashes.BlockBytes];
+        var count = Math.Max(0, BlockHashes.TryRead(file, block, offset));
+        block.AsSpan(0, count).CopyTo(Link.Begin(MessageKind.Block, _message).Extend(count));
         link.Send(_message);
     }
 

@@ -8,16 +8,24 @@ namespace Pryvd.Mirror.Receiver;
 internal sealed class ScrubChecker(Descriptor tree)
 {
     private ScrubFindings _found = new(0, 0, 0);
+    private string? _differingPath;
 
     /// <summary>The last scrub that has ended, or null.</summary>
     public ScrubFindings? Result { get; private set; }
+
+    /// <summary>The first file that both sides could read and that differed in that scrub, or null.</summary>
+    public string? DifferingPath { get; private set; }
 
     /// <summary>A promotion must not wait for the reads.</summary>
     public bool IsStopped { get; set; }
 
     private byte[] Buffer => field ??= new byte[BlockHashes.RangeBytes];
 
-    public void End(long id) => (Result, _found) = (_found with { Id = id }, new(0, 0, 0));
+    public void End(long id)
+    {
+        (DifferingPath, _differingPath) = (_differingPath, null);
+        (Result, _found) = (_found with { Id = id }, new(0, 0, 0));
+    }
 
     /// <param name="file">Null if the standby lacks the file.</param>
     public void Check(in Change change, BatchFile? file, Func<int, Descriptor> segments)
@@ -26,12 +34,18 @@ internal sealed class ScrubChecker(Descriptor tree)
         {
             _found = _found with { Unreadable = _found.Unreadable + 1 };
         }
-        else if (!IsStopped && (file is null || !change.Data.SequenceEqual(HashOf(file, change.Offset, segments))))
+        else if (!IsStopped)
         {
-            _found = _found with { Differences = _found.Differences + 1 };
+            var hash = file is null ? null : HashOf(file, change.Offset, segments);
+            if (!change.Data.SequenceEqual(hash))
+            {
+                _found = _found with { Differences = _found.Differences + 1 };
+                _differingPath ??= hash is [] ? null : change.Path;
+            }
         }
     }
 
+    /// <summary>Returns no bytes if the standby's disk cannot read the range.</summary>
     private byte[] HashOf(BatchFile file, long offset, Func<int, Descriptor> segments)
     {
         try

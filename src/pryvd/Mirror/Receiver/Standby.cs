@@ -1,4 +1,5 @@
 using Pryvd.Mirror.Control;
+using Pryvd.Mirror.Files;
 using Pryvd.Mirror.Wire;
 
 namespace Pryvd.Mirror.Receiver;
@@ -35,6 +36,7 @@ internal sealed class Standby
     private Exception? _failure;
 
     private long _retryAtMs;
+    private long _healthyAtMs = Environment.TickCount64;
 
     private KeptPoints? _kept;
     private long _appliedAtMs = Environment.TickCount64;
@@ -73,6 +75,12 @@ internal sealed class Standby
     /// <summary>Why the last sender cannot stream to this process, or null.</summary>
     public string? Mismatch { get; set; }
 
+    /// <inheritdoc cref="StandbyStatus.IsUnverified"/>
+    public bool IsUnverified { get; set; } = true;
+
+    /// <summary>Whether the sender's catch-up leaves out unreadable blocks. That of release 0.8 ends at the first one.</summary>
+    public bool SenderSkipsUnreadable { get; set; }
+
     public bool IsHeld => Volatile.Read(ref _holds) > 0;
 
     public StandbyStatus Status
@@ -85,11 +93,14 @@ internal sealed class Standby
                 state.Stream,
                 state.StandbyId,
                 Store.Journal.Received,
-                Store.Journal.TimeMs,
+                Store.Unstored.HasSkipped ? state.Applied.TimeMs : Store.Journal.TimeMs,
                 NowMs
             )
             {
                 IsConnected = _link is not null,
+                Durable = state.IsCatchingUp ? 0 : Store.Journal.Durable,
+                IsUnverified = IsUnverified,
+                FailingMs = _failure is null ? 0 : Environment.TickCount64 - _healthyAtMs,
                 IsFull = isFull || DiskSpace.IsCause(_failure),
                 Error = isFull ? DiskFull : Refusal ?? Mismatch,
             };
@@ -181,7 +192,7 @@ internal sealed class Standby
     /// <summary>The caller holds the tree.</summary>
     public void Export(long point, string path)
     {
-        using var target = Files.Descriptor.OpenPath(path, Files.Posix.Folder);
+        using var target = Descriptor.OpenPath(path, Posix.Folder);
         using var export = new HistoryExport(Store.Tree, saved: null, target, _closed.Token);
         export.Run(Store.History, point);
     }
@@ -216,6 +227,7 @@ internal sealed class Standby
             Store.History.Clear();
         }
 
+        Store.Unstored.SkipsAs = DamageKind.NotStored;
         Recover();
         _failure = null;
         Store.DiscardCatchUp();
@@ -271,10 +283,14 @@ internal sealed class Standby
         _appliedAtMs = Environment.TickCount64;
         var (previous, applied) = (Store.Scrub.Result, Store.Apply());
 
-        // A source with unreadable blocks must not overwrite the standby.
-        if (Store.Scrub.Result is { Differences: > 0, Unreadable: 0 } result && result != previous)
+        var result = Store.Scrub.Result == previous ? null : Store.Scrub.Result;
+        if (result?.Unreadable > 0 ? SenderSkipsUnreadable : result?.Differences > 0)
         {
-            Store.PinDiverged(NowMs);
+            if (Store.Scrub.DifferingPath is { } path)
+            {
+                Store.PinDiverged(NowMs, path);
+            }
+
             Store.RequireComparison();
             _link?.Abort();
         }
@@ -295,6 +311,7 @@ internal sealed class Standby
                 RecoverIfIdle();
                 if (_failure is null)
                 {
+                    _healthyAtMs = Environment.TickCount64;
                     Use(() => isBusy = !IsHeld && RunNextTask());
                 }
             }
@@ -318,14 +335,7 @@ internal sealed class Standby
         {
             lock (_gate)
             {
-                Recover();
-                Store.DiscardCatchUp();
-                if (_failure is not null && !IsHeld)
-                {
-                    Apply();
-                }
-
-                _failure = null;
+                RecoverAndApply();
             }
         }
         catch (Exception failure) when (failure is IOException or InvalidDataException)
@@ -338,6 +348,27 @@ internal sealed class Standby
         finally
         {
             _connection.Exit();
+        }
+    }
+
+    /// <summary>A file with an unreadable block is left as it is. The catch-up that follows writes that block again.</summary>
+    private void RecoverAndApply()
+    {
+        Store.Unstored.SkipsAs = _failure is PosixException { Error: Errno.InputOutput } ? DamageKind.StandbyUnreadable : null;
+        try
+        {
+            Recover();
+            Store.DiscardCatchUp();
+            if (_failure is not null && !IsHeld)
+            {
+                Apply();
+            }
+
+            _failure = null;
+        }
+        finally
+        {
+            Store.Unstored.SkipsAs = null;
         }
     }
 

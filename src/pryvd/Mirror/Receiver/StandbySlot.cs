@@ -40,6 +40,7 @@ internal sealed class StandbySlot(string tree)
                 Diverged = Standby.Store.Diverged,
                 Scrub = Standby.Store.Scrub.Result,
                 HistoryDamage = request.Keep is null ? null : Standby.Store.History.TakeDamage(),
+                Damage = request.Keep is null ? null : Standby.Store.Damage.Take(),
                 Key = Standby.Key.Pem,
                 Points = Standby.Store.History.Points,
             };
@@ -86,7 +87,7 @@ internal sealed class StandbySlot(string tree)
             Standby = null;
             try
             {
-                return new ReceiverReply { Status = closing?.Close(promotes) };
+                return new ReceiverReply { Status = closing?.Close(promotes), Damage = closing?.Store.Damage.Take() };
             }
             finally
             {

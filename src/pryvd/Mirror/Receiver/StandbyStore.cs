@@ -41,7 +41,8 @@ internal sealed class StandbyStore : IDisposable
         History.AttachTo(tree);
         Journal = new Journal(work.EnsureFolder("journal"));
         (Tree, _work) = (tree.Share(), work.Share());
-        _applier = new BatchApplier(_work, Tree, Journal, History, applied => Store(State with { Applied = applied }));
+        Unstored = new UnstoredFiles(_work, Damage, () => Store(State with { Stream = 0 }));
+        _applier = new BatchApplier(_work, Tree, Journal, History, Unstored, Damage, Commit);
     }
 
     public string Path { get; }
@@ -52,11 +53,15 @@ internal sealed class StandbyStore : IDisposable
 
     public History History { get; }
 
+    public DamageLog Damage { get; } = new();
+
+    public UnstoredFiles Unstored { get; }
+
     public ScrubChecker Scrub => _applier.Scrub;
 
     public StandbyState State { get; private set; } = StandbyState.Empty;
 
-    /// <summary>The point that the history keeps until the daemon has copied it, or null.</summary>
+    /// <summary>The point that the history keeps until the daemon has taken it over, or null.</summary>
     public DivergedPoint? Diverged { get; private set; }
 
     /// <summary>The size of the changes that wait to be applied.</summary>
@@ -75,7 +80,7 @@ internal sealed class StandbyStore : IDisposable
         try
         {
             Diverged = CheckedFile.Read(_work, DivergedName, (ref reader) =>
-                new DivergedPoint(reader.Read<long>(), reader.Read<long>())
+                new DivergedPoint(reader.Read<long>(), reader.Read<long>(), reader.Rest.IsEmpty ? null : reader.ReadText())
             );
         }
         catch (InvalidDataException damage)
@@ -96,17 +101,15 @@ internal sealed class StandbyStore : IDisposable
         }
 
         DiscardCatchUp();
-        try
+        Journal.Recover(State.Applied, () =>
         {
-            Journal.Recover(State.Applied);
-            if (State.IsComplete && Journal.Received < State.CompleteFrom)
-            {
-                DiscardJournal("the journal is incomplete");
-            }
-        }
-        catch (InvalidDataException damage)
+            MirrorLog.Write($"The journal of {Path} is damaged, and has lost flushed changes.");
+            Damage.Add(DamageKind.Journal);
+            Store(State with { Stream = 0 });
+        });
+        if (State.IsComplete && Journal.Received < State.CompleteFrom)
         {
-            DiscardJournal(damage.Message);
+            DiscardJournal("the journal is incomplete");
         }
     }
 
@@ -143,6 +146,7 @@ internal sealed class StandbyStore : IDisposable
     public void EndCatchUp(long stream, long start, string standbyId)
     {
         Journal.Flush();
+        Unstored.HasSkipped = false;
         var applied = State.IsCatchingUp ? State.Applied with { Position = start } : State.Applied;
         Store(new StandbyState(applied, stream, CompleteFrom: Journal.Received, IsCatchingUp: false, standbyId));
     }
@@ -159,8 +163,9 @@ internal sealed class StandbyStore : IDisposable
     /// <summary>Falls back to the tree as it is. The sender then compares all files.</summary>
     public void DiscardJournal(string reason)
     {
-        MirrorLog.Write($"{Path} discards its journal and its history: {reason}.");
-        var isComplete = State.Applied.Position >= State.CompleteFrom;
+        MirrorLog.Write($"{Path} discards its journal: {reason}.");
+        var isHalfApplied = _applier.HasPlan;
+        var isComplete = !isHalfApplied && State.Applied.Position >= State.CompleteFrom;
         Store(
             State with
             {
@@ -169,18 +174,31 @@ internal sealed class StandbyStore : IDisposable
                 CompleteFrom = isComplete ? State.CompleteFrom : StandbyState.Never,
             }
         );
+        if (isHalfApplied)
+        {
+            History.Clear();
+        }
+
+        if (_applier.Misfit is not { } misfit)
+        {
+            Damage.Add(DamageKind.Journal);
+        }
+        else if (isComplete)
+        {
+            PinDiverged(Journal.TimeMs, misfit);
+        }
+
         _applier.CleanUp();
-        History.Clear();
         DiscardCatchUp();
     }
 
     /// <summary>Keeps the tree's present state, which may be better than the data that is about to overwrite it.</summary>
-    public void PinDiverged(long nowMs)
+    public void PinDiverged(long nowMs, string path)
     {
         if (Diverged is null || !History.Points.Contains(Diverged.Point))
         {
-            var pinned = new DivergedPoint(History.Add(nowMs), State.Applied.TimeMs);
-            CheckedFile.Write(_work, DivergedName, new ByteWriter().Write(pinned.Point).Write(pinned.TimeMs));
+            var pinned = new DivergedPoint(History.Add(nowMs), State.Applied.TimeMs, path);
+            CheckedFile.Write(_work, DivergedName, new ByteWriter().Write(pinned.Point).Write(pinned.TimeMs).WriteText(path));
             Diverged = pinned;
         }
     }
@@ -202,6 +220,7 @@ internal sealed class StandbyStore : IDisposable
         var metadata = Metadata.From(Tree);
         History.MoveToTrash(Tree, Tree.Names().FindAll(TreePath.IsUnnamed));
         Tree.Names().FindAll(TreePath.IsUnnamed).ForEach(name => Tree.Remove(name));
+        Unstored.MoveInto(Tree);
         metadata.ApplyTo(Tree);
         History.UnlinkLiveFiles();
         Journal.DeleteSpares();
@@ -214,6 +233,10 @@ internal sealed class StandbyStore : IDisposable
         Tree.Dispose();
         _work.Dispose();
     }
+
+    /// <summary>A tree that lacks a write must not get a time after that write.</summary>
+    private void Commit(Checkpoint applied) =>
+        Store(State with { Applied = Unstored.HasSkipped ? applied with { TimeMs = State.Applied.TimeMs } : applied });
 
     private void Store(StandbyState state)
     {

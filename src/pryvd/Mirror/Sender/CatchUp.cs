@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Runtime.InteropServices;
+using Pryvd.Mirror.Control;
 using Pryvd.Mirror.Files;
 using Pryvd.Mirror.Wire;
 
@@ -15,6 +16,7 @@ internal sealed class CatchUp(
     Outbox outbox,
     Link link,
     BlockingCollection<byte[]> replies,
+    BlockRepair repair,
     CancellationToken cancel
 )
 {
@@ -32,6 +34,9 @@ internal sealed class CatchUp(
     /// <summary>The end of the last block of the current file that is not all zeros.</summary>
     private long _dataEnd;
 
+    /// <summary>The offsets of the current file's unreadable blocks. The standby keeps what it has there.</summary>
+    private readonly List<long> _unreadable = [];
+
     /// <param name="position">The standby's position in this stream, or null if it has other data.</param>
     public void Run(long? position)
     {
@@ -39,6 +44,7 @@ internal sealed class CatchUp(
         nodes.WithAllNames(() => SendDifferences(new NameDiff(ReceiveList()), position), cancel);
         WaitUntilReceived(outbox.End);
         link.Send(Link.Begin(MessageKind.EndCatchUp));
+        outbox.Progress = null;
     }
 
     private static IEnumerable<long> RangesOf(FileToCompare file)
@@ -76,10 +82,12 @@ internal sealed class CatchUp(
                 .Write(diff.Files.Exists(file => file.StandbyBytes > 0))
         );
         outbox.StartSending(start);
+        outbox.Progress = new CatchUpProgress(Files: 0, diff.Files.Count, Bytes: 0);
         using var hashes = RequestHashes(diff.Files).GetEnumerator();
         foreach (var file in diff.Files)
         {
             SendFile(file, hashes);
+            outbox.Progress = outbox.Progress with { Files = outbox.Progress.Files + 1 };
         }
     }
 
@@ -128,12 +136,25 @@ internal sealed class CatchUp(
             next = offset + BlockHashes.RangeBytes;
         }
 
+        if (_unreadable.Count > 0)
+        {
+            var repaired = _unreadable.Count(offset => repair.TryRepair(compared, file!, offset));
+            repair.Report(PathOf(compared.Node), isRepaired: repaired == _unreadable.Count);
+            _unreadable.Clear();
+        }
+
         if (file is not null && compared.Node.Kind.IsRegular)
         {
             using var content = compared.Node.Content.Enter();
             var nextPage = (_dataEnd + ContentOperations.Alignment - 1) & -ContentOperations.Alignment;
             SendReserved(compared.Node, file, nextPage, long.MaxValue);
         }
+    }
+
+    private string PathOf(Node node)
+    {
+        using var table = nodes.Gate.EnterScope();
+        return nodes.PathOf(node) ?? "";
     }
 
     /// <summary>Zeros are not sent, but the space that the file has for them must be reserved. The caller has locked the file.</summary>
@@ -176,11 +197,18 @@ internal sealed class CatchUp(
         WaitUntilReceived(outbox.End - MaxUnreceivedBytes);
         using (node.Content.Enter())
         {
-            var range = _blocks.Read(file, offset);
+            var range = _blocks.Read(file, offset, out var unreadable);
+            outbox.Progress = outbox.Progress! with { Bytes = outbox.Progress.Bytes + range.Length };
             var modified = file.Stat().Modified;
             for (var index = 0; index < standbyHashes.Length || index * BlockHashes.BlockBytes < range.Length; index++)
             {
                 var start = index * BlockHashes.BlockBytes;
+                if (BlockHashes.IsUnreadable(unreadable, start))
+                {
+                    _unreadable.Add(offset + start);
+                    continue;
+                }
+
                 var block = BlockHashes.BlockAt(range, start);
                 var hash = BlockHashes.Hash(block);
                 if (hash != (index < standbyHashes.Length ? standbyHashes[index] : 0))

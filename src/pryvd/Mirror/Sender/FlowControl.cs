@@ -40,8 +40,11 @@ internal sealed class FlowControl(long stream)
     private long _progressMs;
     private long _rejoinMs;
 
-    /// <summary>The positions that would survive a failover. They do not advance during a catch-up.</summary>
-    private (long Received, long Durable) _safe;
+    /// <summary>
+    /// The positions that would survive a failover. They do not advance during a catch-up. Even the start of the stream is not
+    /// durable at first, because the standby may lack the last writes of the previous sender.
+    /// </summary>
+    private (long Received, long Durable) _safe = (0, -1);
 
     /// <summary>The last acknowledgement on the present connection, or null.</summary>
     public Acknowledgement? Standby { get; private set; }
@@ -55,7 +58,7 @@ internal sealed class FlowControl(long stream)
     public bool MayContinueAlone => _agreement.MayContinueAlone;
 
     /// <summary>The position that the standby must flush.</summary>
-    public long FlushPosition { get; private set; }
+    public long FlushPosition { get; private set; } = -1;
 
     public SyncRecord? Record
     {

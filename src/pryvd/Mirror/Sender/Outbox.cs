@@ -48,6 +48,12 @@ internal sealed class Outbox(long stream)
     /// <summary>Set when the cluster's record needs a change.</summary>
     public AutoResetEvent HasRequest { get; } = new(false);
 
+    /// <inheritdoc cref="SenderStatus.DistantMs"/>
+    public double? DistantMs { get; private set; }
+
+    /// <inheritdoc cref="SenderStatus.Progress"/>
+    public CatchUpProgress? Progress { get; set; }
+
     public long End => Locked(() => _queue.End);
 
     /// <summary>The position that the connected standby has received.</summary>
@@ -166,7 +172,9 @@ internal sealed class Outbox(long stream)
 
     public void SetRecord(SyncRecord record) => Update(() => _flow.Record = record);
 
-    public void SetDistant(bool isDistant) => Update(() => _flow.IsDistant = isDistant);
+    /// <param name="roundTripMs">Null if the standby is near enough.</param>
+    public void SetDistant(double? roundTripMs) =>
+        Update(() => (DistantMs, _flow.IsDistant) = (roundTripMs, roundTripMs is not null));
 
     /// <summary>Asks for good to continue without the standby, and returns whether the cluster has recorded that.</summary>
     public bool LeaveSync()

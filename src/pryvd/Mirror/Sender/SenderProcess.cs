@@ -119,7 +119,11 @@ internal sealed class SenderProcess
                 _outbox.HasRequest.WaitOne(request.WaitMs);
             }
 
-            var status = new SenderStatus(_outbox.Stream, _outbox.NextRequest(), _outbox.Phase, _connector.Error);
+            var status = new SenderStatus(_outbox.Stream, _outbox.NextRequest(), _outbox.Phase, _connector.Error)
+            {
+                DistantMs = _outbox.DistantMs,
+                Progress = _outbox.Progress,
+            };
             connection.Write(status, ControlJson.Default.SenderStatus);
         }
     }

@@ -11,6 +11,7 @@ internal sealed class SenderSession(NodeTable nodes, Outbox outbox, Link link, T
 
     private readonly CancellationTokenSource _ended = new();
     private readonly BlockingCollection<byte[]> _replies = [];
+    private readonly BlockingCollection<byte[]> _blocks = [];
     private readonly List<Thread> _threads = [];
     private readonly Lock _acknowledging = new();
 
@@ -29,6 +30,7 @@ internal sealed class SenderSession(NodeTable nodes, Outbox outbox, Link link, T
         outbox.TrySendInline = TrySendInline;
         Guard(Receive);
         _threads.ForEach(thread => thread.Join());
+        outbox.Progress = null;
         outbox.Disconnect();
         lock (_sending)
         {
@@ -55,6 +57,7 @@ internal sealed class SenderSession(NodeTable nodes, Outbox outbox, Link link, T
     {
         _ended.Dispose();
         _replies.Dispose();
+        _blocks.Dispose();
     }
 
     private void Receive()
@@ -74,7 +77,7 @@ internal sealed class SenderSession(NodeTable nodes, Outbox outbox, Link link, T
                     break;
                 case MessageKind.Ping:
                     Volatile.Write(ref _pingTime, body.Read<long>());
-                    outbox.SetDistant(link.MinRoundTrip > maxRoundTrip);
+                    MeasureDistance();
                     outbox.HasWork.Set();
                     break;
                 case MessageKind.Scrub:
@@ -88,9 +91,15 @@ internal sealed class SenderSession(NodeTable nodes, Outbox outbox, Link link, T
                 case MessageKind.Files or MessageKind.Hashes:
                     _replies.Add(body.Rest.ToArray());
                     break;
+                case MessageKind.Block:
+                    _blocks.Add(body.Rest.ToArray());
+                    break;
             }
         }
     }
+
+    private void MeasureDistance() =>
+        outbox.SetDistant(link.MinRoundTrip is var roundTrip && roundTrip > maxRoundTrip ? roundTrip.TotalMilliseconds : null);
 
     private void Acknowledge(Acknowledgement acknowledgement)
     {
@@ -112,7 +121,7 @@ internal sealed class SenderSession(NodeTable nodes, Outbox outbox, Link link, T
             return;
         }
 
-        outbox.SetDistant(link.MinRoundTrip > maxRoundTrip);
+        MeasureDistance();
         if (stream == outbox.Stream && outbox.CanResume(position))
         {
             link.Send(Link.Begin(MessageKind.Resume));
@@ -129,7 +138,7 @@ internal sealed class SenderSession(NodeTable nodes, Outbox outbox, Link link, T
     private void RunCatchUp(long? position)
     {
         MirrorLog.Write($"The standby needs a catch-up. Comparing {(position is null ? "all" : "the changed")} files.");
-        new CatchUp(nodes, outbox, link, _replies, _ended.Token).Run(position);
+        new CatchUp(nodes, outbox, link, _replies, new BlockRepair(link, _blocks, _ended.Token), _ended.Token).Run(position);
         MirrorLog.Write("The catch-up is complete.");
     }
 

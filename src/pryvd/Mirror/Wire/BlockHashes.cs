@@ -21,6 +21,43 @@ internal sealed class BlockHashes
     public static ReadOnlySpan<byte> BlockAt(ReadOnlySpan<byte> range, int start) =>
         start < range.Length ? range[start..Math.Min(range.Length, start + BlockBytes)] : [];
 
+    /// <summary>Like the other overload, but an unreadable block does not fail the range.</summary>
+    /// <param name="unreadable">Has one bit for each block that could not be read. Its content is undefined.</param>
+    public ReadOnlySpan<byte> Read(Descriptor file, long offset, out ulong unreadable)
+    {
+        unreadable = 0;
+        try
+        {
+            return Read(file, offset);
+        }
+        catch (PosixException failure) when (failure.Error == Errno.InputOutput)
+        {
+            var range = _buffer.AsSpan(0, (int)Math.Clamp(file.Stat().Size - offset, 0, RangeBytes));
+            for (var start = 0; start < range.Length; start += BlockBytes)
+            {
+                var isRead = TryRead(file, range[start..Math.Min(range.Length, start + BlockBytes)], offset + start) >= 0;
+                unreadable |= isRead ? 0 : 1UL << (start / BlockBytes);
+            }
+
+            return range;
+        }
+    }
+
+    public static bool IsUnreadable(ulong unreadable, int start) => (unreadable & (1UL << (start / BlockBytes))) != 0;
+
+    /// <returns>The number of bytes, or -1 if the disk cannot read them.</returns>
+    public static int TryRead(Descriptor file, Span<byte> buffer, long offset)
+    {
+        try
+        {
+            return file.Read(buffer, offset);
+        }
+        catch (PosixException failure) when (failure.Error == Errno.InputOutput)
+        {
+            return -1;
+        }
+    }
+
     /// <summary>Returns the content of a range, which is empty for a hole and valid until the next call.</summary>
     public ReadOnlySpan<byte> Read(Descriptor file, long offset)
     {

@@ -26,6 +26,9 @@ internal enum MessageKind : byte
     /// <summary>From the receiver, instead of a welcome: why it takes no changes.</summary>
     Refusal = 7,
 
+    /// <summary>From the receiver: the content of one block, or nothing if it cannot read it.</summary>
+    Block = 8,
+
     /// <summary>From the sender: the stream continues at the position of the welcome.</summary>
     Resume = 16,
 
@@ -49,6 +52,12 @@ internal enum MessageKind : byte
 
     /// <summary>From the sender, in answer to the welcome: the <see cref="ChangeKinds"/> that it would send.</summary>
     Offer = 23,
+
+    /// <summary>From the sender: a path from the list of files, and the offset of a block that its own disk cannot read.</summary>
+    ReadBlock = 24,
+
+    /// <summary>From the sender: the path of a file with unreadable blocks, and whether they were repaired.</summary>
+    Unreadable = 25,
 }
 
 internal enum ReceiverPhase : byte

@@ -31,5 +31,7 @@ internal sealed class DataDisk(string folder)
 
     /// <summary>A file system without a limit, such as Btrfs, reports no inodes at all.</summary>
     private bool LacksInodes(long reserve) =>
-        OperatingSystem.IsLinux() && FileSystem.SpaceOf(folder) is var space && space.FreeFiles < Math.Min(reserve, space.Files / 50);
+        OperatingSystem.IsLinux()
+        && FileSystem.SpaceOf(folder) is var space
+        && space.FreeFiles < Math.Min(reserve, space.Files / 50);
 }

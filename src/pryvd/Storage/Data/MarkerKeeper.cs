@@ -92,7 +92,9 @@ internal sealed partial class MarkerKeeper(AgentPaths paths, string clusterId, T
         }
 
         // An older marker has come with older data, which may include users who were removed since.
-        (found is null ? kept.Marker : kept.Marker with { Left = found.Left, Given = found.Given, IsReturned = true }).Write(home);
+        (found is null ? kept.Marker : kept.Marker with { Left = found.Left, Given = found.Given, IsReturned = true }).Write(
+            home
+        );
         return $"{assignment.Instance}: the marker {HomeMarker.FileName} in its data folder was deleted or replaced, and has been restored.";
     }
 
@@ -109,7 +111,9 @@ internal sealed partial class MarkerKeeper(AgentPaths paths, string clusterId, T
     }
 
     private static HomeMarker? ReadOwn(string folder, string clusterId, InstanceId instance) =>
-        HomeMarker.TryRead(folder) is { } marker && marker.ClusterId == clusterId && marker.Instance == $"{instance}" ? marker : null;
+        HomeMarker.TryRead(folder) is { } marker && marker.ClusterId == clusterId && marker.Instance == $"{instance}"
+            ? marker
+            : null;
 
     /// <summary>Inode numbers are reused at once, so a folder without a time of birth has no identity.</summary>
     private static string IdentityOf(string home)

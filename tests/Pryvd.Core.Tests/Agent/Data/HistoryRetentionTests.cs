@@ -110,6 +110,16 @@ public sealed class HistoryRetentionTests
         Assert.Equal([copies[^1]], copies.Except(Deleted(copies, copies[^1].TimeMs, isDiskShort: true)));
     }
 
+    [Fact]
+    public void A_diverged_point_stays_for_a_week_and_gives_way_last()
+    {
+        List<DataCopy> history = [Snapshot(Start) with { Reason = CopyReason.Diverged }, Snapshot(Start + Minute)];
+
+        Assert.Equal([history[1]], Deleted(history, Start + Hour, isDiskShort: true));
+        Assert.Equal([history[1]], Deleted(history, Start + (167 * Hour)));
+        Assert.Contains(history[0], Deleted(history, Start + (169 * Hour)));
+    }
+
     private static DataCopy Snapshot(long timeMs) =>
         new()
         {

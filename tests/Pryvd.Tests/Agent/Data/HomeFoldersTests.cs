@@ -327,8 +327,8 @@ public sealed class HomeFoldersTests : IDisposable
         Assert.Null(Folders.ResetToEmpty(assignment));
         Assert.Null(Folders.Ensure(assignment));
 
-        File.Delete(Path.Combine(Home, HomeMarker.FileName));
-        File.WriteAllText(Path.Combine(Home, "data"), "without its marker");
+        Directory.Move(Home, $"{Home}.away");
+        File.WriteAllText(Path.Combine(Directory.CreateDirectory(Home).FullName, "data"), "without its marker");
         var aside = Folders.ResetToEmpty(assignment);
         Assert.Equal("without its marker", File.ReadAllText(Path.Combine(aside!, "data")));
         Assert.Null(Folders.Ensure(assignment));
@@ -420,10 +420,38 @@ public sealed class HomeFoldersTests : IDisposable
         Assert.Equal((UnixFileMode)0b111_000_000, File.GetUnixFileMode(Home));
     }
 
+    [Theory]
+    [InlineData("rm .pryvd-home")]
+    [InlineData("echo nonsense >.pryvd-home")]
+    [InlineData("sed -i s/core/other/ .pryvd-home")]
+    [InlineData("sed -i 's/\"Job\":5/\"Job\":2/' .pryvd-home")]
+    [InlineData("rm .pryvd-home; mkdir .pryvd-home .pryvd-home.tmp")]
+    public void A_marker_that_a_service_has_deleted_or_replaced_is_restored(string script)
+    {
+        var assignment = Make.Assignment(Make.Core0, 7) with { HomeJob = 5 };
+        Folders.Ensure(assignment);
+        var marker = HomeMarker.Read(Home)!;
+        Sh.Run($"cd {Home}; touch data; {script}");
+
+        Assert.Contains("has been restored", Folders.Ensure(assignment with { HomeMade = true }), StringComparison.Ordinal);
+        Assert.Equal(marker, HomeMarker.Read(Home)! with { IsReturned = false });
+    }
+
+    [Theory]
+    [InlineData("rm 0/.pryvd-home 0/data")]
+    [InlineData("mv 0 away; mkdir 0; touch 0/data")]
+    public void A_folder_that_was_emptied_or_exchanged_does_not_get_the_marker(string script)
+    {
+        Folders.Ensure(Make.Assignment(Make.Core0, 7));
+        Sh.Run($"cd {Home}/..; touch 0/data; {script}");
+
+        Assert.Throws<DataLostException>(() => Folders.Ensure(Make.Assignment(Make.Core0, 7) with { HomeMade = true }));
+    }
+
     /// <summary>An instance can replace its marker with anything.</summary>
     [Theory]
     [InlineData("mkfifo .pryvd-home")]
-    [InlineData("truncate -s 256M large; ln -s large .pryvd-home")]
+    [InlineData("truncate -s 256M ../large; ln -s ../large .pryvd-home")]
     [InlineData("truncate -s 256M .pryvd-home")]
     public async Task A_marker_replaced_by_a_fifo_or_a_huge_file_neither_blocks_nor_is_read_completely(string script)
     {

@@ -131,7 +131,8 @@ public static partial class CopyPolicy
             .ToList();
         var obsolete = deletable.Where(copy =>
             HasHistoryExpired(expiries[copy], context)
-            || (HistoryMs(state) == 0 && copy.Reason != CopyReason.Diverged) || DataResidency.Excludes(state, copy.Instance!.Value, copy.Node)
+            || (HistoryMs(state) == 0 && copy.Reason != CopyReason.Diverged)
+            || DataResidency.Excludes(state, copy.Instance!.Value, copy.Node)
         );
         return isDiskShort ? obsolete.Union(deletable.Take(1 + (deletable.Count / ShortageDivisor))) : obsolete;
     }

@@ -43,7 +43,15 @@ internal sealed class DatabaseSpecs(ClusterState state, IEnumerable<Pryv.V1.Comp
             && !state.Running.OrphanedHomes.ContainsKey(new InstanceId(spec.Name, 0))
             && spec.Parts.All(part => part.IsCache || !KeepsData(part, current?.Spec))
             && !HasUnusedVolumes(current?.Spec, spec);
-        return mayStartAnywhere ? spec with { Home = HomePolicy.Anywhere, StandbyMs = null, StandbyAfterMs = null, StandbyMaxLossMs = null } : spec;
+        return mayStartAnywhere
+            ? spec with
+            {
+                Home = HomePolicy.Anywhere,
+                StandbyMs = null,
+                StandbyAfterMs = null,
+                StandbyMaxLossMs = null,
+            }
+            : spec;
     }
 
     /// <summary>The command line validates a file with placeholders before it builds or pulls the images.</summary>

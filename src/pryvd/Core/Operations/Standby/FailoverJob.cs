@@ -1,6 +1,6 @@
-using Pryvd.Commands;
 using System.Collections.Immutable;
 using System.Globalization;
+using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;

@@ -20,7 +20,11 @@ internal sealed record Promotion(long TimeMs, long Stream = 0, bool IsUnverified
     public static Promotion Parse(string text)
     {
         var fields = text.Split(' ');
-        return new Promotion(Number(fields[0]), fields is [_, var stream, ..] ? Number(stream) : 0, fields is [_, _, UnverifiedWord]);
+        return new Promotion(
+            Number(fields[0]),
+            fields is [_, var stream, ..] ? Number(stream) : 0,
+            fields is [_, _, UnverifiedWord]
+        );
     }
 
     public bool IsLossless(StandbySync sync) => sync.InSync && Stream == sync.Stream;

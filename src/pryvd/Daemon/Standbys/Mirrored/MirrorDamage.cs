@@ -25,7 +25,9 @@ internal sealed class MirrorDamage(StandbyContext context, InstanceId instance)
         var findings = reply.Damage?.ConvertAll(Describe) ?? [];
         if (reply.HistoryDamage is { } cause)
         {
-            findings.Add($"the standby's history was deleted, because it could not be continued ({cause}). Check the disk of {OwnName}");
+            findings.Add(
+                $"the standby's history was deleted, because it could not be continued ({cause}). Check the disk of {OwnName}"
+            );
         }
 
         if (findings.Count > 0)
@@ -71,8 +73,9 @@ internal sealed class MirrorDamage(StandbyContext context, InstanceId instance)
                 $"{NameOf(damage.Path)} has unreadable blocks, for which the standby keeps what it had. Check the disk of {HomeName}",
             DamageKind.LinksSplit =>
                 $"{NameOf(damage.Path)} has more hard links than the disk of {OwnName} allows, so some of its names are now a copy",
-            _ => $"the disk of {OwnName} could not store {NameOf(damage.Path)} in a failover. {UnstoredFiles.FolderName} in the data "
-                + "folder lists such files, and has their last writes",
+            _ =>
+                $"the disk of {OwnName} could not store {NameOf(damage.Path)} in a failover. {UnstoredFiles.FolderName} in the data "
+                    + "folder lists such files, and has their last writes",
         };
 
     /// <summary>Alerts reach all nodes, so the name of a file whose data must stay in one region is only logged here.</summary>

@@ -38,8 +38,12 @@ internal sealed class MirrorReadiness(AgentPaths paths, IDriver? guard)
             else if (_lacksFuse || _nextGuardCheck.IsExpired)
             {
                 _nextGuardCheck = Deadline.In(GuardInterval);
-                var test = new BoundedCommand(["/bin/sh", "-c", "test -c /dev/fuse"], new Dictionary<string, string>(), "/");
-                _lacksFuse = (await (test with { Driver = guard, Timeout = Interval }).RunAsync(cancel)).ExitCode == 1;
+                var test = new BoundedCommand(["/bin/sh", "-c", "test -c /dev/fuse"], new Dictionary<string, string>(), "/")
+                {
+                    Driver = guard,
+                    Timeout = Interval,
+                };
+                _lacksFuse = (await test.RunAsync(cancel)).ExitCode == 1;
             }
         }
         catch (Exception failure) when (failure is IOException or DriverException)

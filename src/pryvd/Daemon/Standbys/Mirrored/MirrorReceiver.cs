@@ -117,7 +117,11 @@ internal sealed class MirrorReceiver(ClusterSession session, AgentPaths paths, I
     }
 
     /// <summary>Disconnects the sender for good, applies the journal, and reserves the newest copy for a failover.</summary>
-    public async Task<(CompleteCopy Copy, ReceiverReply Reply)> PromoteAsync(InstanceId instance, long job, CancellationToken cancel)
+    public async Task<(CompleteCopy Copy, ReceiverReply Reply)> PromoteAsync(
+        InstanceId instance,
+        long job,
+        CancellationToken cancel
+    )
     {
         using var gate = await _locks.EnterAsync(instance, "", cancel);
         using var receiver = await ConnectAsync(cancel);

@@ -1,9 +1,9 @@
-using Pryvd.Guard.Native;
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
 using Pryvd.Agent.Core;
 using Pryvd.Agent.Data;
 using Pryvd.Agent.Drivers;
+using Pryvd.Guard.Native;
 using Pryvd.Hosting;
 using Pryvd.Membership;
 using Pryvd.Mirror;

@@ -1,11 +1,11 @@
 using Microsoft.Extensions.Logging;
-using Pryvd.Membership;
-using Pryvd.Commands;
 using Pryv.Internal.V1;
 using Pryvd.Agent.Data;
 using Pryvd.Agent.Mirroring;
 using Pryvd.Agent.Runner;
+using Pryvd.Commands;
 using Pryvd.Hosting;
+using Pryvd.Membership;
 using Pryvd.Mirror.Control;
 using Pryvd.Model;
 using Pryvd.Model.Components;
@@ -41,7 +41,12 @@ internal sealed class MirroredStandby(StandbyContext context, InstanceId instanc
     {
         var (stored, status) = (_folder.ReadStatus(), _status);
         var timeMs = _folder.Complete is { IsMirrored: true } ? status?.TimeMs ?? 0 : 0;
-        return stored with { SnapshotTimeMs = Math.Max(stored.SnapshotTimeMs, timeMs), IsFull = status?.IsFull ?? false, IsBroken = status?.FailingMs > MaxFailingMs };
+        return stored with
+        {
+            SnapshotTimeMs = Math.Max(stored.SnapshotTimeMs, timeMs),
+            IsFull = status?.IsFull ?? false,
+            IsBroken = status?.FailingMs > MaxFailingMs,
+        };
     }
 
     public async Task<RoundResult> CatchUpAsync(ClusterState state, Assignment assignment, Round round, CancellationToken cancel)

@@ -14,7 +14,9 @@ internal static class PointPlaceholder
 
     /// <summary>Returns null if the folder is a full copy, in which the service may have a file of this name.</summary>
     public static long? Read(string folder) =>
-        File.Exists($"{folder}/{FileName}") && !Directory.EnumerateFileSystemEntries(folder).Skip(Entries).Any() && long.TryParse(RegularFile.Read($"{folder}/{FileName}", MaxBytes), out var point)
+        File.Exists($"{folder}/{FileName}")
+        && !Directory.EnumerateFileSystemEntries(folder).Skip(Entries).Any()
+        && long.TryParse(RegularFile.Read($"{folder}/{FileName}", MaxBytes), out var point)
             ? point
             : null;
 

@@ -53,7 +53,14 @@ internal sealed class PositionWitnesses(ClusterSession session)
         foreach (var instance in _unsent.Keys)
         {
             _unsent.TryRemove(instance, out var noted);
-            request.Positions.Add(new StandbyPosition { Instance = $"{instance}", Stream = noted.Stream, Position = noted.Position });
+            request.Positions.Add(
+                new StandbyPosition
+                {
+                    Instance = $"{instance}",
+                    Stream = noted.Stream,
+                    Position = noted.Position,
+                }
+            );
         }
 
         if (request.Positions.Count > 0)
@@ -66,7 +73,9 @@ internal sealed class PositionWitnesses(ClusterSession session)
         Task.WhenAll(
             session
                 .Store.Read()
-                .State.Nodes.Active.Where(node => node.Id.Value != session.NodeId && node.CommandVersion >= FeatureVersions.StandbyChecks)
+                .State.Nodes.Active.Where(node =>
+                    node.Id.Value != session.NodeId && node.CommandVersion >= FeatureVersions.StandbyChecks
+                )
                 .OrderBy(node => node.Id.Value, StringComparer.Ordinal)
                 .Take(MaxWitnesses)
                 .Where(node => !node.IsUnresponsive)

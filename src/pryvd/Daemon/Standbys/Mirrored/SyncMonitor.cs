@@ -78,7 +78,8 @@ internal sealed class SyncMonitor(ClusterSession session)
         var limit = SettingRule.StandbyMaxRoundTrip;
         return sender switch
         {
-            { Error.Length: > 0 } => $"{sender.Error}. Check the disk of {standby}, and that its TCP port {Standbys.MirrorPort} is open",
+            { Error.Length: > 0 } =>
+                $"{sender.Error}. Check the disk of {standby}, and that its TCP port {Standbys.MirrorPort} is open",
             { Progress: { } done } => string.Create(
                 CultureInfo.InvariantCulture,
                 $"{standby} is catching up, and has {done.Files} of {done.TotalFiles} files ({Quantities.FormatApproximateSize(done.Bytes)}). "

@@ -27,7 +27,8 @@ internal static class CopySpaceCheck
 
     /// <summary>Whether the disk that contains the folder has enough free space to duplicate the folder.</summary>
     public static bool HasSpaceForCopy(string folder) =>
-        new DataDisk(folder) is { IsOutOfInodes: false } disk && DirectoryTree.Size(folder) <= disk.AvailableFreeSpace - ReservedBytes;
+        new DataDisk(folder) is { IsOutOfInodes: false } disk
+        && DirectoryTree.Size(folder) <= disk.AvailableFreeSpace - ReservedBytes;
 
     /// <summary>Checks that the instance's data fits on the destination disk.</summary>
     /// <param name="source">The node that stores the data.</param>
@@ -48,7 +49,9 @@ internal static class CopySpaceCheck
             );
         }
 
-        return new DataDisk(folder).IsOutOfInodes ? throw new WorkException("not enough free space: the disk is out of inodes") : needed;
+        return new DataDisk(folder).IsOutOfInodes
+            ? throw new WorkException("not enough free space: the disk is out of inodes")
+            : needed;
     }
 
     private static async Task<long> SizeAsync(SourceReader source, CancellationToken cancel)

@@ -1,0 +1,131 @@
+using Pryvd.Model.Components;
+using Xunit.Abstractions;
+
+namespace Simulation.Data;
+
+/// <summary>Invariants 16, 23 and 25 for mirrored standbys. The variables of <see cref="MixedOperationTests"/> choose the seeds.</summary>
+[Trait("Length", "Slow")]
+public sealed class ContinuousStandbyTests(ITestOutputHelper output)
+{
+    private const int MixedSeeds = 20;
+    private const int RebootSeeds = 12;
+    private const int RebootRounds = 2;
+    private const int MaxDurationMs = 120_000;
+
+    private static readonly InstanceId Instance = new(DataOptions.Name, 0);
+
+    [Fact]
+    public void Mirrors_keep_their_promise_through_mixed_operations_and_are_in_sync_again() =>
+        MixedOperationTests.RunSeeds(
+            output,
+            MixedSeeds,
+            DataOptions.Continuous,
+            MixedOperationTests.Live,
+            ["lossless failover", "batches fail", "disk filled", "restore done"]
+        );
+
+    [Fact]
+    public void No_sequence_of_clean_reboots_loses_a_write() =>
+        MixedOperationTests.RunSeeds(output, RebootSeeds, DataOptions.Continuous, Reboot, ["lossless failover"]);
+
+    [Fact]
+    public void A_standby_that_is_behind_reports_its_loss()
+    {
+        using var run = Begin(out var home, out var standby);
+        run.Cluster.Cut(home.Node, standby.Node);
+        Await(run, () => !Find(run).History.Sync.InSync);
+        run.Pass(2_000);
+        run.Faults.Destroy(home);
+
+        Await(run, () => Find(run).Node == standby.Id);
+        Assert.DoesNotContain("lossless failover", run.Counts.Keys);
+    }
+
+    [Fact]
+    public void A_standby_from_before_a_restore_is_not_promoted_as_lossless()
+    {
+        using var run = Begin(out var home, out var standby);
+        run.Operator.Backup(Instance);
+        run.Pass(8_000);
+        run.Operator.Restore(run.Backups[0]);
+        Await(run, () => Find(run).History.Lineage != 0);
+
+        // A new sender would leave sync, but only a leader can record that.
+        run.Faults.Isolate(home, forMs: MaxDurationMs);
+        Await(run, () => home.ProgramOf(Instance) is not null || run.IsKnownDead(home));
+        run.Faults.Destroy(home);
+        Await(run, () => run.IsKnownDead(home));
+        run.Operator.Failover(Instance);
+
+        Await(run, () => Find(run).Node == standby.Id);
+        SimulationException.Require(
+            !run.Counts.ContainsKey("lossless failover"),
+            $"{DataChecker.Heading(23)}: the data from before the restore counts as lossless."
+        );
+    }
+
+    [Fact]
+    public void A_standby_that_returns_with_an_older_disk_is_no_longer_in_sync()
+    {
+        using var run = Begin(out var home, out var standby);
+        run.Faults.TakeImage(standby);
+        run.Pass(5_000);
+        run.Faults.Destroy(home);
+        run.Faults.Rewind(standby, awayMs: 1_000);
+
+        Await(run, () => Find(run).Node == standby.Id);
+        Assert.Contains("record corrected", run.Counts.Keys);
+        Assert.DoesNotContain("lossless failover", run.Counts.Keys);
+    }
+
+    [Fact]
+    public void A_standby_that_cannot_apply_its_changes_is_replaced()
+    {
+        using var run = Begin(out _, out var standby);
+        run.Faults.FailBatches(standby, 2 * MaxDurationMs);
+
+        Await(run, () => Find(run) is { History.Sync.InSync: true } assignment && assignment.Standby != standby.Id);
+    }
+
+    private static DataRun Begin(out DataMachine home, out DataMachine standby)
+    {
+        var run = new DataRun(seed: 1, new DataOptions(HomePolicy.Standby, false, false, Count: 1) { IsContinuous = true });
+        Await(run, () => run.State.Running.Assignments.Find(Instance) is { History.Sync.InSync: true });
+        run.Pass(2_000);
+        (home, standby) = (run.MachineOf(Find(run).Node), run.MachineOf(Find(run).Standby!.Value));
+        return run;
+    }
+
+    private static Assignment Find(DataRun run) => run.State.Running.Assignments.Find(Instance)!;
+
+    private static void Await(DataRun run, Func<bool> condition)
+    {
+        Assert.True(run.PassUntil(condition, MaxDurationMs), run.Trace(60));
+        run.CheckCommitted();
+    }
+
+    /// <summary>All machines reboot in random order, up to 30 s apart, and some boot slowly.</summary>
+    private static void Reboot(DataRun run)
+    {
+        run.Checker.HasOnlyCleanShutdowns = true;
+        for (var round = 0; round < RebootRounds; round++)
+        {
+            new Healing(run).Require();
+            var (maxGapMs, backAtMs) = (run.Cluster.Next(3) == 0 ? 30_000 : 4_000, 0L);
+            foreach (var machine in run.Machines.OrderBy(_ => run.Cluster.Next(1_000)).ToList())
+            {
+                var awayMs = run.Cluster.Next(3) == 0 ? 70_000 : 10_000 + run.Cluster.Delay(15_000);
+                run.Faults.Reboot(machine, awayMs);
+                backAtMs = Math.Max(backAtMs, run.Cluster.Scheduler.Now + awayMs);
+                run.Pass(run.Cluster.Delay(maxGapMs));
+            }
+
+            run.PassUntil(
+                () => run.Cluster.Scheduler.Now > backAtMs && run.Machines.All(run.Faults.IsAvailable),
+                2 * MaxDurationMs
+            );
+        }
+
+        new Healing(run).Require();
+    }
+}

@@ -1,0 +1,163 @@
+using Pryv.Internal.V1;
+using Pryvd.Agent.Mirroring;
+using Pryvd.Commands;
+using Pryvd.Hosting;
+using Pryvd.Mirror.Sender;
+using Pryvd.Mirror.Wire;
+using Pryvd.Model.Components;
+
+namespace Simulation.Data;
+
+/// <summary>
+/// The sender of one mirrored home. The link is imitated, and carries the whole folder for each change; the real
+/// <see cref="FlowControl"/> decides when a flush returns, and what the cluster must record.
+/// </summary>
+internal sealed class SimSender(DataRun run, DataMachine machine, InstanceId instance, long stream)
+{
+    private readonly FlowControl _flow = new(stream);
+    private readonly ulong? _folder = FileStat.FromPath(machine.Paths.Home(instance))?.Inode;
+    private SimReceiver? _target;
+    private long _end;
+
+    /// <summary>The position that the standby has confirmed. Earlier changes are no longer queued.</summary>
+    private long _confirmed;
+
+    /// <summary>When the catch-up of the present connection ends. Null while there is no connection.</summary>
+    private long? _readyAtMs;
+
+    private bool _isCatchingUp;
+
+    /// <summary>The write whose flush has not returned, or null.</summary>
+    public int? Flushing { get; private set; }
+
+    /// <summary>The daemon unmounts a home before it renames it.</summary>
+    public bool IsMounted => FileStat.FromPath(machine.Paths.Home(instance))?.Inode == _folder;
+
+    private long NowMs => run.Cluster.Scheduler.Now;
+
+    /// <param name="flushed">The write that a program flushes, or null for a change for which nothing waits.</param>
+    public void Append(int? flushed)
+    {
+        _flow.OnAppended(++_end, NowMs);
+        if (flushed is not null)
+        {
+            Flushing = flushed;
+            _flow.RequestFlush(_end, NowMs);
+        }
+    }
+
+    public void SetTarget(Assignment assignment, SimReceiver receiver)
+    {
+        if (receiver != _target)
+        {
+            Disconnect();
+        }
+
+        _target = receiver;
+        Configure(assignment);
+    }
+
+    public void Disconnect()
+    {
+        _flow.OnDisconnected();
+        (_readyAtMs, _target?.IsConnected) = (null, false);
+    }
+
+    public void Tick()
+    {
+        if (
+            machine.Node.IsUp
+            && machine.State.Running.Assignments.Find(instance) is { } assignment
+            && assignment.Node == machine.Id
+        )
+        {
+            Configure(assignment);
+            Relay();
+        }
+
+        if (_target is { IsOpen: true } target && Reaches(target.Machine))
+        {
+            Send(target);
+        }
+        else if (_readyAtMs is not null)
+        {
+            Disconnect();
+        }
+
+        if (Flushing is { } write && machine.ProgramOf(instance)?.Data.Write != write)
+        {
+            Flushing = null;
+        }
+        else if (Flushing is { } confirmed && _flow.TryConfirm(WaitFor.Flush, _end, NowMs))
+        {
+            run.Checker.OnAcknowledged(instance, confirmed);
+            Flushing = null;
+        }
+    }
+
+    private bool Reaches(DataMachine other) =>
+        run.Cluster.Reaches(machine.Node, other.Node) && run.Cluster.Reaches(other.Node, machine.Node);
+
+    private void Configure(Assignment assignment)
+    {
+        var request = SyncRelay.RequestFor(assignment);
+        if (_target is not null && _target.StandbyId != request.StandbyId)
+        {
+            Disconnect();
+            _target = null;
+        }
+
+        _flow.Record = request.Record;
+    }
+
+    private void Relay()
+    {
+        if (_flow.NextRequest(NowMs) is not { } request || !run.IsConnected(machine))
+        {
+            return;
+        }
+
+        var command = new SetStandbySync
+        {
+            Instance = $"{instance}",
+            NodeId = machine.Id.Value,
+            Epoch = request.Epoch,
+            Stream = request.Stream,
+            InSync = request.InSync,
+        };
+        if (StandbySyncCommand.FindConflict(run.State, command) is null)
+        {
+            run.Note($"the standby of {instance} is {(request.InSync ? "in sync" : "behind")}");
+            run.Cluster.Commit(new CommandEnvelope { Cause = "mirror", SetStandbySync = command });
+        }
+    }
+
+    private void Send(SimReceiver target)
+    {
+        target.IsConnected = true;
+        if (target.Refusal is not null)
+        {
+            _readyAtMs = NowMs + run.Options.CatchUpMs;
+            _isCatchingUp = true;
+            _flow.OnAcknowledged(Acknowledgement.Unusable, NowMs);
+            return;
+        }
+
+        if (_readyAtMs is null)
+        {
+            _isCatchingUp = !target.CanResume(stream, _confirmed);
+            _readyAtMs = NowMs + (_isCatchingUp ? run.Options.CatchUpMs : 0);
+        }
+
+        if (NowMs < _readyAtMs)
+        {
+            _flow.OnAcknowledged(new Acknowledgement(_end, _end, ReceiverPhase.CatchingUp), NowMs);
+        }
+        else if (run.Cluster.Next(4) > 0)
+        {
+            target.Receive(stream, _end, machine.Paths.Home(instance), _isCatchingUp);
+            (_confirmed, _isCatchingUp, machine.DiskTimeMs) = (_end, false, run.Cluster.NowMs);
+            _flow.OnAcknowledged(new Acknowledgement(_end, _end, ReceiverPhase.Ready), NowMs);
+        }
+    }
+}
