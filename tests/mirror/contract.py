@@ -4,6 +4,7 @@
 Usage: contract.py [STEP...]
 """
 
+import contextlib
 import json
 import os
 import shutil
@@ -67,7 +68,7 @@ class Service:
         assert {name: self.shell(f"cat {name}") for name in self.files} == self.files
 
     def copies(self, **wanted: str) -> list[str]:
-        listed = json.loads(self.any.pryvd("data", "list", f"{self.name}/0", "--all", "-o", "json"))["copies"]
+        listed = json.loads(self.any.pryvd("data", "list", f"{self.name}/0", "-o", "json"))["copies"]
         return [copy["id"] for copy in listed if wanted.items() <= copy.items()]
 
     def read(self, copy: str, name: str) -> str | None:
@@ -128,7 +129,10 @@ def takes_over(service: Service) -> None:
 def is_discarded_with_its_component(service: Service) -> None:
     service.any.pryvd("component", "delete", service.name, "--purge", "--yes")
     for machine in service.machines:
-        until("nothing is left", lambda: service.name not in machine.shell(f"ls {machine.data}/pryvd/homes || true"))
+        find = f"find {machine.data}/pryvd/homes/{service.name} -maxdepth 2 || true"
+        with contextlib.suppress(AssertionError):
+            until("nothing is left", lambda: not machine.shell(find), seconds=30)
+        assert not machine.shell(find), machine.shell(find)
 
 
 STEPS = [keeps_points_that_can_be_opened_and_restored, keeps_both_versions_of_rotten_data, survives_what_a_service_does_to_the_marker, is_reused_by_a_move, takes_over]

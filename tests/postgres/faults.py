@@ -9,6 +9,7 @@ from contextlib import contextmanager, suppress
 import half_dead
 import psycopg2
 from lab import Machine, attempt, run, until
+from reboots import reboot_all
 from shop import Shop
 
 
@@ -44,6 +45,10 @@ def cut_primary(shop: Shop) -> None:
     await_failover(shop, old)
     until("the other services run again", lambda: any(i["id"] == "shop/0" and not i.get("missing") for i in shop.instances()))
     old.power_on()
+
+
+def reboot_in_random_order(shop: Shop) -> None:
+    reboot_all(shop.machines, random.Random(random.random()))
 
 
 def crash_primary(shop: Shop) -> None:
@@ -217,6 +222,7 @@ ALL = [
     lose_data_of_follower,
     cut_two,
     cut_all,
+    reboot_in_random_order,
     cut_primary_with_late_follower,
     one_way_partition,
     freeze_primary,

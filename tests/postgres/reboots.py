@@ -18,7 +18,7 @@ def shut_down(machine: Machine) -> None:
     stopping.chmod(0o755)
     machine.shell(f"mkdir -p /run/systemd/system; mount --bind {stopping} /usr/bin/systemctl")
     os.kill(machine.find("^[^ ]*pryvd run ")[0], signal.SIGTERM)
-    until("the daemon lets the machine go", lambda: not machine.find("^[^ ]*pryvd run "), seconds=150)
+    until("the daemon lets the machine go", lambda: not machine.find("^[^ ]*pryvd run "), seconds=60)
     machine.shell(f"sync -f {machine.data}")
     machine.cut_power()
 

@@ -33,6 +33,7 @@ public sealed class PeerRightsTests : IAsyncLifetime
         "FetchArtifact",
         "CollectLogs",
         "BecomeCandidate",
+        "RememberPositions",
     ];
 
     private InProcessCluster _land = null!;

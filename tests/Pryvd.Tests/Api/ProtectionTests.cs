@@ -86,7 +86,11 @@ public sealed class ProtectionTests
             Fitness = new(state, view, nodes[0], _ => TimeSpan.FromMilliseconds(roundTripMs)),
         };
 
-        Assert.Contains(inPlan, Assert.Single(loss.Describe(state.Running.Components["blog"].Spec)), StringComparison.Ordinal);
+        Assert.Contains(
+            inPlan,
+            Assert.Single(loss.Describe(state.Running.Components["blog"].Spec with { Name = "new" })),
+            StringComparison.Ordinal
+        );
     }
 
     private string NameOf(NodeId node) => _cluster.State.Nodes.Find(node)!.Name;

@@ -27,6 +27,7 @@ public sealed partial class TrustTests
             "22",
             "23",
             "24",
+            "25",
             "28",
             .. Numbered("M", 14),
             .. Numbered("O", 7),

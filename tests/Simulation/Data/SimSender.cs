@@ -60,7 +60,8 @@ internal sealed class SimSender(DataRun run, DataMachine machine, InstanceId ins
     public void Disconnect()
     {
         _flow.OnDisconnected();
-        (_readyAtMs, _target?.IsConnected) = (null, false);
+        _readyAtMs = null;
+        _target?.IsConnected = false;
     }
 
     public void Tick()
