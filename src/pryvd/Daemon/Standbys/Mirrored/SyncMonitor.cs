@@ -57,7 +57,7 @@ internal sealed class SyncMonitor(ClusterSession session)
         if (
             entry.Sender is not { } sender
             || LostHome.StandbyNodeOf(state, assignment) is not { State: not NodeState.Dead } standby
-            || CommandVersions.FindNodeBehind(state, FeatureVersions.StandbyChecks) is not null
+            || !(state.Cluster?.ClusterVersion >= FeatureVersions.StandbyChecks)
         )
         {
             return null;
