@@ -5,6 +5,7 @@ story/exceptions.py lists what differs from a real installation.
 STEPS="deploy reboots" runs only these steps after the first day, and TRANSCRIPT=1 prints each command with its output
 and saves the logs. TIME_LIMITS=1 also checks how long each outage lasts.
 With "upgrade", the shop starts on the previous release with a standby, and the steps from "reboots" on need "replicas" first.
+STEPS=random_reboots reboots all machines ROUNDS times, in an order that SEED fixes.
 """
 
 import concurrent.futures
@@ -12,6 +13,7 @@ import contextlib
 import dataclasses
 import datetime
 import os
+import random
 import re
 import shutil
 import time
@@ -24,6 +26,7 @@ from story import manual
 from story.customer import INTERVAL, longest_outage
 from story.previews import Previews
 from story.provider import MEMORY_GROUPS
+from story.reboots import Ledger, reboot_all
 from story.stage import REPOSITORY, Outcome, Stage, timestamp, until
 from story.team import Team
 
@@ -66,7 +69,7 @@ class Story(Scenario):
     PREREQUISITES = {"replicas": "upgrade", "replacement": "pulled_plug"}
 
     def test_the_shop_survives_its_bad_days(self) -> None:
-        self.choose_steps(STEPS, others=("deploy",))
+        self.choose_steps(STEPS, others=("deploy", "random_reboots"))
         with contextlib.ExitStack() as cleanup:
             self.stage = Stage(cleanup)
             self.laptop = self.stage.laptop
@@ -198,6 +201,20 @@ class Story(Scenario):
             roll.result()
         self.assertCountEqual([machine.name for machine in self.stage.machines], rebooted)
         return Allowed(failures_for=PLANNED_FAILURES, outage=PLANNED_OUTAGE)
+
+    def random_reboots(self) -> Allowed:
+        """The shop is down meanwhile, but neither its database nor a mirrored project loses a write."""
+        chance, ledger = random.Random(int(os.environ.get("SEED") or 1)), Ledger(self.stage)
+        ledger.wait_until_protected()
+        for number in range(int(os.environ.get("ROUNDS") or 1)):
+            self.stage.wait_for_followers()
+            start, events = time.monotonic(), reboot_all(self.stage, chance)
+            node = ledger.wait_until_protected()
+            self.assertEqual(([], []), (ledger.lost(), self.stage.finish_step().lost), events)
+            confirmed = sum(not order.error for order in self.stage.customer.orders())
+            self.measured(f"round {number + 1}", f"{seconds_since(start):.0f} s; {events}; the ledger is on {node}; "
+                                                 f"none of {len(ledger.acknowledged())} entries and {confirmed} orders lost")
+        return Allowed(failures_for=RESTART)
 
     def failing_daemons(self) -> Allowed:
         """Two daemons hang, then all crash, and then all stay stopped. The machines and their network are fine."""

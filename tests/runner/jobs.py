@@ -199,6 +199,9 @@ def machine_jobs(is_soak: bool) -> Iterator[Job]:
             yield machine_job(test, Mode.EXCLUSIVE, *needs, name=f"{test}-Speed", variables=f'TIME_LIMITS=1 STEPS="{steps}"')
             if is_soak:
                 yield machine_job(test, Mode.ALONE, RELEASE, *needs)
+            if is_soak and test == STORY:
+                variables = f"STEPS=random_reboots ROUNDS=20 SEED={schedule.commit_seed()}"
+                yield machine_job(test, Mode.ALONE, *needs, name=f"{test}-Reboots", variables=variables)
         elif test == TUTORIAL:
             yield machine_job(test, Mode.ALONE, MACHINES, QUICK_PACKAGE)
         elif is_soak or test not in LONG_MACHINE_TESTS:
