@@ -9,9 +9,8 @@ public sealed class StandbyOwnerTests
     [InlineData("", "StandbyFolder")]
     [InlineData("/Operations", "IsMirrored")]
     public void Only_the_owner_and_the_conversion_of_old_images_know_the_kinds(string folder, string word) =>
-        Assert.DoesNotContain(
-            FilesWith(Daemon + folder, word),
-            path => !path.Contains("/Standbys/", StringComparison.Ordinal) && !path.Contains("/Agent/Storage/", StringComparison.Ordinal)
+        Assert.DoesNotContain(FilesWith(Daemon + folder, word), path =>
+            !path.Contains("/Standbys/", StringComparison.Ordinal) && !path.Contains("/Agent/Storage/", StringComparison.Ordinal)
         );
 
     [Theory]
