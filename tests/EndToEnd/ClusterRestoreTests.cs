@@ -82,22 +82,24 @@ public sealed class ClusterRestoreTests(ITestOutputHelper output) : AlertCluster
         (await Nodes[0].Cli("backup", "create", "notes", "--timeout", "90s")).Ok();
         var good = Assert.Single(await BackupIdsAsync("notes"));
         (await Nodes[0].Cli("backup", "create", "--timeout", "90s")).Ok();
+        var earlier = await BackupIdsAsync("notes");
         (await Nodes[0].Cli("backup", "restore", "notes/0", "--from", good, "--yes", "--timeout", "90s")).Ok();
         await Until.Holds(
-            "the state is backed up",
-            async () => (await BackupIdsAsync("cluster")).Count > 1,
+            "the restored data is backed up",
+            async () => (await BackupIdsAsync("notes")).Except(earlier).Any(),
             TimeSpan.FromMinutes(2)
         );
         await Until.Holds("the job has ended", async () =>
             !(await Nodes[0].Cli("job", "list")).Ok().Out.Contains("running", StringComparison.Ordinal)
         );
+        var afterRestore = Assert.Single((await BackupIdsAsync("notes")).Except(earlier));
         var spare = await Nodes.StartAsync("a");
         NodeProcesses.KillAllAndWait(Nodes[0]);
 
         await RestoreStateAsync(spare, request);
 
         var restore = await spare.Restores.GetRestoreAsync(new GetRestoreRequest());
-        Assert.StartsWith(good, Assert.Single(restore.Instances).Backup, StringComparison.Ordinal);
+        Assert.StartsWith(afterRestore, Assert.Single(restore.Instances).Backup, StringComparison.Ordinal);
     }
 
     private async Task<List<string>> BackupIdsAsync(string subject) =>

@@ -12,7 +12,7 @@ import psycopg2.extras
 from archive import repository_away
 from backups import clone_to_second, newest
 from half_dead import stopped
-from lab import attempt, run, until
+from lab import attempt, run, say, until
 from shop import Shop
 
 FOLLOWER_COUNT = "select count(*) from pg_stat_replication where application_name ~ '^pryvd_' and state = 'streaming'"
@@ -165,5 +165,34 @@ def subscribe(shop: Shop) -> None:
     shop.query('drop subscription "In coming"')
 
 
-ALL = [subscribe, drop_role, override_settings, block_replay, expire_role, raise_limit, stall_replication_client, switch_without_repository,
-       restore_dropped_database]
+def report_unreplicated(shop: Shop) -> None:
+    """Whatever a failover would lose is reported for as long as it exists."""
+    shop.query("create database reports")
+    shop.any.pryvd("exec", "-T", "shop/db", "psql", "-U", "shop", "-d", "reports", "-c", "create unlogged table sessions ()")
+    shop.query("create role hasty; alter role hasty set synchronous_commit = off")
+    shop.query("select pg_create_physical_replication_slot('reader')")
+    names = ("reports.public.sessions", "hasty", "reader")
+    until("the alert", lambda: any(all(name in alert["text"] for name in names) for alert in shop.alerts("not_replicated")), 120, 2)
+    for statement in ("drop database reports with (force)", "drop role hasty", "select pg_drop_replication_slot('reader')"):
+        shop.query(statement)
+    until("the end of the alert", lambda: not shop.has_alert("not_replicated"), 120, 2)
+
+
+def checkpoint_without_follower(shop: Shop) -> None:
+    """A checkpoint gives up the slot of a follower that has lost power, and must not wait for its WAL sender."""
+    shop.query("alter system set max_slot_wal_keep_size = '32MB'")
+    shop.query("select pg_reload_conf()")
+    follower = shop.holding("follower")[0]
+    follower.cut_power()
+    shop.query("select pg_logical_emit_message(true, 'test', repeat('x', 1 << 20)) from generate_series(1, 80)")
+    started = time.monotonic()
+    shop.any.pryvd("exec", "-T", "shop/db", "psql", "-U", "shop", "-c", "checkpoint")
+    say(f"  the checkpoint took {time.monotonic() - started:.0f} s")
+    assert time.monotonic() - started < 60
+    shop.query("alter system reset max_slot_wal_keep_size")
+    shop.query("select pg_reload_conf()")
+    follower.power_on()
+
+
+ALL = [subscribe, report_unreplicated, checkpoint_without_follower, drop_role, override_settings, block_replay, expire_role,
+       raise_limit, stall_replication_client, switch_without_repository, restore_dropped_database]

@@ -2,6 +2,7 @@
 
 import os
 import random
+import re
 import shutil
 import time
 from collections.abc import Callable, Iterator
@@ -11,7 +12,7 @@ from datetime import datetime, timezone
 from pathlib import Path
 
 import faults
-from backups import newest
+from backups import make_mistake, newest, restore_to_second
 from lab import attempt, say, until
 from projects import sql
 from shop import Shop
@@ -149,10 +150,14 @@ def close_gap(shop: Shop) -> None:
         assert ask("select count(*) from after_gap") == ["0"]
 
 
-def add_archive(shop: Shop) -> None:
-    """Follows create_plain. The plan mentions the key once backups are set up, and the first backup starts by itself."""
+def add_repository(shop: Shop) -> None:
     Path("repository").mkdir()
     shop.any.pryvd("backup", "setup", Path("repository").resolve())
+
+
+def add_archive(shop: Shop) -> None:
+    """Follows create_plain. The plan mentions the key once backups are set up, and the first backup starts by itself."""
+    add_repository(shop)
     assert "x-pryvd: { archive: true }" in shop.apply(work_mem="6MB")
     shop.apply(line="archive: true")
     until("the first backup", lambda: newest(shop, "backup", "shop.db"))
@@ -194,22 +199,75 @@ def reset_disk_with_archive(shop: Shop) -> None:
         assert ask("select to_regclass('undone'), to_regclass('kept')") == ["|kept"]
 
 
-def lose_folder_with_archive(shop: Shop) -> None:
-    """The command that is advised for a lost data folder returns every archived commit."""
-    [machine] = shop.machines
-    shop.history.await_commits()
-    shop.history.writing.clear()
-    pass_second()
-    second = pass_second()
-    until("the archive has all commits", lambda: newest(shop, "archive") > second, 150)
-    machine.cut_power()
-    machine.boot()
-    machine.shell(f"rm -r {machine.data}/pryvd/homes/shop.db/0")
-    machine.start()
-    advice = "pryvd backup restore shop.db/0"
-    until("the advice", lambda: advice in attempt(*machine.command("component", "explain", "shop.db/0")).stdout)
-    machine.pryvd(*advice.split()[1:], "--yes")
+def make_bad_backup(shop: Shop) -> None:
+    """The newest backup has a setting with which the server does not start, and an earlier one reaches as far."""
+    until("the jobs end", lambda: "running" not in shop.any.pryvd("job", "list"))
+    shop.query("alter system set shared_preload_libraries = 'plpgsql,pgoutput'")
+    shop.any.pryvd("backup", "create", "shop/db")
+    shop.query("alter system reset shared_preload_libraries")
+
+
+def skip_bad_backup(shop: Shop) -> None:
+    make_bad_backup(shop)
+    at, _ = make_mistake(shop, "drop table orders")
+    assert "plpgsql,pgoutput" in shop.any.pryvd("component", "restore", "shop/db", "--at", at, "--yes")
     shop.history.writing.set()
 
 
-ALL = [lose_folder_with_archive, restore_random_seconds, close_gap, add_archive, restart_with_archive, reset_disk_with_archive]
+def restore_older_password(shop: Shop) -> None:
+    """The data is from before a change of the password, and the restored database accepts only the new one."""
+
+    def accepts(password: str) -> bool:
+        login = f"host=db user=shop password='{password}'"
+        return attempt(*shop.any.command("exec", "-T", "shop/db", "psql", login, "-c", "select")).returncode == 0
+
+    def change(password: str) -> None:
+        shop.password = password
+        shop.any.pryvd("exec", "-T", "shop/db", "psql", "-U", "shop", "-c", f"alter role shop password $word${password}$word$")
+        shop.apply()
+
+    shop.history.writing.clear()
+    pass_second()
+    shop.any.pryvd("backup", "create", "shop")
+    before = pass_second()
+    if shop.values["line"]:
+        until("the archive has that second", lambda: newest(shop, "archive") > before, 150)
+    change("it's; \\ $$new")
+    shop.any.pryvd("component", "restore", "shop/db" if shop.values["line"] else "shop", "--at", utc(before), "--yes")
+    until("the new password", lambda: accepts(r"it\'s; \\ $$new"), 20)
+    assert not accepts("secret")
+    change("secret")
+    shop.history.writing.set()
+
+
+def upgrade_files(shop: Shop) -> None:
+    """Follows the manual for pg_upgrade. Needs one machine, and a second --programs."""
+    [machine], (old, new) = shop.machines, shop.programs
+    image, _ = machine.import_postgres(new)
+    refusal = attempt(*machine.command("component", "apply", shop.write(image=image), "--yes"))
+    assert refusal.returncode == 5 and "pg_upgrade" in refusal.stderr, refusal
+    until("the jobs end", lambda: "running" not in machine.pryvd("job", "list"))
+    machine.pryvd("component", "stop", "shop", "--yes")
+    shop.apply(image=image)
+
+    has_archive = "archive" in shop.values["line"]
+    data = f"{machine.data}/pryvd/homes/{'shop.db' if has_archive else 'shop'}/0"
+    data = machine.shell(f"dirname $(find {data} -maxdepth 3 -name postgresql.conf)").strip()
+    checksums = "" if re.search(r"checksum version: +0", machine.shell(f"{old}/pg_controldata {data}")) else "--data-checksums"
+    machine.shell(f"""mkdir {machine.data}/upgrade; cd {machine.data}/upgrade; cp -a {data} old; chown -R nobody .; export LC_ALL=C
+        gosu nobody {new}/initdb -U shop {checksums} new
+        gosu nobody {new}/pg_upgrade -U shop -b {old} -B {new} -d old -D new
+        cp old/pg_hba.conf new; echo "listen_addresses = '*'" >>new/postgresql.conf; chown -R --reference {data} new
+        find {data} -mindepth 1 -delete; cp -a new/. {data}""")
+    upgraded = time.time()
+    machine.pryvd("component", "start", "shop")
+    shop.history.await_commits()
+    say(f"  {shop.query('show server_version')[0][0]}")
+    assert shop.query("show server_version_num") >= [("170000",)]
+    if has_archive:
+        until("a new backup", lambda: newest(shop, "backup") > upgraded, 150)
+        restore_to_second(shop)
+
+
+ALL = [make_bad_backup, skip_bad_backup, restore_older_password, upgrade_files, restore_random_seconds, close_gap, add_archive,
+       restart_with_archive, reset_disk_with_archive, add_repository]

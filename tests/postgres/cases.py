@@ -125,6 +125,30 @@ def own_access_rules(shop: Shop) -> None:
     await_repair(shop)
 
 
+def mount_into_data(shop: Shop) -> None:
+    """Follows create_plain. Followers copy the database around the files that are mounted into its directory."""
+    shop.add_file("pg_hba.conf", "local all all trust\nhost all all all scram-sha-256\n")
+    shop.add_file("more.conf", "# Not included.\n")
+    data = shop.query("show data_directory")[0][0]
+    shop.apply(mounts=f', "./pg_hba.conf:{data}/pg_hba.conf", "./more.conf:{data}/own settings/more.conf"', line=LINE)
+
+
+def halt_copies(shop: Shop) -> None:
+    """The server cannot read a file in its directory, so every copy fails."""
+    [(data,)] = shop.query("show data_directory")
+    shop.any.pryvd("exec", "-T", "shop/db", "sh", "-c", f"touch {data}/closed; chmod 0 {data}/closed")
+    machine = shop.holding("follower")[0]
+    [follower] = [item["id"] for item in shop.instances() if item.get("role") == "follower" and item["node"] == machine.name]
+    machine.cut_power()
+    machine.boot()
+    machine.shell(f"rm -r {machine.data}/pryvd/homes/{follower}")
+    machine.start()
+    until("the alert", lambda: any("stopped copying" in alert["text"] and "closed" in alert["text"] for alert in shop.alerts()), 200, 2)
+    shop.any.pryvd("exec", "-T", "shop/db", "rm", f"{data}/closed")
+    shop.any.pryvd("component", "restart", follower, "--yes")
+    until("the end of the alert", lambda: not shop.has_alert("replica_missing"))
+
+
 def fail_two_databases(shop: Shop) -> None:
     """Each database of the project fails over by itself. Follows create_with_files."""
 
@@ -208,4 +232,4 @@ services:
 
 
 ALL = [create_with_bad_init, create_with_own_user, use_pooler, exceed_memory, damage_page, own_access_rules, fail_two_databases,
-       change_collation, keep_logical_slot, roll_back_password]
+       mount_into_data, halt_copies, change_collation, keep_logical_slot, roll_back_password]

@@ -45,7 +45,7 @@ class Shop:
         self.values = {"name": "db", "image": image, "volume": volume, "work_mem": "5MB", "hooks": "", "line": ""}
         self.values |= {"mounts": "", "keys": ""}
         self.schema, self.volumes = SCHEMA, ["dbdata", "nextdata", "cache"]
-        self.others = APPLICATION
+        self.others, self.password = APPLICATION, "secret"
         self.history = History(machines, self.host_of)
 
     @property
@@ -63,7 +63,7 @@ class Shop:
     def write(self, **changes: str) -> Path:
         volumes = ", ".join(f"{name}: {{}}" for name in self.volumes)
         head = f"secrets: {{ password: {{ file: ./password }} }}\nvolumes: {{ {volumes} }}\nservices:\n"
-        self.add_file("password", "secret")
+        self.add_file("password", self.password)
         self.add_file("schema.sql", self.schema)
         self.add_file("compose.yaml", head + DATABASE.format_map(self.values | changes) + self.others)
         return Path("shop/compose.yaml")

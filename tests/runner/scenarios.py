@@ -44,10 +44,18 @@ SCENARIOS = [
     Scenario("postgres", POSTGRES, POSTGRES),
     with_steps("postgres-user", f"{ON_DOCKER} {POSTGRES}", "create_with_own_user cut_primary"),
     with_steps("postgres-alone", f"{POSTGRES} --nodes 1", "create_plain add_archive restart_with_archive restore_to_second",
-               "reset_disk_with_archive lose_folder_with_archive roll_back_password"),
+               "reset_disk_with_archive skip_bad_backup restore_older_password roll_back_password"),
+    Scenario("postgres-advice", f"{POSTGRES} create_alone restore_lost_folder restore_all_lost adopt_lost_folder put_folder_back "
+             "forget_lost_folder restore_on_other_node adopt_moved_copy fail_over_to_standby prefer_archive_to_moved_copy "
+             "restore_over_old_disk restore_damaged_page undo_restore"),
+    Scenario("postgres-password", f"{POSTGRES} --nodes 1 create_plain only_database add_repository restore_older_password"),
+    Scenario("postgres-bad-backup", f"{POSTGRES} --nodes 1 create_plain add_archive make_bad_backup restore_cluster"),
+    Scenario("postgres-major", "tests/postgres/major.sh", needs_micromamba=True),
+    Scenario("postgres-mounts", f"{POSTGRES} create_plain mount_into_data switchover halt_copies checkpoint_without_follower"),
+    Scenario("backups-random", "tests/backups/run.py --more 20", "tests/backups/run.py --seed 7 restore_older reuse_name lose_cluster"),
     Scenario("postgres-providers", "tests/postgres/providers.sh", "tests/postgres/providers.sh use_s3 restore_cluster", needs_micromamba=True),
-    Scenario("postgres-administration", f"{POSTGRES} create subscribe drop_role override_settings block_replay expire_role raise_limit "
-             "stall_replication_client set_up_backups switch_without_repository restore_dropped_database"),
+    Scenario("postgres-administration", f"{POSTGRES} create subscribe report_unreplicated drop_role override_settings block_replay "
+             "expire_role raise_limit stall_replication_client set_up_backups switch_without_repository restore_dropped_database"),
     Scenario("postgres-projects", f"{POSTGRES} create_with_files use_service_names clone_project set_up_backups restore_one_moment "
              "undo_migration test_restore fail_two_databases"),
     Scenario("postgres-checks", f"{POSTGRES} create report_idle full_connections hung_engines hung_postmaster"),

@@ -14,6 +14,8 @@ public sealed class DamagedRepositoryTests(ITestOutputHelper output) : ClusterTe
         update: { healthy_for: 0s }
         """;
 
+    private string _key = "";
+
     [LabFact("restic")]
     public async Task A_lost_file_fails_the_backup_that_relies_on_it_and_the_next_backup_is_complete()
     {
@@ -28,7 +30,7 @@ public sealed class DamagedRepositoryTests(ITestOutputHelper output) : ClusterTe
     }
 
     [LabFact("restic")]
-    public async Task Changed_bytes_raise_the_alert_until_a_backup_of_the_instance_is_verified()
+    public async Task Changed_bytes_are_stored_again_and_raise_the_alert_until_a_backup_of_the_instance_is_verified()
     {
         var pack = await BackUpAsync();
         var content = await File.ReadAllBytesAsync(pack);
@@ -39,9 +41,25 @@ public sealed class DamagedRepositoryTests(ITestOutputHelper output) : ClusterTe
         (await Nodes[0].Cli("backup", "verify", "db")).Refused(1, "are damaged");
         await Until.Holds("an alert is raised", HasAlertAsync);
 
-        File.Delete(pack);
         (await Nodes[0].Cli("backup", "create", "db")).Ok();
         Assert.True(await HasAlertAsync());
+        (await Nodes[0].Cli("backup", "verify", "db")).Ok();
+        await Until.Holds("the alert ends", async () => !await HasAlertAsync());
+    }
+
+    [LabFact("restic")]
+    public async Task An_append_only_repository_is_checked_by_the_cluster_and_repaired_on_its_server()
+    {
+        var pack = await BackUpAsync();
+        (await Nodes[0].Cli("backup", "setup", "--append-only")).Ok();
+        File.Delete(pack);
+
+        (await Nodes[0].Cli("backup", "create", "db")).Refused(1, "are damaged");
+        await Until.Holds("an alert is raised", HasAlertAsync);
+
+        string[] prune = ["backup", "prune", "--place", Nodes[0].PathOf("backups"), "--key-file", "-", "--yes"];
+        (await Nodes[0].CliWithInput(_key, prune)).Refused(1, "are damaged");
+        (await Nodes[0].Cli("backup", "create", "db")).Ok();
         (await Nodes[0].Cli("backup", "verify", "db")).Ok();
         await Until.Holds("the alert ends", async () => !await HasAlertAsync());
     }
@@ -53,7 +71,8 @@ public sealed class DamagedRepositoryTests(ITestOutputHelper output) : ClusterTe
         var node = Nodes[0];
         (await node.CliWithInput(Db, "component", "apply", "-", "--yes")).Ok();
         await File.WriteAllBytesAsync($"{node.DataDir}/homes/db/0/photo", RandomNumberGenerator.GetBytes(3 << 20));
-        (await node.Cli("backup", "setup", node.PathOf("backups"), "--schedule", "0 3 1 1 *")).Ok();
+        var setup = (await node.CliJson("backup", "setup", node.PathOf("backups"), "--schedule", "0 3 1 1 *")).Ok();
+        _key = setup.Json.GetProperty("key").GetString()!;
         (await node.Cli("backup", "create")).Ok();
         return Directory
             .GetFiles(node.PathOf("backups/data"), "*", SearchOption.AllDirectories)

@@ -73,6 +73,7 @@ public sealed class UndoDeployTests(ITestOutputHelper output) : StandbyDatabaseT
         await NotesAsync("notes", "add", "a");
         (await RunAsync("backup", "setup", Nodes[0].PathOf("backups"))).Ok();
         (await RunAsync("backup", "create", "notes")).Ok();
+        var backup = (await Nodes[0].CliJson("backup", "list", "notes/0")).Ok().Json.GetProperty("backups")[0];
 
         var failure = (await DeployAsync("damage, '1'", Keys)).Exits(1).Error;
         Assert.Contains("was started on the data of notes", failure, StringComparison.Ordinal);
@@ -80,7 +81,6 @@ public sealed class UndoDeployTests(ITestOutputHelper output) : StandbyDatabaseT
         (await RunAsync([.. Regex.Match(failure, "'pryvd ([^']* --data)'").Groups[1].Value.Split(' '), "--yes"])).Ok();
         Assert.Equal("a b a.txt b.txt", await NotesAsync("notes", "add", "b"));
 
-        var backup = (await Nodes[0].CliJson("backup", "list", "notes/0")).Ok().Json.GetProperty("backups")[0];
         (await RunAsync("component", "clone", "notes", "old", "--from", backup.GetProperty("id").GetString()!, "--yes")).Ok();
         Assert.Equal("a a.txt", await NotesAsync("old", "list"));
     }

@@ -150,6 +150,25 @@ public sealed class PointInTimeTests
     }
 
     [Theory]
+    [InlineData(-11, false, 1)]
+    [InlineData(-11, true, 0)]
+    [InlineData(-9, false, 0)]
+    public void A_standby_is_preferred_to_the_repository_only_if_it_may_be_newer(int hours, bool isMirrored, int restored)
+    {
+        var momentMs = Now.AddHours(hours).ToUnixTimeMilliseconds();
+        var lost = new Instance
+        {
+            Id = "db/0",
+            State = "data_lost",
+            Standby = new Standby { MomentMs = momentMs, Mirrored = isMirrored },
+        };
+
+        var plan = Plan(new RestoreDataRequest { Lost = true }, OnNodes(Copy("standby", momentMs)), BackupsOf("good"), lost);
+
+        Assert.Equal(restored, plan.Copies.Count);
+    }
+
+    [Theory]
     [InlineData("good", "lost", true)]
     [InlineData("good torn", "lost", true)]
     [InlineData("good partial foreign", "lost", true)]

@@ -150,6 +150,7 @@ internal static class AlertSituations
         ["tag_plugin_failed"] = Warn(NodeWarningKind.TagPluginFailed, ""),
         ["replica_lagging"] = Warn(NodeWarningKind.ReplayLagging, "db/0"),
         ["collation_changed"] = Warn(NodeWarningKind.CollationChanged, "db/0"),
+        ["not_replicated"] = Warn(NodeWarningKind.NotReplicated, "db/0"),
         ["copy_damaged"] = Warn(NodeWarningKind.CopyDamaged, "db/0"),
         ["snapshot_storage_failed"] = Warn(NodeWarningKind.SnapshotStorageFailed, "db"),
         ["machine_fault"] = Warn(NodeWarningKind.MachineFault, "disk"),

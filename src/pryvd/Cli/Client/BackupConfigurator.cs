@@ -30,6 +30,13 @@ internal sealed class BackupConfigurator(Call call, IReadOnlyDictionary<string, 
             RequireWritable(folder);
         }
 
+        // The cluster counts only the backups that are newer than this variable, and the new repository has none.
+        if (isNew && settings.All(item => item.Key != BackupSettings.ToKey))
+        {
+            var location = JsonValue.Create(currentSettings[BackupSettings.ToKey]).ToJsonString();
+            settings = [.. settings, new VarAssignment { Key = BackupSettings.ToKey, Json = location }];
+        }
+
         var stored = await StoreAsync(settings);
         if (isNew)
         {

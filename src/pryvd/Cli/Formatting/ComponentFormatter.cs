@@ -15,7 +15,7 @@ internal static class ComponentFormatter
     private const string Primary = "primary";
     private const string Done = "done";
     public const string GaveUp = "gave_up";
-    private const string CrashLoop = "crash_loop";
+    public const string CrashLoop = "crash_loop";
 
     private const string Running = "running";
 

@@ -1,7 +1,10 @@
 using Grpc.Core;
 using Pryv.V1;
+using Pryvd.Backup;
 using Pryvd.Cli.Client;
+using Pryvd.Cli.Formatting;
 using Pryvd.Model;
+using Pryvd.Operations;
 using SpecJson = Pryvd.Model.Components.SpecJson;
 
 namespace Pryvd.Cli.Recovery;
@@ -19,7 +22,7 @@ internal sealed class InstanceRestores(Call call, bool mayLeave, Action<string, 
     /// <summary>The request also waits until the instance is assigned to a new node.</summary>
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromMinutes(3);
 
-    private readonly Dictionary<string, string> _errors = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, string> _outcomes = new(StringComparer.Ordinal);
 
     /// <returns>The outcome, and a sentence for each problem.</returns>
     public async Task<(GetRestoreReply Restore, IReadOnlyList<string> Problems)> RunAsync()
@@ -50,13 +53,18 @@ internal sealed class InstanceRestores(Call call, bool mayLeave, Action<string, 
             }
         }
 
-        try
+        var unhealthy = await WaitUntilHealthyAsync(restore);
+        if (unhealthy is not null && await FindCrashingDatabasesAsync(restore) is [_, ..] crashing)
         {
-            await WaitUntilHealthyAsync(restore);
+            // A job sees whether a base backup starts, and tries the one before, only if the component is not stopped.
+            await RestoreAsync(crashing);
+            Array.ForEach(crashing, database => report(database.Instance, _outcomes[database.Instance]));
+            unhealthy = await WaitUntilHealthyAsync(restore);
         }
-        catch (CliException failure)
+
+        if (unhealthy is not null)
         {
-            problems.Add(failure.Message);
+            problems.Add(unhealthy);
         }
 
         return (restore, problems);
@@ -86,14 +94,14 @@ internal sealed class InstanceRestores(Call call, bool mayLeave, Action<string, 
             }
             catch (RpcException failure) when (!call.Stop.IsCancellationRequested)
             {
-                _errors[instance.Instance] = failure.Status.Detail;
+                _outcomes[instance.Instance] = failure.Status.Detail;
             }
         }
 
         foreach (var (instance, id) in jobs)
         {
             var job = await new JobFollow(call, id, isQuiet: true).Run();
-            _errors[instance] = job.Message;
+            _outcomes[instance] = job.Message;
             report(instance, $"job {id} is {job.State}");
         }
     }
@@ -121,14 +129,40 @@ internal sealed class InstanceRestores(Call call, bool mayLeave, Action<string, 
         }
     }
 
-    private async Task WaitUntilHealthyAsync(GetRestoreReply restore)
+    /// <summary>Returns the databases that this command has restored from an archive, and that do not start.</summary>
+    private async Task<RestoredInstance[]> FindCrashingDatabasesAsync(GetRestoreReply restore)
+    {
+        var crashing = (await Pages.All(call, new ListComponentsRequest()))
+            .Components.SelectMany(component => component.Instances)
+            .Where(instance => instance is { State: ComponentFormatter.CrashLoop, Role: not "follower" })
+            .Select(LostData.SubjectOf)
+            .Where(_outcomes.ContainsKey)
+            .ToHashSet();
+        return
+        [
+            .. restore.Instances.Where(item =>
+                crashing.Contains(item.Instance) && RecoveryPoint.Parse(item.Backup).UntilMs is not null
+            ),
+        ];
+    }
+
+    /// <returns>The reason of a failure, or null.</returns>
+    private async Task<string?> WaitUntilHealthyAsync(GetRestoreReply restore)
     {
         var lost = restore
             .Instances.Where(instance => instance.State == "no_backup")
             .Select(instance => instance.Instance.Split('/')[0]);
         var components = (await Pages.All(call, new ListComponentsRequest())).Components;
         var started = components.Where(component => !component.Stopped).Select(component => component.Name).Except(lost);
-        await new HealthyWait(call) { Done = "The components were started" }.Run(started.ToDictionary(name => name, _ => 0L));
+        try
+        {
+            await new HealthyWait(call) { Done = "The components were started" }.Run(started.ToDictionary(name => name, _ => 0L));
+            return null;
+        }
+        catch (CliException failure)
+        {
+            return failure.Message;
+        }
     }
 
     private string? ProblemOf(RestoredInstance instance)
@@ -137,7 +171,7 @@ internal sealed class InstanceRestores(Call call, bool mayLeave, Action<string, 
         return instance.State switch
         {
             Pending =>
-                $"{name} is not restored, so its component stays stopped: {Sentence.WithPeriod(_errors.GetValueOrDefault(name, ""))}",
+                $"{name} is not restored, so its component stays stopped: {Sentence.WithPeriod(_outcomes.GetValueOrDefault(name, ""))}",
             "no_backup" => $"{name} has no backup. 'pryvd component forget-data {name}' starts it with an empty folder.",
             "removed" => $"{name} is not restored, because the cluster no longer has this instance. Its backups still exist.",
             _ => null,

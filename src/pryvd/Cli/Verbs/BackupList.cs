@@ -44,7 +44,7 @@ internal static class BackupList
                     call.Output.Time(copy.Time.ToUnixTimeMilliseconds()),
                     copy.Node,
                     copy.Cluster,
-                    copy.IsPointInTime == false ? BackupSettings.Inconsistent : ""
+                    string.Join("; ", NotesOf(copy))
                 );
             }
 
@@ -54,6 +54,19 @@ internal static class BackupList
                 "there are no such backups."
             );
         });
+    }
+
+    private static IEnumerable<string> NotesOf(StoredBackup copy)
+    {
+        if (copy.IsOfOtherLife)
+        {
+            yield return "of a deleted project with this name";
+        }
+
+        if (copy.IsPointInTime == false)
+        {
+            yield return BackupSettings.Inconsistent;
+        }
     }
 
     private static JsonObject ToJson(StoredBackup copy) =>
@@ -67,5 +80,6 @@ internal static class BackupList
             ["generation"] = copy.Generation,
             ["incomplete"] = copy.IsIncomplete,
             ["one_moment"] = copy.IsPointInTime,
+            ["of_deleted_project"] = copy.IsOfOtherLife,
         };
 }

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
+using Grpc.Core;
 using Pryv.V1;
 using Pryvd.Backup;
 using Pryvd.Cli.Client;
@@ -139,12 +140,41 @@ internal static class BackupRestore
             );
         }
 
-        var size = await catalog.FetchAsync(copy.Id, folder, line => Report.Note(call.Terminal, line), call.Stop);
+        string size;
+        try
+        {
+            size = await catalog.FetchAsync(copy.Id, folder, line => Report.Note(call.Terminal, line), call.Stop);
+        }
+        catch (ResticException failure) when (failure.IsDamaged && isOfCluster)
+        {
+            await ReportDamageAsync(call, copy);
+            throw;
+        }
+
         call.Output.Print(
             new JsonObject { ["id"] = copy.Id, ["folder"] = folder },
             $"Backup {copy.ShortId} of {copy.Subject} is in {Visible.Sanitize(folder)} ({size})."
         );
         return ExitCode.Done;
+    }
+
+    /// <summary>Only a job records damage, so the cluster is asked to read the same backup.</summary>
+    private static async Task ReportDamageAsync(Call call, StoredBackup copy)
+    {
+        try
+        {
+            var request = new RestoreBackupRequest
+            {
+                Instance = copy.Subject,
+                Copy = copy.Id,
+                OnlyVerify = true,
+            };
+            Report.Note(call.Terminal, $"job {(await SendAsync(call, request)).Versions[0]} verifies the backup on its node.");
+        }
+        catch (RpcException failure)
+        {
+            Report.Note(call.Terminal, $"the cluster did not verify the backup: {failure.Status.Detail}");
+        }
     }
 
     private static async Task AuditAsync(Call call, TakeBackupRequest request) =>

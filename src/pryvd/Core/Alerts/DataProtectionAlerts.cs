@@ -124,10 +124,11 @@ internal static class DataProtectionAlerts
 
     private static IEnumerable<Notice> DamagedRepository(ClusterState state)
     {
+        var first = BackupSettings.From(state.Vars).IsAppendOnly ? " Run 'pryvd backup prune' on its server first." : "";
         if (RepositoryDamage.IsIncomplete(state))
         {
-            const string text =
-                "The backup repository is damaged. The next backup stores the current data again. If this alert stays, older "
+            var text =
+                $"The backup repository is damaged.{first} The next backup stores the current data again. If this alert stays, older "
                 + "backups lack data: find them with 'pryvd backup verify', and delete them with 'pryvd backup forget'.";
             yield return new Notice(AlertCode.BackupDamaged, "cluster/repository", text);
         }
@@ -163,7 +164,7 @@ internal static class DataProtectionAlerts
         var setupMs = state.PastMs(settings.RepositorySetMs);
         var untested = BackupJob
             .Scheduled(state)
-            .Where(instance => state.Backups.GetValueOrDefault($"{instance}") > setupMs)
+            .Where(instance => BackupJob.DataMsOf(state, instance) > 0)
             .GroupBy(instance => Project.NameOf(state.Running, instance.Component))
             .Where(data => TestedRestores.LastMs(state, data) <= setupMs)
             .ToList();

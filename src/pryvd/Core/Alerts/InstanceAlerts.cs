@@ -1,6 +1,7 @@
 using Pryvd.Model;
 using Pryvd.Model.Alerts;
 using Pryvd.Model.Components;
+using Pryvd.Operations;
 
 namespace Pryvd.Alerts;
 
@@ -355,7 +356,7 @@ internal static class InstanceAlerts
         && !RunOnce.IsDone(assignment, state.Running.StatusOf(assignment));
 
     private static bool HasBackup(ClusterState state, Assignment assignment) =>
-        state.Backups.ContainsKey(assignment.Instance.First.ToString());
+        BackupJob.DataMsOf(state, assignment.Instance) > 0;
 
     /// <summary>Returns whether the last backup is the newest available copy of the data.</summary>
     private static bool IsBackupNewest(ClusterState state, Assignment assignment) =>

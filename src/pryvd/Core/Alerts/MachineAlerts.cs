@@ -209,6 +209,17 @@ internal static class MachineAlerts
                 $"The image of {warning.Subject} has another collation version than its data. In each database, run REINDEX "
                     + "DATABASE and then ALTER DATABASE ... REFRESH COLLATION VERSION, or return to the previous image."
             ),
+            NodeWarningKind.NotReplicated => new Notice(
+                AlertCode.NotReplicated,
+                $"instance/{warning.Subject}",
+                $"A failover or an update of {warning.Subject} would lose {warning.Detail}."
+            ),
+            NodeWarningKind.CopyHalted => new Notice(
+                AlertCode.ReplicaMissing,
+                $"instance/{warning.Subject}",
+                $"The follower {warning.Subject} has stopped copying the database, because two copies failed in the same way: "
+                    + $"{warning.Detail}. It tries again in an hour, or after 'pryvd component restart {warning.Subject}'."
+            ),
             NodeWarningKind.ArchiveFailed when warning.ExpiresMs > 0 => new Notice(
                 AlertCode.BackupFailed,
                 $"instance/{warning.Subject}",

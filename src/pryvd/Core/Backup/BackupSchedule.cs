@@ -46,7 +46,7 @@ public static class BackupSchedule
     public static string Summary(ClusterState state, IReadOnlyList<string> subjects)
     {
         var settings = BackupSettings.From(state.Vars);
-        var made = subjects.ToLookup(subject => state.Backups.GetValueOrDefault(subject) > settings.RepositorySetMs);
+        var made = subjects.ToLookup(subject => RecordedBackups.DataMs(state, subject) > 0);
         var newest = made[true].Any()
             ? "the last job "
                 + $"{DateTimeOffset.FromUnixTimeMilliseconds(made[true].Max(subject => state.PastMs(state.Backups[subject]))):yyyy-MM-dd HH:mm} "

@@ -33,10 +33,7 @@ public sealed record BackupSubjects(IReadOnlyList<string> Scheduled, IReadOnlyLi
                 .ToDictionary(item => item.Name, item => item.EmptyFrom),
         };
 
-    /// <summary>Whether a backup belongs to a purged component whose name is in use again.</summary>
-    internal bool IsOfPredecessor(StoredBackup backup) =>
-        InstanceId.TryParse(backup.Subject, out var instance)
-        && backup.Generation < EmptyFrom?.GetValueOrDefault(instance.Component);
+    internal ProjectLives LivesOf(IEnumerable<StoredBackup> backups) => new(backups, name => EmptyFrom?.GetValueOrDefault(name));
 
     /// <summary>Returns whether a backed-up instance or user still exists and is included in scheduled backups.</summary>
     /// <param name="subject">The instance or user whose backups are examined, as in <see cref="StoredBackup.Subject"/>.</param>

@@ -66,6 +66,15 @@ public sealed partial record BackupTaskSpec
     /// <summary>Whether to remove missing files from the repository's index before the backup.</summary>
     public bool RepairsIndex { get; init; }
 
+    /// <summary>Whether that repair first reads the whole repository, to find the files whose bytes have changed.</summary>
+    public bool FindsChangedFiles { get; init; }
+
+    /// <summary>How many backups, from <see cref="Copy"/> backwards, a download passes over because they do not start.</summary>
+    public int FailedBases { get; init; }
+
+    /// <summary>The life of the project whose <see cref="Newest"/> backup is wanted. Null from older releases.</summary>
+    public long? Life { get; init; }
+
     /// <summary>Whether unchanged files are read too, because the repository may have lost their data.</summary>
     public bool ReadsAllFiles { get; init; }
 

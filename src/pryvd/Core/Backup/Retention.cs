@@ -35,8 +35,15 @@ public static class Retention
             :
             [
                 .. AllSeries(keep, copies, subjects).SelectMany(series => series.Thin(now)),
-                .. copies.GroupBy(subjects.IsOfPredecessor).SelectMany(life => FrequentRetention.Expired(life, now)),
+                .. ExpiredFrequent(copies, subjects, now),
             ];
+
+    /// <summary>Returns the frequent backups that have expired, which does not depend on the retention policy.</summary>
+    internal static IEnumerable<StoredBackup> ExpiredFrequent(
+        IReadOnlyList<StoredBackup> copies,
+        BackupSubjects subjects,
+        DateTimeOffset now
+    ) => copies.GroupBy(subjects.LivesOf(copies).LifeOf).SelectMany(life => FrequentRetention.Expired(life, now));
 
     /// <summary>Predicts when each backup will be deleted, by simulating the future scheduled backups.</summary>
     /// <param name="settings">The retention policy and the schedule.</param>
@@ -56,7 +63,7 @@ public static class Retention
         var frequent =
             settings.Keep.Length == 0
                 ? []
-                : copies.GroupBy(subjects.IsOfPredecessor).SelectMany(FrequentRetention.Expiries).ToList();
+                : copies.GroupBy(subjects.LivesOf(copies).LifeOf).SelectMany(FrequentRetention.Expiries).ToList();
         foreach (var time in BackupSchedule.After(settings, now).Take(MaxSimulatedBackups))
         {
             if (open.Count == 0 && frequent.Count == 0)
@@ -80,6 +87,7 @@ public static class Retention
 
     private static List<BackupSeries> AllSeries(string keep, IReadOnlyList<StoredBackup> copies, BackupSubjects subjects)
     {
+        var lives = subjects.LivesOf(copies);
         copies = [.. copies.Where(copy => !copy.IsFrequent)];
         var rules = BackupSettings.ParseRetention(keep).ToList();
         var complete = copies
@@ -87,12 +95,10 @@ public static class Retention
             .ToLookup(copy => copy.Subject, copy => copy.Time);
         var all = new List<BackupSeries>();
         foreach (
-            var group in copies.GroupBy(copy =>
-                (copy.Subject, copy.IsIncomplete, copy.IsAfterDeploy, IsPurged: subjects.IsOfPredecessor(copy))
-            )
+            var group in copies.GroupBy(copy => (copy.Subject, copy.IsIncomplete, copy.IsAfterDeploy, Life: lives.LifeOf(copy)))
         )
         {
-            var status = group.Key.IsPurged ? SubjectStatus.Deleted : subjects.StatusOf(group.Key.Subject);
+            var status = lives.IsOther(group.First()) ? SubjectStatus.Deleted : subjects.StatusOf(group.Key.Subject);
             var isRemoved = status is SubjectStatus.ScaledDown or SubjectStatus.Deleted;
 
             // Retention rules delete old backups only as new ones are added, so without new backups the old ones would never

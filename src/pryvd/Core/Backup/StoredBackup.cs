@@ -94,6 +94,15 @@ public sealed record StoredBackup(
     /// <summary>The later versions that have written to the archived log.</summary>
     public IReadOnlyList<DeployedVersion> LogVersions { get; init; } = [];
 
+    /// <summary>The <see cref="ProjectLives">life</see> of the component, or null if the release did not record it.</summary>
+    internal long? Life { get; init; }
+
+    /// <summary>Whether the backup belongs to another project that had the same name. Only a cluster knows that.</summary>
+    internal bool IsOfOtherLife { get; init; }
+
+    /// <summary>When this data took the place of the instance's earlier data, as in a restore. 0 if it never did.</summary>
+    internal long ReplacedMs { get; init; }
+
     /// <summary>Number of segments in user/COMPONENT/NAME.</summary>
     private const int UserPathSegments = 3;
 
@@ -102,6 +111,8 @@ public sealed record StoredBackup(
     private const string GenerationTag = "generation:";
     private const string SizeTag = "size:";
     private const string ProjectTag = "project:";
+    private const string LifeTag = "life:";
+    private const string ReplacedTag = "replaced-data-at:";
 
     /// <summary>
     /// Whether this is a backup of the given subject, or of an instance of the given component. Empty matches all.
@@ -157,7 +168,20 @@ public sealed record StoredBackup(
     public static IReadOnlyList<string> TagsOf(string cluster, string node, long generation) =>
         [ClusterTag + cluster, NodeTag + node, string.Create(CultureInfo.InvariantCulture, $"{GenerationTag}{generation}")];
 
+    /// <summary>Returns the component of an instance or user, or null for the cluster state.</summary>
+    internal static string? ComponentOf(string subject) =>
+        subject.Split('/') switch
+        {
+            ["user", var component, _] => component,
+            [var component, _] => component,
+            _ => null,
+        };
+
     public static string ProjectTagOf(string project) => ProjectTag + project;
+
+    internal static string LifeTagOf(long life) => string.Create(CultureInfo.InvariantCulture, $"{LifeTag}{life}");
+
+    internal static string ReplacedTagOf(long ms) => string.Create(CultureInfo.InvariantCulture, $"{ReplacedTag}{ms}");
 
     public static string SizeTagOf(long bytes) => string.Create(CultureInfo.InvariantCulture, $"{SizeTag}{bytes}");
 
@@ -247,6 +271,8 @@ public sealed record StoredBackup(
                 IsFrequent = tags.Contains(FrequentTag),
                 Version = DeployedVersion.Parse(Tag(tags, DeployedVersion.TagPrefix))?.Number ?? 0,
                 Project = Tag(tags, ProjectTag) ?? "",
+                Life = Number(tags, LifeTag),
+                ReplacedMs = Number(tags, ReplacedTag) ?? 0,
                 Series = Tag(tags, ArchivedLog.SeriesTag) ?? "",
                 LogFrom = Number(tags, ArchivedLog.FromTag),
                 Started = Number(tags, ArchivedLog.StartTag) is { } ms ? DateTimeOffset.FromUnixTimeMilliseconds(ms) : default,

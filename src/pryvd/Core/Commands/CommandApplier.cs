@@ -235,6 +235,7 @@ public sealed class CommandApplier(long replyRetention = Limits.ReplyRetentionEn
             Case.DeleteComponent => ComponentCommands.Apply(transaction, envelope.DeleteComponent),
             Case.DeleteNamespace => NamespaceCommands.Apply(transaction, envelope.DeleteNamespace),
             Case.ForgetPurged => ForgetPurgedCommand.Apply(transaction, records, envelope.ForgetPurged),
+            Case.CorrectBackups => CorrectBackupsCommand.Apply(transaction, envelope.CorrectBackups),
             Case.Decide => DecideCommand.Apply(transaction, envelope.Decide),
             Case.RecordStatuses => StatusCommands.Apply(transaction, envelope.RecordStatuses),
             Case.SetGrace => StatusCommands.Apply(transaction, envelope.SetGrace),

@@ -186,11 +186,21 @@ internal static class Deletions
     }
 
     /// <summary>
-    /// The next owner of a name in a namespace has no backup yet. A restore test would otherwise start a clone with the previous
-    /// owner's data.
+    /// The next owner of a name has no backup yet. A restore test would otherwise start a clone with the previous owner's data.
     /// </summary>
     private static void ForgetBackups(StateTransaction transaction, string component)
     {
+        if (transaction.State.Cluster is { ClusterVersion: >= FeatureVersions.CompletePurges })
+        {
+            // Such a key ends in an instance. The others record copies into namespaces, which may outlive their origin.
+            bool IsOwn(string key) =>
+                key.Split('/') is [.., var name, var number] && name == component && number.All(char.IsAsciiDigit);
+            foreach (var record in transaction.State.Backups.Where(item => IsOwn(item.Key)))
+            {
+                transaction.Remove(Tables.Backups, record);
+            }
+        }
+
         if (
             transaction.State.Cluster is { ClusterVersion: >= FeatureVersions.PurgedBackupRecords }
             && NamespaceName.IsQualified(component)

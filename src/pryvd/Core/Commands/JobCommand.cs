@@ -33,6 +33,11 @@ internal static class JobCommand
             return Reply.Ok([same.Id]);
         }
 
+        if (command.Id == 0 && transaction.State.Cluster is { ClusterVersion: >= FeatureVersions.YieldingJobs })
+        {
+            CancelYielding(transaction, command.Job);
+        }
+
         var before = transaction.State.Jobs.GetValueOrDefault(command.Id);
         if (
             (
@@ -107,6 +112,27 @@ internal static class JobCommand
         job.State is JobState.Running or JobState.Waiting or JobState.Halted
         && job.Kind == record.Kind
         && job.Subjects.SequenceEqual(record.Subjects, StringComparer.Ordinal);
+
+    private static void CancelYielding(StateTransaction transaction, JobRecord next)
+    {
+        var yielding = transaction.State.Jobs.Values.Where(job =>
+            job.IsOpen && job.Get(Job.Yields) && job.Subjects.Any(next.Subjects.Contains)
+        );
+        foreach (var job in yielding)
+        {
+            var cancelled = job.With(Job.YieldedTo, NextId(transaction.State)) with
+            {
+                State = JobState.Cancelling,
+                Subjects = [],
+                Message = "",
+                Work = job.Work is { } work ? work with { Stop = true } : null,
+                ChangedMs = transaction.TimeMs,
+                Changed = transaction.Index,
+            };
+            transaction.Put(Tables.Jobs, cancelled);
+            transaction.Emit("job.changed", $"job/{job.Id}", JobRow.Show(job), JobRow.Show(cancelled));
+        }
+    }
 
     /// <summary>Rejects the job if another unfinished job affects the same instance, user or node.</summary>
     private static CommandReply? CheckSubjectsFree(StateTransaction transaction, PutJob command)

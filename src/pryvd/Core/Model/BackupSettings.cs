@@ -25,6 +25,12 @@ public sealed partial record BackupSettings
     /// <summary>The key under which the cluster state stores the time of the last scheduled backup.</summary>
     public const string Scheduled = "schedule";
 
+    /// <summary>The key of the time at which the repository was last found to differ from the cluster's records.</summary>
+    internal const string CorrectedKey = "pryvd.repository.corrected";
+
+    /// <summary>The key of the time at which backups were last found to have vanished.</summary>
+    internal const string LostKey = "pryvd.repository.lost";
+
     /// <summary>
     /// The message for a backup whose files changed while they were read. It is for display only; to detect this case, check the
     /// result code.

@@ -146,6 +146,12 @@ public enum NodeWarningKind
     /// <summary>The machine cannot run instances. <c>Subject</c> is one of <see cref="MachineFaults"/>.</summary>
     MachineFault,
 
+    /// <summary>A primary has data that its followers lack. <c>Subject</c> contains the instance id.</summary>
+    NotReplicated,
+
+    /// <summary>A follower has stopped copying its primary. <c>Subject</c> contains the instance id.</summary>
+    CopyHalted,
+
     /// <summary>The list of warnings was truncated. <c>Subject</c> contains the number of omitted warnings.</summary>
     MoreOmitted,
 

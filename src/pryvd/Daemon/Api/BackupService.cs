@@ -7,6 +7,7 @@ using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
 using Pryvd.Operations;
+using Pryvd.Operations.Work;
 using Pryvd.Rpc;
 using Pryvd.Sessions;
 using Job = Pryvd.Model.Jobs.Job;
@@ -45,6 +46,12 @@ internal sealed class BackupService(NodeHost host, LeaderCalls leader, Writes wr
                 );
                 envelope.Cause = request.Cause.Length > 0 ? request.Cause : envelope.Cause;
             }
+        );
+        writes.Register<Pryv.Internal.V1.CorrectBackups>(
+            RepositoryCheck.CorrectMethod,
+            "a check of the backup repository",
+            _ => "",
+            (request, envelope) => envelope.CorrectBackups = request
         );
         writes.Register<RestoreBackupRequest>(
             RestoreMethod,
@@ -167,6 +174,7 @@ internal sealed class BackupService(NodeHost host, LeaderCalls leader, Writes wr
             throw new RpcException(new Status(StatusCode.Aborted, loss));
         }
 
+        await new RepositoryCheck(session, leader).ForgetAsync(stored.Except(deleted), context.CancellationToken);
         await backups.DeleteAsync(deleted, context);
         return new DeleteBackupsReply { Deleted = { deleted.Select(BackupMessages.ToProto) } };
     }

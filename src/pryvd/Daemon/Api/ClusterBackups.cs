@@ -7,6 +7,7 @@ using Pryvd.Model;
 using Pryvd.Model.Copies;
 using Pryvd.Model.Namespaces;
 using Pryvd.Operations;
+using Pryvd.Operations.Work;
 
 namespace Pryvd.Api;
 
@@ -30,7 +31,9 @@ internal sealed class ClusterBackups(NodeHost host, LeaderCalls leader)
         await _listings.Writer.WriteAsync(true, context.CancellationToken);
         try
         {
-            var stored = await (await OpenAsync(context)).ListAsync(context.CancellationToken);
+            var (session, before) = (host.RequireSession(), host.RequireStore().Read().State);
+            var check = new RepositoryCheck(session, leader);
+            var stored = await check.ListAsync(before, await OpenAsync(context), context.CancellationToken);
             var state = host.RequireStore().Read().State;
             var isLimited = Caller.GrantOf(context) is { IsClusterWide: false };
             var usable = stored.Where(backup => !isLimited || !IsFromBeforePurge(state, backup));
@@ -70,7 +73,7 @@ internal sealed class ClusterBackups(NodeHost host, LeaderCalls leader)
         {
             if (failure.IsDamaged)
             {
-                await Operations.Work.DamageCheck.StartAsync(host.RequireSession(), leader, CancellationToken.None);
+                await DamageCheck.StartAsync(host.RequireSession(), leader, CancellationToken.None);
             }
 
             throw RepositoryError.From(failure);

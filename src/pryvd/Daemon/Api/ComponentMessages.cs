@@ -2,6 +2,7 @@ using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Networking;
 using Pryvd.Model.Projects;
+using Pryvd.Operations;
 using Pryvd.Specs;
 
 namespace Pryvd.Api;
@@ -93,7 +94,7 @@ internal static class ComponentMessages
             ).Word(),
             Outdated = isOutdated,
             Role = assignment.Role == InstanceRole.Alone ? "" : assignment.Role.Word(),
-            SavedMs = state.Backups.GetValueOrDefault(assignment.Instance.First.ToString()),
+            SavedMs = BackupJob.DataMsOf(state, assignment.Instance),
             DiskMs = assignment.HomeFrom > 0 ? node?.OldDisk?.Ms ?? 0 : 0,
             Parts = { assignment.Spec.PartProcesses.Select(program => program.Name) },
             NextRunMs = assignment.Spec.Schedule is { } schedule

@@ -61,15 +61,15 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop, NodeHost host
             .Where(item => item.Standby is not null)
             .ToDictionary(item => $"{item.Instance}", item => item.Standby!, StringComparer.Ordinal);
 
-    /// <summary>Leaves out the backups of replaced data, and those in a previous repository.</summary>
+    /// <summary>Leaves out the backups of replaced data, and those that the repository may no longer have.</summary>
     private static Dictionary<string, long> BackupsIn(PlanInput input)
     {
-        var setupMs = BackupSettings.From(input.State.Vars).RepositorySetMs;
+        var doubtedMs = RecordedBackups.DoubtedUntilMs(input.State);
         var times =
             from assignment in input.Running.Assignments.All
             let name = $"{assignment.Instance}"
             let savedMs = Math.Max(ReportedBy(assignment.Node, name), ReportedBy(assignment.Standby ?? assignment.Node, name))
-            where savedMs > Math.Max(setupMs, assignment.History.ReplacedMs)
+            where savedMs > Math.Max(doubtedMs, assignment.History.ReplacedMs)
             select KeyValuePair.Create(name, savedMs);
         return times.ToDictionary(StringComparer.Ordinal);
 

@@ -60,7 +60,7 @@ internal static class DataSafetyMessages
     {
         var data = DataSet.Create(assignments.Where(assignment => assignment.Spec.Backup)).Instances;
         var missing = data.Where(instance =>
-                !state.Backups.ContainsKey($"{instance}") && loss.Reported.BackupMs.GetValueOrDefault($"{instance}") == 0
+                BackupJob.DataMsOf(state, instance) == 0 && loss.Reported.BackupMs.GetValueOrDefault($"{instance}") == 0
             )
             .ToList();
         var failed = _failedBackups.GetValue(state, key => [.. BackupJob.FailedBackups(key).Select(item => item.Name)]);

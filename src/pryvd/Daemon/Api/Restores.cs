@@ -226,7 +226,7 @@ internal sealed class Restores(NodeHost host, LeaderCalls leader, Writes writes,
     /// <summary>Checks a lost instance on its own, because a rejected job would stop the restore of all others.</summary>
     private string? FindReasonToSkip(Assignment lost, int prepared)
     {
-        if (JobRules.OpenJobOn(State, lost.Instance) is { } job)
+        if (JobRules.OpenJobOn(State, lost.Instance) is { } job && !job.Get(Job.Yields))
         {
             return $"job {job.Id} is already running for it; 'pryvd job watch {job.Id}' follows that job.";
         }

@@ -23,11 +23,9 @@ internal sealed class BackupScheduler(MemberSession session)
             var backup = new JobChange(BackupJob.CreateScheduled(state, subjects), []) { Saved = [BackupSettings.Scheduled] };
             await StartAsync(backup, BackupSettings.ScheduleKey, "the scheduled backups");
         }
-        else if (BackupJob.AwaitedByLogs(state, session.Time.NowMs) is { Count: > 0 } databases)
+        else if (AutomaticBackups.FindDue(state, session.Time.NowMs) is { } automatic)
         {
-            // 'cluster restore' finds a database only through a backup of the state that has its replicas.
-            var backup = new JobChange(BackupJob.Create(state, [.. databases, BackupJob.Cluster]), []);
-            await StartAsync(backup, BackupSettings.ScheduleKey, "the backup from which the archived log starts");
+            await StartAsync(new JobChange(automatic, []), BackupSettings.ToKey, "the data that has no usable backup");
         }
         else if (DeployBackups.IsDue(state, session.Time.NowMs))
         {

@@ -54,7 +54,8 @@ internal sealed record LostClusterBackups(
     public List<StoredBackup> ChooseInstances(ClusterState saved, Action<string> reportWarning)
     {
         var chosen = new List<StoredBackup>();
-        foreach (var series in All.GroupBy(backup => backup.Subject))
+        var all = ProjectLives.Mark(All, State.Cluster, ProjectLives.CurrentIn(saved.Running));
+        foreach (var series in all.GroupBy(backup => backup.Subject))
         {
             if (!InstanceId.TryParse(series.Key, out var instance))
             {
@@ -64,13 +65,27 @@ internal sealed record LostClusterBackups(
             var query = Query with
             {
                 ReplacedMs = [BackupJob.SourceAssignment(saved, instance)?.History.ReplacedMs ?? 0],
-                RestoredFrom = RestoreJob.RestoredFrom(saved, instance),
+                LastRestore = RestoreJob.RestoredFrom(saved, instance),
             };
             var choice = CopyPolicy.ChooseForRestore([.. series], State.Cluster, onNodes: [], query);
             if (choice.Backup is { } backup)
             {
                 chosen.Add(backup);
                 choice.Codes.ToList().ForEach(code => reportWarning(RestoreCodes.Explain(code, series.Key)));
+            }
+
+            if (
+                series.Any(item =>
+                    item.IsOfOtherLife
+                    && item.Time > State.Time
+                    && item.Time.ToUnixTimeMilliseconds() <= (Query.AtMs ?? long.MaxValue)
+                )
+            )
+            {
+                reportWarning(
+                    $"{instance.Component} was purged and created again after the state was saved. The earlier project returns; "
+                        + $"'pryvd backup list {instance}' also shows the backups of the later one."
+                );
             }
         }
 

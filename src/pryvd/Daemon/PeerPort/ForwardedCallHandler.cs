@@ -146,7 +146,8 @@ internal sealed class ForwardedCallHandler : ILinkHandler
     /// </summary>
     private void Authorize(ForwardRequest request, string node)
     {
-        if (request.Method.StartsWith(PeerProtocol.PublicApi, StringComparison.Ordinal) && request.Method != LeaveMethod)
+        var isPublic = request.Method.StartsWith(PeerProtocol.PublicApi, StringComparison.Ordinal);
+        if ((isPublic && request.Method != LeaveMethod) || request.Method == Operations.Work.RepositoryCheck.CorrectMethod)
         {
             _access.RequireOperator(node, request.Method, revealsSecrets: false);
         }

@@ -115,7 +115,17 @@ public sealed class BackupCatalog(Repository repository) : IBackupCatalog
             .ToList();
         await ForgetAsync(expired.ConvertAll(backup => backup.Id), report, cancel);
         await new LogArchive(repository).ForgetExpiredAsync(policy.Limit, report, cancel);
-        await new PruneRounds(repository, report).RunAsync(policy.IsThorough, cancel);
+        try
+        {
+            await new PruneRounds(repository, report).RunAsync(policy.IsThorough, cancel);
+        }
+        catch (ResticException failure) when (failure.IsDamaged)
+        {
+            // The nodes cannot replace the index of an append-only repository, and store nothing again that it lists.
+            await new RepositoryRepair(repository, report).RunAsync(findsChangedFiles: false, cancel);
+            throw;
+        }
+
         return expired;
     }
 

@@ -82,6 +82,7 @@ public static class BackupProcess
                 task.Action switch
                 {
                     BackupTaskSpec.Fetch => await BackupRestorer.FetchAsync(repository, task, report, cancel),
+                    BackupTaskSpec.Prune when task.IsAppendOnly => await new PruneRounds(repository, report).CheckAsync(cancel),
                     BackupTaskSpec.Prune => await new BackupPruner(repository)
                     {
                         Subjects = task.Subjects ?? BackupSubjects.Unknown,
@@ -131,7 +132,7 @@ public static class BackupProcess
         await writer.WaitAsync(cancel);
         if (task.RepairsIndex)
         {
-            await writer.RepairIndexAsync(cancel);
+            await writer.RepairAsync(task.FindsChangedFiles, cancel);
         }
 
         var reason = "";

@@ -26,10 +26,7 @@ internal sealed class BackupPruner(Repository repository)
         var own = (await copies.ListAsync(cancel)).Where(copy => copy.Cluster == cluster).ToList();
         if (keep.Length == 0)
         {
-            await ForgetAsync(
-                own.GroupBy(Subjects.IsOfPredecessor).SelectMany(life => FrequentRetention.Expired(life, now)),
-                cancel
-            );
+            await ForgetAsync(Retention.ExpiredFrequent(own, Subjects, now), cancel);
             await new PruneRounds(repository, ReportWaiting).CompactAsync(cancel);
             return "kept all";
         }

@@ -29,6 +29,7 @@ internal sealed class BackupRestorer(Repository repository, Action<string> repor
             MinFreeBytes = Math.Max(FreeSpaceGuard.MinFreeBytes, task.ReserveBytes),
         };
         var copy = task.Copy == BackupTaskSpec.Newest ? await restorer.ChooseAsync(task, cancel) : task.Copy;
+        copy = task.FailedBases > 0 ? await restorer.ChooseEarlierAsync(task, cancel) : copy;
         return await restorer.RunAsync(copy, task.Target, cancel);
     }
 
@@ -102,12 +103,25 @@ internal sealed class BackupRestorer(Repository repository, Action<string> repor
 
     private async Task<string> ChooseAsync(BackupTaskSpec task, CancellationToken cancel)
     {
-        var candidates = (await new BackupCatalog(repository).ListAsync(cancel)).Where(backup =>
+        var own = (await new BackupCatalog(repository).ListAsync(cancel)).Where(backup =>
             backup.Cluster == task.Cluster && backup.Subject == task.Subject
         );
+        var candidates = ProjectLives.Mark([.. own], task.Cluster, _ => task.Life);
         var query = new RestoreQuery(task.TimeMs, AtMs: null) { ReplaysLog = false };
-        return CopyPolicy.ChooseForRestore([.. candidates], task.Cluster, onNodes: [], query).Copy?.Id
-            ?? throw new ResticException(RestoreCodes.Explain(RestoreCodes.NoCopy, task.Subject));
+        var choice = CopyPolicy.ChooseForRestore(candidates, task.Cluster, onNodes: [], query);
+        return choice.Copy?.Id ?? throw new ResticException(RestoreCodes.Explain(choice.Codes[0], task.Subject));
+    }
+
+    private async Task<string> ChooseEarlierAsync(BackupTaskSpec task, CancellationToken cancel)
+    {
+        var (backups, copy) = (await new BackupCatalog(repository).ListAsync(cancel), task.Copy);
+        for (var skipped = 0; skipped < task.FailedBases; skipped++)
+        {
+            copy = CopyPolicy.ChooseEarlierBase(backups, RecoveryPoint.Parse(copy), task.TimeMs)?.Id
+                ?? throw new ResticException("No earlier backup that starts reaches that time.");
+        }
+
+        return copy;
     }
 
     /// <summary>Returns the disk usage that was recorded when the backup was created.</summary>

@@ -26,21 +26,9 @@ internal sealed class BackupWriter(Repository repository, Action<string> report)
     public Task WaitAsync(CancellationToken cancel) =>
         new Restic(repository) { ReportWaiting = report, RunTimeout = Restic.OpenTimeout }.WaitAsync(cancel);
 
-    /// <summary>Makes restic forget the files that the repository has lost. It does not store data that its index lists.</summary>
-    public async Task RepairIndexAsync(CancellationToken cancel)
-    {
-        report("repairing the index of the repository");
-        try
-        {
-            // Restic 0.16 calls this 'repair index', and still accepts the old name.
-            await new Restic(repository) { ReportWaiting = report }.QueryAsync(["rebuild-index"], cancel);
-        }
-        catch (ResticException failure)
-        {
-            // New data is still worth saving, and the alert stays.
-            report($"the index was not repaired: {failure.Message}");
-        }
-    }
+    /// <inheritdoc cref="RepositoryRepair.RunAsync"/>
+    public Task RepairAsync(bool findsChangedFiles, CancellationToken cancel) =>
+        new RepositoryRepair(repository, report).RunAsync(findsChangedFiles, cancel);
 
     /// <param name="folder">The directory to which the task's paths are relative.</param>
     /// <param name="parentId">

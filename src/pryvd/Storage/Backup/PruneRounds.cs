@@ -35,6 +35,17 @@ internal sealed partial class PruneRounds(Repository repository, Action<string> 
     /// <summary>Merges the index files and the small packs that each upload leaves, and rewrites no large pack of data.</summary>
     public Task CompactAsync(CancellationToken cancel) => RunRoundAsync("unlimited", MinRoundBytes, cancel);
 
+    /// <summary>Finds missing data as a cleanup does, and changes nothing.</summary>
+    /// <returns>A summary for the operator.</returns>
+    public async Task<string> CheckAsync(CancellationToken cancel)
+    {
+        await new Restic(repository) { ReportWaiting = report }.QueryAsync(
+            ["prune", "--dry-run", "--max-unused", "unlimited"],
+            cancel
+        );
+        return "the repository is complete";
+    }
+
     /// <param name="isThorough">Whether all unused data must go, however long that takes.</param>
     /// <exception cref="ResticException">Unused data may remain.</exception>
     public async Task RunAsync(bool isThorough, CancellationToken cancel)

@@ -51,6 +51,9 @@ internal sealed class Restic(Repository repository)
     /// <summary>Called once if restic has to wait for another process's lock.</summary>
     public Action<string> ReportWaiting { get; init; } = _ => { };
 
+    /// <summary>Receives each line of the error output.</summary>
+    public Action<string> OnError { get; init; } = _ => { };
+
     /// <summary>Text for restic's standard input. Unlike arguments, it is not visible to other local users.</summary>
     public string Input { get; init; } = "";
 
@@ -143,6 +146,7 @@ internal sealed class Restic(Repository repository)
         var listening = Task.WhenAll(reading, ReadAsync(process.StandardError, line =>
             {
                 AppendError(errors, line);
+                OnError(line);
 
                 // Without a lock, a cleanup may just have moved the data.
                 isDamaged |= TakesLock(arguments) && ResticOutput.IsDamage(line);

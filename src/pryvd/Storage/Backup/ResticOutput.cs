@@ -271,6 +271,8 @@ internal static partial class ResticOutput
 
     public static bool ListsFeatures(string version) => IsAtLeast(new Version(0, 17), version);
 
+    public static bool RepairsPacks(string version) => IsAtLeast(new Version(0, 17), version);
+
     private static bool IsAtLeast(Version first, string version) =>
         version.Split(' ') is [_, var number, ..] && Version.TryParse(number.Split('-', '+')[0], out var known) && known >= first;
 

@@ -622,6 +622,15 @@ public sealed record AlertCode(
         "pryvd logs {name}"
     );
 
+    internal static readonly AlertCode NotReplicated = Register(
+        "not_replicated",
+        NoticeKind.Standby,
+        AlertSeverity.Warning,
+        "A replicated PostgreSQL has unlogged tables, replication slots or settings that a failover does not preserve.",
+        "A failover of {name} loses data.",
+        "pryvd component show {name}"
+    );
+
     public static readonly AlertCode MachineFault = Register(
         "machine_fault",
         NoticeKind.Disk,

@@ -43,7 +43,8 @@ public static class LostHome
     /// <summary>For an instance whose node was removed, describes what happened and the commands that recover it.</summary>
     public static string Explain(ClusterState state, Assignment assignment) =>
         $"its data was on node {state.Nodes.Find(assignment.Node)?.Name ?? assignment.Node.Value}, which was removed "
-        + $"from the cluster. {PreviousCopyAdvice(state, assignment)}{StandbyAdvice(state, assignment)}'pryvd backup "
+        + $"from the cluster. {ArchiveAdvice(state, assignment)}{PreviousCopyAdvice(state, assignment)}"
+        + $"{StandbyAdvice(state, assignment)}'pryvd backup "
         + $"restore {assignment.Instance.First}' restores its last backup on another node, 'pryvd component adopt "
         + $"{assignment.Instance} --from NODE:/FOLDER' uses a folder that has its data, and 'pryvd component forget-data "
         + $"{assignment.Instance}' starts it empty";
@@ -63,9 +64,10 @@ public static class LostHome
     public static string PreviousCopyAdvice(ClusterState state, Assignment assignment) =>
         state.Jobs.GetValueOrDefault(assignment.HomeJob) is { } job
         && state.Nodes.FindActive(job.Get(Job.From)) is { } node
+        && RecordedBackups.DataMs(state, $"{assignment.Instance.First}") < job.ChangedMs
         && (
             state.TimeMs - state.PastMs(job.ChangedMs) < (job.Get(Job.Keep) ?? DefaultRetentionMs)
-            || IsStillRetained(state, assignment, job, node)
+            || IsStillRetained(assignment, job, node)
         )
             ? $"Node {node.Name} {LegacyPhrases.PreviousCopy}: 'pryvd component adopt {assignment.Instance} --from "
                 + $"{node.Name}:{Homes}{assignment.Instance}.moved-{job.Id}' continues with that data. "
@@ -75,11 +77,16 @@ public static class LostHome
     /// Returns true if the instance's previous node reports that it still stores the old data folder. A node keeps an old folder
     /// longer than usual if the instance's current data is lost.
     /// </summary>
-    private static bool IsStillRetained(ClusterState state, Assignment assignment, Job job, Node node) =>
-        state.Backups.GetValueOrDefault($"{assignment.Instance.First}") < job.ChangedMs
-        && node.Warnings.Any(warning =>
+    private static bool IsStillRetained(Assignment assignment, Job job, Node node) =>
+        node.Warnings.Any(warning =>
             warning.Kind == NodeWarningKind.DataLeftBehind && warning.Subject == $"{assignment.Instance}.moved-{job.Id}"
         );
+
+    /// <summary>Only a listing of the repository shows how far the archive reaches, so the restore makes the comparison.</summary>
+    private static string ArchiveAdvice(ClusterState state, Assignment assignment) =>
+        assignment.Spec.HasLog && RecordedBackups.DataMs(state, $"{assignment.Instance.First}") > 0
+            ? "Try 'pryvd backup restore --lost' first: it replays the archive, unless a node has newer data. "
+            : "";
 
     private static string StandbyAdvice(ClusterState state, Assignment assignment) =>
         StandbyNodeOf(state, assignment) is { } node

@@ -26,6 +26,15 @@ public static class ReplicaFolders
     /// <summary>This file exists while a database records another collation version than the image has.</summary>
     public const string CollationChanged = State + "/collation-changed";
 
+    /// <summary>This file has the cause for which the last start failed.</summary>
+    internal const string Failure = State + "/failure";
+
+    /// <summary>This file exists while a follower makes no further copy, and has the cause for which its copies failed.</summary>
+    internal const string CopyHalted = State + "/copy-halted";
+
+    /// <summary>A primary lists in this file what a failover would lose.</summary>
+    internal const string NotReplicated = State + "/not-replicated";
+
     public static readonly IReadOnlyList<string> All = [State, Backup, Archive];
 
     public static string MountOf(string folder) => $"/var/lib/{folder}";

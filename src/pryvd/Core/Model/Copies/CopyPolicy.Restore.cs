@@ -20,13 +20,17 @@ public static partial class CopyPolicy
         var points = backups.Select(backup => query.ReplaysLog ? RecoveryPoint.RollForward(backup, query.AtMs) : backup).ToList();
         var choice = ChooseForRestore([.. onNodes, .. points.Select(point => RestoreCandidate.From(point, ownCluster))], query);
         choice = choice with { Backup = points.Find(point => point.Id == choice.Copy?.Id) };
-        if (query.RestoredFrom.Length == 0 || !IsReplaced(choice, query))
+        if (query.LastRestore is not { } last || !IsUndoneBy(last, choice, query))
         {
             return choice;
         }
 
-        var (id, untilMs) = RecoveryPoint.Parse(query.RestoredFrom);
-        var restored = ChooseForRestore(backups, ownCluster, [], new RestoreQuery(query.NowMs, untilMs, id));
+        var restored = ChooseForRestore(
+            backups,
+            ownCluster,
+            [],
+            new RestoreQuery(query.NowMs, last.From.UntilMs, last.From.Backup)
+        );
         if (restored.Copy is null)
         {
             return choice;
@@ -40,30 +44,50 @@ public static partial class CopyPolicy
             };
     }
 
+    /// <summary>Returns the next older backup whose log leads to the same point, for a database that does not start.</summary>
+    internal static StoredBackup? ChooseEarlierBase(IReadOnlyList<StoredBackup> backups, RecoveryPoint point, long nowMs)
+    {
+        if (backups.FirstOrDefault(item => item.Id.StartsWith(point.Backup, StringComparison.Ordinal)) is not { } failed)
+        {
+            return null;
+        }
+
+        var earlier = backups.Where(item =>
+            (item.Cluster, item.Series) == (failed.Cluster, failed.Series)
+            && item.Time < failed.Time
+            && item.LogUntil?.ToUnixTimeMilliseconds() >= point.UntilMs
+        );
+        return ChooseForRestore([.. earlier], failed.Cluster, [], new RestoreQuery(nowMs, point.UntilMs)).Backup;
+    }
+
     /// <summary>The time of a backup is rounded down, so one from just after a restore needs a closer look.</summary>
-    private static bool IsReplaced(RestoreChoice choice, RestoreQuery query)
+    private static bool IsUndoneBy(PastRestore restore, RestoreChoice choice, RestoreQuery query)
     {
         var fractionMs = choice.Backup is { } backup && RecoveryPoint.Parse(backup.Id).UntilMs is null ? backup.Millisecond : 0;
-        return choice.Codes.Contains(RestoreCodes.Replaced) && choice.Copy!.TimeMs + fractionMs <= query.ReplacedMs.Max();
+        return choice.Codes.Contains(RestoreCodes.Replaced)
+            && choice.Copy!.TimeMs + fractionMs <= restore.AtMs
+            && restore.AtMs <= (query.AtMs ?? long.MaxValue);
     }
 
     /// <summary>
-    /// Chooses the newest consistent copy without a write from after the requested time. An inconsistent backup is chosen only if
-    /// nothing else matches, another cluster's only if this cluster has none, and an incomplete one only by its id.
+    /// Chooses the newest copy without a write from after the requested time. Data that was replaced or is inconsistent is chosen
+    /// only if nothing else matches, and another cluster's only if this cluster has none. An incomplete backup needs its id, and
+    /// that of another project with the same name needs its id or a time of that project.
     /// </summary>
     /// <param name="candidates">The copies of one instance, one user or the cluster state.</param>
     public static RestoreChoice ChooseForRestore(IReadOnlyList<RestoreCandidate> candidates, RestoreQuery query)
     {
-        var atMs = query.AtMs ?? long.MaxValue;
-        var hasOwn = candidates.Any(copy => copy.OtherCluster.Length == 0);
+        var (atMs, latestMs) = (query.AtMs ?? long.MaxValue, query.NowMs + MaxClockSkewMs);
+        var own = candidates.Where(copy => copy is { OtherCluster: "", IsOfOtherLife: false }).ToList();
         var eligible =
             query.Id.Length > 0
                 ? candidates.Where(copy => copy.Id.StartsWith(query.Id, StringComparison.Ordinal))
-                : candidates.Where(copy => copy.IsComplete && (copy.OtherCluster.Length == 0 || !hasOwn));
-        var matches = eligible.Where(copy => copy.LatestTimeMs <= atMs).ToList();
+                : candidates.Where(copy => copy.IsComplete && (copy.OtherCluster.Length == 0 || own.Count == 0));
+        var inTime = eligible.Where(copy => copy.LatestTimeMs <= atMs).ToList();
+        var matches = inTime.FindAll(copy => !copy.IsOfOtherLife || query.Id.Length > 0 || query.PredatesProject);
         if (matches.Count == 0)
         {
-            return new RestoreChoice(null, [RestoreCodes.NoCopy]);
+            return new RestoreChoice(null, [inTime.Count > 0 ? RestoreCodes.OnlyPurged : RestoreCodes.NoCopy]);
         }
 
         if (matches.Exists(copy => copy.OtherCluster != matches[0].OtherCluster))
@@ -71,13 +95,19 @@ public static partial class CopyPolicy
             return new RestoreChoice(null, [RestoreCodes.SeveralClusters]);
         }
 
-        var chosen = matches.MaxBy(copy => (copy.IsConsistent, copy.TimeMs <= query.NowMs + MaxClockSkewMs, copy.TimeMs))!;
+        var recordedMs = own.Select(copy => copy.ReplacedMs).Where(ms => ms <= latestMs);
+        var replacedMs = query.ReplacedMs.Concat(recordedMs).Where(ms => ms <= atMs).DefaultIfEmpty().Max();
+        bool IsReplaced(RestoreCandidate copy) => copy.TimeMs <= replacedMs && copy.ReplacedMs < replacedMs;
+        var chosen = matches.MaxBy(copy =>
+            (!copy.IsOfOtherLife, !IsReplaced(copy), copy.IsConsistent, copy.TimeMs <= latestMs, copy.TimeMs)
+        )!;
         (bool Applies, string Code)[] warnings =
         [
             (!chosen.IsComplete, RestoreCodes.Incomplete),
             (!chosen.IsConsistent, RestoreCodes.Inconsistent),
             (chosen.OtherCluster.Length > 0, RestoreCodes.OtherCluster),
-            (query.Id.Length == 0 && query.ReplacedMs.Any(ms => chosen.TimeMs <= ms && ms <= atMs), RestoreCodes.Replaced),
+            (chosen.IsOfOtherLife, RestoreCodes.Purged),
+            (query.Id.Length == 0 && IsReplaced(chosen), RestoreCodes.Replaced),
             (matches.Exists(copy => !copy.IsConsistent && copy.TimeMs > chosen.TimeMs), RestoreCodes.NewerInconsistent),
         ];
         return new RestoreChoice(chosen, [.. warnings.Where(item => item.Applies).Select(item => item.Code)]);
@@ -87,7 +117,7 @@ public static partial class CopyPolicy
     /// <param name="backups">The backups of one cluster.</param>
     public static IEnumerable<StoredBackup> LastGoodBackups(IEnumerable<StoredBackup> backups, long nowMs) =>
         backups
-            .Where(backup => !backup.IsIncomplete)
+            .Where(backup => backup is { IsIncomplete: false, IsOfOtherLife: false })
             .GroupBy(backup => backup.Subject)
             .SelectMany(series =>
             {

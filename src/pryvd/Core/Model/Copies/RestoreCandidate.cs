@@ -15,6 +15,12 @@ public sealed record RestoreCandidate(string Id, long TimeMs)
     /// <summary>The cluster that made the backup, or empty for this cluster.</summary>
     public string OtherCluster { get; init; } = "";
 
+    /// <inheritdoc cref="StoredBackup.IsOfOtherLife"/>
+    internal bool IsOfOtherLife { get; init; }
+
+    /// <inheritdoc cref="StoredBackup.ReplacedMs"/>
+    internal long ReplacedMs { get; init; }
+
     /// <param name="ownCluster">The name under which this cluster stores backups, or null outside a cluster.</param>
     public static RestoreCandidate From(StoredBackup backup, string? ownCluster) =>
         new(backup.Id, backup.Time.ToUnixTimeMilliseconds())
@@ -22,6 +28,8 @@ public sealed record RestoreCandidate(string Id, long TimeMs)
             IsComplete = !backup.IsIncomplete,
             IsConsistent = backup.IsPointInTime != false,
             OtherCluster = backup.Cluster == ownCluster ? "" : backup.Cluster,
+            IsOfOtherLife = backup.IsOfOtherLife,
+            ReplacedMs = backup.ReplacedMs,
         };
 }
 
@@ -32,12 +40,18 @@ public sealed record RestoreQuery(long NowMs, long? AtMs, string Id = "")
     /// <summary>The known times at which the data was replaced, for example by an earlier restore.</summary>
     public IReadOnlyList<long> ReplacedMs { get; init; } = [];
 
-    /// <summary>The <see cref="RecoveryPoint"/> of the last restore, which is preferred to the data that it replaced.</summary>
-    internal string RestoredFrom { get; init; } = "";
+    /// <summary>The backup that the last restore has used is preferred to the data that it replaced.</summary>
+    internal PastRestore? LastRestore { get; init; }
+
+    /// <summary>Whether the requested time is from before the present project, so that one with its name may be meant.</summary>
+    internal bool PredatesProject { get; init; }
 
     /// <summary>Whether the archived log counts. An id without a time stands for the backup as it was stored.</summary>
     public bool ReplaysLog { get; init; } = Id.Length == 0 || AtMs is not null;
 }
+
+/// <param name="AtMs">When the data was replaced.</param>
+internal sealed record PastRestore(long AtMs, RecoveryPoint From);
 
 /// <param name="Codes">The warnings about the copy, or the reason why there is none.</param>
 public sealed record RestoreChoice(RestoreCandidate? Copy, IReadOnlyList<string> Codes)

@@ -24,6 +24,9 @@ public static class RestoreCodes
     public const string LaterCommits = "later_commits";
     public const string NewerReplaced = "newer_replaced";
     public const string Purged = "purged";
+    public const string OnlyPurged = "only_purged";
+    public const string NewerBackup = "newer_backup";
+    public const string OlderPassword = "older_password";
     public const string Partial = "partial";
 
     /// <summary>Whether a copy with this warning is restored only if the caller accepts warnings.</summary>
@@ -39,6 +42,8 @@ public static class RestoreCodes
             Replaced => $"The data of {subject} was replaced after the copy was made, for example by another restore.",
             NewerReplaced => $"Newer backups of {subject} are skipped, because a restore has replaced their data. "
                 + "The writes since that restore are in no backup.",
+            Purged => $"The backup of {subject} belongs to a deleted project of the same name.",
+            OnlyPurged => $"The matching backups of {subject} belong to a deleted project of the same name, so none was chosen.",
             OtherCluster => $"The backup of {subject} was made by another cluster.",
             NewerInconsistent => $"A newer backup of {subject} is skipped because it is inconsistent; "
                 + $"'pryvd backup list {subject}' shows it, and it can be selected by its id.",

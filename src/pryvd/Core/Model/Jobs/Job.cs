@@ -26,6 +26,12 @@ public sealed record Job
     /// <summary>Set if no other machine could confirm the position of that standby, which had restarted.</summary>
     internal static readonly JobField<bool> Unverified = JobField.Flag("unverified");
 
+    /// <summary>Set for a job that is cancelled when a new job needs its subjects.</summary>
+    internal static readonly JobField<bool> Yields = JobField.Flag("yields");
+
+    /// <summary>The job to which this one has given way. That job continues only when this one has ended.</summary>
+    internal static readonly JobField<long?> YieldedTo = JobField.OptionalInteger("yielded_to");
+
     /// <summary>The job number, or 0 until the job has been started.</summary>
     public long Id { get; init; }
 

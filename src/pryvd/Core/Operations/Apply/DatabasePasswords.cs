@@ -1,6 +1,7 @@
 using System.Text.RegularExpressions;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Postgres;
 using Pryvd.Model.Projects;
 using Pryvd.Specs;
 
@@ -70,6 +71,50 @@ internal static partial class DatabasePasswords
             ? $"{result.Name} keeps its current database password, because a rollback does not change the one in the database."
             : $"{result.Name} gets the database password of version {version}. Make sure that the database has that password.";
     }
+
+    /// <summary>Returns a warning if restored data has an earlier password, or null. PostgreSQL gets the current one.</summary>
+    /// <param name="dataMs">The time of the restored data.</param>
+    public static string? DescribeRestore(ComponentTables running, string instance, long dataMs)
+    {
+        var name = instance.Split('/')[0];
+        if (
+            running.Components.GetValueOrDefault(name) is not { Spec.Kind: MemberKind.Main } current
+            || running.Versions.ForComponent(name).LastOrDefault(version => version.TimeMs <= dataMs) is not { } then
+        )
+        {
+            return null;
+        }
+
+        var changed = PasswordsOf(current.Spec).Except(PasswordsOf(then.Spec)).Select(use => use.Place.Part);
+        var postgres = ProgramsOf(current.Spec).Where(part => PostgresImage.MajorOf(part) > 0).Select(part => part.Name);
+        return changed.Except(postgres).FirstOrDefault() is { } service
+            ? $"The password of {service} has changed since then, and the restored database has that of version {then.Version}. "
+                + $"Set the current one in the database, or use 'pryvd component rollback {name} --to {then.Version} --data'."
+            : null;
+    }
+
+    /// <summary>
+    /// Returns the PostgreSQL services in a component's own data folder whose password variable has changed. One that never has may
+    /// be outdated, and must not bring a replaced password back.
+    /// </summary>
+    public static IEnumerable<string> FindRenewable(ComponentTables running, string component)
+    {
+        if (running.Components.GetValueOrDefault(component) is not { Spec.Kind: MemberKind.Main } current)
+        {
+            return [];
+        }
+
+        var earlier = running.Versions.ForComponent(component).SelectMany(version => PasswordsOf(version.Spec)).ToList();
+        var changed = PasswordsOf(current.Spec).Where(use => earlier.Exists(old => old.Place == use.Place && old.Key != use.Key));
+        return current
+            .Spec.ProcessSpecs.Where(process => PostgresImage.MajorOf(process) > 0)
+            .Select(process => process.Name)
+            .Intersect(changed.Select(use => use.Place.Part));
+    }
+
+    /// <summary>Whether an instance already runs with the passwords of its component's newest version.</summary>
+    public static bool AreCurrent(ComponentTables running, ComponentSpec spec) =>
+        running.Components.GetValueOrDefault(spec.Name) is { } current && PasswordsOf(current.Spec).SetEquals(PasswordsOf(spec));
 
     private static HashSet<Use> PasswordsOf(ComponentSpec spec) =>
         [

@@ -129,13 +129,18 @@ internal sealed class DatabaseSpecs(ClusterState state, IEnumerable<Pryv.V1.Comp
     private void RequireSameMajor(ComponentSpec spec, Component? current)
     {
         // The data of a stopped component may have been upgraded by hand, and a crashing one may have the wrong version now.
-        var working = state
-            .Running.Assignments.ForComponent(spec.Name)
+        var databases = Project.Find(state.Running, spec.Name)?.Databases ?? [];
+        var working = databases
+            .Select(member => member.Name)
+            .Prepend(spec.Name)
+            .SelectMany(state.Running.Assignments.ForComponent)
             .Where(item => current is { Stopped: false } && item is { HomeMade: true, Spec.KeepsData: true })
             .Where(item => state.Running.StatusOf(item)?.State is not (InstanceState.CrashLoop or InstanceState.Backoff))
             .Select(item => item.Spec);
-        var databases = Project.Find(state.Running, spec.Name)?.Databases ?? [];
-        foreach (var old in working.Concat(databases.Select(member => member.Spec)).SelectMany(item => item.ProcessSpecs))
+
+        // Followers cannot be upgraded, and one of them could take over with the old files.
+        var replicated = databases.Select(member => member.Spec).Where(item => item.IsReplicated);
+        foreach (var old in working.Concat(replicated).SelectMany(item => item.ProcessSpecs))
         {
             if (spec.ProcessSpecs.FirstOrDefault(process => PostgresImage.IsMajorChange(old, process)) is not { } now)
             {
@@ -150,7 +155,9 @@ internal sealed class DatabaseSpecs(ClusterState state, IEnumerable<Pryv.V1.Comp
                     + $"  1. Keep {old.Name} at version {from}. Add {old.Name}{to} with the new image and a new volume, remove the "
                     + "services that write to the database, and apply.\n"
                     + $"  2. pryvd exec -T {target} pg_dumpall -U {user} | pryvd exec -T {target}{to} psql -U {user} -d postgres\n"
-                    + $"  3. Add the services again with {old.Name}{to} as their host, remove {old.Name}, and apply."
+                    + $"  3. Add the services again with {old.Name}{to} as their host, remove {old.Name}, and apply.\n"
+                    + $"To use pg_upgrade instead, remove any 'replicas' and apply. Then stop {spec.Name}, apply the new image, upgrade "
+                    + "the files, and start it."
             );
         }
     }

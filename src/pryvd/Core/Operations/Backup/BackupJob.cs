@@ -30,6 +30,7 @@ public static class BackupJob
     private static readonly JobField<bool> AwaitsNode = JobField.Flag("awaits_node");
     private static readonly JobField<bool> IsScheduled = JobField.Flag("scheduled");
     private static readonly JobField<bool> Repairs = JobField.Flag("repairs");
+    private static readonly JobField<bool> ReadsRepository = JobField.Flag("reads_repository");
 
     /// <summary>
     /// One character per finished backup, giving its result. Unlike <see cref="Failures"/> and <see cref="Inconsistent"/>, this
@@ -77,11 +78,33 @@ public static class BackupJob
             Step = Kind.Steps[0].Name,
         }
             .With(SubjectNames, ordered)
-            .With(Repairs, RepositoryDamage.Exists(state));
+            .With(Repairs, RepositoryDamage.Exists(state))
+            .With(ReadsRepository, HasUnsearchedDamage(state));
 
         bool IsDatabase(string name) =>
             InstanceId.TryParse(name, out var instance) && SourceAssignment(state, instance) is { Spec.HasLog: true };
     }
+
+    /// <summary>Creates a job for <see cref="AutomaticBackups"/>, which begins with the cluster state if that is free.</summary>
+    internal static Job CreateAutomatic(ClusterState state, IReadOnlyList<string> names)
+    {
+        var job = Create(state, names).With(Job.Yields, true);
+        return JobOn(state, Cluster) is null
+            ? job.With(SubjectNames, [.. AllOf(job).OrderBy(name => name != Cluster)]) with
+            {
+                Subjects = [Cluster],
+            }
+            : job;
+    }
+
+    /// <summary>Reading the whole repository is expensive, so only one job does that for each damaged download.</summary>
+    private static bool HasUnsearchedDamage(ClusterState state) =>
+        RepositoryDamage.LastUnreadableMs(state) is > 0 and var foundMs
+        && !state.Jobs.Values.Any(job =>
+            job.StartedMs > foundMs && FindsChangedFiles(job) && ResultsOf(job).Contains(SavedResult)
+        );
+
+    internal static bool FindsChangedFiles(Job job) => job.Kind == Name && job.Get(ReadsRepository);
 
     public static Job CreateScheduled(ClusterState state, IEnumerable<string> names) =>
         Create(state, names).With(IsScheduled, true);
@@ -161,11 +184,7 @@ public static class BackupJob
             .FirstOrDefault();
 
     /// <summary>Returns the time of the data in an instance's last backup, or 0. A large backup ends hours after that time.</summary>
-    public static long DataMsOf(ClusterState state, InstanceId instance)
-    {
-        var endMs = state.Backups.GetValueOrDefault($"{instance.First}");
-        return Math.Min(endMs, state.Backups.GetValueOrDefault(BackupSettings.DataKeyOf($"{instance.First}"), endMs));
-    }
+    public static long DataMsOf(ClusterState state, InstanceId instance) => RecordedBackups.DataMs(state, $"{instance.First}");
 
     /// <summary>Returns when the instance was last saved, or when a job last ended that may have deleted old backups.</summary>
     public static long LastChangeMs(ClusterState state, InstanceId instance) =>
@@ -195,17 +214,23 @@ public static class BackupJob
             let gapMs = GapMsOf(state, primary)
             let sinceMs = Math.Max(LogStartMsOf(state, primary), gapMs <= nowMs ? gapMs : 0)
             where state.Backups.GetValueOrDefault(name) <= sinceMs && JobOn(state, name) is null
-            where nowMs - BackupSettings.From(state.Vars).RepositorySetMs > RepositorySetupMs
+            where IsRepositoryReady(state, nowMs)
             where !state.Jobs.Values.Any(job => job.Kind == Name && job.IsOpen) && nowMs >= NextAttemptMs(state, name, sinceMs)
             from subject in UnsavedBeside(state, primary).Prepend(name)
             group subject by subject into same
             select same.Key,
         ];
 
-    private static long NextAttemptMs(ClusterState state, string name, long sinceMs)
+    internal static bool IsRepositoryReady(ClusterState state, long nowMs) =>
+        nowMs - BackupSettings.From(state.Vars).RepositorySetMs > RepositorySetupMs
+        || Everything(state).Any(name => RecordedBackups.DataMs(state, name) > 0);
+
+    /// <summary>A job that gave way to another one is no failed attempt.</summary>
+    internal static long NextAttemptMs(ClusterState state, string name, long sinceMs)
     {
         var attempts = state
             .Jobs.Values.Where(job => job.Kind == Name && job.StartedMs >= sinceMs && job.Get(SubjectNames).Contains(name))
+            .Where(job => job.Get(Job.YieldedTo) is null)
             .ToList();
         return attempts.Count == 0
             ? 0
@@ -216,12 +241,12 @@ public static class BackupJob
     private static IEnumerable<string> UnsavedBeside(ClusterState state, Assignment database) =>
         from instance in Scheduled(state)
         where database.Role == InstanceRole.Alone && instance.Component == database.Spec.ProjectName
-        where state.Backups.GetValueOrDefault($"{instance}") <= BackupSettings.From(state.Vars).RepositorySetMs
+        where DataMsOf(state, instance) == 0
         select $"{instance}";
 
     /// <summary>Returns the time after which a database needs a backup for its log to be of use.</summary>
     public static long LogStartMsOf(ClusterState state, Assignment primary) =>
-        Math.Max(primary.History.ReplacedMs, BackupSettings.From(state.Vars).RepositorySetMs);
+        Math.Max(primary.History.ReplacedMs, RecordedBackups.EmptyAtMs(state));
 
     private static long GapMsOf(ClusterState state, Assignment primary) =>
         state
@@ -383,7 +408,7 @@ public static class BackupJob
 
     /// <summary>
     /// Deletes old backups. A failure does not fail the job, because leftover backups are harmless. Newly found damage does,
-    /// because the job's own backups may rely on the missing data.
+    /// because the job's own backups may rely on the missing data. In an append-only repository, the node only looks for damage.
     /// </summary>
     private static StepResult Prune(Job job, StepInput input)
     {
@@ -395,17 +420,16 @@ public static class BackupJob
             return End(job, $", but these backups may not be complete. {result.Detail}") with { Outcome = StepOutcome.Fail };
         }
 
-        // Deleting locks the whole repository, so a deploy leaves it to the next scheduled backup.
+        // Deleting locks the whole repository, so the backups that start by themselves leave it to the next scheduled one.
+        var isAfterDeploy = job.Get(DeployBackups.IsAfterDeploy);
         if (
-            settings.IsAppendOnly
-            || (settings.Keep.Length == 0 && (settings.To.Length == 0 || job.Get(DeployBackups.IsAfterDeploy)))
-            || (job.Get(DeployBackups.IsAfterDeploy) && settings.Schedule.Length > 0)
+            (settings.To.Length == 0 && settings.Keep.Length == 0)
+            || (isAfterDeploy && (settings.Keep.Length == 0 || settings.Schedule.Length > 0))
+            || (job.Get(Job.Yields) && !IsRepair(job))
             || result is { State: not WorkState.Running }
             || (job.Work is { } current && IsDeadOrRemoved(input, current.Node))
         )
         {
-            // The cluster never cleans up an append-only repository, so its new backups are the only sign of a repair.
-            var isComplete = result is { State: WorkState.Done } || settings.IsAppendOnly;
             var end = End(
                 job,
                 result switch
@@ -415,10 +439,11 @@ public static class BackupJob
                         : "; old backups may not have been deleted, because the node that was deleting them is dead",
                     { State: WorkState.Done, Detail: "" } => "",
                     { State: WorkState.Done } => $"; {result.Detail}",
+                    _ when settings.IsAppendOnly => $"; the repository was not checked: {result.Detail}",
                     _ => $"; old backups were not deleted: {result.Detail}",
                 }
             );
-            return isComplete && RepositoryDamage.IsIncomplete(input.State)
+            return result is { State: WorkState.Done } && RepositoryDamage.IsIncomplete(input.State)
                 ? end with
                 {
                     Saved = [RepositoryDamage.EndedKey],
@@ -426,7 +451,7 @@ public static class BackupJob
                 : end;
         }
 
-        var doing = StepResult.Wait("deleting old backups");
+        var doing = StepResult.Wait(settings.IsAppendOnly ? "checking the repository" : "deleting old backups");
         return job.Work is null
             ? doing with
             {

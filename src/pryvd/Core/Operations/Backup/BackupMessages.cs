@@ -26,6 +26,8 @@ public static class BackupMessages
             Series = backup.Series,
             AfterDeploy = backup.IsAfterDeploy,
             Project = backup.Project,
+            OfDeletedProject = backup.IsOfOtherLife,
+            ReplacedMs = backup.ReplacedMs,
         };
         if (backup.Size is { } bytes)
         {
@@ -55,6 +57,8 @@ public static class BackupMessages
             Series = info.Series,
             IsAfterDeploy = info.AfterDeploy,
             Project = info.Project,
+            IsOfOtherLife = info.OfDeletedProject,
+            ReplacedMs = info.ReplacedMs,
             IsPointInTime = info.HasConsistent ? info.Consistent : null,
         };
 

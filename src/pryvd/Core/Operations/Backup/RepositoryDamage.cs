@@ -27,6 +27,10 @@ internal static class RepositoryDamage
             .Distinct()
             .Where(instance => IsOpen(state, KeyOf(instance), TestedRestores.LastMs(state, instance)));
 
+    /// <summary>Returns when a download last found damage that has not ended, or 0.</summary>
+    public static long LastUnreadableMs(ClusterState state) =>
+        Unreadable(state).Select(instance => state.Backups[KeyOf(instance)]).DefaultIfEmpty().Max();
+
     /// <summary>Returns the key that records the damage which the job's work has found, or null if it has found none.</summary>
     public static string? FindKey(Job job, StepInput input)
     {

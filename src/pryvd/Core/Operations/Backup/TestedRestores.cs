@@ -51,7 +51,7 @@ public static class TestedRestores
         return BackupJob
             .Scheduled(state)
             .GroupBy(instance => Project.NameOf(state.Running, instance.Component))
-            .Where(instances => instances.All(instance => state.Backups.GetValueOrDefault($"{instance}") > setupMs))
+            .Where(instances => instances.All(instance => BackupJob.DataMsOf(state, instance) > 0))
             .Select(instances => state.Running.Components[instances.Key])
             .Where(component => component is { Deleting: false, Stopped: false, Update.Stage: UpdateStage.None })
             .Where(component => nowMs - AttemptMs(component) >= intervalMs)

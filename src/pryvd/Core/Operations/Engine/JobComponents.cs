@@ -1,3 +1,4 @@
+using Pryvd.Backup;
 using Pryvd.Model.Jobs;
 
 namespace Pryvd.Operations;
@@ -9,13 +10,7 @@ internal static class JobComponents
     public static IReadOnlyList<string?> All(Job job) =>
         job.Kind == BackupJob.Kind.Name ? [.. BackupJob.AllOf(job).Select(OfBackup)] : [.. job.Subjects.Select(OfSubject)];
 
-    public static string? OfBackup(string subject) =>
-        subject.Split('/') switch
-        {
-            ["user", var component, _] => component,
-            [var component, _] => component,
-            _ => null,
-        };
+    public static string? OfBackup(string subject) => StoredBackup.ComponentOf(subject);
 
     public static string? OfSubject(string subject) =>
         subject.Split('/') is ["component" or "instance" or "user" or "restore-test", var component, ..] ? component : null;

@@ -54,7 +54,10 @@ public static class JobRules
             return Next(Approve(job), input) is { Job.IsOpen: false } end ? end : null;
         }
 
-        if (job.State is not (JobState.Running or JobState.Cancelling))
+        if (
+            job.State is not (JobState.Running or JobState.Cancelling)
+            || input.State.Jobs.Values.Any(other => other.IsOpen && other.Get(Job.YieldedTo) == job.Id)
+        )
         {
             return null;
         }

@@ -4,6 +4,7 @@ using Pryvd.Backup;
 using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Copies;
 using Pryvd.Model.Jobs;
 using Pryvd.Model.Projects;
 
@@ -40,6 +41,8 @@ public static class RestoreJob
     internal const string StopStep = "stop";
 
     private const string FollowStep = "follow";
+    private const string PutStep = "put";
+    private const string FetchEarlierStep = "fetch-earlier";
     private const string Name = "restore";
     private static readonly JobField<string> Copy = JobField.Text("copy");
     private static readonly JobField<string> Failure = JobField.Text("why");
@@ -64,6 +67,15 @@ public static class RestoreJob
     /// <summary>A flag that is set once the restored data has replaced the instance's data.</summary>
     private static readonly JobField<bool> Swapped = JobField.Flag("swapped");
 
+    private static readonly JobField<long> FailedBases = JobField.Integer("failed_bases");
+
+    /// <summary>Why the database did not start from the backup that was chosen first.</summary>
+    private static readonly JobField<string> FirstFailure = JobField.Text("first_failure");
+
+    /// <summary>Set while the job undoes an attempt, if it will try an earlier base backup afterwards.</summary>
+    private static readonly JobField<bool> TriesEarlier = JobField.Flag("tries_earlier");
+
+    private const int MaxFailedBases = 2;
     private const long MsPerHour = 3_600_000;
 
     private static readonly TimeSpan UnresponsiveTimeout = TimeSpan.FromSeconds(30);
@@ -76,7 +88,7 @@ public static class RestoreJob
             new(FetchStep, Fetch, WorkStep.Stop),
             new(StopStep, StopUnlessWaived, LocksSubjects: true),
             new(
-                "put",
+                PutStep,
                 (job, input) => WithRollback(job, input, SwapData(job, input, Restored)),
                 IsFinal: true,
                 LocksSubjects: true
@@ -86,6 +98,7 @@ public static class RestoreJob
             // The following steps run only if the restore failed.
             new("stop-again", Stop, IsFinal: true, LocksSubjects: true),
             new("put-back", (job, input) => SwapData(job, input, Back), IsFinal: true, LocksSubjects: true),
+            new(FetchEarlierStep, FetchEarlier, IsFinal: true, LocksSubjects: true),
         ]
     );
 
@@ -146,9 +159,14 @@ public static class RestoreJob
         );
     }
 
-    /// <summary>Returns the <see cref="RecoveryPoint"/> that the instance's current data comes from, or an empty string.</summary>
-    internal static string RestoredFrom(ClusterState state, InstanceId instance) =>
-        LastRestoreOf(state, instance) is { } job && !IsNamespaceCopy(job) && IsBackupId(job.Get(Copy)) ? job.Get(Copy) : "";
+    /// <summary>Returns the backup that the instance's current data comes from, or null.</summary>
+    internal static PastRestore? RestoredFrom(ClusterState state, InstanceId instance) =>
+        LastRestoreOf(state, instance) is { } job && !IsNamespaceCopy(job) && IsBackupId(job.Get(Copy))
+            ? new PastRestore(BackupJob.SourceAssignment(state, instance)!.History.ReplacedMs, RecoveryPoint.Parse(job.Get(Copy)))
+            : null;
+
+    /// <summary>Returns how many base backups the job has given up because the database did not start from them.</summary>
+    internal static int FailedBasesOf(Job job) => job.Kind == Name ? (int)job.Get(FailedBases) : 0;
 
     /// <summary>Whether the job was created by <see cref="NamespaceCopy"/>.</summary>
     public static bool IsNamespaceCopy(Job job) => job.Kind == Name && job.Get(Job.CloneOf).Length > 0;
@@ -211,6 +229,36 @@ public static class RestoreJob
                     $"{what} cannot be used, and nothing was changed: {failed.Detail}"
                 ),
                 _ => StepResult.Wait(job.Message),
+            };
+        });
+
+    /// <summary>The database stays stopped meanwhile, because the project's files may already be restored.</summary>
+    private static StepResult FetchEarlier(Job job, StepInput input) => WithAssignment(job, input, assignment =>
+        {
+            var waiting = StepResult.Wait($"fetching an earlier backup of {assignment.Instance}, because {job.Get(Failure)}");
+            if (job.Work is not { } work)
+            {
+                var task = new JobWork
+                {
+                    Node = assignment.Node,
+                    Action = JobWork.Fetch,
+                    Command = $"{assignment.Instance} {job.Get(Copy)}",
+                };
+                return waiting with { Job = job.With(FailedBases, job.Get(FailedBases) + 1) with { Work = task } };
+            }
+
+            var done = job.With(TriesEarlier, false) with { Work = null };
+            return input.ResultOf(work) switch
+            {
+                { State: WorkState.Done } => StepResult.Done() with { Job = done.With(Failure, ""), NextStep = PutStep },
+                { State: WorkState.Failed or WorkState.Lost } failed => new StepResult(
+                    StepOutcome.Fail,
+                    $"{assignment.Instance} has its previous data again: {job.Get(FirstFailure)}. {failed.Detail}"
+                )
+                {
+                    Job = done,
+                },
+                _ => waiting,
             };
         });
 
@@ -302,6 +350,11 @@ public static class RestoreJob
                     Job = done.With(Notice, result.Detail).With(Swapped, true),
                     Instances = replaced,
                 },
+                ({ State: WorkState.Done } result, _) when job.Get(TriesEarlier) => StepResult.Done() with
+                {
+                    Job = job.Get(FailedBases) > 0 ? done : done.With(FirstFailure, FirstFailureOf(job, result)),
+                    Instances = replaced,
+                },
                 ({ State: WorkState.Done } result, _) => new StepResult(
                     StepOutcome.Fail,
                     $"{assignment.Instance} has its previous data again: {job.Get(Failure)}{(result.Detail.Length > 0 ? $". {result.Detail}" : "")}"
@@ -327,6 +380,9 @@ public static class RestoreJob
                 _ => StepResult.Wait(job.Message),
             };
         });
+
+    private static string FirstFailureOf(Job job, WorkResult putBack) =>
+        Clip.AtWord($"{job.Get(Failure)}. {putBack.Detail}".TrimEnd(' ', '.'), Job.MaxMessage);
 
     /// <summary>
     /// Adds to a step's result that the instance's data was rolled back. Records the time range of the discarded writes, and
@@ -363,6 +419,7 @@ public static class RestoreJob
     private static StepResult Start(Job job, StepInput input) => WithAssignment(job, input, assignment =>
         {
             var notice = job.Get(Notice).Length > 0 ? $". {job.Get(Notice)}" : "";
+            notice += job.Get(FailedBases) > 0 ? $". At first, {job.Get(FirstFailure)}" : "";
             var (status, oldDataText) = (
                 input.State.Running.StatusOf(assignment),
                 $"the previous data is kept for a day in homes/{assignment.Instance}.moved-{job.Id} on {NodeOf(input, assignment)}{notice}"
@@ -437,7 +494,7 @@ public static class RestoreJob
             if (hasFailed || (input.Waited > timeout && status?.Reason != StatusReason.DeletingRemovedUsers))
             {
                 return StartRollback(
-                    job,
+                    job.With(TriesEarlier, hasFailed && MayTryEarlierBase(job, input.State)),
                     $"the instance did not become healthy with the data of {NameOf(job)} "
                         + $"({status?.Detail ?? "its node has reported nothing"})"
                 );
@@ -445,6 +502,13 @@ public static class RestoreJob
 
             return StepResult.Wait($"waits until {assignment.Instance} is healthy with the restored data");
         });
+
+    /// <summary>An earlier base backup gives the same data if its archived log is replayed to the same time.</summary>
+    private static bool MayTryEarlierBase(Job job, ClusterState state) =>
+        RecoveryPoint.Parse(job.Get(Copy)).UntilMs is not null
+        && !IsNamespaceCopy(job)
+        && job.Get(FailedBases) < MaxFailedBases
+        && CommandVersions.FindNodeBehind(state, FeatureVersions.EarlierBaseBackups) is null;
 
     /// <summary>
     /// Runs the post-restore hooks once the instance is running. A container's check hook cannot run earlier, because it runs
@@ -494,7 +558,7 @@ public static class RestoreJob
 
     /// <summary>Whether the job has given up, so that its instance keeps or gets back its previous data.</summary>
     internal static bool IsUndone(Job job) =>
-        job.Get(Failure).Length > 0
+        (job.Get(Failure).Length > 0 && !(job.IsOpen && job.Get(TriesEarlier)))
         || (!job.Get(Swapped) && job.State is not (JobState.Running or JobState.Waiting or JobState.Halted));
 
     private static StepResult StartRollback(Job job, string reason) =>
@@ -543,6 +607,7 @@ public static class RestoreJob
             _ when IsNamespaceCopy(job) => $"a copy of {job.Get(Job.CloneOf)}",
             PreUpdate => "the copy from before the update",
             _ when SourceOf(job) is { } source => $"copy {source.Id}",
+            var backup when job.Get(FailedBases) > 0 => $"a backup before {backup[..8]} and the archived log",
             var backup => $"backup {backup[..8]}",
         };
 

@@ -31,7 +31,7 @@ public sealed class RestorePlanner(
     public ComponentTables Running { get; init; } = ComponentTables.Empty;
 
     /// <inheritdoc cref="RestoreJob.RestoredFrom"/>
-    internal Func<InstanceId, string> RestoredFrom { get; init; } = _ => "";
+    internal Func<InstanceId, PastRestore?> RestoredFrom { get; init; } = _ => null;
 
     private long? AtMs => request.HasAtMs ? request.AtMs : null;
 
@@ -141,7 +141,11 @@ public sealed class RestorePlanner(
 
     private void AddInstance(RestorePlan plan, string instance, Instance? lost, long? atMs)
     {
-        if (lost is not null && LostData.DescribeNewerData(lost, ClusterTimeText.Format) is { } newer)
+        if (
+            lost is not null
+            && LostData.DescribeNewerData(lost, ClusterTimeText.Format) is { } newer
+            && !IsRepositoryNewest(instance, lost)
+        )
         {
             if (request.Lost)
             {
@@ -158,9 +162,7 @@ public sealed class RestorePlanner(
             plan.Warnings.Add(Notice(RestoreCodes.NewerData, instance, $"For {lost.Id}, newer data exists: {newer}."));
         }
 
-        // With the data in place, a user may want to return to the backups that the last restore has replaced.
-        var restoredFrom = lost is not null && InstanceId.TryParse(instance, out var id) ? RestoredFrom(id) : "";
-        var choice = Choose(instance, QueryOf(instance, atMs) with { RestoredFrom = restoredFrom });
+        var choice = Choose(instance, QueryOf(instance, atMs));
         var (fromMs, toMs) = (choice.Copy?.TimeMs ?? 0, atMs ?? long.MaxValue);
         if (
             !request.OnlyBackups
@@ -184,22 +186,31 @@ public sealed class RestorePlanner(
             plan.Warnings.Add(Notice(RestoreCodes.ArchiveGap, instance, gap));
         }
 
-        if (!choice.Codes.Contains(RestoreCodes.NewerReplaced))
+        WarnOfNewerData(plan, instance, fromMs);
+        if (DatabasePasswords.DescribeRestore(Running, instance, fromMs) is { } password)
         {
-            WarnOfLaterCommits(plan, instance, fromMs);
-        }
-
-        if (
-            choice is { Backup: { } backup, Copy.OtherCluster: "" }
-            && backup.Generation < Running.EmptyFrom(instance.Split('/')[0])
-        )
-        {
-            var purged = $"The backup of {instance} belongs to a deleted project of the same name.";
-            plan.Warnings.Add(Notice(RestoreCodes.Purged, instance, purged));
+            plan.Warnings.Add(Notice(RestoreCodes.OlderPassword, instance, password));
         }
 
         plan.Copies.Add(CopyOf(instance, choice));
         plan.Warnings.Add(choice.Codes.Select(code => Notice(code, instance, RestoreCodes.Explain(code, instance))));
+    }
+
+    /// <summary>The cluster records only backup jobs, but an archive or a frequent backup may be newer than all copies on nodes.</summary>
+    private bool IsRepositoryNewest(string instance, Instance lost)
+    {
+        var copies = onNodes
+            .Copies.Where(copy => copy.Instance == instance && copy.Role != CopyCodes.Format(CopyRole.Home))
+            .ToList();
+        var isComparable =
+            copies.Count > 0
+            && copies.TrueForAll(copy => copy.TimeMs > 0)
+            && lost.Standby is not { Mirrored: true }
+            && onNodes.Unlisted.All(node => node.Reason == CopyCodes.Format(UnlistedReason.Removed));
+        var onNodesMs = copies.SelectMany(copy => new[] { copy.TimeMs, copy.LatestTimeMs }).Append(lost.DiskMs).Max();
+        return isComparable
+            && Choose(instance, QueryOf(instance, atMs: null, id: "")) is { Backup: not null, Codes.Count: 0, Copy: { } newest }
+            && newest.TimeMs > Math.Max(onNodesMs, lost.Standby?.MomentMs ?? 0);
     }
 
     private bool IsArchiveBehind(string instance) =>
@@ -216,16 +227,28 @@ public sealed class RestorePlanner(
         return own.Exists(backup => backup.Time < time) && own.Exists(backup => backup.Time > time || backup.HasLogGap);
     }
 
-    /// <summary>A restore without a time should return the newest data, so it names the commits that it leaves out.</summary>
-    private void WarnOfLaterCommits(RestorePlan plan, string instance, long chosenMs)
+    /// <summary>A restore without a time should return the newest data, so it names the data that it leaves out.</summary>
+    private void WarnOfNewerData(RestorePlan plan, string instance, long chosenMs)
     {
-        var endMs = Choose(instance, new RestoreQuery(nowMs, AtMs: null)).Backup?.LogUntil?.ToUnixTimeMilliseconds() ?? 0;
-        if (!request.HasAtMs && endMs - chosenMs >= RestoreMoment.ResolutionMs)
+        if (request.HasAtMs || Choose(instance, QueryOf(instance, atMs: null, id: "")).Backup is not { } newest)
+        {
+            return;
+        }
+
+        var (endMs, chosen) = (RecoveryPoint.Parse(newest.Id).UntilMs, ClusterTimeText.Format(chosenMs));
+        if (endMs is not null && endMs - chosenMs >= RestoreMoment.ResolutionMs)
         {
             var message =
-                $"The archive of {instance} continues until {ClusterTimeText.Format(endMs)}, but this restore leaves out the "
-                + $"commits after {ClusterTimeText.Format(chosenMs)}. 'pryvd backup restore {instance}' restores all of them.";
+                $"The archive of {instance} continues until {ClusterTimeText.Format(endMs.Value)}, but this restore leaves out the "
+                + $"commits after {chosen}. 'pryvd backup restore {instance}' restores all of them.";
             plan.Warnings.Add(Notice(RestoreCodes.LaterCommits, instance, message));
+        }
+        else if (endMs is null && newest.Time.ToUnixTimeMilliseconds() is var newestMs && newestMs > chosenMs)
+        {
+            var message =
+                $"Backup {newest.ShortId} has the data of {instance} until {ClusterTimeText.Format(newestMs)}, but this restore "
+                + $"leaves out the writes after {chosen}.";
+            plan.Warnings.Add(Notice(RestoreCodes.NewerBackup, instance, message));
         }
     }
 
@@ -253,16 +276,19 @@ public sealed class RestorePlanner(
         );
 
     /// <summary>
-    /// The cluster records only the latest replacement. Earlier ones are known from the data that they replaced.
+    /// The cluster records only the latest replacement. Earlier ones are known from the data that they replaced, and from backups.
     /// </summary>
-    private RestoreQuery QueryOf(string instance, long? atMs)
+    private RestoreQuery QueryOf(string instance, long? atMs, string? id = null)
     {
         var replaced = FixedCopiesOf(instance).Where(copy => copy.Reason == CopyCodes.Format(CopyReason.Replaced));
-        var query = new RestoreQuery(nowMs, atMs, request.Copy);
+        var query = new RestoreQuery(nowMs, atMs, id ?? request.Copy);
+        var versions = Running.Versions.ForComponent(instance.Split('/')[0]);
         return query with
         {
             ReplaysLog = query.ReplaysLog || request.Lost,
             ReplacedMs = [.. replaced.Select(copy => copy.TimeMs), onNodes.ReplacedMs.GetValueOrDefault(instance)],
+            LastRestore = InstanceId.TryParse(instance, out var parsed) ? RestoredFrom(parsed) : null,
+            PredatesProject = versions is [var first, ..] && AtMs < first.TimeMs,
         };
     }
 

@@ -1,4 +1,5 @@
 using Pryvd.Agent.Runner;
+using Pryvd.Commands;
 using Pryvd.Hosting;
 using Pryvd.Model;
 using Pryvd.Model.Components;
@@ -52,6 +53,28 @@ internal sealed class DatabaseWarnings(AgentContext context)
         if (database.Role != InstanceRole.Follower && File.Exists($"{home}/{ReplicaFolders.CollationChanged}"))
         {
             yield return new NodeWarning(NodeWarningKind.CollationChanged, $"{instance.First}");
+        }
+
+        // A warning must not raise the cluster version, and a report with an unknown one would be refused.
+        if (context.Session.Store.Read().State.Cluster is not { ClusterVersion: >= FeatureVersions.ReplicationWarnings })
+        {
+            yield break;
+        }
+
+        if (
+            database.Role == InstanceRole.Primary
+            && ReplicaHomes.ReadReport(database, home, ReplicaFolders.NotReplicated) is { } lost
+        )
+        {
+            yield return new NodeWarning(NodeWarningKind.NotReplicated, $"{instance.First}") { Detail = lost };
+        }
+
+        if (
+            database.Role == InstanceRole.Follower
+            && ReplicaHomes.ReadReport(database, home, ReplicaFolders.CopyHalted) is { } cause
+        )
+        {
+            yield return new NodeWarning(NodeWarningKind.CopyHalted, $"{instance}") { Detail = cause };
         }
     }
 }

@@ -1,3 +1,4 @@
+using System.Text;
 using Pryvd.Agent.Core;
 using Pryvd.Agent.Data;
 using Pryvd.Agent.Images;
@@ -14,6 +15,8 @@ namespace Pryvd.Agent.Replicas;
 /// <summary>Prepares the data folder of a separate part before it starts. Each step can be repeated after a crash.</summary>
 internal sealed class ReplicaHomes(AgentContext context)
 {
+    private const int MaxReportBytes = 1_024;
+
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan StopTimeout = TimeSpan.FromMinutes(1);
 
@@ -40,6 +43,23 @@ internal sealed class ReplicaHomes(AgentContext context)
         && !Path.Exists(Paths.Home(follower.Instance))
         && CopyPolicy.MayReplaceFollower(State, follower);
 
+    /// <summary>Returns the line that a database has left in a file of <see cref="ReplicaFolders"/>, or null.</summary>
+    public static string? ReadReport(Assignment database, string home, string file)
+    {
+        if (
+            database.Spec.Kind != MemberKind.Database
+            || !File.Exists($"{home}/{file}")
+            || RegularFile.Read($"{home}/{file}", MaxReportBytes) is not { } text
+        )
+        {
+            return null;
+        }
+
+        return database.Spec.StaysIn.Length > 0
+            ? $"details that 'stays_in' keeps on the node, in {file} of the data folder"
+            : string.Concat(Encoding.UTF8.GetString(text).Where(item => !char.IsControl(item))).TrimEnd('.', ' ');
+    }
+
     /// <summary>Tells the database in a fetched copy that it does not continue the history of the running one.</summary>
     public static void MarkRestored(string copy)
     {
@@ -47,6 +67,7 @@ internal sealed class ReplicaHomes(AgentContext context)
         {
             File.Delete($"{copy}/{ReplicaFolders.State}/started");
             File.Delete($"{copy}/{ReplicaFolders.ReplaceRequest}");
+            File.Delete($"{copy}/{ReplicaFolders.Failure}");
             if (LogArchive.ReadReplayTime(copy) is { } until && HomeMarker.Read(copy) is { } marker)
             {
                 (marker with { ReplayedUntil = until }).Write(copy);

@@ -15,9 +15,10 @@ write_role() {
     [[ ! -e $run/syncs-slots ]] || database=' dbname=postgres'
     # PostgreSQL logs each change of primary_conninfo, so the password is in a file. The empty one hides the user's PGPASSWORD.
     has "$run/pgpass" "*:*:*:*:$REPLICA_PASSWORD" || put "$run/pgpass" "*:*:*:*:$REPLICA_PASSWORD"
+    # Without tcp_user_timeout, the WAL sender of a dead follower can block in a write for minutes, and a checkpoint waits for it.
     text="synchronous_standby_names = '$1'
 primary_slot_name = '$name'
-primary_conninfo = '$(primary) user=$account password='''' passfile=$run/pgpass application_name=$name connect_timeout=3$database'"
+primary_conninfo = '$(primary) user=$account password='''' passfile=$run/pgpass application_name=$name connect_timeout=3 options=--tcp_user_timeout=30s$database'"
     if [[ -e $run/syncs-slots ]]; then
         # A logical client must not get ahead of a follower that may be promoted.
         [[ ! $1 =~ \((.*)\) ]] || slots=${BASH_REMATCH[1]}

@@ -42,7 +42,7 @@ has_joined() {
     timeline=$(sql "select received_tli from pg_stat_wal_receiver where status = 'streaming' and sender_host = '$(< "$run/primary")'
         and latest_end_lsn >= pg_last_wal_replay_lsn()") &&
         [[ -n $timeline && $timeline == "$(primary_timeline replication=database)" ]] &&
-        forget unused && record joined "$term" && forget rewound
+        forget copy-failure && forget unused && record joined "$term" && forget rewound
 }
 
 # Prints how far the WAL has been received, and how far it has been replayed.
@@ -73,6 +73,7 @@ promote() {
 
 check() {
     local is_follower rule="the image's script must end in 'exec docker-entrypoint.sh' with all its arguments"
+    [[ ! -e $state/copy-halted ]] || fail "the database is not copied again, because two copies failed: $(< "$state/copy-halted")"
     [[ -e $run/prepared ]] || fail "the data is being prepared${REPLICA_PROGRAM:+; if that never ends, $rule}"
     is_follower=$(query 'select pg_is_in_recovery()')
     [[ -z ${REPLICA_PROGRAM:-} || $(< "$PGDATA/postmaster.opts") == *"--config_file=$run/"* ]] || fail "the server lacks the settings of a replica; $rule"

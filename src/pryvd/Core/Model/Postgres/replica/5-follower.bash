@@ -13,20 +13,71 @@ await_primary() {
     until primary_timeline; do sleep 1; done
 }
 
+# The user may mount configuration into the data directory. A volume for one of PostgreSQL's own folders holds data instead.
+find_mounts() {
+    local path
+    mounts=$'\n'
+    while read -r _ _ _ _ path _; do
+        printf -v path %b "$path"
+        [[ $path == "$PGDATA"/* ]] || continue
+        [[ ! -d $path || ! ${path#"$PGDATA"/} =~ ^(pg_|base|global) ]] || path+=/
+        mounts+=$path$'\n'
+    done < /proc/self/mountinfo
+}
+
+is_mounted() { [[ $mounts == *$'\n'"$1"$'\n'* ]]; }
+has_mounts() { [[ $mounts == *$'\n'"$1"/* ]]; }
+
+# Runs a command for each entry of the folder $1 that is neither mounted nor needed for a mount.
+each_unmounted() {
+    local entry
+    for entry in "$1"/*; do
+        if is_mounted "$entry"; then
+            continue
+        elif has_mounts "$entry"; then
+            each_unmounted "$entry" "${@:2}"
+        else
+            "${@:2}" "$entry"
+        fi
+    done
+}
+
+move_around_mounts() {
+    local entry target
+    for entry in "$1"/*; do
+        target=$2/${entry##*/}
+        if is_mounted "$target"; then
+            continue
+        elif has_mounts "$target"; then
+            move_around_mounts "$entry" "$target"
+        else
+            mv "$entry" "$target"
+        fi
+    done
+}
+
 copy_primary() {
+    local mounts copy=$PGDATA
     await_primary > /dev/null
     refuse_tablespaces sql_primary
-    if [[ -e $state/copying ]]; then
-        rm -rf "${PGDATA:?}"/*
-    fi
-    [[ -z $(ls -A "$PGDATA") ]] || replace "$PGDATA contains files, but no database"
+    find_mounts
+    [[ ! -e $state/copying ]] || each_unmounted "${PGDATA:?}" rm -rf
+    [[ -z $(each_unmounted "$PGDATA" echo) ]] || replace "$PGDATA contains files, but no database"
     log "copying the database from $(< "$run/primary")"
     forget joined
     record copying
     record unused
     rm -f "$state"/{rewinding,rewound}
     until [[ $(sql_primary "select count(*) from pg_replication_slots where slot_name = '$name' and not active") == 1 ]]; do sleep 1; done
-    client pg_basebackup -d "$(primary)" -D "$PGDATA" -c fast -S "$name" --no-manifest
+    # pg_basebackup needs an empty folder.
+    ! has_mounts "$PGDATA" || copy=$PGDATA/pryvd-copy
+    record copied
+    client pg_basebackup -d "$(primary)" -D "$copy" -c fast -S "$name" --no-manifest
+    if [[ $copy != "$PGDATA" ]]; then
+        move_around_mounts "$copy" "$PGDATA"
+        rm -rf "$copy"
+        sync -f "$PGDATA"
+    fi
     touch "$PGDATA/standby.signal"
     sync "$PGDATA"
     forget stalled
@@ -45,13 +96,14 @@ start_privately() {
 
 stop_privately() { kill -INT "$server" && wait "$server"; }
 
-# Runs statements as the superuser that the image has created.
-sql_as_creator() {
-    local user=${POSTGRES_USER:-postgres} password=${POSTGRES_PASSWORD:-}
-    [[ ! -r ${POSTGRES_USER_FILE:-} ]] || user=$(< "$POSTGRES_USER_FILE")
-    [[ ! -r ${POSTGRES_PASSWORD_FILE:-} ]] || password=$(< "$POSTGRES_PASSWORD_FILE")
-    PGUSER=$user PGPASSWORD=$password psql -wXAtq -v ON_ERROR_STOP=1 -d template1 <<< "$1"
+creator_name() { if [[ -r ${POSTGRES_USER_FILE:-} ]]; then cat "$POSTGRES_USER_FILE"; else echo "${POSTGRES_USER:-postgres}"; fi; }
+
+creator_password() {
+    if [[ -r ${POSTGRES_PASSWORD_FILE:-} ]]; then cat "$POSTGRES_PASSWORD_FILE"; else printf %s "${POSTGRES_PASSWORD:-}"; fi
 }
+
+# Runs statements as the superuser that the image has created.
+sql_as_creator() { PGUSER=$(creator_name) PGPASSWORD=$(creator_password) psql -wXAtq -v ON_ERROR_STOP=1 -d template1 <<< "$1"; }
 
 # Runs statements while the server is stopped, after a crash recovery if one is needed.
 sql_offline() {

@@ -73,7 +73,44 @@ require_all_commits() {
     done
 }
 
+# Tells passwords apart, and is too short to help with guessing one.
+password_mark() { echo "$(control 'Database system identifier') $(creator_password)" | sha256sum | cut -c 1-4; }
+
+# Prints the statements that give the image's superuser the project's password. The single-user mode runs each line by itself.
+password_change() {
+    local user password change
+    user=$(creator_name) password=$(creator_password)
+    [[ -n $password && $user$password != *$'\n'* ]] || return 0
+    password=${password//\\/\\\\}
+    change="alter role \"${user//\"/\"\"}\" password E'${password//\'/\'\'}'"
+    echo "set log_min_error_statement = panic; set log_min_duration_statement = -1;
+        do \$pryvd\$ begin $change; exception when undefined_object then null; end \$pryvd\$"
+}
+
+# The image reads the password only when it creates the database, so restored data may have one that the project has replaced since.
+# If the variable is unchanged, the database may have been given another password on purpose.
+renew_password() {
+    [[ -e $PGDATA/pryvd.series ]] && ! has "$PGDATA/pryvd.password" "$(password_mark)" || return 0
+    log "giving $(creator_name) the project's current password"
+    sql_offline "$(password_change)"
+    [[ ! -e $PGDATA/pryvd.password ]] || mv "$PGDATA/pryvd.password" "$PGDATA/pryvd.password-before"
+}
+
+# After 'rollback --data', the earlier variable may arrive only when the restored database has already got the later one.
+return_password() {
+    has "$PGDATA/pryvd.password-before" "$(< "$PGDATA/pryvd.password")" && sql "$(password_change)" && rm "$PGDATA/pryvd.password-before"
+}
+
+# pg_upgrade makes another database of the data, which continues neither the archive nor anything else that was recorded.
+is_upgraded() {
+    [[ ! -e $PGDATA/pryvd.series ]] || { [[ -e $state/version ]] && ! cmp -s "$state/version" "$PGDATA/PG_VERSION"; }
+}
+
 prepare_primary() {
+    if [[ $role == alone && -e $state/started ]] && is_upgraded; then
+        rm -f "$PGDATA/pryvd.series" "$state/backup-end"
+        forget started
+    fi
     [[ ! -e $state/copying && ! -e $state/rewinding ]] || fail 'this replica has no complete copy of the database'
     [[ -e $state/started && $role == primary ]] || forget followers
     [[ ! -e $state/followers ]] || is_shut_down || require_all_commits
@@ -81,6 +118,7 @@ prepare_primary() {
     rm -rf "$state"/{replay,unused}
     if [[ (! -e $state/started || -e $state/account-lost) && ! -e $PGDATA/standby.signal ]]; then
         sql_offline "$create_account"
+        [[ -e $state/started ]] || renew_password
         forget account-lost
     fi
     if [[ ! -e $state/started ]]; then

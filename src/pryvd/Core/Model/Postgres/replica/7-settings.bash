@@ -36,7 +36,9 @@ prepare() {
     [[ $(setting data_directory) -ef $PGDATA ]] || fail 'data_directory differs from PGDATA; set PGDATA instead'
     [[ $role == primary ]] || rm -rf "$PGDATA"/pg_replslot/pryvd_[0-9]
     [[ -e $state/started ]] || record started
-    rm -f "$state/initializing"
+    rm -f "$state"/{initializing,failure}
+    has "$state/version" "$version" || record version "$version"
+    put "$PGDATA/pryvd.password" "$(password_mark)"
     publish_series
 
     # A copy or a rewind has brought the primary's file.

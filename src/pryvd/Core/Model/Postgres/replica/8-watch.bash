@@ -76,6 +76,39 @@ note_problems() {
     set_flag collation-changed "${answer#*|}"
 }
 
+# Prints the names of the unlogged tables. Each has a file of its own kind, so only the databases with such files are asked.
+unlogged_tables() {
+    local folder files database
+    for folder in "$PGDATA"/base/[0-9]*; do
+        files=("$folder"/*_init)
+        ((${#files[@]} > 0)) || continue
+        database=$(query "select datname from pg_database where oid = ${folder##*/} and datallowconn") || return
+        [[ -n $database ]] || continue
+        here env PGDATABASE="$database" psql -XAtq -c "select current_database() || '.' || oid::regclass from pg_class
+            where relpersistence = 'u' and relkind = 'r' order by 1" || return
+    done
+}
+
+# Records what the followers do not have, which the daemon reports.
+note_unreplicated() {
+    local names tables parts=''
+    tables=$(unlogged_tables) || return
+    names=$(head -n 3 <<< "$tables")
+    [[ $names == "$tables" ]] || names+=' and more'
+    [[ -z $names ]] || parts+="; the rows of the unlogged tables ${names//$'\n'/, }"
+    # The slots with which a subscription copies its tables are made again by themselves.
+    names=$(query "select string_agg(slot_name, ', ') from (select slot_name from pg_replication_slots slot where not temporary
+        and slot_name !~ '^(pryvd_[0-9]$|pg_)' and to_jsonb(slot) ->> 'failover' is distinct from 'true' order by 1 limit 3) own") || return
+    [[ -z $names ]] || parts+="; the replication slots $names, with the changes that their clients have not read"
+    names=$(query "select string_agg(name, ', ') from (select concat_ws(' in ', rolname, datname) as name from pg_db_role_setting
+        left join pg_roles on pg_roles.oid = setrole left join pg_database on pg_database.oid = setdatabase
+        where exists (select from unnest(setconfig) item where item ~* '^synchronous_commit=(off|local|false|no|0)$')
+        order by 1 limit 3) own") || return
+    [[ -z $names ]] || parts+="; the last commits of $names, for which synchronous_commit is turned off"
+    parts=${parts:2:450}
+    if [[ -z $parts ]]; then set_flag not-replicated f; else has "$state/not-replicated" "$parts" || record not-replicated "$parts"; fi
+}
+
 # A shutdown waits until each replication client has confirmed all WAL, which a client of the user may never do.
 end_foreign_senders() {
     local process title
@@ -98,6 +131,7 @@ watch() {
             continue
         fi
         [[ $role == follower && ! -e $run/promoted ]] || repair_account
+        [[ $role == follower && ! -e $run/promoted ]] || return_password
         renew_session
         [[ $role == alone || ($role == follower && ! -e $run/promoted) ]] || correct_subscription
         write_access && pg_ctl -s reload
@@ -106,6 +140,7 @@ watch() {
             limit_since=$SECONDS
             write_limit && pg_ctl -s reload
             note_problems 2> /dev/null
+            [[ $role == alone || ($role == follower && ! -e $run/promoted) ]] || note_unreplicated 2> /dev/null
         fi
         [[ $role == follower && ! -e $run/promoted ]] || continue
         point=$(stall_point 2> /dev/null)

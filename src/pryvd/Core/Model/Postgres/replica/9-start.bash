@@ -6,6 +6,38 @@ note_failure() {
     fi
 }
 
+# Records why the data could not be prepared. The daemon names this cause when a restore fails.
+note_cause() {
+    local cause attempt
+    for attempt in {1..20}; do
+        kill -0 "$1" 2> /dev/null || break
+        sleep 0.05
+    done
+    cause=$(tail -n 12 "$run/prepare.log" | grep -oE '(FATAL|PANIC|error|^pryvd): .*' | sed -E 's/^pryvd: //; s/  +/ /g' | tail -n 2) || true
+    cause=${cause:-$(tail -n 1 "$run/prepare.log")}
+    cause=${cause//$'\n'/; }
+    record failure "${cause:0:250}"
+
+    # A copy that has failed is made again. Losing the primary during a copy says nothing about the next one.
+    [[ -e $state/copying && -e $state/copied ]] || return 0
+    forget copied
+    [[ ! $cause =~ connection|terminat ]] || return 0
+    ! has "$state/copy-failure" "${cause//[0-9]/}" || record copy-halted "${cause:0:250}"
+    record copy-failure "${cause//[0-9]/}"
+}
+
+# Each copy loads the primary and the network. A stop ends the wait, because an operator or an update may have removed the cause.
+await_next_copy() {
+    [[ -e $state/copy-halted ]] || return 0
+    if [[ $role == follower ]]; then
+        log "the next copy waits for an hour or a restart, because two copies failed in the same way: $(< "$state/copy-halted")"
+        trap 'forget copy-halted; exit 143' INT TERM
+        sleep 3600 &
+        wait $!
+    fi
+    forget copy-halted
+}
+
 # Waits for the child process, and returns its exit code even if a signal interrupts the wait.
 await_child() {
     while kill -0 "$child" 2> /dev/null; do wait "$child" || true; done
@@ -17,7 +49,8 @@ initialize() {
     [[ ! -e $state/started ]] || fail "the database in $PGDATA is gone. It is not created again, because the followers would copy it."
     if is_half_initialized; then
         log 'the init scripts did not finish; creating the database again'
-        rm -rf "${PGDATA:?}"/*
+        find_mounts
+        each_unmounted "${PGDATA:?}" rm -rf
     fi
     forget initializing
     # Checksums add no WAL to that of wal_log_hints, and keep a damaged page out of backups and new followers.
@@ -51,23 +84,28 @@ let_wrapper_configure() {
 }
 
 start() {
-    local program required code=0
+    local program required copier code=0
     mapfile -t program <<< "${REPLICA_PROGRAM:-$'docker-entrypoint.sh\npostgres'}"
     [[ $REPLICA_PASSWORD =~ ^[A-Za-z0-9_-]+$ ]] || fail 'the replication password may contain only letters, digits, _ and -'
     trap 'exit 143' INT TERM
     mkdir -p "$PGDATA"
     chmod 700 "$PGDATA" || true
     if ((EUID == 0)); then
-        find "$PGDATA" "$state" "$run" "$REPLICA_ARCHIVE" ! -user postgres -exec chown -h postgres {} +
+        # Configuration that is mounted into the data directory may be read-only.
+        find "$PGDATA" "$state" "$run" "$REPLICA_ARCHIVE" ! -user postgres -exec chown -h postgres {} + || true
     fi
+    await_next_copy
     let_wrapper_configure
     if [[ $role != follower && ! -e $state/copying ]] && { [[ ! -s $PGDATA/PG_VERSION ]] || is_half_initialized; }; then
         initialize
     fi
-    "${as_owner[@]}" bash "$0" prepare "${options[@]}" &
+    exec 5> >(tee "$run/prepare.log" >&2)
+    copier=$!
+    "${as_owner[@]}" bash "$0" prepare "${options[@]}" 2>&5 5>&- &
     child=$!
+    exec 5>&-
     trap 'kill -TERM $child || true; await_child || true; exit 143' INT TERM
-    wait $child
+    wait $child || { code=$?; note_cause $copier; exit $code; }
 
     mapfile -t required < "$run/options"
     "${program[@]}" "${options[@]}" "${required[@]}" &

@@ -38,23 +38,30 @@ internal sealed class BackupProcessRunner(AgentContext context)
     /// <param name="subject">The name of the backed-up item, as shown by <c>backup list</c>.</param>
     /// <param name="generation">The generation (fencing token) of the instance's assignment.</param>
     /// <param name="paths">Paths relative to the working directory of the process.</param>
-    public BackupTaskSpec CreateSaveRequest(string subject, long generation, params string[] paths) =>
-        new()
+    public BackupTaskSpec CreateSaveRequest(string subject, long generation, params string[] paths)
+    {
+        var state = State;
+        string[] life = JobComponents.OfBackup(subject) is { } component
+            ? [StoredBackup.LifeTagOf(state.Running.EmptyFrom(component))]
+            : [];
+        return new BackupTaskSpec
         {
             Action = BackupTaskSpec.Save,
             Subject = subject,
             Paths = paths,
-            Tags = StoredBackup.TagsOf(BackupLocations.NameOf(State.Cluster!), context.Self.Name, generation),
+            Tags = [.. StoredBackup.TagsOf(BackupLocations.NameOf(state.Cluster!), context.Self.Name, generation), .. life],
         };
+    }
 
     /// <summary>Creates a request to back up the working directory as the data of an instance.</summary>
     public BackupTaskSpec CreateSaveRequest(Assignment assignment)
     {
         var request = CreateSaveRequest($"{assignment.Instance.First}", assignment.Generation, ".");
         string[] version = DeployedVersion.Find(State.Running, assignment.Instance.Component) is { } found ? [found.Tag] : [];
+        string[] replaced = assignment.History.ReplacedMs > 0 ? [StoredBackup.ReplacedTagOf(assignment.History.ReplacedMs)] : [];
         return request with
         {
-            Tags = [.. request.Tags, .. version, StoredBackup.ProjectTagOf(assignment.Spec.ProjectName)],
+            Tags = [.. request.Tags, .. version, .. replaced, StoredBackup.ProjectTagOf(assignment.Spec.ProjectName)],
             ParentFile = context.Self.Paths.LastBackupId(request.Subject),
         };
     }
@@ -83,6 +90,7 @@ internal sealed class BackupProcessRunner(AgentContext context)
                     {
                         ReadsAllFiles = BackupJob.IsRepair(request.Job),
                         RepairsIndex = BackupJob.RepairsIndexNow(request.Job, State),
+                        FindsChangedFiles = BackupJob.FindsChangedFiles(request.Job),
                     },
                     cancel
                 );

@@ -118,6 +118,7 @@ internal sealed class BackupWork(AgentContext context, BackupProcessRunner runne
             Action = BackupTaskSpec.Prune,
             Subject = BackupLocations.NameOf(state.Cluster!),
             Keep = BackupSettings.From(state.Vars).Keep,
+            IsAppendOnly = BackupSettings.From(state.Vars).IsAppendOnly,
 
             // A removed user is remembered for as long as a backup can have the user's data.
             ToleratesUnused = context.Session.Store.Users.RemovedBefore(long.MaxValue, limit: 1).Count == 0,

@@ -291,7 +291,7 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
     }
 
     private bool IsRecent(Series series) =>
-        series.SavedMs > BackupSettings.From(State.Vars).RepositorySetMs
+        series.SavedMs > RecordedBackups.DoubtedUntilMs(State)
         && Math.Abs(context.Session.Time.NowMs - series.SavedMs) < UnchangedInterval.TotalMilliseconds;
 
     /// <summary>Beside a busy database, unchanged files are backed up too, because a restore replays the database to their time.</summary>

@@ -88,6 +88,7 @@ internal static class NodeOperations
             ),
             faults.RunWithRestartAsync(new RetiredCopyScrubber(context).Periodic, ended, cancel, FailurePolicy.LogAndRetryAll),
             faults.RunWithRestartAsync(new DatabaseWarnings(context).Periodic, ended, cancel, FailurePolicy.LogAndRetryAll),
+            faults.RunWithRestartAsync(new RestoredPasswords(context).Periodic, ended, cancel, FailurePolicy.LogAndRetryAll),
             faults.RunWithRestartAsync(backups.Cleanup, ended, cancel, FailurePolicy.LogAndRetryAll),
             faults.RunWithRestartAsync(
                 new LogArchiver(context, backupRunner).Periodic,
@@ -109,6 +110,12 @@ internal static class NodeOperations
             ),
             faults.RunWithRestartAsync(
                 new RepositoryUpkeep(context, backupRunner).Periodic,
+                ended,
+                cancel,
+                FailurePolicy.LogAndRetryAll
+            ),
+            faults.RunWithRestartAsync(
+                new RepositoryWatch(context, backupRunner).Periodic,
                 ended,
                 cancel,
                 FailurePolicy.LogAndRetryAll

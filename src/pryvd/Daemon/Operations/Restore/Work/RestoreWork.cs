@@ -40,6 +40,8 @@ internal sealed class RestoreWork(AgentContext context, BackupProcessRunner back
                 Target = folder,
                 Subject = $"{origin.First}",
                 Cluster = BackupLocations.NameOf(context.Session.Store.Read().State.Cluster!),
+                Life = context.Session.Store.Read().State.Running.EmptyFrom(origin.Component),
+                FailedBases = RestoreJob.FailedBasesOf(request.Job),
                 ReserveBytes = origin == assignment.Instance ? 0 : CloneDiskGuard.ReserveOf(context.Self.Paths),
             }
         );
@@ -63,6 +65,11 @@ internal sealed class RestoreWork(AgentContext context, BackupProcessRunner back
         }
 
         ReplicaHomes.MarkRestored(folder);
+        if (origin == assignment.Instance && arguments[^1] != RestoreJob.PreUpdate)
+        {
+            RestoredPasswords.Mark(context.Session.Store.Read().State, assignment, folder);
+        }
+
         if (origin != assignment.Instance)
         {
             await new CloneWork(context).RemoveRuntimeFilesAsync(folder, cancel);
@@ -141,6 +148,28 @@ internal sealed class RestoreWork(AgentContext context, BackupProcessRunner back
         return (await context.Hooks.RunAsync(assignment, HookNames.CheckRestore, environment, readsOutput: false, cancel)).Error;
     }
 
+    /// <returns>Why a database did not start from the restored data, and where that data is now.</returns>
+    private string RollBack(HomeSwapper homes, Assignment assignment, long job)
+    {
+        var sentences = new List<string>();
+        if (
+            ReplicaHomes.ReadReport(assignment, context.Self.Paths.Home(assignment.Instance), ReplicaFolders.Failure) is { } cause
+        )
+        {
+            sentences.Add($"PostgreSQL reported: {cause}");
+        }
+
+        if (homes.RollBack(assignment, job, context.Session.Time.Now) is { } aside)
+        {
+            sentences.Add(
+                "The data that the instance used after the restore is kept for a day in "
+                    + $"{Path.GetRelativePath(context.Self.Paths.Data, aside)} on {context.Self.Name}"
+            );
+        }
+
+        return string.Join(". ", sentences);
+    }
+
     private Task<string> SwapAsync(WorkRequest request, CancellationToken cancel) =>
         Task.Run(
             async () =>
@@ -155,10 +184,7 @@ internal sealed class RestoreWork(AgentContext context, BackupProcessRunner back
                 switch (arguments[0])
                 {
                     case RestoreJob.Back:
-                        return homes.RollBack(assignment, request.Job.Id, context.Session.Time.Now) is { } aside
-                            ? "The data that the instance used after the restore is kept for a day in "
-                                + $"{Path.GetRelativePath(context.Self.Paths.Data, aside)} on {context.Self.Name}"
-                            : "";
+                        return RollBack(homes, assignment, request.Job.Id);
                     case RestoreJob.Merged:
                         await ReplicaHomes.MergeAsync(
                             context.Self.Paths.Staging(instance, request.Job.Id),
