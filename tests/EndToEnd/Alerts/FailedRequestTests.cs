@@ -1,6 +1,4 @@
 using System.Diagnostics;
-using System.Security.Cryptography;
-using System.Security.Cryptography.X509Certificates;
 using EndToEnd.Faults.Lab;
 using Xunit.Abstractions;
 
@@ -8,17 +6,13 @@ namespace EndToEnd.Alerts;
 
 /// <summary>The built-in proxy runs on three nodes, in front of a site that always passes its checks.</summary>
 [Trait("Category", "Net")]
-public sealed class FailedRequestTests(ITestOutputHelper output) : AlertClusterTest(output)
+public sealed class FailedRequestTests(ITestOutputHelper output) : ProxyClusterTest(output)
 {
-    private const string Site = "site.example";
-
-    private string _namespace = "";
-
     [LabFact("ip", "nginx", "curl", "python3")]
     [Trait("Length", "Long")]
     public async Task Routes_stick_and_redirect_and_failed_requests_roll_back_an_update_or_raise_an_alert()
     {
-        await StartAsync();
+        await StartAsync(SiteFile(200));
         Assert.Equal(
             $"308 https://{Site}/a?b",
             Curl("-o", "/dev/null", "-w", "%{http_code} %{redirect_url}", $"https://www.{Site}/a?b")
@@ -75,30 +69,4 @@ public sealed class FailedRequestTests(ITestOutputHelper output) : AlertClusterT
             routes: { {{Site}}: { sticky: true }, {{Site}}/api: { sticky: true }, www.{{Site}}: { redirect: {{Site}} } }
             update: { healthy_for: 1s, watch_requests: {{(isWatched ? "true" : "false")}} }
             """;
-
-    private async Task StartAsync()
-    {
-        var network = Own(new LabNetwork(3));
-        _namespace = network.Namespace(0);
-        await Nodes.FormAsync(network.Habitats);
-        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        using var certificate = new CertificateRequest($"CN={Site}", key, HashAlgorithmName.SHA256).CreateSelfSigned(
-            DateTimeOffset.UtcNow,
-            DateTimeOffset.UtcNow.AddDays(90)
-        );
-        await File.WriteAllLinesAsync(
-            Nodes[0].PathOf("https.pem"),
-            [certificate.ExportCertificatePem(), key.ExportPkcs8PrivateKeyPem()]
-        );
-        await RunAsync(["var", "set", .. PatientSettings]);
-        await RunAsync("var", "set", "--secret", $"https.pem=@{Nodes[0].PathOf("https.pem")}");
-        var proxy = (await RunAsync("https", "export")).Split("\n---\n")[0];
-        await StartComponentsAsync(proxy, $"component: certificates\n{Idle}\nports: {{ challenge: auto }}", SiteFile(200));
-        await WaitAsync("the site answers", () => Task.FromResult(int.TryParse(Curl($"https://{Site}/"), out _)));
-    }
-
-    private string Curl(params string[] arguments) => Shell.TryRun("nsenter", CurlArguments(arguments)).Text.Trim();
-
-    private string[] CurlArguments(params string[] arguments) =>
-        [$"--net={_namespace}", "curl", "-sk", "--noproxy", "*", "--connect-to", "::10.77.0.2:", .. arguments];
 }

@@ -242,6 +242,71 @@ public sealed class UpdateStepTests
         Assert.Equal((Core.Update, Core.SpecJson), (read.Update, SpecJson.Write(read.Spec)));
     }
 
+    [Fact]
+    public void The_approved_version_outlasts_the_retention_and_its_last_instance()
+    {
+        Updating(UpdatePolicy.Default with { Canary = 1 });
+        Assert.Empty(Decide("update", 0).Refused);
+        Enumerable.Range(2, 15).ToList().ForEach(Scale);
+        Assert.Equal((1, 1, 2), (Core.Approved, StoredVersion(1).Version, StoredVersion(2).Version));
+        Assert.Null(StoredVersion(3));
+
+        Assert.Single(Decide("place", 1, version: 2).Refused);
+        Assert.Empty(Decide("place", 1, version: 1).Refused);
+        Assert.Equal((1, 1), (_records.Assigned("core", 1).SpecVersion, _records.Assigned("core", 1).RunVersion));
+        Assert.Contains(Pryvd.Model.Rows.SpecRow.Key("core", 1), _records.Rows[Pryvd.Model.Rows.Tables.Specs].Keys);
+
+        Step("finish", "all is well");
+        Assert.Single(Decide("place", 2, version: 1).Refused);
+    }
+
+    [Theory]
+    [InlineData(false, 5)]
+    [InlineData(true, 1)]
+    public void A_rollback_keeps_a_scaled_count_unless_a_file_has_changed_it_since(bool isChangedByFile, int count)
+    {
+        Updating(UpdatePolicy.Default);
+        Scale(5);
+        if (isChangedByFile)
+        {
+            Put(Core.Spec with { Count = 3 });
+        }
+
+        Assert.Empty(Step("roll_back", "it failed", to: 1).Refused);
+        Assert.Equal((count, 1, 0), (Core.Spec.Count, Core.RunVersion, Core.Approved));
+    }
+
+    [Theory]
+    [InlineData(1_000, true)]
+    [InlineData(5_000, false)]
+    public void An_instance_that_has_passed_its_trial_has_no_deadline_when_it_restarts(int healthyMs, bool hasDeadline)
+    {
+        Updating(UpdatePolicy.Default with { Canary = 1 });
+        Decide("update", 0);
+        _records.Apply(ComponentCommandBuilder.Status("id1", _records.Assigned("core", 0), "healthy").At(_nowMs));
+        _records.Apply(ComponentCommandBuilder.Status("id1", _records.Assigned("core", 0), "starting").At(_nowMs + healthyMs));
+        Assert.Equal(hasDeadline, _records.Assigned("core", 0).VersionAssignedMs > 0);
+    }
+
+    private CommandReply Decide(string action, int ordinal, long version = 0)
+    {
+        var decision = ComponentCommandBuilder.Decision(_records, action, "core", ordinal, "n1");
+        decision.Version = version;
+        foreach (var port in decision.Ports.Keys.ToList())
+        {
+            decision.Ports[port] += ordinal;
+        }
+
+        return _records.Apply(ComponentCommandBuilder.Decide(decision).At(_nowMs));
+    }
+
+    private void Scale(int count)
+    {
+        var command = ComponentCommandBuilder.Put(Core.Spec with { Count = count }).At(_nowMs);
+        command.PutComponent.Writes[0].Scales = true;
+        Assert.Equal("ok", _records.Apply(command).Code);
+    }
+
     private void Updating(UpdatePolicy policy)
     {
         var spec = ComponentCommandBuilder.Spec("core", 1, new PortSpec("http", null)) with { Update = policy };

@@ -23,6 +23,16 @@ public sealed class RespreadingTests
         Assert.Equal(moves ? "returned" : null, Respreading.ChooseMove(_world.Input)?.To?.Name);
     }
 
+    [Theory]
+    [InlineData(2, true)]
+    [InlineData(1, false)]
+    public void An_instance_returns_to_an_empty_datacenter_although_no_node_is_crowded(int count, bool moves)
+    {
+        Crowd(TestSpec.Create("web", count), nodes: 2);
+        _world.AddNode("west", new NodeCapacity(4_000, 8_000), datacenter: "west");
+        Assert.Equal(moves ? "west" : null, Respreading.ChooseMove(_world.Input)?.To?.Name);
+    }
+
     [Fact]
     public void Instances_with_data_stay()
     {

@@ -23,9 +23,19 @@ public sealed class ComponentVerbTests : IDisposable
     [InlineData("component list --stale", """{ "mode": { "stale": true } }""")]
     [InlineData("component start core", """{ "requestId": "id-1", "target": "core", "change": "start" }""")]
     [InlineData("component pause core", """{ "requestId": "id-1", "target": "core", "change": "pause" }""")]
-    [InlineData("component resume core", """{ "requestId": "id-1", "target": "core", "change": "resume" }""")]
+    [InlineData(
+        "component resume core",
+        """{ "requestId": "id-1", "target": "core", "change": "resume", "withinBudget": true }"""
+    )]
+    [InlineData(
+        "component resume core --force",
+        """{ "requestId": "id-1", "target": "core", "change": "resume", "force": true }"""
+    )]
     [InlineData("component promote core", """{ "requestId": "id-1", "target": "core", "change": "promote" }""")]
-    [InlineData("component restart core/0 --detach", """{ "requestId": "id-1", "target": "core/0", "change": "restart" }""")]
+    [InlineData(
+        "component restart core/0 --detach",
+        """{ "requestId": "id-1", "target": "core/0", "change": "restart", "withinBudget": true }"""
+    )]
     [InlineData(
         "component delete core --if-version 3 --yes --detach",
         """{ "requestId": "id-1", "name": "core", "ifVersion": "3", "data": "expires" }"""

@@ -29,6 +29,7 @@ public sealed partial class TrustTests
             "24",
             "25",
             "28",
+            "29",
             .. Numbered("M", 14),
             .. Numbered("O", 7),
             .. Numbered("R", 14),

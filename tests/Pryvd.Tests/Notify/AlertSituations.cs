@@ -53,6 +53,17 @@ internal static class AlertSituations
         ["instance_cannot_restart"] = Status(InstanceState.Healthy, StatusReason.CannotRestart),
         ["failover_blocked"] = Assign(db => db with { Role = InstanceRole.Primary, AwaitingMs = Make.StartMs }),
         ["update_stopped"] = With(world => world.SetUpdate("db", update => update with { Failed = 7, Reason = "it crashed" })),
+        ["update_stopped:blocked"] = Block(BlockedOperation.Update),
+        ["operation_blocked"] = Block(BlockedOperation.Move),
+        ["spread_violated"] = With(world =>
+        {
+            world.PutComponent(TestSpec.Create("web", 2));
+            world.Settle();
+            world.AddNode("n9", new NodeCapacity(4_000, 8_000), datacenter: "west");
+        }),
+        ["run_missed:endless"] = Assign(db => Scheduled(db) with { Wanted = true, ScheduleCheckedMs = Make.StartMs - DayMs }),
+        ["job_waiting:stalled"] = world =>
+            WithJob(world.State, Job("roll") with { State = JobState.Running, ChangedMs = Make.StartMs - DayMs }),
         ["run_failed"] = Assign(db => Scheduled(db) with { Runs = [new PastRun(1, 2, "exit code 3")] }),
         ["run_missed"] = Assign(db => Scheduled(db) with { ScheduleCheckedMs = Make.StartMs - DayMs }),
         ["job_waiting"] = world => WithJob(world.State, Job("roll") with { State = JobState.Halted }),
@@ -206,7 +217,7 @@ internal static class AlertSituations
                     }
                 ),
             },
-        ["job_running"] = world => WithJob(world.State, Job("roll") with { State = JobState.Running }),
+        ["job_running"] = world => WithJob(world.State, Job("roll") with { State = JobState.Running, ChangedMs = Make.StartMs }),
         ["mixed_versions"] = Change(node => node with { Version = "0.4.0" }),
         ["notifications_silenced"] = With(world =>
             world.Set(Silence.Key, Silence.ToJson(new Dictionary<string, long> { ["web"] = Make.StartMs + DayMs }))
@@ -305,6 +316,14 @@ internal static class AlertSituations
         {
             Wanted = false,
             Spec = db.Spec with { Schedule = new ScheduleSpec("0 * * * *", "UTC") },
+        };
+
+    private static Func<PlanWorld, ClusterState> Block(BlockedOperation operation) =>
+        world =>
+        {
+            var running = world.State.Running;
+            var db = running.Components["db"] with { Blocked = new Blockage(operation, Db, "no node can take it") };
+            return world.State with { Running = running with { Components = running.Components.SetItem("db", db) } };
         };
 
     private static Func<PlanWorld, ClusterState> With(Action<PlanWorld> change) =>

@@ -32,6 +32,7 @@ public sealed partial class MutationTests(ITestOutputHelper output)
                 .. MirrorMutationTests.All,
                 .. PromiseMutants.All,
                 .. QuorumMutants.All,
+                .. OverlapMutants.All,
             ],
             mutant => Assert.Equal(1, mutant.Pattern.Count(MutatedCopy.Source(mutant)))
         );

@@ -189,6 +189,7 @@ internal sealed class PlanWorld
             Cause = "",
         };
         component = component with { Update = UpdateState.Start(old, component, isRollback) };
+        component = ApprovedVersions.Keep(State.Running, old, component);
         Running(running =>
             running with
             {
@@ -409,7 +410,7 @@ internal sealed class PlanWorld
                 break;
             case UpdateAction.Finish:
                 SetFate(component, VersionOutcome.Ran);
-                Put(component, update => update with { Stage = UpdateStage.None });
+                Put(component with { Approved = 0 }, update => update with { Stage = UpdateStage.None });
                 break;
             default:
                 PutComponent(
@@ -454,6 +455,14 @@ internal sealed class PlanWorld
         var running = State.Running;
         var component = running.Components[decision.Instance.Component];
         var assignment = running.Assignments.Find(decision.Instance);
+        if (decision.Version > 0)
+        {
+            component =
+                decision.Version == assignment?.SpecVersion
+                    ? ApprovedVersions.Of(component, assignment)
+                    : ApprovedVersions.Find(running, component)!;
+        }
+
         if (decision.Action == DecisionAction.Promote)
         {
             Promote(assignment!, decision);

@@ -1,3 +1,4 @@
+using System.CommandLine;
 using Pryv.V1;
 using Pryvd.Cli.Formatting;
 
@@ -10,9 +11,10 @@ internal static class ComponentChange
 {
     /// <param name="outcome">Text that tells the user what happens to the component or instance.</param>
     /// <param name="next">Advice for the user, or null to explain how to follow the change.</param>
-    public static async Task Run(Call call, string target, string change, string outcome, string? next = null)
+    /// <param name="force">Whether other instances may be down. Null for a change that does not ask.</param>
+    public static async Task Run(Call call, string target, string change, string outcome, string? next = null, bool? force = null)
     {
-        var reply = await Send(call, target, change);
+        var reply = await Send(call, target, change, force);
         call.Output.Print(
             JsonViews.Write(reply),
             Visible.Sanitize(
@@ -21,7 +23,7 @@ internal static class ComponentChange
         );
     }
 
-    public static Task<WriteReply> Send(Call call, string target, string change) =>
+    public static Task<WriteReply> Send(Call call, string target, string change, bool? force = null) =>
         call.Write(
             (id, options) =>
                 call.Daemon.Components.ChangeComponentAsync(
@@ -30,10 +32,15 @@ internal static class ComponentChange
                         RequestId = id,
                         Target = target,
                         Change = change,
+                        Force = force == true,
+                        WithinBudget = force == false,
                     },
                     options
                 )
         );
+
+    public static Option<bool> Force() =>
+        new("--force") { Description = "Continue although other instances of the component do not serve" };
 
     /// <summary>Reads the component, including all writes that completed before this call.</summary>
     public static async Task<Component> Get(Call call, string name) =>

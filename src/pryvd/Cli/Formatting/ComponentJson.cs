@@ -24,6 +24,7 @@ internal static class ComponentJson
                 {
                     ["state"] = update.State,
                     ["detail"] = JsonText.OrNull(update.Detail),
+                    ["approved_version"] = update.Approved == 0 ? null : update.Approved,
                     ["failed_version"] = update.Failed == 0 ? null : update.Failed,
                     ["reason"] = JsonText.OrNull(update.Reason),
                 },

@@ -34,6 +34,7 @@ internal static class ComponentMove
                 + "standby copy of them",
         };
         var mayLeave = NodeOperation.MayLeave();
+        var force = ComponentChange.Force();
         var cause = NodeOperation.Cause();
         var detach = JobStart.Detach();
         return new Verb(
@@ -51,6 +52,7 @@ internal static class ComponentMove
             maxDowntime,
             verify,
             mayLeave,
+            force,
             cause,
             detach,
         }.WithAction(globals, async call =>
@@ -63,6 +65,7 @@ internal static class ComponentMove
                 MaxDowntimeMs = call.Value(maxDowntime) is { } max ? Math.Max(1, (long)max.TotalMilliseconds) : 0,
                 Verify = call.Value(verify),
                 MayLeave = call.Value(mayLeave),
+                Force = call.Value(force),
                 Cause = call.Value(cause) ?? "",
             };
             if (call.Value(keep) is { } retention)

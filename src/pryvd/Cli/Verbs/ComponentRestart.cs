@@ -24,6 +24,7 @@ internal static class ComponentRestart
         {
             Description = "Do not wait for health after restarting a single instance or part, or with --all-at-once",
         };
+        var force = ComponentChange.Force();
         var yes = Flags.Yes();
         var shortForm = ComponentArguments.ShortForm();
         return new Verb(
@@ -40,27 +41,28 @@ internal static class ComponentRestart
             atOnce,
             shortForm,
             detach,
+            force,
             yes,
         }.WithAction(globals, async call =>
         {
             var name = await ComponentArguments.ResolveAsync(call, target, shortForm);
             if (!name.Contains('/', StringComparison.Ordinal))
             {
-                await RestartComponent(call, name, call.Value(atOnce), call.Value(detach), call.Value(yes));
+                await RestartComponent(call, name, call.Value(atOnce), call.Value(detach), call.Value(force), call.Value(yes));
             }
             else if (InstanceId.TryParse(name, out _))
             {
-                await RestartInstance(call, name, call.Value(detach));
+                await RestartInstance(call, name, call.Value(detach), call.Value(force) || call.Value(atOnce));
             }
             else
             {
-                await RestartPart(call, name, call.Value(atOnce), call.Value(detach), call.Value(yes));
+                await RestartPart(call, name, call.Value(atOnce), call.Value(detach), call.Value(force), call.Value(yes));
             }
         });
     }
 
     /// <summary>A replicated database restarts as a component: the followers first, and the primary after a switchover.</summary>
-    private static async Task RestartPart(Call call, string name, bool isAtOnce, bool isDetached, bool yes)
+    private static async Task RestartPart(Call call, string name, bool isAtOnce, bool isDetached, bool force, bool yes)
     {
         List<Pryv.V1.Instance> copies = [];
         if (name.Split('/') is [var owner, var part])
@@ -70,7 +72,7 @@ internal static class ComponentRestart
             copies.AddRange(component.Instances.Where(item => item.Id.StartsWith($"{derived}/", StringComparison.Ordinal)));
             if (copies.Exists(item => item.Role == InstanceRole.Primary.Word()))
             {
-                await RestartComponent(call, derived, isAtOnce, isDetached, yes);
+                await RestartComponent(call, derived, isAtOnce, isDetached, force, yes);
                 return;
             }
         }
@@ -93,7 +95,7 @@ internal static class ComponentRestart
         }
     }
 
-    private static async Task RestartInstance(Call call, string name, bool isDetached)
+    private static async Task RestartInstance(Call call, string name, bool isDetached, bool force)
     {
         var component = await ComponentChange.Get(call, name.Split('/')[0]);
         var isUnreachable =
@@ -107,12 +109,12 @@ internal static class ComponentRestart
                     "is unreachable",
                     $"the instance restarts when its node is back, and 'pryvd component explain {name}' shows what is wrong"
                 )
-                : ComponentChange.Run(call, name, Change, Outcome)
+                : ComponentChange.Run(call, name, Change, Outcome, force: force)
         );
         await (isUnreachable || isDetached ? Task.CompletedTask : WaitHealthy(call, name.Split('/')[0], name));
     }
 
-    private static async Task RestartComponent(Call call, string name, bool isAtOnce, bool isDetached, bool yes)
+    private static async Task RestartComponent(Call call, string name, bool isAtOnce, bool isDetached, bool force, bool yes)
     {
         var component = await ComponentChange.Get(call, name);
         var running = component.Instances.Count(ComponentFormatter.Runs);
@@ -139,7 +141,7 @@ internal static class ComponentRestart
         }
 
         await ComponentChange.Announce(call, yes, Announcement(name, running, isRolling));
-        await (isRolling ? RestartRolling(call, name) : ComponentChange.Run(call, name, Change, Outcome));
+        await (isRolling ? RestartRolling(call, name, force) : ComponentChange.Run(call, name, Change, Outcome));
         await (
             isRolling || isDetached
                 ? Task.CompletedTask
@@ -147,9 +149,9 @@ internal static class ComponentRestart
         );
     }
 
-    private static async Task RestartRolling(Call call, string name)
+    private static async Task RestartRolling(Call call, string name, bool force)
     {
-        var reply = await ComponentChange.Send(call, name, "restart_in_turn");
+        var reply = await ComponentChange.Send(call, name, "restart_in_turn", force);
         var found = await new RestartWait(call, name).Run();
         foreach (var instance in found.Instances.Where(instance => !ComponentFormatter.Runs(instance)))
         {

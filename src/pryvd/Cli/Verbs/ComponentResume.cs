@@ -8,9 +8,18 @@ internal static class ComponentResume
     public static Verb Create(GlobalOptions globals)
     {
         var name = ComponentArguments.Name();
-        return new Verb("resume", "Resume the paused update of a component", "pryvd component resume core") { name }.WithAction(
-            globals,
-            call => ComponentChange.Run(call, call.Value(name), "resume", "resumes its update")
+        var force = ComponentChange.Force();
+        return new Verb(
+            "resume",
+            "Resume the paused update of a component",
+            "pryvd component resume core",
+            "pryvd component resume core --force"
+        )
+        {
+            name,
+            force,
+        }.WithAction(globals, call =>
+            ComponentChange.Run(call, call.Value(name), "resume", "resumes its update", force: call.Value(force))
         );
     }
 }

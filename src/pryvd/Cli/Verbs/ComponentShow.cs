@@ -75,6 +75,11 @@ internal static class ComponentShow
                 table,
                 $"component {component.Name} is {ComponentFormatter.State(component)} and has no instances."
             );
+            if (!call.Output.IsJson && component.Update is { Approved: > 0 } update)
+            {
+                Report.Note(call.Terminal, $"Until this update ends, new and moved instances get version {update.Approved}.");
+            }
+
             if (!call.Output.IsJson && ComponentFormatter.UpdateNote(component) is { } note)
             {
                 Report.Note(call.Terminal, note);

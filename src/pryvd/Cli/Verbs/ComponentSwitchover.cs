@@ -22,6 +22,7 @@ internal static class ComponentSwitchover
                 "Switch even if the primary is down or some replicas are unreachable; writes that exist only on the "
                 + "unreachable nodes are lost",
         };
+        var force = ComponentChange.Force();
         var cause = NodeOperation.Cause();
         var detach = JobStart.Detach();
         return new Verb(
@@ -36,6 +37,7 @@ internal static class ComponentSwitchover
             instance,
             to,
             accept,
+            force,
             cause,
             detach,
         }.WithAction(globals, async call =>
@@ -45,6 +47,7 @@ internal static class ComponentSwitchover
                 Instance = await TargetNames.InstanceAsync(call, call.Value(instance)),
                 To = call.Value(to) ?? "",
                 AcceptLoss = call.Value(accept),
+                Force = call.Value(force),
                 Cause = call.Value(cause) ?? "",
             };
             var reply = await call.Write(request, options => call.Daemon.Jobs.SwitchOverAsync(request, options));

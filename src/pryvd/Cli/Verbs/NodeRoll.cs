@@ -26,7 +26,12 @@ internal static class NodeRoll
             Description = "Continue even if this component is not healthy; may be repeated",
             HelpName = "COMPONENT",
         };
+        var commandTimeout = Flags.Duration(
+            "--command-timeout",
+            "Halt if the command runs longer than this on one node [default: 1h]"
+        );
         var force = NodeOperation.Force();
+        force.Description += ", or a component too many instances";
         var cause = NodeOperation.Cause();
         var detach = JobStart.Detach();
         var yes = Flags.Yes();
@@ -43,6 +48,7 @@ internal static class NodeRoll
             reboot,
             approve,
             ignore,
+            commandTimeout,
             force,
             cause,
             detach,
@@ -55,6 +61,7 @@ internal static class NodeRoll
                 Reboot = call.Value(reboot),
                 Approve = call.Value(approve),
                 Force = call.Value(force),
+                CommandTimeoutMs = (long)(call.Value(commandTimeout)?.TotalMilliseconds ?? 0),
                 Cause = call.Value(cause) ?? "",
                 Ignore = { call.Value(ignore) ?? [] },
             };

@@ -29,11 +29,13 @@ internal static class InstanceAlerts
             .Concat(Unplaced(state))
             .Concat(Idle(state, downtime))
             .Concat(updates.Values)
+            .Concat(OperationAlerts.Collect(state, updates.Keys))
             .Concat(Stuck(state))
             .Concat(FailedRuns(state))
             .Concat(FailedPartRuns(state))
             .Concat(MissedPartRuns(state, nowMs))
             .Concat(MissedRuns(state, nowMs))
+            .Concat(EndlessRuns(state, nowMs))
             .Concat(OutdatedFiles(state));
     }
 
@@ -419,6 +421,21 @@ internal static class InstanceAlerts
             assignment,
             $"{assignment.Instance} was due {Age.Format(nowMs - due.Value)} ago and has not run; "
                 + $"'pryvd component explain {assignment.Instance}' shows why. The missed run starts as soon as possible."
+        );
+
+    /// <summary>A run that never ends keeps all later ones from starting.</summary>
+    private static IEnumerable<Notice> EndlessRuns(ClusterState state, long nowMs) =>
+        from assignment in state.Running.Assignments.All
+        where assignment is { Wanted: true, Spec.Schedule: not null, ScheduleCheckedMs: > 0 }
+        where state.Nodes.Find(assignment.Node) is { IsUnresponsive: false, IsRemoved: false }
+        where
+            CronSchedule.Next(assignment.Spec.Schedule!, state.PastMs(assignment.ScheduleCheckedMs))
+                + LateRunGrace.TotalMilliseconds
+            < nowMs
+        select RunNotice(
+            AlertCode.RunMissed,
+            assignment,
+            $"{assignment.Instance} has missed a scheduled run, because its previous run has not ended; 'pryvd logs {assignment.Instance}' shows its output."
         );
 
     private static IEnumerable<Notice> FailedPartRuns(ClusterState state) =>

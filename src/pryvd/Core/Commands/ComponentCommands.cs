@@ -237,6 +237,11 @@ internal static class ComponentCommands
             DataRollbackTransactions.WaiveReturn(transaction, component);
         }
 
+        if (write.Scales && component != old)
+        {
+            transaction.MarkAsScale(component);
+        }
+
         UpdateSteps.ForgetFailure(transaction, write.Name);
         version = component.Version;
         return null;
@@ -324,6 +329,7 @@ internal static class ComponentCommands
             Stopped = old?.Stopped ?? (isRollback && deleted is { Stopped: true }),
             StoppedParts = PartStops.Retain(old, spec),
             Deleting = false,
+            IsForced = isRollback && old is { IsForced: true },
             RestartFrom = old?.RestartFrom ?? 0,
             Created = old?.Created ?? (recordsCreation ? transaction.Index.Value : 0),
             EmptyFrom = transaction.State.Running.EmptyFrom(spec.Name),
@@ -350,6 +356,11 @@ internal static class ComponentCommands
                 transaction.State.Cluster!.ClusterVersion >= FeatureVersions.AutomaticRollback
             ),
         };
+        if (transaction.State.Cluster.ClusterVersion >= FeatureVersions.ApprovedVersions)
+        {
+            item = ApprovedVersions.Keep(transaction.State.Running, old, item);
+        }
+
         transaction.AddVersion(old, item);
         item = Change(transaction, old, item, "component.put");
         DerivedComponents.Follow(transaction, item, isRollback);

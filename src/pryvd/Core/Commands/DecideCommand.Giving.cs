@@ -60,6 +60,11 @@ internal static partial class DecideCommand
             Standby = old.Standby == id ? null : old.Standby,
             History = DataHistories.AfterMove(old, id),
         };
+        if (transaction.State.Cluster!.ClusterVersion >= FeatureVersions.OverlappingOperations)
+        {
+            next = next with { VersionAssignedMs = transaction.TimeMs };
+        }
+
         // A stateless instance has no data to transfer. If the target node has a folder from an earlier version of the component,
         // keep the job id recorded for it.
         next = old.Spec.KeepsData ? next : next with { HomeMade = false, HomeJob = HomeOn(transaction, decision, old).Job };

@@ -171,16 +171,25 @@ internal static partial class DecideCommand
     private static string? Place(
         StateTransaction transaction,
         Decision decision,
-        Component component,
+        Component current,
         InstanceId instance,
         Assignment? old
     )
     {
+        if (CheckShouldRun(current, instance) is { } unwanted)
+        {
+            return unwanted;
+        }
+
+        if (FindVersion(transaction.State.Running, current, old, decision.Version) is not { } component)
+        {
+            return $"version {decision.Version} is neither approved nor the version of {instance}";
+        }
+
         var id = new NodeId(decision.NodeId);
         if (
             (
-                CheckShouldRun(component, instance)
-                ?? CheckNodeAccepts(transaction, id, decision.NodeChanged)
+                CheckNodeAccepts(transaction, id, decision.NodeChanged)
                 ?? CheckNoOtherCopy(transaction, id, instance)
                 ?? CheckHandedOver(transaction, old)
                 ?? CheckPorts(transaction, decision.Ports, component.Spec, id, instance)
@@ -226,8 +235,24 @@ internal static partial class DecideCommand
         // Drop the instance's last reported status, which was for its previous assignment to a node.
         transaction.RemoveStatus(instance);
         transaction.Remove(Tables.OrphanedHomes, transaction.State.Running.OrphanedHomes.GetValueOrDefault(instance));
+        transaction.KeepSpec(placed);
         transaction.Change(old, placed, "instance.placed");
         return null;
+    }
+
+    private static Component? FindVersion(ComponentTables running, Component component, Assignment? old, long version)
+    {
+        if (version == 0)
+        {
+            return component;
+        }
+
+        if (version == old?.SpecVersion)
+        {
+            return ApprovedVersions.Of(component, old);
+        }
+
+        return version == component.Approved ? ApprovedVersions.Find(running, component) : null;
     }
 
     private static Assignment Placed(StateTransaction transaction, Decision decision, Component component, Assignment? old)

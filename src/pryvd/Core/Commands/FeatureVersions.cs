@@ -83,9 +83,11 @@ public static class FeatureVersions
     public const uint SingleServices = 8;
 
     // Release 0.9
+    internal const uint ApprovedVersions = 9;
     public const uint BackupCorrections = 9;
     public const uint CompletePurges = 9;
     public const uint EarlierBaseBackups = 9;
+    internal const uint OverlappingOperations = 9;
     public const uint PossibleShutdowns = 9;
     public const uint ReplicationWarnings = 9;
     public const uint StandbyChecks = 9;

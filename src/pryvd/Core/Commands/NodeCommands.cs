@@ -68,6 +68,11 @@ internal static class NodeCommands
             );
         }
 
+        if (command.HasSilent && (from, to) == (NodeState.Maintenance, NodeState.Maintenance))
+        {
+            return Reply.Ok(transaction.Change(node, node with { IsSilent = command.Silent }, "node.changed"));
+        }
+
         if (!NodeLifecycle.Allows(from, to))
         {
             return Reply.Conflict(

@@ -1,5 +1,7 @@
 using Pryv.Internal.V1;
 using Pryvd.Model;
+using Pryvd.Model.Jobs;
+using Pryvd.Model.Rows;
 
 namespace Pryvd.Commands;
 
@@ -9,6 +11,31 @@ namespace Pryvd.Commands;
 /// </summary>
 internal static class OperateCommand
 {
+    /// <summary>A job that is working on the node leaves it in the state that the operator has now asked for.</summary>
+    public static CommandReply ApplyForOperator(StateTransaction transaction, OperateNode command)
+    {
+        var reply = Apply(transaction, command);
+        if (
+            reply.Code != ReplyCodes.Ok
+            || command.Action == NodeActions.Cordon
+            || transaction.State.Cluster!.ClusterVersion < FeatureVersions.OverlappingOperations
+        )
+        {
+            return reply;
+        }
+
+        transaction.FindActive(command.Node, out var node);
+        var jobs = transaction.State.Jobs.Values.Where(job =>
+            job.IsOpen && job.Get(Job.Node) == node.Name && job.Get(Job.NodeStateBefore).Length > 0
+        );
+        foreach (var job in jobs.Where(job => job.Get(Job.NodeStateBefore) != command.Action).ToList())
+        {
+            transaction.Put(Tables.Jobs, job.With(Job.NodeStateBefore, command.Action) with { Changed = transaction.Index });
+        }
+
+        return reply;
+    }
+
     public static CommandReply Apply(StateTransaction transaction, OperateNode command)
     {
         if (transaction.FindActive(command.Node, out var node) is { } rejection)

@@ -42,6 +42,16 @@ internal sealed partial class StateTransaction
         }
     }
 
+    /// <summary>Stores the spec of an assignment that is about to bring back an earlier version.</summary>
+    public void KeepSpec(Assignment item)
+    {
+        var component = item.Instance.Component;
+        if (State.Running.Components[component].Version != item.SpecVersion && !IsInUse(component, item.SpecVersion))
+        {
+            _changes.Put(Tables.Specs, SpecRow.Key(component, item.SpecVersion), SpecRow.Write(item.Spec), isNew: false);
+        }
+    }
+
     public void Put(Assignment item)
     {
         var old = State.Running.Assignments.Find(item.Instance);

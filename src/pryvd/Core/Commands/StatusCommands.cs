@@ -102,6 +102,7 @@ internal static class StatusCommands
             transaction.Put(transaction.State.Running.Assignments.Find(instance)! with { HomeFrom = 0 });
         }
 
+        RecordPassedTrial(transaction, instance);
         Put(transaction, assignment, record, state);
         foreach (var ended in record.EndedRuns)
         {
@@ -111,6 +112,28 @@ internal static class StatusCommands
         RecordRelease(transaction, instance);
         RecordFirstRun(transaction, assignment);
         return null;
+    }
+
+    /// <summary>
+    /// Lifts the deadline of an instance that has been healthy with the new version, before a new status replaces that evidence.
+    /// </summary>
+    private static void RecordPassedTrial(StateTransaction transaction, InstanceId instance)
+    {
+        var running = transaction.State.Running;
+        var (assignment, component) = (running.Assignments.Find(instance)!, running.Components[instance.Component]);
+        var policy = component.Spec.EffectiveUpdatePolicy;
+        if (
+            transaction.State.Cluster!.ClusterVersion >= FeatureVersions.OverlappingOperations
+            && component.Update.IsTrial
+            && assignment is { VersionAssignedMs: > 0, Rollback.BlocksStart: false }
+            && assignment.RunVersion == component.RunVersion
+            && running.StatusOf(assignment) is { State: InstanceState.Healthy } status
+            && status.SpecVersion == assignment.RunVersion
+            && transaction.TimeMs - status.SinceMs >= Math.Min(policy.HealthyForMs, policy.DeadlineMs)
+        )
+        {
+            transaction.Put(assignment with { VersionAssignedMs = 0 });
+        }
     }
 
     /// <summary>Records that the release steps of a first version have succeeded. For later versions, the update does that.</summary>

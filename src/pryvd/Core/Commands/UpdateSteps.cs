@@ -9,6 +9,10 @@ namespace Pryvd.Commands;
 /// <summary>Applies the steps of a component's update, whether the leader decides them or an operator requests them.</summary>
 internal static class UpdateSteps
 {
+    public const string BlockAction = "block";
+    public const string UnblockAction = "unblock";
+    public const string EndForceAction = "end_force";
+
     /// <summary>
     /// Applies one step of a component's update. Returns null on success, or the reason for rejecting the step.
     /// </summary>
@@ -26,6 +30,9 @@ internal static class UpdateSteps
         {
             "promote" => Promote(transaction, component, reason),
             "finish" => Finish(transaction, component, reason),
+            BlockAction => Block(transaction, component, step, reason),
+            UnblockAction => Record(transaction, component with { Blocked = null }, "component.unblocked", reason),
+            EndForceAction => Record(transaction, component with { IsForced = false }, "component.force_ended", reason),
             "roll_back" => RollBack(transaction, component, step.ToVersion, reason),
             _ => $"'{Clip.To(step.Action, 32)}' is not a valid update step; expected promote, finish or roll_back",
         };
@@ -46,6 +53,12 @@ internal static class UpdateSteps
                 command.Paused ? "component.paused" : "component.resumed",
                 transaction.Cause
             );
+        }
+
+        if (command.Force && !component.IsForced)
+        {
+            component = component with { IsForced = true };
+            Record(transaction, component, "component.forced", transaction.Cause);
         }
 
         if (!command.Promote)
@@ -90,6 +103,25 @@ internal static class UpdateSteps
         }
     }
 
+    private static string? Block(StateTransaction transaction, Component component, UpdateStep step, string reason)
+    {
+        if (!ComponentEnumNames.TryParse<BlockedOperation>(step.Operation, out var operation))
+        {
+            return $"'{Clip.To(step.Operation, 32)}' is not an operation that can be blocked";
+        }
+
+        var blocked = new Blockage(operation, InstanceId.FromNumber(component.Name, step.Ordinal), reason);
+        return Record(transaction, component with { Blocked = blocked }, "component.blocked", reason);
+    }
+
+    /// <summary>Stores a note on the component. It does not count as a change, which would let failed jobs be retried.</summary>
+    private static string? Record(StateTransaction transaction, Component component, string kind, string why)
+    {
+        transaction.Put(component);
+        transaction.Emit(kind, ComponentCommands.Subject(component.Name), "", "", why);
+        return null;
+    }
+
     private static string? Promote(StateTransaction transaction, Component component, string reason)
     {
         if (component.Update.Stage != UpdateStage.Canary)
@@ -113,7 +145,7 @@ internal static class UpdateSteps
         var update = component.Update with { Stage = UpdateStage.None };
         DerivedComponents.Follow(
             transaction,
-            Change(transaction, component, update, "component.updated", reason),
+            Change(transaction, component with { Approved = 0, ApprovedRunVersion = 0 }, update, "component.updated", reason),
             isRollback: false
         );
         return null;
@@ -152,7 +184,9 @@ internal static class UpdateSteps
                 $"{reason.TrimEnd('.')}. The data is rolled back: writes to the new version since {ClusterTimeText.Format(sinceMs)} are set aside";
         }
 
-        var restored = ComponentCommands.PutNew(transaction, component, previous.Spec, previous.SpecJson, isRollback: true);
+        var spec = ScaledCounts.Keep(transaction.State.Running, previous.Version, previous.Spec);
+        var json = ReferenceEquals(spec, previous.Spec) ? previous.SpecJson : SpecJson.Write(spec);
+        var restored = ComponentCommands.PutNew(transaction, component, spec, json, isRollback: true);
 
         // A rollback is never itself rolled back automatically, even if the restored version runs the same program as the failed
         // version. Otherwise two versions could roll back to each other forever.
@@ -162,7 +196,11 @@ internal static class UpdateSteps
                 : restored.Update.Stage;
         Change(
             transaction,
-            restored,
+            restored with
+            {
+                Approved = 0,
+                ApprovedRunVersion = 0,
+            },
             restored.Update with
             {
                 Stage = stage,

@@ -33,7 +33,7 @@ internal static class VersionTransactionExtensions
                 Cause = transaction.Cause,
             }
         );
-        Prune(transaction, item.Name);
+        Prune(transaction, item);
     }
 
     /// <summary>
@@ -52,6 +52,15 @@ internal static class VersionTransactionExtensions
             SetOutcome(transaction, item, VersionOutcome.Ran, "");
         }
     }
+
+    public static void MarkAsScale(this StateTransaction transaction, Component item) =>
+        transaction.Put(
+            Tables.ComponentVersions,
+            transaction.State.Running.Versions.Find(item.Name, item.Version)! with
+            {
+                IsScale = true,
+            }
+        );
 
     /// <summary>Records whether the update to the component's current version succeeded.</summary>
     public static void SetOutcome(this StateTransaction transaction, Component item, VersionOutcome outcome, string reason)
@@ -130,19 +139,37 @@ internal static class VersionTransactionExtensions
                 || (assignment.SpecVersion == item.Version && running.StatusOf(assignment)?.Reason != StatusReason.ChecksAwaited)
             );
 
-    private static void Prune(StateTransaction transaction, string component)
+    private static void Prune(StateTransaction transaction, Component component)
     {
-        var stored = transaction.State.Running.Versions.ForComponent(component);
-        var size = stored.Sum(item => (long)item.SpecJson.Length);
-        for (
-            var i = 0;
-            i < stored.Count - 1
-                && (stored.Count - i > transaction.State.Settings.ComponentVersions || size > Limits.SpecHistoryCharacters);
-            i++
-        )
+        var stored = transaction.State.Running.Versions.ForComponent(component.Name);
+        var (count, size) = (stored.Count, stored.Sum(item => (long)item.SpecJson.Length));
+        var needed = NeededVersions(transaction.State, component);
+        foreach (var item in stored.SkipLast(1).Where(item => !needed.Contains(item.Version)))
         {
-            size -= stored[i].SpecJson.Length;
-            transaction.Remove(Tables.ComponentVersions, stored[i]);
+            if (count <= transaction.State.Settings.ComponentVersions && size <= Limits.SpecHistoryCharacters)
+            {
+                break;
+            }
+
+            (count, size) = (count - 1, size - item.SpecJson.Length);
+            transaction.Remove(Tables.ComponentVersions, item);
         }
+    }
+
+    /// <summary>Returns the versions that run or are approved, and the one to which a failed trial would return.</summary>
+    private static HashSet<long> NeededVersions(ClusterState state, Component component)
+    {
+        if (state.Cluster!.ClusterVersion < FeatureVersions.ApprovedVersions)
+        {
+            return [];
+        }
+
+        var fallback = component.Update.IsTrial ? state.Running.Versions.LastThatRan(component) : null;
+        return
+        [
+            component.Approved,
+            fallback?.Version ?? 0,
+            .. state.Running.Assignments.ForComponent(component.Name).Select(item => item.SpecVersion),
+        ];
     }
 }

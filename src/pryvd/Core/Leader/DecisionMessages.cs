@@ -27,6 +27,7 @@ internal static class DecisionMessages
             Action = Word(decision.Action),
             Reason = Model.Clip.AtWord(decision.Reason, Commands.Limits.ReasonCharacters),
             ComponentVersion = decision.ComponentVersion,
+            Version = decision.Version,
             AssignmentChanged = decision.AssignmentChanged.Value,
             NodeChanged = decision.NodeChanged.Value,
             CopyMomentMs = decision.CopySnapshotTimeMs,

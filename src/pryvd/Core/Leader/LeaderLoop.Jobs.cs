@@ -101,13 +101,23 @@ public sealed partial class LeaderLoop
         }
 
         _lastAutoStart = _now;
-        var yielding = AutomaticSwitchovers.Due(_state, TimeMs).ToList();
+        var budget = StopBudget.For(Input!);
+        var yielding = AutomaticSwitchovers
+            .Due(_state, TimeMs)
+            .Where(job =>
+                budget.FindHold(_state.Running.Assignments.Find(MoveJob.InstanceOf(job))!, StopKind.Interruption) is null
+            )
+            .ToList();
+
+        // Only one move starts in each round, so that the next one sees the room that it takes.
         var moving = DrainMoves
             .Due(_state, TimeMs, assignment =>
-                MoveHolds.Find(_state, assignment, destination: null) is null
+                budget.FindHold(assignment, StopKind.Move) is null
+                && StartErrors.FindForMove(_state, assignment, destination: null) is null
                 && Destinations.Choose(Input!, assignment, null).Node is { } to
-                && MoveHolds.Find(_state, assignment, to) is null
+                && StartErrors.FindForMove(_state, assignment, to) is null
             )
+            .Take(1)
             .Select(DrainMoves.CreateJob);
         var failing = AutomaticFailovers
             .Due(_state, node => _view.SilenceOf(node, _now), Input!.StandbyOf, TimeMs)
@@ -150,6 +160,7 @@ public sealed partial class LeaderLoop
         if (!change.NeedsOtherLeader)
         {
             _steps.Add(Propose($"job {job.Id} ({job.Kind})", envelope => envelope.PutJob = JobRecords.ToProto(change)), job.Id);
+            _stops.Add(_lastProposal, JobRules.InstancesToStop(_state, change.Job));
         }
         else if (_now - _handedOverAt >= HandOverInterval)
         {
@@ -199,7 +210,9 @@ public sealed partial class LeaderLoop
             IsResponsive = IsResponsive,
             QuorumOf = QuorumOf,
             LeftoversOn = node => _view.LeftoversOn(_state, node),
-            HoldOf = (assignment, destination) => MoveHolds.Find(_state, assignment, destination),
+            HoldOf = (assignment, kind) => StopBudget.For(Input!).FindHold(assignment, kind),
+            StartErrorOf = (assignment, destination) => StartErrors.FindForMove(_state, assignment, destination),
+            SilenceOf = node => _view.SilenceOf(node, _now),
             FencedFor = FencedFor,
             HasReported = assignment =>
                 _view.Find(assignment.Node) is { IsPartial: false } known

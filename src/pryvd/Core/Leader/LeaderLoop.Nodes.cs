@@ -87,6 +87,34 @@ public sealed partial class LeaderLoop
         }
     }
 
+    /// <summary>Records whether the nodes in maintenance report, so that their instances are not shown as running.</summary>
+    private void MarkSilentNodes()
+    {
+        bool HasChanged(Node node) =>
+            node.IsSilent
+                ? _view.Find(node.Id) is not null && _view.SilenceOf(node.Id, _now) < Timing.Suspect
+                : _view.SilenceOf(node.Id, _now) >= Timing.Dead;
+        if (
+            _verdicts.Count == 0
+            && _state.Nodes.Active.FirstOrDefault(node => node.State == NodeState.Maintenance && HasChanged(node)) is { } changed
+            && CommandVersions.FindNodeBehind(_state, FeatureVersions.OverlappingOperations) is null
+        )
+        {
+            var (state, isSilent) = (changed.State.Word(), !changed.IsSilent);
+            var command = new ChangeNodeState
+            {
+                Node = changed.Id.Value,
+                From = state,
+                To = state,
+                Silent = isSilent,
+            };
+            _verdicts.Add(
+                Propose(isSilent ? "it does not report" : "it reports again", envelope => envelope.ChangeNodeState = command),
+                changed.Id
+            );
+        }
+    }
+
     /// <summary>Silence shows a failure only if a leader would have received the announcement of a shutdown.</summary>
     private bool MayHaveShutDown(StateVerdict verdict)
     {

@@ -46,6 +46,8 @@ public sealed partial class LeaderLoop(NodeId self)
     /// Instances that a proposed command may remove from their nodes. They get no lease while the command is pending.
     /// </summary>
     private readonly HashSet<InstanceId> _undecided = [];
+    private PendingStops _stops = new();
+    private BlockageRecorder _blockages = new();
     private ClusterState _state = ClusterState.Empty;
     private LogIndex _applied = LogIndex.Zero;
     private Epoch _epoch;
@@ -98,6 +100,7 @@ public sealed partial class LeaderLoop(NodeId self)
                 FreshAsOf = _freshAsOf,
                 TimeMs = TimeMs,
                 Requests = _requests,
+                Stopping = _stops.All,
             }
             : null;
 
@@ -198,7 +201,7 @@ public sealed partial class LeaderLoop(NodeId self)
         (_view, _leases) = (ClusterView.Create(_now), LeaseTable.Create(_now).Inherit(_state, _applied.Value));
         (_longLeaseProposal, _firstLeaseEnd) = (null, null);
         ResetPromiseGroups();
-        _evacuation = new Evacuation();
+        (_evacuation, _stops, _blockages) = (new Evacuation(), new PendingStops(), new BlockageRecorder());
         _election = (led.QuorumAge, led.Predecessor);
         (_freshAsOf, _plannedAt, _prunedAt, _isDirty, _waits, _paused) = (_now, _now, _now, true, true, null);
         (_decidedAt, _isOutcomeUnknown, _mayStillApply, _time) = (null, false, false, (led.TimeMs, _now));
@@ -235,6 +238,7 @@ public sealed partial class LeaderLoop(NodeId self)
             AwaitReports();
         }
 
+        _isDirty |= _stops.Forget(_applied);
         SettleDecide();
     }
 
@@ -273,6 +277,7 @@ public sealed partial class LeaderLoop(NodeId self)
     {
         TryDo("evacuating a faulty node", Evacuate);
         JudgeNodes();
+        MarkSilentNodes();
         EndGraces();
         RequestGraces();
         SettleDeadTimeout();
@@ -351,6 +356,8 @@ public sealed partial class LeaderLoop(NodeId self)
             plan.ByTime,
             plan.DueMs
         );
+        TryDo("recording the waits that need an operator", () => ProposeSteps(_blockages.Observe(input, plan)));
+        _waits |= _blockages.IsPending;
         if (plan.IsEmpty)
         {
             return;
@@ -385,17 +392,21 @@ public sealed partial class LeaderLoop(NodeId self)
                     envelope.Decide = new Decide { Decisions = { decisions.Select(DecisionMessages.ToProto) } }
                 )
             );
+            _stops.Add(_lastProposal, decisions.Where(Interrupts).Select(decision => decision.Instance));
         }
 
-        if (plan.Steps.Count > 0)
+        ProposeSteps([.. plan.Steps.Select(DecisionMessages.ToProto)]);
+    }
+
+    private static bool Interrupts(Planning.Decision decision) =>
+        decision.Action is DecisionAction.Stop or DecisionAction.Update or DecisionAction.Restart or DecisionAction.Place;
+
+    private void ProposeSteps(List<Pryv.Internal.V1.UpdateStep> steps)
+    {
+        if (steps.Count > 0)
         {
             _deciding.Add(
-                Propose("update", envelope =>
-                    envelope.Decide = new Decide
-                    {
-                        Steps = { plan.Steps.Take(MaxDecisionsPerCommand).Select(DecisionMessages.ToProto) },
-                    }
-                )
+                Propose("update", envelope => envelope.Decide = new Decide { Steps = { steps.Take(MaxDecisionsPerCommand) } })
             );
         }
     }
@@ -431,9 +442,11 @@ public sealed partial class LeaderLoop(NodeId self)
 
     private void OnAnswered(LeaderEvent.Answered answered)
     {
+        var index = answered.Outcome == ProposalOutcome.Applied ? answered.Index : LogIndex.Zero;
+        _stops.OnAnswered(answered.Proposal, index);
+        _isDirty |= _stops.Forget(_applied);
         if (_deciding.Remove(answered.Proposal))
         {
-            var index = answered.Outcome == ProposalOutcome.Applied ? answered.Index : LogIndex.Zero;
             _decidedAt = _decidedAt is { } last && last > index ? last : index;
             _isOutcomeUnknown |= answered.Outcome == ProposalOutcome.Unknown;
             SettleDecide();

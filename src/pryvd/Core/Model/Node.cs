@@ -39,6 +39,9 @@ public sealed record Node
     /// </summary>
     internal bool MayHaveShutDown { get; init; }
 
+    /// <summary>For a node in maintenance, whether it has stopped reporting. Such a node is not declared dead.</summary>
+    internal bool IsSilent { get; init; }
+
     /// <summary>Whether the node is cordoned: no new instances are placed on it, but its existing instances stay.</summary>
     public bool Cordoned { get; init; }
 
@@ -124,6 +127,7 @@ public sealed record Node
             State = state,
             PreviousState = previous,
             MayHaveShutDown = MayHaveShutDown && previous is not null,
+            IsSilent = false,
         };
     }
 

@@ -417,7 +417,8 @@ internal static class Buckets
         };
     }
 
-    private static ClassifiedInstance OnReadyNode(Component component, Assignment assignment, Node node)
+    /// <summary>Classifies an instance that stays on its node.</summary>
+    public static ClassifiedInstance OnReadyNode(Component component, Assignment assignment, Node node)
     {
         if (assignment.SpecVersion != component.Version)
         {

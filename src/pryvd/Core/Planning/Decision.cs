@@ -78,6 +78,9 @@ public sealed record Decision
     /// <summary>For the action Place, whether the node was chosen because it already has the instance's data.</summary>
     public bool IsDataOnNode { get; init; }
 
+    /// <summary>For the action Place, the version that the instance gets, or 0 for the component's current version.</summary>
+    internal long Version { get; init; }
+
     public required long ComponentVersion { get; init; }
 
     /// <summary>The log index at which the instance's assignment last changed, or zero if it had no assignment.</summary>

@@ -19,6 +19,11 @@ public static class Destinations
         }
 
         var builder = new PlanBuilder(OpenForFailover(WithCordoned(input, assignment.Node), assignment, requested));
+        if (!FailoverJob.IsUnderWay(input.State, assignment))
+        {
+            MovePlanner.ReserveRoom(builder, JobRules.OpenJobOn(input.State, assignment.Instance));
+        }
+
         var spec = DataResidency.SpecOf(input.State, assignment.Instance, assignment.Spec);
         var search = new NodeSearch(builder.Input, builder.Pool, component with { Spec = spec }, builder.InstancesOf(component));
         if (

@@ -70,7 +70,7 @@ internal static class Displacement
         && assignment.Spec.Schedule is null
         && Precedences.Of(assignment.Spec) != Precedence.Production;
 
-    private static bool IsDisplaced(PlanInput input, Assignment assignment)
+    public static bool IsDisplaced(PlanInput input, Assignment assignment)
     {
         // A node reports no capacity until it has measured its machine.
         if (!MayBeDisplaced(assignment) || input.View.Find(assignment.Node) is not { Capacity: { MemoryMb: > 0 } capacity })

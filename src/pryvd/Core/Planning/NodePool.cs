@@ -19,7 +19,7 @@ internal sealed class NodePool
 
     public NodePool(PlanInput input, IReadOnlyList<ClassifiedInstance> sorted)
     {
-        _keys = [.. KeysOf(input.Running.Components.Values)];
+        _keys = [.. KeysOf(SpecsToPlace(input, sorted))];
         var toReboot = RollJob.FindNodesToReboot(input.State);
         foreach (var node in input.State.Nodes.Active)
         {
@@ -97,22 +97,33 @@ internal sealed class NodePool
     /// Returns the tag keys that components use for placement. Two nodes count as equivalent for placement based on these tags
     /// only; other tags are ignored.
     /// </summary>
-    private static SortedSet<string> KeysOf(IEnumerable<Component> components)
+    private static SortedSet<string> KeysOf(IEnumerable<ComponentSpec> specs)
     {
         var keys = new SortedSet<string>(StringComparer.Ordinal);
-        foreach (var component in components)
+        foreach (var spec in specs)
         {
-            keys.UnionWith(component.Spec.Spread);
-            keys.UnionWith(component.Spec.StaysIn is { Length: > 0 } staysIn ? [staysIn] : []);
+            keys.UnionWith(spec.Spread);
+            keys.UnionWith(spec.StaysIn is { Length: > 0 } staysIn ? [staysIn] : []);
             keys.UnionWith(
-                component
-                    .Spec.Constraints.Where(constraint => !Tags.IsNodeNameConstraint(constraint))
-                    .Select(constraint => constraint.Key)
+                spec.Constraints.Where(constraint => !Tags.IsNodeNameConstraint(constraint)).Select(constraint => constraint.Key)
             );
         }
 
         return keys;
     }
+
+    /// <summary>Returns the current specs, and the earlier ones that an instance may still get.</summary>
+    private static IEnumerable<ComponentSpec> SpecsToPlace(PlanInput input, IReadOnlyList<ClassifiedInstance> instances) =>
+        input
+            .Running.Components.Values.SelectMany(component =>
+                new[] { component.Spec, ApprovedVersions.Find(input.Running, component)?.Spec }
+            )
+            .Concat(
+                instances
+                    .Where(item => item.Assignment?.SpecVersion < item.Component.Version)
+                    .Select(item => item.Assignment!.Spec)
+            )
+            .OfType<ComponentSpec>();
 
     private NodeClass ClassOf(NodeSlot slot)
     {

@@ -15,6 +15,9 @@ internal sealed class NodeSearch
     private readonly SpreadCounts _counts;
     private readonly Sites _sites;
     private readonly List<TagConstraint> _nodeConstraints;
+    private IReadOnlyList<(string Key, IEnumerable<string> Names)>? _variables;
+    private bool _needsVariables;
+    private bool _isUnsetEverywhere;
 
     public NodeSearch(PlanInput input, NodePool pool, Component component, IEnumerable<ClassifiedInstance> instances)
     {
@@ -64,6 +67,26 @@ internal sealed class NodeSearch
     /// </summary>
     /// <param name="parallel">Maximum number of instances that may be starting on the node, or null for no limit.</param>
     public Candidate? Best(InstanceId instance, int? parallel)
+    {
+        var best = FindBest(instance, parallel);
+        if (best is null || _isUnsetEverywhere || HasVariables(best.Slot))
+        {
+            return best;
+        }
+
+        // A node on which the instance would wait for a variable is the last resort.
+        _needsVariables = true;
+        var other = FindBest(instance, parallel);
+        (_needsVariables, _isUnsetEverywhere) = (false, other is null);
+        return other ?? best;
+    }
+
+    private bool HasVariables(NodeSlot slot) =>
+        UnsetVariables
+            .Unset(_input.State, slot.Node, _component.Name, _variables ??= UnsetVariables.KeysOf(_component.Spec))
+            .Count == 0;
+
+    private Candidate? FindBest(InstanceId instance, int? parallel)
     {
         if (_sites.All.Count > FewSites && FastPathBest(instance, parallel) is { } ideal)
         {
@@ -224,5 +247,6 @@ internal sealed class NodeSearch
 
     private bool IsPossible(NodeSlot slot, InstanceId instance, int? parallel) =>
         (_nodeConstraints.Count == 0 || _nodeConstraints.All(constraint => Tags.Meets(slot, constraint)))
-        && Obstacle.FindInCapacity(slot, _component.Spec, instance, Resources.None, parallel) is null;
+        && Obstacle.FindInCapacity(slot, _component.Spec, instance, Resources.None, parallel) is null
+        && (!_needsVariables || HasVariables(slot));
 }

@@ -93,16 +93,20 @@ internal static class PerNodePlanner
         {
             foreach (var (instance, node) in Missing(builder.Input.State, component.Spec, builder.Input.View))
             {
-                builder.PlaceOn(
-                    new ClassifiedInstance(
-                        instance,
-                        component,
-                        null,
-                        Bucket.Place,
-                        $"{component.Name} runs on every matching node"
-                    ),
-                    node
+                var item = new ClassifiedInstance(
+                    instance,
+                    component,
+                    null,
+                    Bucket.Place,
+                    $"{component.Name} runs on every matching node"
                 );
+
+                // Without any instance there is no update that could reach this one.
+                var version = builder.InstancesOf(component).Any() ? VersionChoice.Preferred(builder.Input, item) : component;
+                if ((version is null || !builder.PlaceOn(item with { Component = version }, node)) && version != component)
+                {
+                    builder.AwaitingUpdate.Add((item, () => builder.PlaceOn(item, node)));
+                }
             }
         }
     }

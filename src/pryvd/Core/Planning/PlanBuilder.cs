@@ -3,6 +3,7 @@ using Pryv.Consensus;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Projects;
+using Pryvd.Operations;
 
 namespace Pryvd.Planning;
 
@@ -12,10 +13,12 @@ internal sealed class PlanBuilder
     private readonly List<Decision> _decisions = [];
     private readonly List<UpdateStep> _steps = [];
     private readonly List<(PlanWait Wait, bool ByTime)> _waits = [];
-    private readonly Dictionary<string, NodeSearch> _searches = new(StringComparer.Ordinal);
+    private readonly Dictionary<(string Component, long Version), NodeSearch> _searches = [];
+    private readonly Dictionary<InstanceId, Reservation> _reservations = [];
+    private readonly Dictionary<InstanceId, DecisionAction> _decided = [];
     private readonly Dictionary<string, (string Why, bool NeedsPerson)> _misses = new(StringComparer.Ordinal);
     private readonly HashSet<string> _released = new(StringComparer.Ordinal);
-    private readonly ILookup<string, ClassifiedInstance> _byComponent;
+    private ILookup<string, ClassifiedInstance> _byComponent;
     private bool _isWatching;
     private bool? _isFreeingCapacity;
     private bool? _hasDisplaceable;
@@ -42,16 +45,24 @@ internal sealed class PlanBuilder
     /// All instances, highest priority first. First replicas come before the other replicas, so that primaries are spread across
     /// nodes.
     /// </summary>
-    public IReadOnlyList<ClassifiedInstance> Instances { get; }
+    public IReadOnlyList<ClassifiedInstance> Instances { get; private set; }
 
     public NodePool Pool { get; }
+
+    public StopBudget Budget => field ??= StopBudget.For(Input);
+
+    /// <summary>Instances that could not be placed with an earlier version, so that only their update can place them.</summary>
+    public List<(ClassifiedInstance Item, Func<bool> Place)> AwaitingUpdate { get; } = [];
+
+    /// <summary>Stopped instances that start with the version that they have, because their update must wait.</summary>
+    public List<ClassifiedInstance> StartingUnchanged { get; } = [];
 
     private ExistingHomes Homes => field ??= new ExistingHomes(Input, Pool);
 
     /// <summary>Whether any instance is leaving its node, which may free capacity for other instances.</summary>
     public bool IsFreeingCapacity =>
         _isFreeingCapacity ??= Instances.Any(item =>
-            item.Bucket is Bucket.Stop or Bucket.Remove or Bucket.Move || Buckets.IsSurplus(item.Component, item.Instance)
+            item.Bucket is Bucket.Stop or Bucket.Remove || Buckets.IsSurplus(item.Component, item.Instance)
         );
 
     public IEnumerable<ClassifiedInstance> In(Bucket bucket) => Instances.Where(item => item.Bucket == bucket);
@@ -59,13 +70,37 @@ internal sealed class PlanBuilder
     public IEnumerable<IGrouping<string, ClassifiedInstance>> Components =>
         (IEnumerable<IGrouping<string, ClassifiedInstance>>)_byComponent;
 
-    public Plan Build() =>
-        new(_decisions, [.. _waits.Select(item => item.Wait).OrderBy(wait => wait.Instance)], _waits.Any(item => item.ByTime))
+    public Plan Build()
+    {
+        // An instance may have waited with one version, and then been placed with another.
+        _waits.RemoveAll(item => _decided.TryGetValue(item.Wait.Instance, out var action) && action == DecisionAction.Place);
+        return new(
+            _decisions,
+            [.. _waits.Select(item => item.Wait).OrderBy(wait => wait.Instance)],
+            _waits.Any(item => item.ByTime)
+        )
         {
             Steps = _steps,
             IsWatching = _isWatching,
             DueMs = Instances.Min(item => item.DueMs),
         };
+    }
+
+    /// <summary>Gives instances other buckets for the remaining steps of the plan.</summary>
+    public void Reclassify(List<ClassifiedInstance> items)
+    {
+        if (items.Count > 0)
+        {
+            var changed = items.ToDictionary(item => item.Instance);
+            Instances = [.. Instances.Select(item => changed.GetValueOrDefault(item.Instance, item))];
+            _byComponent = Instances.ToLookup(item => item.Component.Name, StringComparer.Ordinal);
+        }
+    }
+
+    public bool HasDecision(InstanceId instance) => _decided.ContainsKey(instance);
+
+    public void Wait(ClassifiedInstance item, StopHold hold) =>
+        Wait(item with { ByTime = hold.ByTime }, $"{item.Reason}; {hold.Reason}", hold.NeedsOperator);
 
     /// <param name="needsOperator">Whether an operator must act to end the wait.</param>
     public void Wait(ClassifiedInstance item, string reason, bool needsOperator = false) =>
@@ -89,10 +124,17 @@ internal sealed class PlanBuilder
             Bucket = item.Bucket,
             Node = item.Assignment!.Node,
             Reason = reason,
-            ComponentVersion = item.Component.Version,
+            ComponentVersion = CurrentOf(item).Version,
             AssignmentChanged = item.Assignment.Changed,
         };
-        _decisions.Add(ports is null ? decision : decision with { Ports = ports });
+        Add(ports is null ? decision : decision with { Ports = ports });
+        if (
+            action is DecisionAction.Stop or DecisionAction.Restart or DecisionAction.Ports
+            || (action == DecisionAction.Update && item.Assignment.RunVersion != item.Component.RunVersion)
+        )
+        {
+            Budget.Spend(item.Instance);
+        }
     }
 
     /// <summary>Changes a primary's quorum, unless the plan has another decision about one of the replicas.</summary>
@@ -215,13 +257,39 @@ internal sealed class PlanBuilder
         return true;
     }
 
-    /// <summary>Assigns the instance to the best node, or records why no node can take it yet.</summary>
+    /// <summary>Assigns the instance to the best node, with the version that it may have, or records why it must wait.</summary>
+    public void Place(ClassifiedInstance item, int? parallel)
+    {
+        var chosen = VersionChoice.For(this, item);
+        if (chosen is not null && (PlaceVersion(chosen, parallel) || (parallel is not null && HasDestination(chosen))))
+        {
+            return;
+        }
+
+        if (chosen?.Component.Version != item.Component.Version)
+        {
+            AwaitingUpdate.Add((item, () => PlaceVersion(item, parallel)));
+        }
+
+        if (item.Assignment is not null && NeedsOperatorToPlace(chosen ?? item))
+        {
+            Budget.Strand(item.Instance);
+        }
+    }
+
+    /// <summary>Assigns the instance to the best node, with the version in the item, or records why it must wait.</summary>
     /// <returns>Whether the instance was assigned.</returns>
-    public bool Place(ClassifiedInstance item, int? parallel)
+    public bool PlaceVersion(ClassifiedInstance item, int? parallel)
     {
         if (AwaitsOwner(item) || AwaitsRelease(item))
         {
             return false;
+        }
+
+        if (ReservationOf(item) is { } reserved)
+        {
+            Assign(item, reserved.Slot, reserved.Ports, reserved.Reason);
+            return true;
         }
 
         var isUnstarted =
@@ -244,9 +312,7 @@ internal sealed class PlanBuilder
 
         if (isUnstarted && FirstReplica.NodeOfOwner(Input, item) is { IsRemoved: false } node)
         {
-            var count = _decisions.Count;
-            PlaceOn(item, node);
-            return _decisions.Count > count;
+            return PlaceOn(item, node);
         }
 
         if (item.Bucket == Bucket.ReplaceFromDead && PlaceByDisplacing(item, search, parallel))
@@ -268,10 +334,7 @@ internal sealed class PlanBuilder
         {
             // Remember that no node was found, and reuse this result for instances with the same requirements. No capacity is
             // freed while a plan is built, so a new search would fail too.
-            _misses[key] = miss = (
-                search.WhyNone(item.Instance, parallel),
-                !IsFreeingCapacity && !Pool.All.Any(slot => MayTake(slot, item))
-            );
+            _misses[key] = miss = (search.WhyNone(item.Instance, parallel), NeedsOperatorToPlace(item));
             Wait(item, $"{item.Reason}; {miss.Why}", miss.NeedsPerson);
             return false;
         }
@@ -298,15 +361,50 @@ internal sealed class PlanBuilder
         return true;
     }
 
+    /// <summary>Whether no node will take the instance unless an operator acts.</summary>
+    public bool NeedsOperatorToPlace(ClassifiedInstance item) => !IsFreeingCapacity && !Pool.All.Any(slot => MayTake(slot, item));
+
+    /// <summary>Keeps room on the best node for an instance that is stopped for a move.</summary>
+    /// <returns>False if there is no such room.</returns>
+    public bool Reserve(ClassifiedInstance item)
+    {
+        var search = SearchFor(item);
+        if (search.Best(item.Instance, parallel: null) is not { } best || search.Assign(best, item.Instance) is not { } ports)
+        {
+            return false;
+        }
+
+        _reservations[item.Instance] = new Reservation(
+            item.Component.Version,
+            best.Slot,
+            ports,
+            PlanExplainer.DescribeChoice(best)
+        );
+        return true;
+    }
+
+    private Reservation? ReservationOf(ClassifiedInstance item) =>
+        _reservations.TryGetValue(item.Instance, out var reserved) && reserved.Version == item.Component.Version
+            ? reserved
+            : null;
+
+    private Component CurrentOf(ClassifiedInstance item) => Input.Running.Components[item.Component.Name];
+
+    private void Add(Decision decision)
+    {
+        _decisions.Add(decision);
+        _decided[decision.Instance] = decision.Action;
+    }
+
     private static bool MayTake(NodeSlot slot, ClassifiedInstance item) =>
         slot.IsInTransition || Obstacle.Find(slot, item.Component.Spec, item.Instance, parallel: null) is null;
 
     /// <summary>Assigns the instance to the given node, or records why that is not possible yet.</summary>
-    public void PlaceOn(ClassifiedInstance item, Node node)
+    public bool PlaceOn(ClassifiedInstance item, Node node)
     {
         if (AwaitsRelease(item))
         {
-            return;
+            return false;
         }
 
         var slot = Pool.Find(node.Id)!;
@@ -314,7 +412,7 @@ internal sealed class PlanBuilder
         if (obstacle is null && SearchFor(item.Component).Assign(new Candidate(slot, 0, []), item.Instance) is { } ports)
         {
             Assign(item, slot, ports, $"node {node.Name} matches");
-            return;
+            return true;
         }
 
         Wait(
@@ -323,6 +421,7 @@ internal sealed class PlanBuilder
                 + $"{obstacle ?? "no port is free in the cluster's port range"}",
             !IsFreeingCapacity && !MayTake(slot, item)
         );
+        return false;
     }
 
     /// <summary>A node reports the folder of a purged instance for a while after the purge.</summary>
@@ -360,8 +459,11 @@ internal sealed class PlanBuilder
         return false;
     }
 
-    private void Assign(ClassifiedInstance item, NodeSlot slot, IReadOnlyDictionary<string, int> ports, string reason) =>
-        _decisions.Add(
+    private void Assign(ClassifiedInstance item, NodeSlot slot, IReadOnlyDictionary<string, int> ports, string reason)
+    {
+        var current = CurrentOf(item).Version;
+        var version = item.Component.Version == current ? 0 : item.Component.Version;
+        Add(
             new Decision
             {
                 Instance = item.Instance,
@@ -369,17 +471,21 @@ internal sealed class PlanBuilder
                 Bucket = item.Bucket,
                 Node = slot.Node.Id,
                 Ports = ports,
-                Reason = $"{item.Reason}; {reason}",
-                ComponentVersion = item.Component.Version,
+                Reason = $"{item.Reason}; {reason}{(version == 0 ? "" : $"; it gets version {version} until it is updated")}",
+                Version = version,
+                ComponentVersion = current,
                 AssignmentChanged = item.Assignment?.Changed ?? LogIndex.Zero,
                 NodeChanged = slot.Node.Changed,
             }
         );
+        Budget.Spend(item.Instance);
+    }
 
     /// <summary>Whether any node could accept the instance now.</summary>
     public bool HasDestination(ClassifiedInstance item) => DestinationOf(item) is not null;
 
-    public Node? DestinationOf(ClassifiedInstance item) => SearchFor(item).Best(item.Instance, null)?.Slot.Node;
+    public Node? DestinationOf(ClassifiedInstance item) =>
+        (ReservationOf(item)?.Slot ?? SearchFor(item).Best(item.Instance, null)?.Slot)?.Node;
 
     public string WhyNoDestination(ClassifiedInstance item) => SearchFor(item).WhyNone(item.Instance, null);
 
@@ -401,11 +507,18 @@ internal sealed class PlanBuilder
 
     public NodeSearch SearchFor(Component component)
     {
-        if (!_searches.TryGetValue(component.Name, out var search))
+        if (!_searches.TryGetValue((component.Name, component.Version), out var search))
         {
-            _searches[component.Name] = search = new NodeSearch(Input, Pool, component, _byComponent[component.Name]);
+            _searches[(component.Name, component.Version)] = search = new NodeSearch(
+                Input,
+                Pool,
+                component,
+                _byComponent[component.Name]
+            );
         }
 
         return search;
     }
+
+    private sealed record Reservation(long Version, NodeSlot Slot, IReadOnlyDictionary<string, int> Ports, string Reason);
 }

@@ -30,6 +30,9 @@ public sealed record PlanInput
     /// <summary>The requests of the components whose updates are watched. A component is absent until the proxies were asked.</summary>
     internal ImmutableDictionary<string, VersionRequests[]> Requests { get; init; } = [];
 
+    /// <summary>The instances that pending proposals are about to stop.</summary>
+    internal IReadOnlyCollection<InstanceId> Stopping { get; init; } = [];
+
     public HealthTiming Timing => HealthTiming.From(State);
 
     public ComponentTables Running => State.Running;

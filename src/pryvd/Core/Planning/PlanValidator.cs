@@ -37,14 +37,7 @@ public static class PlanValidator
         }
 
         errors.AddRange(plan.Steps.Select(step => ValidateStep(input, step)).OfType<string>());
-        errors.AddRange(
-            plan.Decisions.Where(decision => decision.Bucket == Bucket.Update)
-                .GroupBy(decision => decision.Instance.Component, StringComparer.Ordinal)
-                .Select(update =>
-                    ValidateUpdate(input, input.Running.Components[update.Key], [.. update.Select(decision => decision.Instance)])
-                )
-                .OfType<string>()
-        );
+        errors.AddRange(BudgetValidator.Validate(input, plan));
         return errors;
     }
 
@@ -64,37 +57,22 @@ public static class PlanValidator
             _ => null,
         };
 
-    /// <summary>
-    /// Checks that an update does not make more instances unavailable than its policy allows. Updated instances that are not
-    /// healthy yet count as unavailable.
-    /// </summary>
-    private static string? ValidateUpdate(PlanInput input, Component component, IReadOnlyList<InstanceId> updated)
+    /// <summary>Returns the spec that a decision gives to its instance, or null if the instance must not get that version.</summary>
+    private static ComponentSpec? SpecOf(PlanInput input, Decision decision)
     {
-        var all = input
-            .Running.Assignments.ForComponent(component.Name)
-            .Where(assignment =>
-                assignment.Wanted && input.State.Nodes.Find(assignment.Node) is { State: not NodeState.Dead, IsRemoved: false }
-            )
-            .ToList();
-        var stopping = all.Count(assignment =>
-            assignment.RunVersion != component.RunVersion
-            && input.Running.IsHealthyAndCurrent(assignment)
-            && updated.Contains(assignment.Instance)
-        );
+        var component = input.Running.Components[decision.Instance.Component];
+        if (decision.Version == 0)
+        {
+            return component.Spec;
+        }
 
-        // New followers are not down: they cannot start until their instance has been updated and is a primary.
-        var alone = all.Where(assignment => assignment.Role == InstanceRole.Alone)
-            .Select(assignment => assignment.Instance.First)
-            .ToHashSet();
-        var down = all.Count(assignment =>
-            assignment.RunVersion == component.RunVersion
-            && !input.Running.IsHealthyAndCurrent(assignment)
-            && !(assignment.Role == InstanceRole.Follower && alone.Contains(assignment.Instance.First))
-        );
-        var parallel = component.Spec.Update?.Parallel ?? 1;
-        return stopping > 0 && stopping + down > parallel
-            ? $"{component.Name} would have {stopping + down} instances down for its update, but at most {parallel} are "
-                + "allowed"
+        if (input.Running.Assignments.Find(decision.Instance) is { } assignment && assignment.SpecVersion == decision.Version)
+        {
+            return assignment.Spec;
+        }
+
+        return decision.Version == component.Approved
+            ? input.Running.Versions.Find(component.Name, decision.Version)?.Spec
             : null;
     }
 
@@ -336,7 +314,12 @@ public static class PlanValidator
         var before = Sum(onNode.Values.Select(item => item.Resources));
         foreach (var decision in decisions)
         {
-            var spec = input.Running.Components[decision.Instance.Component].Spec;
+            if (SpecOf(input, decision) is not { } spec)
+            {
+                yield return $"version {decision.Version} is neither approved nor the version of {decision.Instance}";
+                continue;
+            }
+
             onNode[decision.Instance] = (spec.Resources, decision.Ports);
             if (
                 spec.Ports.Any(port => !decision.Ports.TryGetValue(port.Name, out var number) || (port.Fixed ?? number) != number)

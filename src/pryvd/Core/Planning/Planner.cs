@@ -15,11 +15,12 @@ public static class Planner
         Stop(builder);
         Promote(builder);
         ReplaceFromDead(builder);
+        MovePlanner.ReserveRoom(builder);
         Place(builder);
-        Move(builder);
-        Update(builder);
+        MovePlanner.MoveAll(builder);
+        var updating = Update(builder);
         AutoPorts.ReplaceTaken(builder);
-        Restart(builder);
+        Restart(builder, updating);
         Start(builder);
         DataGates.RecordCopies(builder);
         InSyncPlanner.Plan(builder);
@@ -74,31 +75,30 @@ public static class Planner
         }
     }
 
-    private static void Move(PlanBuilder builder)
+    /// <returns>The components whose update proceeds without an operator.</returns>
+    private static HashSet<string> Update(PlanBuilder builder)
     {
-        foreach (var component in builder.In(Bucket.Move).GroupBy(item => item.Component.Name, StringComparer.Ordinal))
-        {
-            MovePlanner.MoveAll(builder, [.. component]);
-        }
-    }
-
-    private static void Update(PlanBuilder builder)
-    {
+        var updating = new HashSet<string>(StringComparer.Ordinal);
         foreach (var component in builder.Components.Where(HasNoPromotion))
         {
-            RollingUpdate.Plan(builder, [.. component]);
+            if (RollingUpdate.Plan(builder, [.. component]))
+            {
+                updating.Add(component.Key);
+            }
         }
+
+        return updating;
     }
 
     /// <summary>Whether no replica of the component is being promoted. Updates and restarts wait during a promotion.</summary>
     private static bool HasNoPromotion(IEnumerable<ClassifiedInstance> instances) =>
         instances.All(item => item.Bucket != Bucket.Promote);
 
-    private static void Restart(PlanBuilder builder)
+    private static void Restart(PlanBuilder builder, HashSet<string> updating)
     {
         foreach (var component in builder.Components.Where(HasNoPromotion))
         {
-            RollingRestart.Plan(builder, [.. component]);
+            RollingRestart.Plan(builder, [.. component], updating.Contains(component.Key));
         }
     }
 
@@ -107,6 +107,7 @@ public static class Planner
         foreach (
             var item in builder
                 .In(Bucket.Start)
+                .Concat(builder.StartingUnchanged)
                 .Where(item => DataGates.AllowsStart(builder, item) && !builder.AwaitsRelease(item))
         )
         {
@@ -129,7 +130,12 @@ public static class Planner
     {
         foreach (var item in builder.Instances.Where(item => item.Bucket is Bucket.WaitForHome or Bucket.Lost or Bucket.Wait))
         {
-            builder.Wait(item, item.Reason, NeedsOperator(builder, item));
+            var hold = item.Bucket == Bucket.WaitForHome ? MovePlanner.FindHoldOfJob(builder, item) : null;
+            builder.Wait(
+                item,
+                hold is null ? item.Reason : $"{item.Reason}; {hold.Reason}",
+                hold?.NeedsOperator ?? NeedsOperator(builder, item)
+            );
         }
     }
 }

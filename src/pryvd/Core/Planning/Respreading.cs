@@ -7,8 +7,8 @@ namespace Pryvd.Planning;
 
 /// <summary>
 /// Chooses a stateless instance to move so that a component is spread evenly, for example after a node comes back. A move is
-/// needed if one node has at least two more of the component's instances than another. Each move reduces the imbalance, so the
-/// process terminates.
+/// needed if one node or failure domain has at least two more of the component's instances than another. Each move reduces the
+/// imbalance, so the process terminates.
 /// </summary>
 internal static class Respreading
 {
@@ -36,30 +36,58 @@ internal static class Respreading
     private static InstanceMove? ChooseMove(PlanBuilder builder, Component component)
     {
         var (input, search) = (builder.Input, builder.SearchFor(component));
-        int CountBeside(Assignment assignment) => search.Counts.On(builder.Pool.Find(assignment.Node)!);
-
-        var crowded = input
-            .Running.Assignments.ForComponent(component.Name)
-            .GroupBy(assignment => assignment.Node)
-            .Where(together => CountBeside(together.First()) > 1 && !together.Any(assignment => MustStay(input, assignment)))
-            .Select(together => together.Last())
-            .OrderBy(CountBeside)
-            .LastOrDefault();
-        if (
-            crowded is null
-            || search.Best(crowded.Instance, parallel: null) is not { } best
-            || best.OnNode + 1 >= CountBeside(crowded)
-            || Destinations.Choose(input, crowded, best.Slot.Node.Id).Node is not { } to
-        )
+        var instances = input.Running.Assignments.ForComponent(component.Name).ToList();
+        if (instances.Count == 0 || search.Best(instances[0].Instance, parallel: null) is not { } best)
         {
             return null;
         }
 
-        var from = input.State.Nodes.Find(crowded.Node)!;
-        var count = CountBeside(crowded);
-        var reason = $"node {from.Name} has {count} instances of {component.Name}, and node {to.Name} has {best.OnNode}";
-        return new InstanceMove(crowded.Instance, from, to, reason);
+        var crowded = instances
+            .GroupBy(assignment => assignment.Node)
+            .Select(together =>
+                (Instances: together, Gain: FindGain(search.Counts, component.Spec, builder.Pool.Find(together.Key)!, best.Slot))
+            )
+            .Where(source => source.Gain is not null && !source.Instances.Any(assignment => MustStay(input, assignment)))
+            .OrderByDescending(source => source.Gain!.Level)
+            .ThenBy(source => source.Gain!.Difference)
+            .LastOrDefault();
+        if (crowded.Gain is null || Destinations.Choose(input, crowded.Instances.Last(), best.Slot.Node.Id).Node is not { } to)
+        {
+            return null;
+        }
+
+        return new InstanceMove(
+            crowded.Instances.Last().Instance,
+            input.State.Nodes.Find(crowded.Instances.Key)!,
+            to,
+            crowded.Gain.Reason
+        );
     }
+
+    /// <summary>
+    /// Compares the nodes, and then their failure domains, in the order in which placement does. The first level that the move
+    /// would change decides. Returns null if that level would not become more even.
+    /// </summary>
+    private static Gain? FindGain(SpreadCounts counts, ComponentSpec spec, NodeSlot from, NodeSlot to)
+    {
+        for (var level = 0; level <= spec.Spread.Count; level++)
+        {
+            var (source, target) = (Describe(counts, spec, from, level), Describe(counts, spec, to, level));
+            var difference = source.Count - target.Count;
+            if (source.Name != target.Name && difference != 1)
+            {
+                var reason = $"{source.Name} has {source.Count} instances of {spec.Name}, and {target.Name} has {target.Count}";
+                return difference > 1 ? new Gain(level, difference, reason) : null;
+            }
+        }
+
+        return null;
+    }
+
+    private static (string Name, int Count) Describe(SpreadCounts counts, ComponentSpec spec, NodeSlot slot, int level) =>
+        level == 0
+            ? ($"node {slot.Node.Name}", counts.On(slot))
+            : ($"{spec.Spread[level - 1]} '{Tags.ValueOf(slot, spec.Spread[level - 1])}'", counts.In(slot)[level - 1]);
 
     /// <summary>
     /// Whether the component is stateless and all its instances are serving. Only then may one of them be stopped briefly to move
@@ -90,4 +118,7 @@ internal static class Respreading
         move.State == JobState.Done
             ? !move.Get(Spreading) && move.Changed.Value >= assignment.Generation
             : input.TimeMs - input.State.PastMs(move.ChangedMs) < RetryAfterMs;
+
+    /// <param name="Level">0 for nodes, and then the failure domains, widest first.</param>
+    private sealed record Gain(int Level, int Difference, string Reason);
 }

@@ -11,44 +11,36 @@ namespace Pryvd.Planning;
 /// </summary>
 internal static class RollingRestart
 {
-    public static void Plan(PlanBuilder builder, IReadOnlyList<ClassifiedInstance> instances)
+    /// <param name="isUpdating">Whether an update is about to restart instances anyway.</param>
+    public static void Plan(PlanBuilder builder, IReadOnlyList<ClassifiedInstance> instances, bool isUpdating)
     {
         var waiting = instances
-            .Select(item => (Item: item, Why: RestartReason(builder, item)))
-            .Where(entry => entry.Why.Length > 0)
-            .OrderBy(entry => builder.Input.Running.IsHealthyAndCurrent(entry.Item.Assignment!))
-            .ThenBy(entry => entry.Item.Assignment!.Role == InstanceRole.Primary)
-            .ThenBy(entry => entry.Item.Instance)
-            .ToList();
-        if (waiting.Count == 0)
+            .Where(item => item.Bucket == Bucket.Keep || (item.Bucket is Bucket.Update or Bucket.WaitForHome && !isUpdating))
+            .Where(item => RestartReason(builder, item).Length > 0)
+            .Select(item => item with { Bucket = Bucket.Keep, Reason = RestartReason(builder, item) })
+            .OrderBy(item => builder.Input.Running.IsHealthyAndCurrent(item.Assignment!))
+            .ThenBy(item => item.Assignment!.Role == InstanceRole.Primary)
+            .ThenBy(item => item.Instance);
+        StopHold? common = null;
+        foreach (var item in waiting)
         {
-            return;
+            if (FindOwnHold(builder, item) is { } own)
+            {
+                builder.Wait(item, own);
+            }
+            else if ((common ??= FindHold(builder, item, isUpdating)) is { } hold)
+            {
+                builder.Wait(item, hold);
+            }
+            else
+            {
+                var reason = IsRequested(item)
+                    ? item.Reason
+                    : $"{item.Reason}, and the instance reads the configuration only at startup";
+                builder.Decide(item, DecisionAction.Restart, reason);
+                common = new StopHold($"one instance at a time, so this one waits for {item.Instance}");
+            }
         }
-
-        if (FindBlocker(builder, instances) is { } blocker)
-        {
-            waiting.ForEach(entry => builder.Wait(entry.Item with { ByTime = blocker.ByTime }, $"{entry.Why}; {blocker.Why}"));
-            return;
-        }
-
-        var (next, reason) = waiting[0];
-        if (AutomaticSwitchovers.PrecedesRestart(builder.Input.State, next.Assignment!))
-        {
-            builder.Wait(next, $"{reason}; a restarted follower takes over first");
-            return;
-        }
-
-        builder.Decide(
-            next,
-            DecisionAction.Restart,
-            IsRequested(next) ? reason : $"{reason}, and the instance reads the configuration only at startup"
-        );
-        waiting
-            .Skip(1)
-            .ToList()
-            .ForEach(entry =>
-                builder.Wait(entry.Item, $"{entry.Why}; one instance at a time, so this one waits for {next.Instance}")
-            );
     }
 
     /// <summary>
@@ -56,62 +48,66 @@ internal static class RollingRestart
     /// </summary>
     private static string RestartReason(PlanBuilder builder, ClassifiedInstance item)
     {
+        if (item.Assignment is not { Wanted: true } assignment)
+        {
+            return "";
+        }
+
+        var running = builder.Input.Running;
+        var isChanged =
+            running.StatusOf(assignment)?.Reason == StatusReason.RestartAwaited && running.IsHealthyAndCurrent(assignment);
         if (
-            item is not { Bucket: Bucket.Keep, Assignment: { Wanted: true } assignment }
-            || builder.Input.State.Nodes.Find(assignment.Node) is not { State: NodeState.Ready or NodeState.Draining }
+            !(isChanged || IsRequested(item))
+            || builder.HasDecision(item.Instance)
+            || builder.Input.State.Nodes.Find(assignment.Node)
+                is not { State: NodeState.Ready or NodeState.Draining or NodeState.Maintenance }
         )
         {
             return "";
         }
 
-        if (IsRequested(item))
-        {
-            return $"a restart of {item.Component.Name} was requested";
-        }
-
-        return
-            builder.Input.Running.IsHealthyAndCurrent(assignment)
-            && builder.Input.Running.StatusOf(assignment)?.Reason == StatusReason.RestartAwaited
-            ? "the instance's configuration has changed"
-            : "";
+        return IsRequested(item)
+            ? $"a restart of {item.Component.Name} was requested"
+            : "the instance's configuration has changed";
     }
 
     private static bool IsRequested(ClassifiedInstance item) => item.Assignment!.IsRestartPending(item.Component);
 
-    /// <summary>
-    /// Returns why the next restart must wait, or null if it can proceed. ByTime is true if the restart is only waiting for a
-    /// timer.
-    /// </summary>
-    private static (string Why, bool ByTime)? FindBlocker(PlanBuilder builder, IReadOnlyList<ClassifiedInstance> instances)
+    /// <summary>Returns a reason to wait that does not hold back the other instances.</summary>
+    private static StopHold? FindOwnHold(PlanBuilder builder, ClassifiedInstance item)
     {
-        if (instances[0].Component is { Update.IsPaused: true } component)
+        var (state, assignment) = (builder.Input.State, item.Assignment!);
+        var node = state.Nodes.Find(assignment.Node)!;
+        if (node.State == NodeState.Maintenance)
         {
-            return ($"the component is paused; 'pryvd component resume {component.Name}' continues", false);
+            return new StopHold($"node {node.Name} is in maintenance", NeedsOperator: true);
         }
 
-        foreach (
-            var item in instances.Where(item =>
-                item.Assignment is { Wanted: true } assignment
-                && builder.Input.State.Nodes.Find(assignment.Node) is { IsUnresponsive: false, IsRemoved: false }
-            )
+        return state.Running.IsServing(assignment) && StartErrors.Find(state, assignment, node) is { } error
+            ? new StopHold($"{item.Instance} would not start again: {error}", NeedsOperator: true)
+            : null;
+    }
+
+    private static StopHold? FindHold(PlanBuilder builder, ClassifiedInstance item, bool isUpdating)
+    {
+        if (item.Component.Update.IsPaused)
+        {
+            return new StopHold($"the component is paused; 'pryvd component resume {item.Component.Name}' continues");
+        }
+
+        if (
+            isUpdating
+            && builder.InstancesOf(item.Component).FirstOrDefault(other => other.Bucket == Bucket.Update) is { } outdated
         )
         {
-            if (item.Bucket == Bucket.Update)
-            {
-                return ($"waiting until {item.Instance} is updated", false);
-            }
-
-            if (!IsRequested(item) && !builder.Input.Running.IsHealthyAndCurrent(item.Assignment!))
-            {
-                return ($"waiting until {item.Instance} is healthy", false);
-            }
-
-            if (!IsRequested(item) && Trial.FindMinHealthyWait(builder, item) is { } young)
-            {
-                return (young, true);
-            }
+            return new StopHold($"waiting until {outdated.Instance} is updated");
         }
 
-        return null;
+        return builder.Budget.FindHold(item.Assignment!, StopKind.Restart)?.WithHint(item.Component)
+            ?? (
+                AutomaticSwitchovers.PrecedesRestart(builder.Input.State, item.Assignment!)
+                    ? new StopHold("a restarted follower takes over first")
+                    : null
+            );
     }
 }

@@ -6,8 +6,8 @@ namespace Pryvd.Planning;
 
 /// <summary>
 /// Updates a component's instances in batches, following its update policy. A batch starts when the previous one is healthy. The
-/// first failure halts or rolls back the update. An instance is updated at once if it is stopped, or if its process and health
-/// checks do not change.
+/// first failure halts or rolls back the update. An instance is updated at once if its process and health checks do not change,
+/// or if the whole component was stopped.
 /// </summary>
 internal static class RollingUpdate
 {
@@ -16,42 +16,93 @@ internal static class RollingUpdate
     /// </summary>
     private const long FollowerGraceMs = 60_000;
 
-    public static void Plan(PlanBuilder builder, IReadOnlyList<ClassifiedInstance> instances)
+    /// <returns>Whether instances are still to be updated, and no operator is needed for that.</returns>
+    public static bool Plan(PlanBuilder builder, IReadOnlyList<ClassifiedInstance> instances)
     {
         var component = instances[0].Component;
         var outdated = instances.Where(item => item.Bucket == Bucket.Update).ToList();
+        var unplaced = builder
+            .AwaitingUpdate.Where(entry => entry.Item.Component.Name == component.Name)
+            .Select(entry => entry.Item);
         if (component.Update.IsPaused)
         {
-            outdated.ForEach(item =>
-                builder.Wait(item, $"{item.Reason}; the update is paused, 'pryvd component resume {component.Name}' continues it")
+            Hold(
+                builder,
+                [.. outdated, .. unplaced],
+                new StopHold($"the update is paused, 'pryvd component resume {component.Name}' continues it")
             );
-            return;
+            return false;
         }
 
         outdated.RemoveAll(item => !DataGates.AllowsUpdate(builder, item));
-        foreach (var item in outdated.Where(item => !item.Assignment!.Wanted))
+        var isPaced =
+            component.Approved > 0 || (component.Update.IsTrial && instances.Any(item => item.Assignment?.Wanted == true));
+        foreach (var item in outdated.FindAll(item => !item.Assignment!.Wanted && !(isPaced && TakesItsTurn(item))))
         {
-            UpdateStopped(builder, item);
+            outdated.Remove(item);
+            TryUpdate(builder, item);
         }
 
         outdated.RemoveAll(item =>
             item.Assignment!.Wanted && (TryUpdateInPlace(builder, item) || IsAboutToTakeOver(builder, item))
         );
-        var running = outdated
-            .Where(item => item.Assignment!.Wanted)
-            .OrderBy(item => builder.Input.Running.IsHealthyAndCurrent(item.Assignment!))
-            .ThenBy(item => item.Assignment!.Role == InstanceRole.Primary)
+        var pending = outdated
+            .Concat(unplaced)
+            .OrderBy(item => item.Bucket == Bucket.Update && item.Assignment!.Wanted)
+            .ThenBy(item => item.Assignment is { } assignment && builder.Input.Running.IsHealthyAndCurrent(assignment))
+            .ThenBy(item => item.Assignment?.Role == InstanceRole.Primary)
             .ThenBy(item => item.Instance)
             .ToList();
-        if (running.Count > 0 && ReleaseGate.FindWait(builder.Input, component) is { } wait)
+        if (pending.Count > 0 && ReleaseGate.FindWait(builder.Input, component) is { } wait)
         {
-            running.ForEach(item => builder.Wait(item, $"{item.Reason}; {wait}"));
-            return;
+            Hold(builder, pending, new StopHold(wait));
+            return true;
         }
 
-        if (running.Count > 0 || component.Update.Stage != UpdateStage.None)
+        return (pending.Count > 0 || component.Update.Stage != UpdateStage.None)
+            && Advance(builder, component, instances, pending);
+    }
+
+    /// <summary>Whether the new version cannot run on the instance's node, and may run on another.</summary>
+    public static bool MovesAway(PlanBuilder builder, ClassifiedInstance item) =>
+        Buckets.IsMovable(item.Component, item.Assignment!)
+        && FindObstacle(builder.Pool.Find(item.Assignment!.Node)!, item) is not null;
+
+    /// <summary>Whether a stopped instance must wait for its turn, as if it were running.</summary>
+    private static bool TakesItsTurn(ClassifiedInstance item) =>
+        !ApprovedVersions.IsUpdated(item.Component, item.Assignment!)
+        && item is { Component.Spec.Schedule: null, Assignment.Rollback.BlocksStart: false };
+
+    private static void Hold(PlanBuilder builder, IEnumerable<ClassifiedInstance> items, StopHold hold)
+    {
+        foreach (var item in items)
         {
-            Advance(builder, component, instances, running);
+            builder.Wait(item, hold);
+            StartUnchanged(builder, item);
+        }
+    }
+
+    /// <summary>Starts a stopped instance with the version that it has, so that it serves while its update waits.</summary>
+    private static void StartUnchanged(PlanBuilder builder, ClassifiedInstance item)
+    {
+        if (
+            item
+                is {
+                    Bucket: Bucket.Update,
+                    Component.Spec.Schedule: null,
+                    Assignment: { Wanted: false, Spec.Schedule: null } assignment
+                }
+            && builder.Input.Running.Versions.Find(item.Component.Name, assignment.SpecVersion)?.Outcome != VersionOutcome.Failed
+        )
+        {
+            builder.StartingUnchanged.Add(
+                item with
+                {
+                    Component = ApprovedVersions.Of(item.Component, assignment),
+                    Bucket = Bucket.Start,
+                    Reason = $"{item.Instance} starts with version {assignment.SpecVersion}, because its update must wait",
+                }
+            );
         }
     }
 
@@ -100,26 +151,26 @@ internal static class RollingUpdate
             )
         );
 
-    private static void Advance(
+    private static bool Advance(
         PlanBuilder builder,
         Component component,
         IReadOnlyList<ClassifiedInstance> instances,
-        List<ClassifiedInstance> running
+        List<ClassifiedInstance> pending
     )
     {
         var isChecksOnly =
-            running.Any(item => item.Assignment!.RunVersion == component.RunVersion)
-            || (running.Count == 0 && component.RunVersion != component.Version);
-        var trials = instances
-            .Except(running)
+            pending.Any(item => item.Assignment?.RunVersion == component.RunVersion)
+            || (pending.Count == 0 && component.RunVersion != component.Version);
+        var others = instances.ExceptBy(pending.Select(item => item.Instance), item => item.Instance).ToList();
+        var trials = others
             .Select(item => DataGates.TrialOf(builder.Input, item) ?? Trial.Evaluate(builder, item, isChecksOnly))
             .OfType<Trial>()
             .ToList();
         trials = RequestWatch.Review(builder.Input, component, trials);
-        if (running.Count == 0 && trials.Count == 0)
+        if (pending.Count == 0 && trials.Count == 0)
         {
             // There is nothing to update: all instances are stopped or on unavailable nodes.
-            return;
+            return false;
         }
 
         if (component.Update.Stage != UpdateStage.None)
@@ -129,33 +180,51 @@ internal static class RollingUpdate
             builder.Watch();
         }
 
-        var gate = UpdateGate.Evaluate(builder, component, trials, running.Count);
+        var skipped = others
+            .ExceptBy(trials.Select(trial => trial.Item.Instance), item => item.Instance)
+            .Where(item => component.Spec.Has(item.Instance) && item.Bucket != Bucket.Remove);
+        var gate = UpdateGate.Evaluate(builder, component, trials, pending.Count, [.. skipped]);
         if (gate.Free == 0)
         {
-            running.ForEach(item => builder.Wait(item with { ByTime = gate.ByTime }, $"{item.Reason}; {gate.Reason}"));
+            Hold(builder, pending, new StopHold(gate.Reason, gate.IsBlocked, gate.ByTime));
+            if (gate.IsBlocked && pending.Count == 0)
+            {
+                builder.Wait(
+                    trials.MaxBy(trial => trial.Result)!.Item with
+                    {
+                        Bucket = Bucket.Update,
+                    },
+                    gate.Reason,
+                    needsOperator: true
+                );
+            }
         }
 
         // List the updated instances that are not confirmed healthy yet as waiting. This makes the leader run the planner again
         // soon.
         trials
             .Where(trial =>
-                trial.Result != TrialResult.Passed && trial.Item.Assignment!.Wanted && component.Update.Stage != UpdateStage.None
+                trial is { Result: not TrialResult.Passed, Item.Assignment.Wanted: true }
+                && component.Update.Stage != UpdateStage.None
             )
             .ToList()
             .ForEach(trial => builder.Wait(trial.Item with { ByTime = trial.ByTime }, trial.Reason));
         if (gate.Free == 0)
         {
-            return;
+            return pending.Count > 0 && !gate.AwaitsOperator;
         }
 
-        var updated = UpdateNext(builder, running, gate.Free);
+        var (updated, hold) = UpdateNext(builder, pending, gate.Free);
+        var isProgressing =
+            updated > 0 || hold is { NeedsOperator: false } || pending.Exists(item => FindDataWait(builder, item) is not null);
         if (
-            updated == 0
+            !isProgressing
+            && hold is null
             && trials.Count > 0
-            && component.Update.Stage != UpdateStage.None
+            && component.Update.Stage is not (UpdateStage.None or UpdateStage.Canary)
             && trials.TrueForAll(trial => trial.Result == TrialResult.Passed)
             && !instances.Any(IsStoppedForUpdate)
-            && !running.Exists(item => FindDataWait(builder, item) is not null)
+            && !builder.Budget.AwaitsAny(component)
         )
         {
             builder.Step(
@@ -164,30 +233,46 @@ internal static class RollingUpdate
                 $"version {component.Version} is healthy on {trials.Count} of {instances.Count(item => component.Spec.Has(item.Instance))} instances"
             );
         }
+
+        return isProgressing;
     }
 
     /// <summary>Updates the next batch of instances. The remaining instances are added to the plan as waiting.</summary>
-    /// <returns>The number of instances updated.</returns>
-    private static int UpdateNext(PlanBuilder builder, List<ClassifiedInstance> running, int free)
+    /// <returns>The number of instances updated, and why the budget has held one back.</returns>
+    private static (int Updated, StopHold? Hold) UpdateNext(PlanBuilder builder, List<ClassifiedInstance> pending, int free)
     {
-        var updated = new List<ClassifiedInstance>();
-        foreach (var item in running)
+        var updated = new List<InstanceId>();
+        StopHold? held = null;
+        foreach (var item in pending)
         {
-            if (updated.Count < free)
+            if (updated.Count >= free)
             {
-                updated.AddRange(TryUpdate(builder, item) ? [item] : []);
+                var pace = free == 1 ? "one instance" : $"{free} instances";
+                Hold(builder, [item], new StopHold($"{pace} at a time, so this one waits for {string.Join(", ", updated)}"));
             }
-            else
+            else if (FindHold(builder, item) is { } hold)
             {
-                builder.Wait(
-                    item,
-                    $"{item.Reason}; {(free == 1 ? "one instance" : $"{free} instances")} at a time, so this one waits "
-                        + $"for {string.Join(", ", updated.Select(other => other.Instance))}"
-                );
+                builder.Wait(item, held = hold);
+            }
+            else if (
+                item.Bucket == Bucket.Update
+                    ? TryUpdate(builder, item)
+                    : builder.AwaitingUpdate.Find(entry => entry.Item.Instance == item.Instance).Place()
+            )
+            {
+                updated.Add(item.Instance);
             }
         }
 
-        return updated.Count;
+        return (updated.Count, held);
+    }
+
+    private static StopHold? FindHold(PlanBuilder builder, ClassifiedInstance item)
+    {
+        var stops =
+            item.Bucket == Bucket.Update
+            && (item.Assignment!.RunVersion != item.Component.RunVersion || MovesAway(builder, item));
+        return stops ? builder.Budget.FindHold(item.Assignment!, StopKind.Update)?.WithHint(item.Component) : null;
     }
 
     /// <summary>
@@ -232,13 +317,19 @@ internal static class RollingUpdate
     {
         var assignment = item.Assignment!;
         var slot = builder.Pool.Find(assignment.Node)!;
-        var spec = item.Component.Spec;
         if (FindObstacle(slot, item) is { } obstacle)
         {
-            return TryMoveAway(builder, item, obstacle);
+            var isMoving = TryMoveAway(builder, item, obstacle);
+            if (!isMoving)
+            {
+                StartUnchanged(builder, item);
+            }
+
+            return isMoving;
         }
 
-        if (spec.IsLeased && !assignment.Spec.IsLeased)
+        var needsLease = item.Component.Spec.IsLeased && !assignment.Spec.IsLeased;
+        if (needsLease && assignment.Wanted)
         {
             builder.Decide(
                 item,
@@ -248,31 +339,19 @@ internal static class RollingUpdate
             return true;
         }
 
-        return Update(builder, item, slot);
-    }
-
-    private static void UpdateStopped(PlanBuilder builder, ClassifiedInstance item)
-    {
-        var assignment = item.Assignment!;
-        var slot = builder.Pool.Find(assignment.Node)!;
-        if (FindObstacle(slot, item) is { } obstacle)
-        {
-            TryMoveAway(builder, item, obstacle);
-        }
-        else if (item.Component.Spec.IsLeased && !assignment.Spec.IsLeased && !builder.Input.IsStopped(assignment))
+        if (needsLease && !builder.Input.IsStopped(assignment))
         {
             builder.Wait(item, $"{item.Reason}: waiting until node {slot.Node.Name} reports that the instance has stopped");
+            return true;
         }
-        else
-        {
-            Update(builder, item, slot);
-        }
+
+        return Update(builder, item, slot);
     }
 
     private static bool Update(PlanBuilder builder, ClassifiedInstance item, NodeSlot slot)
     {
         var assignment = item.Assignment!;
-        if (assignment.Wanted && FindDataWait(builder, item) is { } reason)
+        if (FindDataWait(builder, item) is { } reason)
         {
             builder.Wait(item, $"{item.Reason}; {reason}");
             return false;
@@ -317,7 +396,12 @@ internal static class RollingUpdate
     /// </summary>
     private static string? FindDataWait(PlanBuilder builder, ClassifiedInstance item)
     {
-        var (assignment, copy) = (item.Assignment!, builder.Input.StandbyOf(item.Assignment!));
+        if (item is not { Bucket: Bucket.Update, Assignment: { Wanted: true } assignment })
+        {
+            return null;
+        }
+
+        var copy = builder.Input.StandbyOf(assignment);
         if (AutomaticSwitchovers.PrecedesRestart(builder.Input.State, assignment))
         {
             return "an updated follower takes over first";
@@ -388,7 +472,6 @@ internal static class RollingUpdate
             return false;
         }
 
-        MovePlanner.Move(builder, item with { Bucket = Bucket.Move, Reason = reason });
-        return true;
+        return MovePlanner.Move(builder, item with { Reason = reason }, StopKind.Update);
     }
 }

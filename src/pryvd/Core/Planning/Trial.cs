@@ -28,16 +28,21 @@ internal sealed record Trial(ClassifiedInstance Item, TrialResult Result, string
     public static Trial? Evaluate(PlanBuilder builder, ClassifiedInstance item, bool isChecksOnly)
     {
         if (
-            item is not { Stays: true, Bucket: not Bucket.WaitForHome, Assignment: { Wanted: true } assignment }
+            item is not { Bucket: not (Bucket.Stop or Bucket.Remove or Bucket.Ignore), Assignment: { } assignment }
             || assignment.RunVersion != item.Component.RunVersion
-            || IsOnDeadNode(builder, assignment)
-            || AwaitsFirstPrimary(builder, assignment)
+            || Absence.AwaitsFirstPrimary(builder.Input.State, assignment)
         )
         {
             return null;
         }
 
         var status = builder.Input.Running.StatusOf(assignment);
+        var isLeaving = item.Bucket is Bucket.Move or Bucket.ReplaceFromDead && builder.HasDecision(item.Instance);
+        if (!assignment.Wanted || isLeaving || IsOnDeadNode(builder, assignment))
+        {
+            return EvaluateAbsent(builder, item, assignment, status);
+        }
+
         if (!builder.Input.Running.IsHealthyAndCurrent(assignment))
         {
             return EvaluateUnhealthy(builder, item, assignment, status);
@@ -55,16 +60,36 @@ internal sealed record Trial(ClassifiedInstance Item, TrialResult Result, string
             : new Trial(item, TrialResult.Passed, "");
     }
 
-    /// <summary>
-    /// Returns a wait reason if the instance has been healthy for less than the required minimum time, otherwise null. Waiting
-    /// reveals crashes that happen shortly after startup.
-    /// </summary>
-    public static string? FindMinHealthyWait(PlanBuilder builder, ClassifiedInstance item) =>
+    /// <summary>Waiting for the minimum healthy time reveals crashes that happen shortly after startup.</summary>
+    private static string? FindMinHealthyWait(PlanBuilder builder, ClassifiedInstance item) =>
         builder.Input.Running.StatusOf(item.Assignment!) is { State: InstanceState.Healthy } status
         && builder.Input.TimeMs - builder.Input.State.PastMs(status.SinceMs)
             < item.Component.Spec.EffectiveUpdatePolicy.HealthyForMs
             ? $"waiting until {item.Instance} has been healthy for {Seconds(item.Component.Spec.EffectiveUpdatePolicy.HealthyForMs)}"
             : null;
+
+    /// <summary>A failure stays a failure when its machine goes away, so that it does not spread to the next instance.</summary>
+    private static Trial? EvaluateAbsent(
+        PlanBuilder builder,
+        ClassifiedInstance item,
+        Assignment assignment,
+        InstanceStatus? status
+    )
+    {
+        if (
+            assignment.Wanted
+            && item.Component.Update.IsTrial
+            && status?.State is InstanceState.CrashLoop or InstanceState.GaveUp or InstanceState.Failed
+            && EvaluateUnhealthy(builder, item, assignment, status) is { Result: TrialResult.Failed } failed
+        )
+        {
+            return failed;
+        }
+
+        return builder.Budget.AbsenceOf(item.Component, item.Instance)?.Kind == AbsenceKind.Temporary
+            ? new Trial(item, TrialResult.Trying, $"waiting until {item.Instance} runs again")
+            : null;
+    }
 
     private static Trial EvaluateUnhealthy(
         PlanBuilder builder,
@@ -90,7 +115,12 @@ internal sealed record Trial(ClassifiedInstance Item, TrialResult Result, string
             return new Trial(item, TrialResult.Failed, $"on {item.Instance}, {StatusReasons.WithoutVersions(status.Detail)}");
         }
 
-        return isTrial && status?.Reason != StatusReason.Releasing && IsPastDeadline(builder, item.Component, assignment)
+        var isRestarting = isCurrentStatus && status!.State == InstanceState.Healthy;
+        return
+            isTrial
+            && status?.Reason != StatusReason.Releasing
+            && !isRestarting
+            && IsPastDeadline(builder, item.Component, assignment)
             ? new Trial(
                 item,
                 TrialResult.Failed,
@@ -114,16 +144,6 @@ internal sealed record Trial(ClassifiedInstance Item, TrialResult Result, string
         || builder.Input.View.Find(assignment.Node) is { } node
             && node.Applied >= assignment.Changed.Value
             && !node.Differing.Contains(assignment.Instance);
-
-    /// <summary>
-    /// Whether this is a new follower of an instance that still runs without replicas. The follower cannot start until that
-    /// instance is updated, so the update must not wait for the follower.
-    /// </summary>
-    private static bool AwaitsFirstPrimary(PlanBuilder builder, Assignment assignment) =>
-        assignment.Role == InstanceRole.Follower
-        && builder
-            .Input.Running.Assignments.CopiesOf(assignment.Instance)
-            .Any(copy => copy is { Role: InstanceRole.Alone, Wanted: true } && !IsOnDeadNode(builder, copy));
 
     private static bool IsOnDeadNode(PlanBuilder builder, Assignment assignment) =>
         builder.Input.State.Nodes.Find(assignment.Node)?.State is null or NodeState.Dead;

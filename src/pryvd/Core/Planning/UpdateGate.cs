@@ -7,10 +7,23 @@ namespace Pryvd.Planning;
 /// <param name="ByTime">Whether the update is only waiting for a timer.</param>
 internal sealed record UpdateGate(int Free, string Reason, bool ByTime = false)
 {
+    /// <summary>Whether the update stands until an operator promotes it, repairs it or rolls it back.</summary>
+    public bool AwaitsOperator { get; private init; }
+
+    /// <summary>Whether the update stands for a reason that the component's state does not show.</summary>
+    public bool IsBlocked { get; private init; }
+
     /// <summary>Decides how many more instances may be updated now.</summary>
     /// <param name="trials">The progress of the instances that already run the new version.</param>
-    /// <param name="remaining">The number of instances that still need the new version.</param>
-    public static UpdateGate Evaluate(PlanBuilder builder, Component component, IReadOnlyList<Trial> trials, int remaining)
+    /// <param name="pending">The number of instances that could get the new version now.</param>
+    /// <param name="skipped">The instances that neither have a trial nor can be updated now.</param>
+    public static UpdateGate Evaluate(
+        PlanBuilder builder,
+        Component component,
+        IReadOnlyList<Trial> trials,
+        int pending,
+        List<ClassifiedInstance> skipped
+    )
     {
         if (trials.FirstOrDefault(trial => trial.Result == TrialResult.Failed) is { } failed)
         {
@@ -20,15 +33,27 @@ internal sealed record UpdateGate(int Free, string Reason, bool ByTime = false)
         var policy = component.Spec.EffectiveUpdatePolicy;
         var trying = trials.Where(trial => trial.Result == TrialResult.Trying).ToList();
         var available = policy.Parallel - trying.Count;
-        var canaries = Math.Min(policy.Canaries, trials.Count + remaining);
         if (component.Update.Stage == UpdateStage.Canary)
         {
+            var absent = skipped.FindAll(item =>
+                item.Assignment is { } assignment && ApprovedVersions.IsUpdated(component, assignment)
+            );
+            var canaries = Math.Min(policy.Canaries, trials.Count + pending);
             if (trying.Count == 0 && trials.Count >= canaries)
             {
-                return OnCanariesHealthy(builder, component, trials, remaining);
+                var remaining = pending + skipped.Count - absent.Count;
+                return trials.Count < policy.Canaries && builder.Budget.AwaitsAny(component)
+                    ? new UpdateGate(0, "waiting until all instances serve")
+                    : OnCanariesHealthy(builder, component, trials, remaining);
             }
 
-            available = Math.Min(available, canaries - trials.Count);
+            available = Math.Min(available, Math.Min(canaries, policy.Canaries - absent.Count) - trials.Count);
+            if (available <= 0 && trying.Count == 0)
+            {
+                var reason =
+                    $"the canary {absent[0].Instance} does not run; 'pryvd component promote {component.Name}' continues without it";
+                return new UpdateGate(0, reason) { AwaitsOperator = true, IsBlocked = true };
+            }
         }
 
         return available > 0
@@ -40,15 +65,15 @@ internal sealed record UpdateGate(int Free, string Reason, bool ByTime = false)
     {
         if (component is not { Update.IsTrial: true, Spec.EffectiveUpdatePolicy.Rollback: true })
         {
-            return new UpdateGate(0, $"the update is halted, because {failed.Reason}");
+            return Halt(builder, component, failed.Reason);
         }
 
         if (builder.Input.Running.Versions.LastThatRan(component) is not { } previous)
         {
-            return new UpdateGate(
-                0,
-                $"the update is halted, because {failed.Reason}. It is not rolled back automatically, because no "
-                    + "earlier version is known to have run"
+            return Halt(
+                builder,
+                component,
+                $"{failed.Reason}. It is not rolled back automatically, because no earlier version is known to have run"
             );
         }
 
@@ -75,7 +100,10 @@ internal sealed record UpdateGate(int Free, string Reason, bool ByTime = false)
                     0,
                     $"the new version is healthy on {Names(trials)}. Continue with 'pryvd component promote "
                         + $"{component.Name}', or roll back with 'pryvd component rollback {component.Name}'"
-                );
+                )
+                {
+                    AwaitsOperator = true,
+                };
         }
 
         var canary = (trials.FirstOrDefault(trial => trial.Item.Assignment!.Verify == component.RunVersion) ?? trials[0]).Item;
@@ -84,8 +112,8 @@ internal sealed record UpdateGate(int Free, string Reason, bool ByTime = false)
             return Promote(builder, component, $"{canary.Instance} has exited with code 0, so no process is left to verify");
         }
 
-        // A canary that this plan updates in place is verified by the next plan, because a plan changes an instance only once.
-        if (canary.Assignment!.Verify != component.RunVersion && canary.Bucket != Bucket.Update)
+        // A plan changes an instance only once.
+        if (canary.Assignment!.Verify != component.RunVersion && !builder.HasDecision(canary.Instance))
         {
             builder.Decide(
                 canary,
@@ -98,6 +126,13 @@ internal sealed record UpdateGate(int Free, string Reason, bool ByTime = false)
             ? Promote(builder, component, $"version {component.Version} was verified on {canary.Instance}")
             : new UpdateGate(0, $"waiting until version {component.Version} is verified on {canary.Instance}");
     }
+
+    private static UpdateGate Halt(PlanBuilder builder, Component component, string cause) =>
+        new(0, $"the update is halted, because {cause}")
+        {
+            AwaitsOperator = true,
+            IsBlocked = UpdateProgress.From(builder.Input.State, component).Phase != UpdatePhase.Halted,
+        };
 
     private static UpdateGate Promote(PlanBuilder builder, Component component, string reason)
     {

@@ -72,7 +72,7 @@ internal static class NodeAlerts
     /// </summary>
     private static IEnumerable<Notice> FromState(ClusterState cluster, long nowMs, NodeDowntime downtime) =>
         SourceNotices(cluster)
-            .Concat(JobNotices(cluster))
+            .Concat(JobNotices(cluster, nowMs))
             .Concat(BackupNotices(cluster))
             .Concat(DeliveryNotices(cluster))
             .Concat(SilenceNotices(cluster, nowMs))
@@ -227,11 +227,17 @@ internal static class NodeAlerts
                 $"Source {source.Name} of machines: {Sentence.WithPeriod(source.Error)}"
             ));
 
-    private static IEnumerable<Notice> JobNotices(ClusterState cluster) =>
+    /// <summary>A task on a node reports its own progress, and has its own timeout.</summary>
+    private static bool IsStalled(ClusterState cluster, Model.Jobs.Job job, long nowMs) =>
+        (job.Work is null || cluster.Nodes.Find(job.Work.Node) is { IsUnresponsive: true } or { IsSilent: true })
+        && nowMs - cluster.PastMs(job.ChangedMs) > TimeSpan.FromMinutes(15).TotalMilliseconds;
+
+    private static IEnumerable<Notice> JobNotices(ClusterState cluster, long nowMs) =>
         from job in cluster.Jobs.Values
         where job.IsOpen && !UserMoveJob.OnlyKeepsOldCopy(job)
-        let waits = job.State is JobState.Halted or JobState.Waiting
-        let needs = waits ? $"; 'pryvd job approve {job.Id}' resumes it, 'pryvd job cancel {job.Id}' cancels it" : ""
+        let needsApproval = job.State is JobState.Halted or JobState.Waiting
+        let waits = needsApproval || IsStalled(cluster, job, nowMs)
+        let needs = needsApproval ? $"; 'pryvd job approve {job.Id}' resumes it, 'pryvd job cancel {job.Id}' cancels it" : ""
         select new Notice(
             waits ? AlertCode.JobWaiting : AlertCode.JobRunning,
             $"job/{job.Id}",

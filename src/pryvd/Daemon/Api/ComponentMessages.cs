@@ -63,6 +63,7 @@ internal static class ComponentMessages
             {
                 State = story.Phase.Word(),
                 Detail = story.Detail,
+                Approved = component.Approved,
                 Failed = component.Update.Failed,
                 Reason = component.Update.Reason,
             };
@@ -238,6 +239,10 @@ internal static class ComponentMessages
         {
             null or { IsRemoved: true } => (Unknown, $"its node was removed from the cluster; it last reported {reported}"),
             { IsUnresponsive: true } => (Unknown, $"node {node.Name} is {node.State.Word()}; it last reported {reported}"),
+            { IsSilent: true } => (
+                Unknown,
+                $"node {node.Name} is in maintenance and does not report; it last reported {reported}"
+            ),
             _ => (reported, status?.Detail ?? ""),
         };
     }

@@ -101,6 +101,7 @@ internal static class ComponentRequests
         }
 
         var command = new ChangeComponent { Name = isInstance ? instance.Component : RequestNames.Component(request.Target) };
+        command.Force = request is { Force: true, Change: "resume" or "restart_in_turn" };
         switch (request.Change, isInstance)
         {
             case ("stop" or "start", false):
@@ -186,22 +187,7 @@ internal static class ComponentRequests
             throw Errors.NotFound($"{component.Name} has no part " + $"'{Clip.To(part, Names.MaxName)}'{knownParts}.");
         }
 
-        IReadOnlyList<PartSpec> parts =
-        [
-            .. component.Spec.Parts.Select(other => other.Name == part ? other with { Count = count } : other),
-        ];
-        var own = Resources.Sum(component.Spec.Parts) == component.Spec.Resources;
-        var spec =
-            part.Length == 0
-                ? component.Spec with
-                {
-                    Count = count,
-                }
-                : component.Spec with
-                {
-                    Parts = parts,
-                    Resources = own ? Resources.Sum(parts) : component.Spec.Resources,
-                };
+        var spec = ScaledCounts.With(component.Spec, part, count);
         return SpecRules.Validate(spec) is [var error, ..]
             ? throw Errors.Invalid(
                 $"{component.Name}{(part.Length > 0 ? $"/{part}" : "")} cannot have {count} {(part.Length > 0 ? "programs" : "instances")}: {error.Message}."

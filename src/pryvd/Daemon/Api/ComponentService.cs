@@ -5,6 +5,7 @@ using Pryv.V1;
 using Pryvd.Agent.Artifacts;
 using Pryvd.Alerts;
 using Pryvd.Commands;
+using Pryvd.Hosting;
 using Pryvd.Membership;
 using Pryvd.Model.Components;
 using Pryvd.Model.Projects;
@@ -206,13 +207,31 @@ internal sealed class ComponentService(
         if (command.RestartAll || command.RestartInTurn || command.Restart.Count > 0)
         {
             var (view, _) = await reads.GetViewAsync(new ReadMode(), context);
-            if (StartObstacles.Find(view.State, command.Name, command.Restart) is { } obstacle)
+            if (RestartCheck.FindStartError(view.State, command) is { } obstacle)
             {
                 throw Errors.Conflict(obstacle);
             }
+
+            await (request.WithinBudget ? AwaitBudgetAsync(command, context) : Task.CompletedTask);
         }
 
         return await writes.SendAsync<WriteReply>(request, "component/" + command.Name, context);
+    }
+
+    private async Task AwaitBudgetAsync(ChangeComponent command, ServerCallContext context)
+    {
+        var deadline = Deadline.FromCall(context.Deadline, TimeSpan.FromSeconds(2), TimeSpan.FromMinutes(5));
+        while (RestartCheck.FindHold(host.RequireStore().Read().State, command) is { } hold)
+        {
+            if (hold.NeedsOperator || deadline.IsExpired)
+            {
+                throw Errors.Conflict(
+                    $"Nothing was restarted: {hold.Reason.TrimEnd('.')}. --force restarts the instance anyway."
+                );
+            }
+
+            await Task.Delay(TimeSpan.FromMilliseconds(200), host.Clock, context.CancellationToken);
+        }
     }
 
     public override Task<ApplyComponentsReply> ScaleComponent(ScaleComponentRequest request, ServerCallContext context) =>
@@ -385,6 +404,9 @@ internal sealed class ComponentService(
                     Name = spec.Name,
                     SpecJson = SpecJson.Write(spec),
                     IfVersion = component.Version,
+                    Scales =
+                        CommandVersions.FindNodeBehind(host.RequireStore().Read().State, FeatureVersions.ApprovedVersions)
+                            is null,
                 },
             },
         };

@@ -184,6 +184,9 @@ internal sealed class ProjectWrites(NodeHost host, LeaderCalls leader)
         var history = running.Versions.ForComponent(write.Name);
         var isChanged = running.Components.GetValueOrDefault(write.Name)?.SpecJson != write.SpecJson;
         var retained = isChanged ? history.TakeLast((int)state.Settings.ComponentVersions - 1) : history;
+        var current = running.Components.GetValueOrDefault(write.Name);
+        var fallback = current is { Update.IsTrial: true } ? running.Versions.LastThatRan(current) : null;
+        retained = retained.Concat(history.Where(version => version == fallback || version.Version == current?.Approved));
         var clones = running.Versions.All.Where(version => version.Spec.Cloned?.Of == write.Name);
         var instances = running.Assignments.All.Where(item => Project.NameOf(running, item.Instance.Component) == write.Name);
         return retained

@@ -210,15 +210,17 @@ public sealed partial class AgentCore
         var reportedRun = step.State == InstanceState.Starting ? runtime.Current : run;
 
         // Do not carry the "Done" status of a finished process over to the next process.
+        var version = reportedRun?.SpecVersion ?? assignment.RunVersion;
         var previous =
             runtime.Status is { } reported
             && reported.Generation == assignment.Generation
+            && !IsFailureOfOtherVersion(reported, version)
             && reported is { State: not InstanceState.GaveUp, ReasonCode: not StatusReason.Done }
                 ? reported
                 : null;
         var status = new LocalStatus(
             assignment.Generation,
-            reportedRun?.SpecVersion ?? assignment.RunVersion,
+            version,
             run is null || runtime.IsUpToDate(run) ? assignment.Restart : run.Restart,
             step.State ?? previous?.State ?? InstanceState.Pending,
             step.State is null ? previous?.Detail ?? "" : Clip(step.Detail),
@@ -235,6 +237,11 @@ public sealed partial class AgentCore
 
         _instances[runtime.Instance] = runtime with { Status = status };
     }
+
+    /// <summary>Reported under the number of the version that fixes it, such a failure would get the fix rolled back.</summary>
+    private static bool IsFailureOfOtherVersion(LocalStatus status, long version) =>
+        status.SpecVersion != version
+        && status.State is InstanceState.CrashLoop or InstanceState.Backoff or InstanceState.Failed or InstanceState.Unhealthy;
 
     private void Start(InstanceRuntime runtime, Assignment assignment)
     {

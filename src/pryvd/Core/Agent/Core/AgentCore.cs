@@ -352,8 +352,11 @@ public sealed partial class AgentCore
         }
 
         var isDone = run.End!.ExitCode == 0 && runtime.Assignment is { } assignment && RunOnce.AppliesTo(assignment.Spec);
+
+        // The failed checks of a process that was still stopping when an update arrived say nothing about the new version.
+        var hasFailedChecks = runtime.StoppedUnhealthy?.Run == run.Run && run.SpecVersion == runtime.Assignment?.RunVersion;
         var wasExpected =
-            runtime.StoppedUnhealthy?.Run != run.Run
+            !hasFailedChecks
             && (runtime.StopRequested.Contains(run.Run) || !IsCrash(run) || isDone || IsSupersededRelease(runtime, run));
         var policy = runtime.Assignment?.Spec.Restart ?? RestartPolicy.Default;
         _instances[runtime.Instance] = StopChecks(runtime).WithEnd(run) with

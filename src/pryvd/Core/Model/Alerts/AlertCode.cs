@@ -377,6 +377,24 @@ public sealed record AlertCode(
         "pryvd component history {name}"
     );
 
+    internal static readonly AlertCode OperationBlocked = Register(
+        "operation_blocked",
+        NoticeKind.Update,
+        AlertSeverity.Warning,
+        "A restart, a move or the replacement of an instance cannot proceed until a user acts.",
+        "{name} keeps its old configuration or node, or runs fewer instances than requested.",
+        "pryvd component show {name}"
+    );
+
+    internal static readonly AlertCode SpreadViolated = Register(
+        "spread_violated",
+        NoticeKind.Instance,
+        AlertSeverity.Warning,
+        "Instances share a failure domain of `spread`, although another one has none.",
+        "One failure can stop several instances of {name}.",
+        "pryvd component show {name}"
+    );
+
     public static readonly AlertCode RunFailed = Register(
         "run_failed",
         NoticeKind.Run,
@@ -408,7 +426,7 @@ public sealed record AlertCode(
         "job_waiting",
         NoticeKind.Job,
         AlertSeverity.Warning,
-        "A job is waiting for approval or has halted.",
+        "A job is waiting for approval, has halted, or has made no progress for 15 minutes.",
         "The job does not finish, and blocks other jobs on the same objects.",
         "pryvd job show {name}"
     );

@@ -205,7 +205,10 @@ public sealed record Assignment
     public bool IsRestartPending(Component component) =>
         Wanted && Math.Max(Restart, ArrivalGeneration > 0 ? ArrivalGeneration : Generation) < component.RestartFrom;
 
-    /// <summary>Cluster time at which the instance was told to run its current version. 0 if no update policy needs it.</summary>
+    /// <summary>
+    /// Cluster time at which the instance was told to run its current version on its node. 0 if no deadline applies, as after the
+    /// instance has passed its trial.
+    /// </summary>
     public long VersionAssignedMs { get; init; }
 
     /// <summary>

@@ -43,6 +43,17 @@ public sealed record Component
 
     public UpdateState Update { get; init; } = UpdateState.None;
 
+    /// <summary>While the current version is on trial, the version that new and moved instances get. Otherwise 0.</summary>
+    internal long Approved { get; init; }
+
+    /// <summary>The <see cref="RunVersion"/> of <see cref="Approved"/>.</summary>
+    internal long ApprovedRunVersion { get; init; }
+
+    /// <summary>Whether the update or restart in progress continues although other instances do not serve.</summary>
+    internal bool IsForced { get; init; }
+
+    internal Blockage? Blocked { get; init; }
+
     /// <summary>Log index of the command that last requested a rolling restart, or 0.</summary>
     public long RestartFrom { get; init; }
 

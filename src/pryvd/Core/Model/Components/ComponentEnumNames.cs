@@ -15,6 +15,8 @@ public static class ComponentEnumNames
 
     public static string Word(this VersionOutcome outcome) => EnumCache<VersionOutcome>.All[(int)outcome];
 
+    internal static string Word(this BlockedOperation operation) => EnumCache<BlockedOperation>.All[(int)operation];
+
     public static string Word(this DataRetention data) => EnumCache<DataRetention>.All[(int)data];
 
     public static string Word(this Driver driver) => EnumCache<Driver>.All[(int)driver];

@@ -31,6 +31,9 @@ public sealed record ComponentVersion
 
     public required string Cause { get; init; }
 
+    /// <summary>Whether an operator has changed only a count, without a file.</summary>
+    internal bool IsScale { get; init; }
+
     public VersionOutcome Outcome { get; init; } = VersionOutcome.Open;
 
     /// <summary>The reason why the version failed.</summary>

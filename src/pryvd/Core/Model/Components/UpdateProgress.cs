@@ -106,7 +106,10 @@ public sealed record UpdateProgress(UpdatePhase Phase, string Detail)
             );
         }
 
-        return new UpdateProgress(UpdatePhase.Updating, $"{CountText(updated, wanted)} the new version");
+        var blocked = component.Blocked is { Operation: BlockedOperation.Update } wait
+            ? $"; {wait.Instance} waits: {wait.Reason}"
+            : "";
+        return new UpdateProgress(UpdatePhase.Updating, $"{CountText(updated, wanted)} the new version{blocked}");
     }
 
     /// <summary>

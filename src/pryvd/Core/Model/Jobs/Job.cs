@@ -17,6 +17,15 @@ public sealed record Job
     /// </summary>
     public static readonly JobField<long?> Keep = JobField.OptionalInteger("keep_ms");
 
+    /// <summary>The name of the node that a job has taken out of service.</summary>
+    internal static readonly JobField<string> Node = JobField.Text("node");
+
+    /// <summary>The action that gives that node the state which an operator last asked for.</summary>
+    internal static readonly JobField<string> NodeStateBefore = JobField.Text("before");
+
+    /// <summary>If set, the job stops instances although others of their component do not serve.</summary>
+    internal static readonly JobField<bool> Force = JobField.Flag("force");
+
     /// <summary>For a job that copies the data of another component, as for a clone: the name of that component.</summary>
     public static readonly JobField<string> CloneOf = JobField.Text("clone_of");
 

@@ -31,6 +31,10 @@ public static class ComponentRow
             EmptyFrom = row.OptionalNumber("empty_from"),
             SparedFrom = row.OptionalNumber("spared_from"),
             Update = row.Has("update") ? ReadUpdate(row.Object("update")) : UpdateState.None,
+            Approved = row.OptionalNumber("approved"),
+            ApprovedRunVersion = row.OptionalNumber("approved_run"),
+            IsForced = row.Has("forced"),
+            Blocked = row.Has("blocked") ? ReadBlockage(row.Object("blocked")) : null,
             Changed = row.Index("changed"),
         });
 
@@ -42,6 +46,17 @@ public static class ComponentRow
             .Flag("stopped", component.Stopped)
             .Flag("deleting", component.Deleting);
 
+        if (component.Blocked is { } blocked)
+        {
+            json = json.Object(
+                "blocked",
+                new CanonicalJson()
+                    .Text("operation", blocked.Operation.Word())
+                    .Text("instance", $"{blocked.Instance}")
+                    .Text("reason", blocked.Reason)
+            );
+        }
+
         // Omit fields with default values, so that the row is identical to the one that earlier pryvd versions write.
         return (component.Update == UpdateState.None ? json : json.Object("update", WriteUpdate(component.Update)))
             .OptionalNumber("restart", component.RestartFrom)
@@ -52,6 +67,9 @@ public static class ComponentRow
             .OptionalNumber("empty_from", component.EmptyFrom)
             .OptionalNumber("spared_from", component.SparedFrom)
             .OptionalTexts("stopped_parts", component.StoppedParts)
+            .OptionalNumber("approved", component.Approved)
+            .OptionalNumber("approved_run", component.ApprovedRunVersion)
+            .OptionalNumber("forced", component.IsForced ? 1 : 0)
             .Json("spec", component.SpecJson);
     }
 
@@ -61,6 +79,9 @@ public static class ComponentRow
             .Flag("paused", update.IsPaused)
             .OptionalNumber("failed", update.Failed)
             .OptionalText("reason", update.Reason);
+
+    private static Blockage ReadBlockage(RowReader row) =>
+        new(row.Choice<BlockedOperation>("operation"), row.Instance(), row.Text("reason"));
 
     private static UpdateState ReadUpdate(RowReader row) =>
         new(row.Choice<UpdateStage>("stage"), row.Flag("paused"), row.OptionalNumber("failed"), row.OptionalText("reason"));

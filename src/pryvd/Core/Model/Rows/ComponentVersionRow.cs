@@ -14,6 +14,7 @@ public static class ComponentVersionRow
             .Text("cause", item.Cause)
             .Text("fate", item.Outcome.Word())
             .OptionalText("reason", item.Reason)
+            .OptionalNumber("scale", item.IsScale ? 1 : 0)
             .Json("spec", item.SpecJson)
             .End();
 
@@ -26,6 +27,7 @@ public static class ComponentVersionRow
             Cause = row.Text("cause"),
             Outcome = row.Choice<VersionOutcome>("fate"),
             Reason = row.OptionalText("reason"),
+            IsScale = row.Has("scale"),
             SpecJson = row.Json("spec"),
         });
 }

@@ -15,6 +15,7 @@ public static class NodeRow
             .OptionalNumber("key_stage", node.KeyStage)
             .Json("network_key_expired", node.IsNetworkKeyExpired ? "true" : "")
             .Json("may_have_shut_down", node.MayHaveShutDown ? "true" : "")
+            .Json("silent", node.IsSilent ? "true" : "")
             .OptionalNumber("disk_ms", node.OldDisk?.Ms ?? 0)
             .OptionalNumber("disk_since_ms", node.OldDisk?.SinceMs ?? 0)
             .OptionalNumber("disk_since", node.OldDisk?.Since.Value ?? 0)
@@ -44,6 +45,7 @@ public static class NodeRow
             NetworkKey = row.OptionalText("network_key"),
             IsNetworkKeyExpired = row.Has("network_key_expired"),
             MayHaveShutDown = row.Has("may_have_shut_down"),
+            IsSilent = row.Has("silent"),
             KeyStage = row.OptionalNumber("key_stage"),
             Transitions = row.Number("transitions"),
             Changed = row.Index("changed"),

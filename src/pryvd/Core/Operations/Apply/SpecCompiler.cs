@@ -35,6 +35,7 @@ internal static class SpecCompiler
                 $"Version {previous.Version} of {name} is not retained; 'pryvd component history {name}' shows the retained versions."
             );
         var spec = previous.WithData ? retained.Spec : DatabasePasswords.Keep(state, retained);
+        spec = ScaledCounts.Keep(state.Running, retained.Version, spec);
         return [SeparateParts.Split(state.Running, InNamespace(state, space, spec))];
     }
 

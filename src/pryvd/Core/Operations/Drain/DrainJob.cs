@@ -13,12 +13,12 @@ namespace Pryvd.Operations;
 public static class DrainJob
 {
     private const string Name = "drain";
-    private static readonly JobField<string> Node = JobField.Text("node");
-    private static readonly JobField<string> Before = JobField.Text("before");
+    private static readonly JobField<string> Node = Job.Node;
+    private static readonly JobField<string> Before = Job.NodeStateBefore;
     private static readonly JobField<bool> AcceptsLoss = JobField.Flag("accept_loss");
 
     /// <summary>If set, instances are moved although they or others of their component do not start.</summary>
-    internal static readonly JobField<bool> Force = JobField.Flag("force");
+    internal static readonly JobField<bool> Force = Job.Force;
 
     /// <summary>An instance that has failed gets this long to recover before the drain gives up.</summary>
     private static readonly TimeSpan FailureGrace = TimeSpan.FromSeconds(5);
@@ -43,6 +43,9 @@ public static class DrainJob
     internal static IReadOnlyList<string> RemainingInstances(StepInput input, Node node) =>
         [.. InstancesToMove(input.State, node), .. input.LeftoversOn(node.Id).Select(instance => $"{instance}")];
 
+    internal static StopHold? HoldOf(StepInput input, Assignment assignment) =>
+        input.HoldOf(assignment, assignment.Role == InstanceRole.Primary ? StopKind.Interruption : StopKind.Move);
+
     /// <summary>Returns the lasting reason why an instance cannot leave the node without an outage, or null.</summary>
     internal static string? FindFailure(StepInput input, Node node, IReadOnlyList<string> remaining) =>
         input.Waited < FailureGrace
@@ -54,7 +57,7 @@ public static class DrainJob
                 )
                 .IntersectBy(remaining, assignment => $"{assignment.Instance}")
                 .DistinctBy(assignment => assignment.Instance.Component)
-                .Select(assignment => input.HoldOf(assignment, null))
+                .Select(assignment => input.StartErrorOf(assignment, null) ?? HoldOf(input, assignment))
                 .FirstOrDefault(hold => hold is { NeedsOperator: true })
                 ?.Reason;
 
@@ -134,7 +137,7 @@ public static class DrainJob
         var have = leaving.Count == 1 ? "has" : "have";
         return PreviousNodeState.Desired(node) == NodeState.Draining
             ? StepResult.Wait(
-                $"waiting until {JobMessages.Names(leaving)} {have} left; 'pryvd component explain {leaving[0]}' shows the reason for the wait"
+                $"waiting until {JobMessages.Names(leaving)} {have} left; {DescribeWait(input.State, node, leaving[0])}"
             )
             : new StepResult(
                 StepOutcome.Fail,
@@ -142,6 +145,17 @@ public static class DrainJob
                     + $"{JobMessages.Names(leaving)} {(leaving.Count == 1 ? "was" : "were")} still on the node"
             );
     }
+
+    private static string DescribeWait(ClusterState state, Node node, string first) =>
+        state
+            .Running.Assignments.On(node.Id)
+            .Select(assignment => state.Running.Components[assignment.Instance.Component].Blocked)
+            .FirstOrDefault(blocked =>
+                blocked?.Operation == BlockedOperation.Move && state.Running.Assignments.Find(blocked.Instance)?.Node == node.Id
+            )
+            is { } blocked
+            ? $"{blocked.Instance} keeps running there: {blocked.Reason}"
+            : $"'pryvd component explain {first}' shows the reason for the wait";
 
     /// <summary>
     /// Returns an instance whose standby copy must still be moved off this node, or null. Copies that no other node could store

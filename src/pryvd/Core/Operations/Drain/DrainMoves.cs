@@ -11,7 +11,9 @@ namespace Pryvd.Operations;
 public static class DrainMoves
 {
     private const int MaxConcurrentMoves = 2;
-    private static readonly JobField<bool> Automatic = JobField.Flag("by_itself");
+
+    /// <summary>Set for a job that the leader has started.</summary>
+    internal static readonly JobField<bool> Automatic = JobField.Flag("by_itself");
 
     /// <summary>How long to wait before retrying a move that failed or was cancelled.</summary>
     private const long RetryDelayMs = 60_000;
@@ -38,9 +40,7 @@ public static class DrainMoves
         var moving = all.Where(assignment => IsMoving(state, assignment))
             .Select(assignment => assignment.Instance.Component)
             .ToList();
-        return all.Where(assignment =>
-                !moving.Contains(assignment.Instance.Component) && IsRetryDue(state, FindLastMove(state, assignment), timeMs)
-            )
+        return all.Where(assignment => !moving.Contains(assignment.Instance.Component) && IsRetryDue(state, assignment, timeMs))
             .Where(mayMove)
             .DistinctBy(assignment => assignment.Instance.Component)
             .Take(MaxConcurrentMoves - moving.Count);
@@ -53,12 +53,39 @@ public static class DrainMoves
     /// Whether the drain may try again to move the instance. The retry delay applies only if the last move was automatic, not if
     /// an operator requested it.
     /// </summary>
-    private static bool IsRetryDue(ClusterState state, Job? last, long timeMs) =>
-        last is null or { State: JobState.Done }
-        || (!last.IsOpen && (!last.Get(Automatic) || timeMs - state.PastMs(last.ChangedMs) >= RetryDelayMs));
+    private static bool IsRetryDue(ClusterState state, Assignment assignment, long timeMs) =>
+        FindLastMove(state, assignment) is not { State: not JobState.Done } last
+        || (
+            !last.IsOpen
+            && (
+                !last.Get(Automatic)
+                || IsOfEarlierDrain(state, last, assignment)
+                || timeMs - state.PastMs(last.ChangedMs) >= RetryDelayMs
+            )
+        );
+
+    private static bool IsOfEarlierDrain(ClusterState state, Job move, Assignment assignment) =>
+        state.Nodes.Find(assignment.Node) is { } node
+        && state.Jobs.Values.Any(job => job.Id > move.Id && job.Subjects.Contains($"node/{node.Name}"));
+
+    /// <summary>Returns the instance's latest move if it belongs to the current drain and has failed.</summary>
+    internal static Job? FindFailedMove(ClusterState state, Assignment assignment) =>
+        FindLastMove(state, assignment) is { State: JobState.Failed } last
+        && last.Get(Automatic)
+        && !IsOfEarlierDrain(state, last, assignment)
+            ? last
+            : null;
+
+    /// <summary>Whether the job moves an instance for a drain that has been cancelled.</summary>
+    internal static bool IsOrphaned(ClusterState state, Job job) =>
+        job.Kind == MoveJob.Kind.Name
+        && job.Get(Automatic)
+        && state.Running.Assignments.Find(MoveJob.InstanceOf(job)) is { } assignment
+        && state.Nodes.Find(assignment.Node) is { IsRemoved: false } node
+        && PreviousNodeState.Desired(node) is NodeState.Ready or NodeState.Maintenance;
 
     /// <summary>Returns the latest move job of the instance, which may still be running.</summary>
-    private static Job? FindLastMove(ClusterState state, Assignment assignment)
+    internal static Job? FindLastMove(ClusterState state, Assignment assignment)
     {
         var subject = JobRules.SubjectOf(assignment.Instance);
         return state.Jobs.Values.LastOrDefault(job => job.Kind == MoveJob.Kind.Name && job.Subjects[0] == subject);

@@ -18,16 +18,17 @@ internal static class PreviousNodeState
             _ => node.Cordoned ? NodeActions.Cordon : NodeActions.Restore,
         };
 
-    /// <summary>Returns the actions that put the node back into its state from before the job.</summary>
+    /// <summary>Returns the actions that put the node back into its state from before the job. A cordon stays as it is now.</summary>
     public static IReadOnlyList<JobNodeAction> Restore(Node node, string before)
     {
-        if (before == Capture(node))
+        List<string> actions = [NodeActions.Restore];
+        actions.AddRange(before is NodeActions.Drain or NodeActions.Maintenance ? [before] : []);
+        if (actions[^1] == Capture(node with { Cordoned = false }))
         {
             return [];
         }
 
-        return before == NodeActions.Restore
-            ? [new(node.Name, before)]
-            : [new(node.Name, NodeActions.Restore), new(node.Name, before)];
+        actions.AddRange(node.Cordoned ? [NodeActions.Cordon] : []);
+        return actions.ConvertAll(action => new JobNodeAction(node.Name, action));
     }
 }

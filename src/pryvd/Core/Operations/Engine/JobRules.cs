@@ -55,6 +55,15 @@ public static class JobRules
         }
 
         if (
+            job.State == JobState.Running
+            && DrainMoves.IsOrphaned(input.State, job)
+            && Cancel(job, stopNow: true) is { } cancelled
+        )
+        {
+            return new JobChange(cancelled, []);
+        }
+
+        if (
             job.State is not (JobState.Running or JobState.Cancelling)
             || input.State.Jobs.Values.Any(other => other.IsOpen && other.Get(Job.YieldedTo) == job.Id)
         )
@@ -161,6 +170,23 @@ public static class JobRules
             )
             .Where(locked => locked.Instance is not null)
             .ToDictionary(locked => locked.Instance!.Value, locked => locked.Job);
+
+    /// <summary>Returns the instances that the budget has allowed the job to stop, and that may still look healthy.</summary>
+    internal static IEnumerable<InstanceId> InstancesToStop(ClusterState state, Job job)
+    {
+        if (!job.IsOpen)
+        {
+            return [];
+        }
+
+        if (job.Work is { Action: JobWork.Reboot } reboot)
+        {
+            return state.Running.Assignments.On(reboot.Node).Select(assignment => assignment.Instance);
+        }
+
+        var step = Kinds.FirstOrDefault(kind => kind.Name == job.Kind)?.Steps.FirstOrDefault(step => step.Name == job.Step);
+        return step is { StopsInstance: true } && InstanceOf(job.Subjects[0]) is { } instance ? [instance] : [];
+    }
 
     /// <summary>Whether one of the job's instances was on a node that has been removed from the cluster.</summary>
     private static bool IsLost(Job job, StepInput input) =>
@@ -291,6 +317,9 @@ public sealed record JobStep(
     bool LocksOtherSubjects = false
 )
 {
+    /// <summary>During this step, the job's first instance counts against the budget of its component.</summary>
+    internal bool StopsInstance { get; init; }
+
     public IEnumerable<string> LockedSubjects(Job job)
     {
         if (LocksSubjects)

@@ -59,8 +59,14 @@ public sealed record StepInput
     /// <summary>Returns the instances that have left a node, but whose process there has not exited yet.</summary>
     internal Func<NodeId, IEnumerable<InstanceId>> LeftoversOn { get; init; } = _ => [];
 
-    /// <summary>Returns why an instance must not be stopped to move it to a node, or to any node if that is null.</summary>
-    internal Func<Assignment, Node?, MoveHold?> HoldOf { get; init; } = (_, _) => null;
+    /// <summary>Returns why the budget of its component does not allow an instance to be stopped, or null.</summary>
+    internal Func<Assignment, StopKind, StopHold?> HoldOf { get; init; } = (_, _) => null;
+
+    /// <summary>Returns why a serving instance would not start on a node, or on any node if that is null.</summary>
+    internal Func<Assignment, Node?, StopHold?> StartErrorOf { get; init; } = (_, _) => null;
+
+    /// <summary>Returns for how long this leader has had no report from a node.</summary>
+    internal Func<NodeId, TimeSpan> SilenceOf { get; init; } = _ => TimeSpan.Zero;
 
     /// <summary>Says whether the quorum allows a node to be switched off. The flag allows waiting for a handover of its vote.</summary>
     internal Func<Node, bool, QuorumVerdict> QuorumOf { get; init; } = (_, _) => QuorumVerdict.Spared;

@@ -10,6 +10,9 @@ internal static class WorkStep
 {
     private static readonly TimeSpan UnresponsiveTimeout = TimeSpan.FromSeconds(10);
 
+    /// <summary>A task may take any time, but its node must keep reporting.</summary>
+    private static readonly TimeSpan MaxSilence = TimeSpan.FromMinutes(30);
+
     /// <summary>Assigns the task to its node if necessary, and waits for the result.</summary>
     /// <param name="description">Describes the task in messages, such as "the command".</param>
     public static StepResult Do(Job job, StepInput input, JobWork task, string description, TimeSpan timeout)
@@ -38,6 +41,14 @@ internal static class WorkStep
             return new StepResult(
                 StepOutcome.Halt,
                 $"{description} on {name} {(result!.State == WorkState.Failed ? "failed" : "may have failed")}: {result.Detail}"
+            );
+        }
+
+        if (input.Waited > MaxSilence && input.SilenceOf(work.Node) > MaxSilence)
+        {
+            return new StepResult(
+                StepOutcome.Halt,
+                $"{name} has not answered for {MaxSilence.TotalMinutes:0} minutes during {description}"
             );
         }
 

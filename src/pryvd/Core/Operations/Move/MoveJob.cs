@@ -44,6 +44,9 @@ public static class MoveJob
     /// <summary>How long the move waits for an unresponsive node once the instance has been stopped.</summary>
     private static readonly TimeSpan StoppedUnresponsiveTimeout = TimeSpan.FromSeconds(10);
 
+    /// <summary>How long the move waits for the other instances of the component.</summary>
+    private static readonly TimeSpan BudgetTimeout = TimeSpan.FromMinutes(30);
+
     private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(5);
 
     public static readonly JobKind Kind = new(
@@ -52,8 +55,8 @@ public static class MoveJob
             new("check", Check),
             .. SwitchoverJob.EmbeddedSteps,
             new("copy", Copy, WorkStep.Stop),
-            new("freeze", FreezeSteps.Freeze, FreezeSteps.Thaw),
-            new("switch", Switch, WorkStep.Stop, LocksSubjects: true),
+            new("freeze", FreezeSteps.Freeze, FreezeSteps.Thaw) { StopsInstance = true },
+            new("switch", Switch, WorkStep.Stop, LocksSubjects: true) { StopsInstance = true },
             new("start", Start, IsFinal: true),
             new("thaw", FreezeSteps.Thaw, IsFinal: true),
         ]
@@ -95,6 +98,54 @@ public static class MoveJob
     /// </summary>
     public static Assignment ForPlacement(Job job, Assignment assignment) =>
         job.Get(MayLeave) ? assignment with { Spec = assignment.Spec with { StaysIn = "" } } : assignment;
+
+    /// <summary>Returns the instance and the chosen node of a move that has not reassigned the instance yet, or null.</summary>
+    internal static (Assignment Assignment, Node To)? FindPendingMove(ClusterState state, Job job) =>
+        job is { Kind: Name, State: JobState.Running }
+        && state.Running.Assignments.Find(InstanceOf(job)) is { } assignment
+        && SourceOf(state, job)?.Id == assignment.Node
+        && state.Nodes.FindActive(job.Get(To)) is { } to
+            ? (assignment, to)
+            : null;
+
+    private static StopHold? FindHold(Job job, StepInput input, Assignment assignment, Node target)
+    {
+        if (job.Get(Job.Force))
+        {
+            return null;
+        }
+
+        var kind = assignment.Role == InstanceRole.Primary ? StopKind.Interruption : StopKind.Move;
+        var hold = input.StartErrorOf(assignment, target) ?? input.HoldOf(assignment, kind);
+        return hold is { NeedsOperator: true }
+            ? hold with
+            {
+                Reason = $"{hold.Reason.TrimEnd('.')}. --force moves it anyway",
+            }
+            : hold;
+    }
+
+    /// <summary>Ends the copy step only when the instance may stop, and its target still has room.</summary>
+    private static StepResult WhenStoppable(Job job, StepInput input, Assignment assignment, Node target, StepResult result)
+    {
+        if (result.Outcome != StepOutcome.Done)
+        {
+            return result;
+        }
+
+        if (FindHold(job, input, assignment, target) is { } hold)
+        {
+            return hold.NeedsOperator || input.Waited > BudgetTimeout
+                ? StepResult.RollBack($"{assignment.Instance} was not moved: {hold.Reason}")
+                : StepResult.Wait(hold.Reason);
+        }
+
+        // A target that has just missed a report gets time in the following steps.
+        return
+            input.IsResponsive(target.Id) && input.DestinationOf(ForPlacement(job, assignment), target.Id) is { Node: null } none
+            ? StepResult.RollBack($"{assignment.Instance} was not moved: {none.Error}")
+            : result;
+    }
 
     private static StepResult Check(Job job, StepInput input)
     {
@@ -141,7 +192,7 @@ public static class MoveJob
         var destination = error is null
             ? input.DestinationOf(ForPlacement(job, assignment), requested?.Id)
             : Destination.None(error);
-        if (destination.Node is not null && input.HoldOf(assignment, destination.Node) is { IsOwn: true } hold)
+        if (destination.Node is not null && FindHold(job, input, assignment, destination.Node) is { NeedsOperator: true } hold)
         {
             destination = Destination.None(hold.Reason);
         }
@@ -158,7 +209,7 @@ public static class MoveJob
         {
             if (!assignment.Spec.KeepsData)
             {
-                return StepResult.Done();
+                return WhenStoppable(job, input, assignment, target, StepResult.Done());
             }
 
             var result = WorkStep.Do(
@@ -171,7 +222,13 @@ public static class MoveJob
             return result.Outcome switch
             {
                 StepOutcome.Halt => StepResult.RollBack(result.Message),
-                StepOutcome.Done when assignment.Wanted => CheckDowntime(result.Job!, input.ResultOf(job.Work!)!.Detail),
+                StepOutcome.Done when assignment.Wanted => WhenStoppable(
+                    job,
+                    input,
+                    assignment,
+                    target,
+                    CheckDowntime(result.Job!, input.ResultOf(job.Work!)!.Detail)
+                ),
                 StepOutcome.Wait
                     when input.Waited > UnresponsiveTimeout
                         && !(input.IsResponsive(target.Id) && input.IsResponsive(assignment.Node)) => StepResult.RollBack(

@@ -16,15 +16,20 @@ public static class RollJob
     private const string Name = "roll";
     private static readonly JobField<IReadOnlyList<string>> Remaining = JobField.List("left");
     private static readonly JobField<IReadOnlyList<string>> Updated = JobField.List("updated");
-    private static readonly JobField<string> Node = JobField.Text("node");
-    private static readonly JobField<string> Before = JobField.Text("before");
+    private static readonly JobField<string> Node = Job.Node;
+    private static readonly JobField<string> Before = Job.NodeStateBefore;
     private static readonly JobField<string> Run = JobField.Text("run");
     private static readonly JobField<bool> Reboot = JobField.Flag("reboot");
     private static readonly JobField<bool> NeedsApproval = JobField.Flag("asks");
     private static readonly JobField<IReadOnlyList<string>> Ignored = JobField.List("ignored");
 
-    /// <summary>If set, a node is updated although the cluster could lose its quorum.</summary>
-    internal static readonly JobField<bool> Force = JobField.Flag("force");
+    /// <summary>If set, a node is updated although the cluster could lose its quorum, or a component too many instances.</summary>
+    internal static readonly JobField<bool> Force = Job.Force;
+
+    /// <summary>How long the command may run on one node before the job halts. Absent for the default.</summary>
+    internal static readonly JobField<long?> CommandTimeoutMs = JobField.OptionalInteger("command_timeout_ms");
+
+    private const long DefaultCommandTimeoutMs = 3_600_000;
 
     /// <summary>How long a condition that needs an operator may last before the job halts. It may end by itself.</summary>
     private static readonly TimeSpan HaltDelay = TimeSpan.FromSeconds(15);
@@ -103,6 +108,39 @@ public static class RollJob
 
         return new WatchedNode(node, AllowedSilence: job.Work?.Action == JobWork.Reboot ? StepTimeout : TimeSpan.Zero);
     }
+
+    /// <summary>Whether a roll is draining the node, and was told that the component need not stay healthy.</summary>
+    internal static bool Ignores(ClusterState state, Node node, string component) =>
+        state.Jobs.Values.Any(job =>
+            job is { Kind: Name, State: JobState.Running } && job.Get(Node) == node.Name && job.Get(Ignored).Contains(component)
+        );
+
+    /// <summary>Returns the serving instances on the node whose components the roll must keep up.</summary>
+    private static IEnumerable<Assignment> ServingOn(Job job, StepInput input, Node node) =>
+        input
+            .State.Running.Assignments.On(node.Id)
+            .Where(assignment =>
+                input.State.Running.IsServing(assignment) && !job.Get(Ignored).Contains(assignment.Instance.Component)
+            );
+
+    /// <summary>
+    /// Returns a component of which the reboot would stop more than its budget, although more room would prevent that. Instances
+    /// that are tied to the machine can only stop together.
+    /// </summary>
+    private static string? FindExcess(Job job, StepInput input, Node node) =>
+        job.Get(Force)
+        || job.Get(JobRules.Retry)
+        || !input.State.Nodes.Active.Any(other => other.Id != node.Id && other.Role != NodeRole.Witness && other.Has(Duty.Worker))
+            ? null
+            : ServingOn(job, input, node)
+                .Where(assignment =>
+                    assignment.Spec is { MayRunElsewhere: true, Schedule: null } || DrainMoves.MovesWithData(assignment)
+                )
+                .GroupBy(assignment => assignment.Instance.Component, StringComparer.Ordinal)
+                .FirstOrDefault(same =>
+                    same.Count() > input.State.Running.Components[same.Key].Spec.EffectiveUpdatePolicy.Parallel
+                )
+                ?.Key;
 
     /// <summary>Counts the instances whose clients must wait while the node is drained.</summary>
     private static int CountInterruptions(ClusterState state, Node node) =>
@@ -194,7 +232,18 @@ public static class RollJob
             var isMoving = input
                 .State.Running.Assignments.On(node.Id)
                 .Any(assignment => DrainMoves.IsMoving(input.State, assignment));
-            var isStuck = !isMoving && input.Waited > StuckTimeout && ClusterHealth.FindBlocker(input, node.Id) is null;
+            var isStuck =
+                !isMoving
+                && input.Waited > StuckTimeout
+                && ClusterHealth.FindBlocker(input, node.Id) is null
+                && !ServingOn(job, input, node).Any(assignment => DrainJob.HoldOf(input, assignment) is { ByTime: true });
+            if (isStuck && PreviousNodeState.Desired(node) == NodeState.Draining && FindExcess(job, input, node) is { } component)
+            {
+                return new StepResult(
+                    StepOutcome.Halt,
+                    $"several instances of {component} cannot leave {node.Name}, and would stop together. Make room for them, or approve the job to reboot anyway"
+                );
+            }
 
             // The node's own proxy may still hold requests for an instance that is starting elsewhere.
             if (leaving.Count == 0 && input.Waited <= StuckTimeout && ClusterHealth.FindBlocker(input, node.Id) is { } blocker)
@@ -233,15 +282,43 @@ public static class RollJob
                 };
                 return node.State == NodeState.Dead
                     ? WaitThenHalt(input, $"{node.Name} went down, and its command has not finished")
-                    : WorkStep.Do(job, input, work, "the command", TimeSpan.MaxValue);
+                    : WorkStep.Do(
+                        job,
+                        input,
+                        work,
+                        "the command",
+                        TimeSpan.FromMilliseconds(job.Get(CommandTimeoutMs) ?? DefaultCommandTimeoutMs)
+                    );
             });
 
     private static StepResult Restart(Job job, StepInput input) =>
         !job.Get(Reboot)
             ? StepResult.Done()
             : InMaintenance(job, input, node =>
-                WorkStep.Do(job, input, new JobWork { Node = node.Id, Action = JobWork.Reboot }, "the reboot", StepTimeout)
+                AwaitBudget(job, input, node)
+                ?? WorkStep.Do(job, input, new JobWork { Node = node.Id, Action = JobWork.Reboot }, "the reboot", StepTimeout)
             );
+
+    /// <summary>Returns null once the instances that stay on the node may stop with it.</summary>
+    private static StepResult? AwaitBudget(Job job, StepInput input, Node node)
+    {
+        if (job.Work is not null || job.Get(Force) || job.Get(JobRules.Retry))
+        {
+            return null;
+        }
+
+        var hold = ServingOn(job, input, node)
+            .Select(assignment => input.HoldOf(assignment, StopKind.Interruption))
+            .FirstOrDefault(hold => hold is not null);
+        if (hold is null)
+        {
+            return null;
+        }
+
+        return hold.NeedsOperator || input.Waited > StepTimeout
+            ? new StepResult(StepOutcome.Halt, $"{node.Name} is not rebooted unless you approve the job: {hold.Reason}")
+            : StepResult.Wait($"before the reboot of {node.Name}: {hold.Reason}");
+    }
 
     private static StepResult Verify(Job job, StepInput input) => WithNode(job, input, node =>
         {

@@ -45,7 +45,15 @@ public static class AutomaticSwitchovers
         state
             .Running.Assignments.All.Where(assignment => IsDue(state, assignment) && !IsBusy(state, assignment, timeMs))
             .DistinctBy(assignment => assignment.Instance.Component)
-            .Select(assignment => SwitchoverJob.Create(assignment.Instance, OtherReplicas(state, assignment), to: null));
+            .Select(assignment =>
+                SwitchoverJob
+                    .Create(assignment.Instance, OtherReplicas(state, assignment), to: null)
+                    .With(DrainMoves.Automatic, true)
+            );
+
+    /// <summary>Whether the leader has started the switchover for a reason that is gone, such as a cancelled drain.</summary>
+    internal static bool IsOrphaned(ClusterState state, Job job, Assignment primary) =>
+        job.Kind == SwitchoverJob.Kind.Name && job.Get(DrainMoves.Automatic) && !IsDue(state, primary);
 
     /// <summary>Whether a replica is a suitable primary: the replica is not being removed, and its node is ready.</summary>
     public static bool Stays(ClusterState state, Assignment copy) =>

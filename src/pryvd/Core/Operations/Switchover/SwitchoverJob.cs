@@ -32,8 +32,8 @@ public static class SwitchoverJob
         Name,
         [
             new("choose", Choose),
-            new("demote", Demote, Restart),
-            new("stop", Stop, AwaitPrimaryRestart, LocksSubjects: true),
+            new("demote", Demote, Restart) { StopsInstance = true },
+            new("stop", Stop, AwaitPrimaryRestart, LocksSubjects: true) { StopsInstance = true },
             new("start", Start, IsFinal: true),
         ]
     );
@@ -93,6 +93,11 @@ public static class SwitchoverJob
             return Fail($"{MoveJob.InstanceOf(job)} is no longer the primary; try again");
         }
 
+        if (AutomaticSwitchovers.IsOrphaned(input.State, job, primary))
+        {
+            return new StepResult(StepOutcome.End, $"{primary.Instance} stays the primary, because it no longer has to leave");
+        }
+
         if (ReplicationCheck.IsMissing(primary.Spec) && !job.Get(AcceptLoss))
         {
             return Fail(
@@ -125,6 +130,18 @@ public static class SwitchoverJob
             )
             .ThenByDescending(copy => input.PositionOf(copy)?.Value ?? 0)
             .FirstOrDefault();
+        if (
+            successor is not null
+            && !job.Get(AcceptLoss)
+            && !job.Get(Job.Force)
+            && input.HoldOf(primary, StopKind.Interruption) is { } hold
+        )
+        {
+            return hold.NeedsOperator || input.Waited > StartTimeout
+                ? Fail($"{primary.Instance} stays the primary, unless you use --force: {hold.Reason}")
+                : StepResult.Wait(hold.Reason);
+        }
+
         return successor is not null
             ? StepResult.Done() with
             {

@@ -172,7 +172,9 @@ internal sealed record AgentContext
     public static bool IsNeeded(ClusterSession session, string sha256)
     {
         var running = session.Store.Read().State.Running;
-        return running.Components.Values.Any(c => Has(c.Spec, sha256)) || running.Assignments.All.Any(a => Has(a.Spec, sha256));
+        return running.Components.Values.Any(c =>
+                Has(c.Spec, sha256) || (ApprovedVersions.Find(running, c) is { } approved && Has(approved.Spec, sha256))
+            ) || running.Assignments.All.Any(a => Has(a.Spec, sha256));
     }
 
     private static bool Has(ComponentSpec spec, string sha256) => spec.Artifacts.Any(artifact => artifact.Sha256 == sha256);

@@ -10,6 +10,7 @@ namespace Pryvd.Operations;
 internal static class RollRequest
 {
     private const int MaxCommandLength = 8_192;
+    private const long MaxTimeoutMs = 366L * 24 * 3_600_000;
 
     public static readonly OperationRequest<RollNodesRequest> Start = new(
         "/pryv.v1.Jobs/RollNodes",
@@ -64,6 +65,10 @@ internal static class RollRequest
             ? RollJob
                 .Create(nodes, request.Run, request.Reboot, request.Approve, request.Ignore)
                 .With(RollJob.Force, request.Force)
+                .With(
+                    RollJob.CommandTimeoutMs,
+                    request.CommandTimeoutMs > 0 ? Math.Min(request.CommandTimeoutMs, MaxTimeoutMs) : null
+                )
             : throw Errors.Invalid(
                 $"{nodes.Count} nodes are too many for one job (the limit is {Limits.JobSubjects - 1}); select some of them by their tags."
             );

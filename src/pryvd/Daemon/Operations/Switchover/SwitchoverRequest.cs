@@ -40,12 +40,14 @@ internal static class SwitchoverRequest
                     );
         return to?.Id == primary.Node
             ? throw Errors.Conflict($"{primary.Instance} on node {to.Name} is already the primary.")
-            : SwitchoverJob.Create(
-                primary.Instance,
-                copies.Select(copy => copy.Instance).Where(copy => copy != primary.Instance),
-                to?.Name,
-                request.AcceptLoss
-            );
+            : SwitchoverJob
+                .Create(
+                    primary.Instance,
+                    copies.Select(copy => copy.Instance).Where(copy => copy != primary.Instance),
+                    to?.Name,
+                    request.AcceptLoss
+                )
+                .With(Job.Force, request.Force);
     }
 
     /// <summary>The instance of a project stands for its database, if it has exactly one with replicas.</summary>

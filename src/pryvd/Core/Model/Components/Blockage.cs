@@ -1,0 +1,14 @@
+namespace Pryvd.Model.Components;
+
+internal enum BlockedOperation
+{
+    Update,
+    Restart,
+    Move,
+    Failover,
+}
+
+/// <summary>Work on a component that cannot proceed until a person acts. The leader records it, so that every node can alert.</summary>
+/// <param name="Instance">The first instance that waits.</param>
+/// <param name="Reason">The reason that <c>explain</c> gives.</param>
+internal sealed record Blockage(BlockedOperation Operation, InstanceId Instance, string Reason);
