@@ -33,6 +33,9 @@ command -v mkfs.btrfs >/dev/null || packages="$packages btrfs-progs"
 command -v mkfs.xfs >/dev/null || packages="$packages xfsprogs"
 command -v chromium >/dev/null || packages="$packages chromium"
 [ -x /usr/sbin/collectd ] || packages="$packages collectd-core"
+[ -x /usr/sbin/gdnsd ] || packages="$packages gdnsd"
+[ -x /usr/sbin/unbound ] || packages="$packages unbound"
+[ -x /usr/sbin/named ] || packages="$packages bind9"
 command -v npm >/dev/null || packages="$packages nodejs npm"
 
 if [ -n "$packages" ]; then

@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using EndToEnd.Faults.Lab;
+using EndToEnd.Harness;
 using Xunit.Abstractions;
 
 namespace EndToEnd;
@@ -12,11 +13,16 @@ public abstract class ProxyClusterTest(ITestOutputHelper output) : AlertClusterT
 
     private string _namespace = "";
 
-    protected async Task StartAsync(string site, params string[] variables)
+    protected Task StartAsync(string site, params string[] variables)
     {
         var network = Own(new LabNetwork(3));
+        return StartAsync(network, network.Habitats, site, variables);
+    }
+
+    protected async Task StartAsync(LabNetwork network, Habitat[] habitats, string site, params string[] variables)
+    {
         _namespace = network.Namespace(0);
-        await Nodes.FormAsync(network.Habitats);
+        await Nodes.FormAsync(habitats);
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         using var certificate = new CertificateRequest($"CN={Site}", key, HashAlgorithmName.SHA256).CreateSelfSigned(
             DateTimeOffset.UtcNow,

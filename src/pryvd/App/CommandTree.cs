@@ -49,6 +49,7 @@ internal static class CommandTree
         ("route", Routes),
         ("network", Networks),
         ("https", Https),
+        ("dns", Dns),
         ("traffic", TrafficVerb.Create),
         ("logs", LogsVerb.Create),
         ("exec", ExecVerb.Create),
@@ -232,6 +233,15 @@ internal static class CommandTree
             HttpsEnable.Create(globals),
             HttpsStatus.Create(globals),
             HttpsExport.Create(globals)
+        );
+
+    private static Verb Dns(GlobalOptions globals) =>
+        Noun(
+            "dns",
+            "A name that leads visitors to the machines that work",
+            DnsEnable.Create(globals),
+            DnsStatus.Create(globals),
+            DnsDisable.Create(globals)
         );
 
     private static Verb Events(GlobalOptions globals) =>

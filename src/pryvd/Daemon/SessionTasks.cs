@@ -88,7 +88,11 @@ internal sealed class SessionTasks(
     }
 
     /// <summary>These tasks run on every Raft member. Most of them act only while the member is the leader.</summary>
-    private Task[] StartMemberTasks(MemberSession session) =>
+    private Task[] StartMemberTasks(MemberSession session)
+    {
+        var notifier = new Notifier(host, session, leader, CommandRunner);
+        var addresses = new PublicAddressMonitor(session, () => notifier.FollowsProxies);
+        return
         [
             session.Faults.RunWithRestartAsync(
                 "the leader's duties",
@@ -99,8 +103,11 @@ internal sealed class SessionTasks(
             session.Faults.RunWithRestartAsync(new LeaderSearch(session).Periodic, session.Ended),
             session.Faults.RunWithRestartAsync(LastLeaderFile.Periodic(session), session.Ended),
             _leaderLoop.RunAsync(session),
-            new Notifier(host, session, leader, CommandRunner).RunAsync(),
+            notifier.RunAsync(),
+            session.Faults.RunWithRestartAsync(addresses.Proxies, session.Ended),
+            session.Faults.RunWithRestartAsync(addresses.Delegation, session.Ended),
         ];
+    }
 
     private Task[] StartAuditTasks(ClusterSession session)
     {

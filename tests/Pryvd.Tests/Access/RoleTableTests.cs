@@ -125,6 +125,7 @@ public sealed class RoleTableTests(TenantCluster cluster) : IClassFixture<Tenant
         Receivers/SetSilence           | cluster admin |
         Receivers/TestReceiver         | cluster admin |
         Routes/GetHttpsStatus          | view          |
+        Routes/GetPublicAddresses      | cluster view  |
         Routes/GetTraffic              | view          |
         Routes/ListRoutes              | view          |
         Routes/WatchRoutes             | view          |

@@ -192,6 +192,12 @@ internal static class AlertSituations
             world.PutComponent(Specs.Files.One($"component: blue\n{routed}"));
             world.PutComponent(Specs.Files.One($"component: green\n{routed}"));
         }),
+        ["delegation_broken"] = With(world =>
+        {
+            world.PutComponent(TestSpec.Create("public-dns", 0));
+            world.Set("https.zone", "\"prod.example.com\"");
+            world.Set("https.zone_problem", "\"it does not resolve\"");
+        }),
         ["route_omitted"] = With(world =>
             world.PutComponent(
                 Specs.Files.One(

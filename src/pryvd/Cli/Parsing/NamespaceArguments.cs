@@ -17,6 +17,7 @@ internal static class NamespaceArguments
         "cluster",
         "dev",
         "https",
+        "dns",
         "leave",
         "namespace",
         "network",

@@ -12,7 +12,7 @@ internal static class RootHelp
         ("Begin", ["dev", "cluster", "init", "join", "leave", "token", "access"]),
         ("Every day", ["up", "compose", "ps", "logs", "exec", "cp", "port-forward"]),
         ("Look", ["status", "alert", "top", "ui", "node", "event", "audit", "job"]),
-        ("Workloads", ["component", "namespace", "route", "https", "network", "traffic", "user"]),
+        ("Workloads", ["component", "namespace", "route", "https", "dns", "network", "traffic", "user"]),
         ("Set", ["var", "notify"]),
         ("Back up and repair", ["data", "backup", "snapshot", "raft"]),
         ("Daemon and CLI", ["context", "run", "guard", "check-config", "completion", "version"]),

@@ -1,5 +1,3 @@
-using System.Net;
-using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using Grpc.Core;
 using Pryv.V1;
@@ -17,8 +15,6 @@ internal static class HttpsStatus
     /// <summary>The state of a host name whose certificate has not been checked yet.</summary>
     private const string Pending = "pending";
 
-    private static readonly TimeSpan DnsTimeout = TimeSpan.FromSeconds(3);
-
     public static Verb Create(GlobalOptions globals) =>
         new Verb("status", "Show each host name with its DNS addresses, certificate and expiry", "pryvd https status").WithAction(
             globals,
@@ -26,22 +22,39 @@ internal static class HttpsStatus
             {
                 var status = await StatusAsync(call);
                 var names = await NamesAsync(call, status);
-                var addresses = await Task.WhenAll(names.Select(name => ResolveAsync(name.Host, call.Stop)));
-                var table = new TextTable("NAME", "DNS", "CERTIFICATE", "EXPIRES", "NOTE");
-                foreach (var (name, found) in names.Zip(addresses))
+                var cluster = await DelegatedName.TryReadAsync(call);
+                var resolved = await Task.WhenAll(names.Select(name => DelegatedName.ResolveAsync(name.Host, call.Stop)));
+                var rows = names
+                    .Zip(resolved, (name, found) =>
+                        (Name: name, found.Addresses, Loss: DelegatedName.Judge(cluster, found.Canonical, found.Addresses))
+                    )
+                    .ToList();
+                var table = new TextTable("NAME", "DNS", "CERTIFICATE", "EXPIRES", "FAILS OVER", "NOTE");
+                foreach (var (name, found, (verdict, reason)) in rows)
                 {
                     var dns = found.Length == 0 ? "none" : string.Join(", ", found);
-                    table.Row(name.Host, dns, Certificate(call, name), call.Output.Time(name.ExpiresMs), Note(name));
+                    var note = string.Join("; ", new[] { Note(name), reason }.Where(text => text.Length > 0));
+                    table.Row(name.Host, dns, Certificate(call, name), call.Output.Time(name.ExpiresMs), verdict, note);
                 }
 
                 var (proxies, healthy) = (status.Proxies, status.HealthyProxies);
                 var json = new JsonObject
                 {
-                    ["names"] = JsonText.Array(names.Zip(addresses), item => ToJson(call, item.First, item.Second)),
+                    ["names"] = JsonText.Array(rows, row => ToJson(call, row.Name, row.Addresses, row.Loss.Verdict)),
                     ["proxies"] = proxies,
                     ["healthy_proxies"] = healthy,
                 };
                 call.Output.Print(json, table, "there are no host names; components declare them under 'routes'.");
+                if (cluster.Nodes.Count > 1 && rows.Exists(row => row.Loss is ("no", "")))
+                {
+                    var remedy =
+                        cluster.Zone.Length > 0 ? "'pryvd dns status' lists the records to use" : "see 'pryvd dns enable --help'";
+                    Report.Note(
+                        call.Terminal,
+                        $"a name with the address of a node keeps sending visitors there when the node dies; {remedy}."
+                    );
+                }
+
                 if (healthy < proxies)
                 {
                     Report.Note(call.Terminal, $"{healthy} of {proxies} proxies are healthy; see 'pryvd status'.");
@@ -97,20 +110,6 @@ internal static class HttpsStatus
         ];
     }
 
-    /// <summary>Resolves a host name with this machine's resolver. Returns an empty array on failure.</summary>
-    private static async Task<string[]> ResolveAsync(string host, CancellationToken stop)
-    {
-        try
-        {
-            var addresses = await Dns.GetHostAddressesAsync(HostPattern.Example(host), stop).WaitAsync(DnsTimeout, stop);
-            return [.. addresses.Select(address => address.ToString()).Distinct().Order(StringComparer.Ordinal)];
-        }
-        catch (Exception failure) when (failure is SocketException or TimeoutException or ArgumentException)
-        {
-            return [];
-        }
-    }
-
     private static string Certificate(Call call, CertificateStatus name)
     {
         if (name.ExpiresMs == 0)
@@ -133,13 +132,14 @@ internal static class HttpsStatus
             _ => $"the request failed: {name.Detail}",
         };
 
-    private static JsonObject ToJson(Call call, CertificateStatus name, string[] addresses) =>
+    private static JsonObject ToJson(Call call, CertificateStatus name, string[] addresses, string failsOver) =>
         new()
         {
             ["name"] = name.Host,
             ["addresses"] = JsonText.Array(addresses, address => JsonValue.Create(address)),
             ["certificate"] = Certificate(call, name),
             ["expires"] = Times.Rfc3339(name.ExpiresMs),
+            ["fails_over"] = failsOver,
             ["state"] = name.State,
             ["detail"] = JsonText.OrNull(name.Detail),
         };

@@ -54,6 +54,7 @@ internal static class NodeAdd
 
             setup.RequireNoProblems();
             var network = await call.Read(read => call.Daemon.Network.GetNetworkAsync(new GetNetworkRequest(), read));
+            var addresses = await DelegatedName.TryReadAsync(call);
             await setup.InstallAsync($"The machines join the cluster {status.Cluster}.", network.Enabled);
             foreach (var node in setup.Nodes.Where(node => node.Survey.ClusterId != status.ClusterId))
             {
@@ -66,6 +67,7 @@ internal static class NodeAdd
                 new JsonObject { ["cluster"] = status.Cluster, ["nodes"] = setup.NodesJson() },
                 $"{names} {(setup.Nodes.Count == 1 ? "is" : "are")} in the cluster {status.Cluster}."
             );
+            await DelegatedName.NoteChangesAsync(call, addresses, [.. setup.Nodes.Select(node => node.Name)]);
         });
     }
 

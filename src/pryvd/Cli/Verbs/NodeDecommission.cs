@@ -36,6 +36,7 @@ internal static class NodeDecommission
                 call.Value(yes),
                 $"{node} is removed permanently: its certificate is revoked, and it can rejoin only with a new token.{stranded.Warning}"
             );
+            var addresses = await DelegatedName.TryReadAsync(call);
             var reply = await call.Write(
                 (id, options) =>
                     call.Daemon.Nodes.DecommissionNodeAsync(
@@ -61,6 +62,7 @@ internal static class NodeDecommission
                 $"{Visible.Sanitize(node)} is decommissioned.{Visible.Sanitize(await stranded.RecoveryAdvice())}"
             );
             VarSet.PrintNotes(call, reply.Notes);
+            await DelegatedName.NoteChangesAsync(call, addresses, added: []);
         });
     }
 }

@@ -89,6 +89,7 @@ public static class FeatureVersions
     public const uint EarlierBaseBackups = 9;
     internal const uint OverlappingOperations = 9;
     public const uint PossibleShutdowns = 9;
+    internal const uint PublicDns = 9;
     public const uint ReplicationWarnings = 9;
     public const uint StandbyChecks = 9;
     public const uint YieldingJobs = 9;

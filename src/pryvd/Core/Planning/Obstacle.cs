@@ -35,6 +35,15 @@ internal static class Obstacle
         {
             if (spec.Ports[i].Fixed is { } number && slot.HolderOf(number, instance) is { } holder)
             {
+                if (
+                    holder.Component == Model.Networking.ServingNodes.Proxy
+                    && number is 80 or 443
+                    && !NamespaceName.IsQualified(instance.Component)
+                )
+                {
+                    return $"port {number} is taken by an instance of proxy (use a route instead, publish another port, or run 'pryvd component delete proxy')";
+                }
+
                 return NamespaceName.OfComponent(holder.Component) == NamespaceName.OfComponent(instance.Component)
                     ? $"port {number} is taken by an instance of {holder.Component}"
                     : $"port {number} is taken by another namespace";

@@ -80,6 +80,7 @@ internal static class NodeAlerts
             .Concat(NetworkAlerts.Collect(cluster))
             .Concat(SharedHosts.Collect(cluster.Running))
             .Concat(OmittedRoutes.Collect(cluster))
+            .Concat(DelegationAlerts.Collect(cluster))
             .Concat(StrandedUsers.Collect(cluster))
             .Concat(CredentialAlerts.Collect(cluster, nowMs))
             .Concat(DataProtectionAlerts.From(cluster, nowMs, downtime))

@@ -103,6 +103,7 @@ internal static class AccessRules
             ["Routes/ListRoutes"] = View.Trim<ListRoutesReply>(ReplyFilters.Routes),
             ["Routes/WatchRoutes"] = View.Trim<ListRoutesReply>(ReplyFilters.Routes),
             ["Routes/GetHttpsStatus"] = View.Trim<GetHttpsStatusReply>(ReplyFilters.Certificates),
+            ["Routes/GetPublicAddresses"] = ClusterView,
             ["Routes/GetTraffic"] = View.Trim<GetTrafficReply>(ReplyFilters.Traffic),
 
             ["Jobs/ListJobs"] = View.Trim<ListJobsReply>((sees, r) => r.Jobs.Keep(job => sees.Job(job.Id))),

@@ -110,7 +110,10 @@ internal sealed class NodeService(NodeHost host, Reads reads, Writes writes, Wat
     {
         RequireName(request.Name);
         ThrowIfInvalid(
-            NodeRecords.ValidateGroup(request.Group) ?? TagSet.From(request.Tags).Validate() ?? Duties.Validate(request.Tags)
+            NodeRecords.ValidateGroup(request.Group)
+                ?? TagSet.From(request.Tags).Validate()
+                ?? Duties.Validate(request.Tags)
+                ?? Model.Networking.PublicNode.Validate(request.Tags)
         );
         return new CommissionNode
         {
@@ -127,7 +130,11 @@ internal sealed class NodeService(NodeHost host, Reads reads, Writes writes, Wat
         ThrowIfInvalid(
             request.Set.Count + request.Remove.Count == 0 ? "There is no tag to set or remove; specify at least one." : null
         );
-        ThrowIfInvalid(TagSet.From(request.Set).Validate() ?? Duties.Validate(request.Set));
+        ThrowIfInvalid(
+            TagSet.From(request.Set).Validate()
+                ?? Duties.Validate(request.Set)
+                ?? Model.Networking.PublicNode.Validate(request.Set)
+        );
         return new ChangeNodeTags
         {
             Node = request.Node,

@@ -53,6 +53,16 @@ internal sealed class RouteService(NodeHost host, Watches watches) : Routes.Rout
         );
     }
 
+    public override async Task<GetPublicAddressesReply> GetPublicAddresses(
+        GetPublicAddressesRequest request,
+        ServerCallContext context
+    )
+    {
+        var state = host.RequireStore().Read().State;
+        await (request.CheckEnable ? PublicAddresses.RequireEnableAsync(state, context.CancellationToken) : Task.CompletedTask);
+        return PublicAddresses.Describe(state);
+    }
+
     public override Task WatchRoutes(
         WatchRoutesRequest request,
         IServerStreamWriter<ListRoutesReply> responseStream,

@@ -108,7 +108,7 @@ internal sealed class NameTable
     /// Variables with this prefix are served as TXT records, for certificate authorities to query. The rest of the key is the DNS
     /// name.
     /// </summary>
-    private const string TextPrefix = "dns_txt.";
+    private const string TextPrefix = Model.Networking.PublicZone.TextPrefix;
 
     private static string NameOf(ExtraVar item) => item.Name.Key[TextPrefix.Length..].ToLowerInvariant();
 

@@ -3,11 +3,12 @@ using System.Text;
 
 namespace Pryvd.Hosting;
 
-/// <summary>The built-in component file that provides HTTPS. Its source is examples/https/https.yaml.</summary>
+/// <summary>The built-in component files for HTTPS and for the delegated name. Their source is examples/https.</summary>
 internal static class FrontDoorFile
 {
     public const string Name = "https.yaml";
-    public const string Proxy = "proxy";
+    public const string DnsName = "dns.yaml";
+    public const string Proxy = Model.Networking.ServingNodes.Proxy;
     public const string Certificates = "certificates";
 
     /// <summary>
@@ -18,9 +19,9 @@ internal static class FrontDoorFile
 
     public static readonly IReadOnlyList<string> Components = [Proxy, Certificates];
 
-    public static string Read()
+    public static string Read(string name = Name)
     {
-        using var reader = new StreamReader(typeof(FrontDoorFile).Assembly.GetManifestResourceStream(Name)!);
+        using var reader = new StreamReader(typeof(FrontDoorFile).Assembly.GetManifestResourceStream(name)!);
         return reader.ReadToEnd().ReplaceLineEndings("\n");
     }
 

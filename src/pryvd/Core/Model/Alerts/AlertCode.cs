@@ -152,6 +152,15 @@ public sealed record AlertCode(
         "pryvd route list"
     );
 
+    internal static readonly AlertCode DelegationBroken = Register(
+        "delegation_broken",
+        NoticeKind.Cluster,
+        AlertSeverity.Critical,
+        "The name that is delegated to the cluster has not resolved on the leader for two minutes.",
+        "Visitors may not find the host names that point to it.",
+        "pryvd dns status"
+    );
+
     public static readonly AlertCode RouteOmitted = Register(
         "route_omitted",
         NoticeKind.Cluster,

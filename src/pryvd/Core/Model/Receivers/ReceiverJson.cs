@@ -17,7 +17,7 @@ public static class ReceiverJson
     private static readonly string[] TypeKeys = [.. Enum.GetNames<ReceiverType>().Select(name => name.ToLowerInvariant())];
     private static readonly string[] MailKeys = ["server", "user", "password", "from"];
     private static readonly string[] Filters = ["components", "groups", "kinds"];
-    private static readonly string[] Keys = [.. TypeKeys, .. MailKeys, "headers", "body", .. Filters];
+    private static readonly string[] Keys = [.. TypeKeys, .. MailKeys, "headers", "body", "addresses", .. Filters];
 
     /// <summary>Returns an error message to print after the variable's key, or null if the value is a valid receiver.</summary>
     public static string? Validate(string json)
@@ -50,6 +50,7 @@ public static class ReceiverJson
             Type = Enum.Parse<ReceiverType>(type, ignoreCase: true),
             To = target[0],
             Arguments = target[1..],
+            AddressesOf = Text(value, "addresses"),
             Server = Text(value, "server"),
             User = Text(value, "user"),
             Password = Text(value, "password"),
@@ -73,7 +74,25 @@ public static class ReceiverJson
                 ?? ValidateDestination(value)
                 ?? ValidateMail(value)
                 ?? ValidateHttp(value)
+                ?? ValidateAddresses(value)
                 ?? ValidateFilters(value);
+
+    private static string? ValidateAddresses(JsonElement value)
+    {
+        if (!value.TryGetProperty("addresses", out _))
+        {
+            return null;
+        }
+
+        if (!IsText(value, "addresses") || !Names.IsName(Text(value, "addresses").TrimStart('_')))
+        {
+            return "needs \"proxy\" or the name of a project as 'addresses'";
+        }
+
+        return value.TryGetProperty("command", out _) && !Filters.Any(key => value.TryGetProperty(key, out _))
+            ? null
+            : "has 'addresses', which needs a 'command' and no filters";
+    }
 
     private static string? ValidateDestination(JsonElement value)
     {

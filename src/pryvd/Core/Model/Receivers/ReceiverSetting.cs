@@ -42,6 +42,9 @@ public sealed record ReceiverSetting
     /// <summary>The arguments, if the receiver is a command.</summary>
     public IReadOnlyList<string> Arguments { get; init; } = [];
 
+    /// <summary>If not empty, the command gets the addresses of this component's machines instead of alerts.</summary>
+    internal string AddressesOf { get; init; } = "";
+
     /// <summary>
     /// If not empty, only alerts about these components are sent. The filters for node groups and alert categories work in the
     /// same way.

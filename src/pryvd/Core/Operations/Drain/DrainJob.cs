@@ -3,6 +3,7 @@ using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
 using Pryvd.Model.Jobs;
+using Pryvd.Model.Networking;
 
 namespace Pryvd.Operations;
 
@@ -123,7 +124,9 @@ public static class DrainJob
 
         if (leaving.Count == 0)
         {
-            return StepResult.Done($"{node.Name} is drained; 'pryvd node restore {node.Name}' returns it to service");
+            return ServingNodes.FindWithdrawalWait(input.State, node, input.Waited) is { } wait
+                ? StepResult.Wait(wait)
+                : StepResult.Done($"{node.Name} is drained; 'pryvd node restore {node.Name}' returns it to service");
         }
 
         if (PreviousNodeState.Desired(node) == NodeState.Draining && FindFailure(input, node, leaving) is { } failure)

@@ -3,6 +3,7 @@ using Pryvd.Health;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
+using Pryvd.Model.Networking;
 
 namespace Pryvd.Operations;
 
@@ -249,6 +250,11 @@ public static class RollJob
             if (leaving.Count == 0 && input.Waited <= StuckTimeout && ClusterHealth.FindBlocker(input, node.Id) is { } blocker)
             {
                 return StepResult.Wait(blocker);
+            }
+
+            if (leaving.Count == 0 && ServingNodes.FindWithdrawalWait(input.State, node, input.Waited) is { } wait)
+            {
+                return StepResult.Wait(wait);
             }
 
             if (leaving.Count == 0 || isStuck || PreviousNodeState.Desired(node) == NodeState.Maintenance)

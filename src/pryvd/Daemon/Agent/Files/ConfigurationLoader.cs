@@ -10,6 +10,7 @@ using Pryvd.Agent.Replicas;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Namespaces;
+using Pryvd.Model.Networking;
 using Pryvd.Model.Postgres;
 using Pryvd.Specs;
 
@@ -31,6 +32,7 @@ internal sealed class ConfigurationLoader(Assignment assignment, TemplateData da
     private readonly RoleInfo? _role = data.RoleOf(assignment);
     private TemplateList<TemplateNode>? _nodes;
     private TemplateList<Route>? _routes;
+    private string? _zone;
     private long _slowAt;
 
     public Assignment Assignment => assignment;
@@ -72,6 +74,7 @@ internal sealed class ConfigurationLoader(Assignment assignment, TemplateData da
         && _variables.All(item => ReferenceEquals(now.Variable(assignment.Instance.Component, item.Key), item.Value))
         && _instances.All(item => ReferenceEquals(now.Instances(item.Key), item.Value))
         && (_role?.IsEquivalentTo(now.RoleOf(assignment)) ?? true)
+        && (_zone is null || now.Zone == _zone)
         && (_nodes is null || ReferenceEquals(now.Nodes, _nodes))
         && (_routes is null || ReferenceEquals(now.RoutesFor(assignment), _routes));
 
@@ -201,6 +204,12 @@ internal sealed class ConfigurationLoader(Assignment assignment, TemplateData da
         if (file.OnChange != FileChange.Restart && file.Template.Contains("routes", StringComparison.Ordinal))
         {
             names.Add(("routes", (_routes = data.RoutesFor(assignment)).Value));
+        }
+
+        if (assignment.Instance.Component == PublicZone.Component)
+        {
+            _zone = data.Zone;
+            names.Add((TemplateZone.Name, _zone.Length > 0 ? TemplateValues.FromJson(_zone) : throw Unset(PublicZone.Key)));
         }
 
         return TemplateRenderer.RunAsync(file.Template, names, cancel);

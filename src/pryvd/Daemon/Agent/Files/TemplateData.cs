@@ -26,6 +26,8 @@ internal sealed class TemplateData(ClusterState state, AgentSelf self, TemplateD
 
     public string Group => _group;
 
+    public string Zone => field ??= TemplateZone.Build(state, self.Node);
+
     /// <summary>Resolves a variable for a component on this node. Returns null if it is not set.</summary>
     public ExtraVar? Variable(string component, string key) =>
         VarResolution.Find(state, self.Name, _group, component, key) ?? NamespaceLogin(component, key);

@@ -48,6 +48,31 @@ internal sealed class NotificationSender(RunCommand run) : IDisposable
                 _ => SendHttpAsync(WebhookRequests.Create(to, notification), limit),
             });
 
+    /// <summary>Runs a receiver's command, and ends it early if <paramref name="superseded"/> completes.</summary>
+    public async Task<DeliveryResult> RunAsync(
+        ReceiverSetting to,
+        IReadOnlyList<string> command,
+        TimeSpan timeout,
+        Task superseded
+    )
+    {
+        using var stop = new CancellationTokenSource();
+        var running = WithTimeoutAsync(to, timeout, stop.Token, limit => RunAsync(to, command, timeout, limit));
+        if (await Task.WhenAny(running, superseded) != running)
+        {
+            await stop.CancelAsync();
+        }
+
+        try
+        {
+            return await running;
+        }
+        catch (OperationCanceledException)
+        {
+            return new DeliveryResult(false, "the leader has changed");
+        }
+    }
+
     /// <summary>Pings a dead man's switch service to report that the cluster is healthy.</summary>
     public Task<DeliveryResult> PingAsync(ReceiverSetting to, TimeSpan timeout, CancellationToken cancel) =>
         WithTimeoutAsync(to, timeout, cancel, limit => SendHttpAsync(WebhookRequests.CreatePing(to), limit, IsIgnoredPing));
@@ -122,7 +147,7 @@ internal sealed class NotificationSender(RunCommand run) : IDisposable
     /// <summary>
     /// Runs the receiver's command. If no argument has a placeholder, the message text is appended as the last argument.
     /// </summary>
-    private async Task<DeliveryResult> RunAsync(
+    private Task<DeliveryResult> RunAsync(
         ReceiverSetting to,
         Notification notification,
         TimeSpan timeout,
@@ -131,6 +156,16 @@ internal sealed class NotificationSender(RunCommand run) : IDisposable
     {
         var filled = to.Arguments.Select(argument => WebhookRequests.Fill(argument, notification)).ToList();
         string[] command = [to.To, .. filled, .. filled.SequenceEqual(to.Arguments) ? [notification.Text] : (string[])[]];
+        return RunAsync(to, command, timeout, cancel);
+    }
+
+    private async Task<DeliveryResult> RunAsync(
+        ReceiverSetting to,
+        IReadOnlyList<string> command,
+        TimeSpan timeout,
+        CancellationToken cancel
+    )
+    {
         var (output, error) = await run(
             [.. command.Select(argument => Model.Clip.To(argument, MaxArgumentLength))],
             timeout,

@@ -10,6 +10,7 @@ using Pryvd.Hosting;
 using Pryvd.Membership;
 using Pryvd.Model;
 using Pryvd.Model.Alerts;
+using Pryvd.Model.Networking;
 using Pryvd.Model.Receivers;
 using Pryvd.Rpc;
 using Pryvd.Sessions;
@@ -45,6 +46,9 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
     private Task _recording = Task.CompletedTask;
     private Term _term;
     private TimeSpan _lastScanDuration;
+
+    /// <summary>Whether a receiver follows the addresses of the proxies.</summary>
+    public bool FollowsProxies { get; private set; }
 
     /// <summary>Monotonic time since this notifier was started.</summary>
     private TimeSpan Elapsed => host.Clock.GetElapsedTime(_started);
@@ -121,6 +125,7 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
         var state = session.Store.Read().State;
         var items = ReceiverSetting.In(state.Vars).ToList();
         await RemoveDeletedReceiversAsync(state, items);
+        FollowsProxies = _sessions.Values.Any(receiver => receiver.Setting?.AddressesOf == ServingNodes.Proxy);
 
         // Write the alert history only if the cluster version already supports it. Raising the version just for this would
         // prevent a downgrade.
@@ -175,7 +180,11 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
     )
     {
         var receiver = await GetSessionAsync(state, item);
-        if (receiver is { Sending: null, Setting: { } setting } && await session.ReadIndexAsync() is not null)
+        if (receiver is { Setting.AddressesOf.Length: > 0 })
+        {
+            await SendAddressesAsync(sender, receiver, receiver.Setting);
+        }
+        else if (receiver is { Sending: null, Setting: { } setting } && await session.ReadIndexAsync() is not null)
         {
             if (setting.Type is not (ReceiverType.Alive or ReceiverType.Alertmanager))
             {
@@ -199,6 +208,23 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
         {
             await ProposeAsync(envelope => envelope.RecordTold = ToProto(notifications));
             receiver.Scheduler.OnRecorded(notifications);
+        }
+    }
+
+    /// <summary>Runs the command if it has not succeeded with the current addresses. A change ends the delay after a failure.</summary>
+    private async Task SendAddressesAsync(NotificationSender sender, ReceiverSession receiver, ReceiverSetting setting)
+    {
+        var moved = session.LeaderMoved;
+        if (
+            receiver.Sending is null
+            && AddressCommand.Build(session.Store.Read().State, setting) is { } command
+            && (!command.SequenceEqual(receiver.LastCommand) || (receiver.HasFailed && receiver.Scheduler.MayTry(Elapsed)))
+            && await session.ReadIndexAsync() is not null
+        )
+        {
+            host.Logger.LogInformation("Passing the addresses of {Component} to {Receiver}", setting.AddressesOf, receiver.Name);
+            receiver.LastCommand = command;
+            receiver.Sending = SendAsync(() => sender.RunAsync(setting, command, SendTimeout, moved));
         }
     }
 
@@ -247,6 +273,7 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
 
         receiver.Sending = null;
         var (result, notification) = sending.Result;
+        receiver.HasFailed = !result.IsDelivered;
         if (!result.IsDelivered)
         {
             host.Logger.LogWarning(
@@ -382,6 +409,10 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
         public Task<(DeliveryResult Answer, Notification? Letter)>? Sending { get; set; }
 
         public TimeSpan? RepeatedAt { get; set; }
+
+        public IReadOnlyList<string> LastCommand { get; set; } = [];
+
+        public bool HasFailed { get; set; }
 
         /// <summary>The keys of the critical alerts that were active at the last periodic call to the receiver.</summary>
         public HashSet<string> CriticalKeys { get; set; } = [];

@@ -103,6 +103,13 @@ internal sealed class ReceiverCalls(NodeHost host, LeaderCalls leader, RunComman
             );
         using var sender = new NotificationSender(run);
         var (setting, cluster) = (await _receivers.OpenAsync(item, cancel), session.Identity.Cluster.ClusterName);
+        if (setting.AddressesOf.Length > 0)
+        {
+            throw Errors.Conflict(
+                $"The command of {name} runs when you set it, and when the addresses change. 'pryvd notify list' shows a failure."
+            );
+        }
+
         var answer = setting.Type switch
         {
             ReceiverType.Alive => await sender.PingAsync(setting, TestTimeout, cancel),
