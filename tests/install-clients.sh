@@ -1,7 +1,8 @@
 #!/bin/sh
 # Installs the third-party programs that tests use, unless they are already installed:
 # - gRPC clients, a YAML 1.1 parser, dig, promtool, collectd, sshd and chromium, to test the daemon's interfaces and the dashboard;
-# - redis-server, PostgreSQL, pgbouncer, MariaDB, LMDB, LevelDB and nginx, which run as components;
+# - redis-server, PostgreSQL, pgbouncer, MariaDB, LMDB, LevelDB, nginx and gdnsd, which run as components;
+# - unbound and BIND, which resolve and delegate a name;
 # - podman for containers, restic for backups, and rsync for the imports in the manual.
 set -eu
 

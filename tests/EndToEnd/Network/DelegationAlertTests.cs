@@ -28,6 +28,6 @@ public sealed class DelegationAlertTests(ITestOutputHelper output) : DelegationT
         Assert.Contains($"delete {record}", removal.Error, StringComparison.Ordinal);
 
         Assert.Contains(Addresses[1], await RunAsync("dns", "disable", "--yes"), StringComparison.Ordinal);
-        Assert.DoesNotContain(Addresses[0], Dig($"@{Addresses[1]}", Zone), StringComparison.Ordinal);
+        Assert.Contains("connection refused", Dig($"@{Addresses[1]}", Zone), StringComparison.Ordinal);
     }
 }
