@@ -88,6 +88,16 @@ files:
         {%- assign previous_namespace_hosts = var["https.namespaces.previous.hosts"] | split: " " %}
       {%- endif %}
       {%- if var contains "https.pem" %}{% assign main_pem = "https.pem" %}{% endif %}
+      {%- assign others = "" | split: " " %}
+      {%- assign proxies = instances[instance.component] | where: "healthy" %}
+      {%- for proxy in proxies %}
+        {%- if proxy.id != instance.id %}{% assign one = proxies | slice: forloop.index0 %}{% assign others = others | concat: one %}{% endif %}
+      {%- endfor %}
+      {%- assign relay = "127.255.0.1" %}
+      {%- capture pass_http %}{% if others.size > 0 %} server {{ relay }}:{{ again }} backup max_fails=0;{% endif %}{% endcapture %}
+      {%- capture pass_https %}{% if others.size > 0 %} server {{ relay }}:{{ again_grpc }} backup max_fails=0;{% endif %}{% endcapture %}
+      {%- if main_pem == "https.pem" %}{% assign proof = var.https.pem | prepend: "passed" | sha256 %}
+      {%- elsif main_pem != "" %}{% assign proof = var["https.namespaces.pem"] | prepend: "passed" | sha256 %}{% endif %}
       http {
         log_format traffic escape=json '{"time":$msec,"host":"$host","upstream":"$upstream_addr","status":$status,"bytes":$bytes_sent,"seconds":$request_time}';
         access_log access.json traffic if=$is_visit;
@@ -124,6 +134,7 @@ files:
         proxy_redirect http://$host:$its_port/ https://$host/;
 
         # An upload that brings nothing for a minute is dead. A slow one goes on, since this is the time between two reads, and not that of the whole content.
+        # Clients of gRPC may say the next thing much later, so their locations allow an hour.
         client_body_timeout 1m;
         map $content_type $is_grpc { "~^application/grpc(\+|;|$)" yes; }
 
@@ -142,6 +153,7 @@ files:
         {{ protocol }}_set_header X-Forwarded-Host $host;
         {{ protocol }}_set_header X-Forwarded-Proto https;
         {{ protocol }}_set_header Waits $waited;
+        {{ protocol }}_set_header Pryvd-Passed $is_passed;
         {%- for alias in aliases %}
         {{ protocol }}_set_header {{ alias }} "";
         {%- endfor %}
@@ -158,15 +170,15 @@ files:
         # While an instance moves or restarts, its visitors wait for up to ten seconds: their requests come back to this proxy each second, at the port 'again' or 'again-grpc',
         # until somebody takes them. One with content does so only while there is no instance that may have begun with it.
         map $server_port $comes_back { {{ again }} yes; {{ again_grpc }} yes; }
-        map $comes_back $visitor { default $remote_addr; yes $http_x_forwarded_for; }
-        map $comes_back $is_visit { default 1; yes 0; }
+        map "$comes_back$is_proven" $visitor { default $http_x_forwarded_for; "" $remote_addr; }
+        map "$comes_back$is_proven" $is_visit { default 0; "" 1; }
         map $comes_back $waits { default $request_id; yes $http_waits.; }
         map "$comes_back $http_waits" $waiting { "~^yes (?<visit>\w+)" $visit; }
-        map "$waits $request_method $http_content_length$http_transfer_encoding $upstream_connect_time" $may_wait {
-          "~\.{11} " "";
+        map " $request_method $http_content_length$http_transfer_encoding $upstream_connect_time" $may_wait {
           "~ $" yes;
           "~ (GET|HEAD|OPTIONS) 0? " yes;
         }
+        map "$may_wait $waits$is_grpc" $waits_at { {% if others.size > 0 %}"~^yes .*\.{11}$" {{ relay }}; {% endif %}"~\.{11}" ""; "~^yes" 127.0.0.1; }
         uninitialized_variable_warn off;
         limit_req_zone $waiting zone=waiting:1m rate=1r/s;
         limit_req zone=waiting burst=10;
@@ -174,11 +186,66 @@ files:
         limit_conn_zone $comes_back zone=comes_back:1m;
         limit_conn comes_back 4000;
 
+        # The routes of this proxy are outdated while its daemon is down. If no target takes a request, or after its last wait, the relay passes it to
+        # another proxy. That one neither waits nor passes it on, but closes the connection (444). Only a proxy has the proof, and may name the visitor.
+        map $http_pryvd_passed $is_passed { default yes; "" ""; }
+        map $http_pryvd_passed $is_proven { {% if main_pem != "" %}"~^{{ proof }}$" yes; {% endif %}}
+      {%- if others.size > 0 %}
+        upstream others {
+        {%- for proxy in others %}
+          server {{ proxy.address }}:{{ proxy.ports.https }} max_fails=0;
+        {%- endfor %}
+        }
+
+        # A node can serve if it reaches another proxy, if its daemon runs, or if it has an instance with a route. The daemon closes the ports of a node that is cut off.
+        upstream signs_of_life {
+        {%- for proxy in others limit: 3 %}
+          server {{ proxy.address }}:{{ proxy.ports.http }};
+        {%- endfor %}
+          server unix:{{ instance.user_lookup }} backup max_fails=0;
+        {%- assign count = 0 %}
+        {%- for route in routes %}
+          {%- assign targets = route.targets %}
+          {%- for path in route.paths %}{% assign targets = targets | concat: path.targets %}{% endfor %}
+          {%- assign own = targets | where: "node", instance.node %}
+          {%- for target in own limit: 1 %}
+          server {{ target.address }}:{{ target.port }} backup max_fails=0;
+            {%- assign count = count | plus: 1 %}
+          {%- endfor %}
+          {%- if count == 32 %}{% break %}{% endif %}
+        {%- endfor %}
+        }
+      {%- endif %}
+
         server {
           listen 80 default_server;
           {% if instance.ipv6 %}listen [::]:80 default_server;{% endif %}
           set $waited "";
+          location = /running { access_log off; return 204; }
+      {%- if others.size > 0 %}
+          # Any answer counts, whatever its status.
+          location = /alive {
+            access_log off;
+            error_log /dev/null crit;
+            auth_request /.pryvd-alive;
+            auth_request_set $answered $upstream_header_time;
+            error_page 401 403 500 = @alive;
+            try_files /none @alive;
+          }
+          location @alive { access_log off; if ($answered ~ "\d$") { return 204; } return 503; }
+          location = /.pryvd-alive {
+            internal;
+            error_log /dev/null crit;
+            proxy_pass http://signs_of_life/running;
+            proxy_pass_request_headers off;
+            proxy_pass_request_body off;
+            proxy_set_header Content-Length "";
+            proxy_connect_timeout 500ms;
+            proxy_read_timeout 3s;
+          }
+      {%- else %}
           location = /alive { access_log off; return 204; }
+      {%- endif %}
       {%- for instance in instances.certificates %}
           location /.well-known/acme-challenge/ { proxy_pass http://{{ instance.address }}:{{ instance.ports.challenge }}; }
       {%- endfor %}
@@ -193,6 +260,24 @@ files:
           {{- listen }}
           location / { return 404 "no component has this host name\n"; }
         }
+      {%- if others.size > 0 %}
+        server {
+          listen {{ relay }}:{{ again }};
+          listen {{ relay }}:{{ again_grpc }} ssl;
+          if ($is_passed) { return 444; }
+          error_page 502 504 = @close;
+          location @close { return 444; }
+          location / {
+            proxy_pass https://others;
+            proxy_next_upstream_tries 3;
+            proxy_set_header Host $host;
+            proxy_set_header Upgrade $http_upgrade;
+            proxy_set_header Connection $connection_upgrade;
+            proxy_set_header Waits "";
+            proxy_set_header Pryvd-Passed {{ proof }};
+          }
+        }
+      {%- endif %}
       {%- for route in routes %}
         {%- assign name = forloop.index | prepend: "route_" %}
         {%- assign sticky = false %}
@@ -200,9 +285,10 @@ files:
         {%- if route contains "sticky" %}{% assign sticky = route.sticky %}{% assign redirect = route.redirect %}{% endif %}
         {%- if route.targets.size > 0 %}
         upstream {{ name }} {
+          {%- if route.targets.first.scheme == "http" %}{{ pass_http }}{% else %}{{ pass_https }}{% endif %}
           {%- if sticky %} hash $sticky consistent;{% endif %}
           {%- for target in route.targets %}
-          server {{ target.address }}:{{ target.port }}; # {{ target.instance }}
+          server {{ target.address }}:{{ target.port }}{% if forloop.length == 1 %} max_fails=0{% endif %}; # {{ target.instance }}
           {%- endfor %}
         }
         {%- endif %}
@@ -218,9 +304,10 @@ files:
         {%- for path in route.paths %}
           {%- if path.targets.size > 0 %}
         upstream {{ name }}_{{ forloop.index }} {
+            {%- if path.targets.first.scheme == "http" %}{{ pass_http }}{% else %}{{ pass_https }}{% endif %}
             {%- if path contains "sticky" %}{% if path.sticky %} hash $sticky consistent;{% endif %}{% endif %}
             {%- for target in path.targets %}
-          server {{ target.address }}:{{ target.port }}; # {{ target.instance }}
+          server {{ target.address }}:{{ target.port }}{% if forloop.length == 1 %} max_fails=0{% endif %}; # {{ target.instance }}
             {%- endfor %}
         }
           {%- endif %}
@@ -256,15 +343,15 @@ files:
           error_page 503 /away.html;
           error_page 418 = @grpc;
           set $grpc "";
-          # Clients of gRPC may say the next thing much later.
           location @grpc { client_body_timeout 1h; grpc_pass $grpc; }
           location @wait {
             client_body_timeout 1h;
-            error_page 503 /away.html;
-            if ($may_wait = "") { return 503; }
+            error_page 502 503 504 =503 /away.html;
+            if ($is_passed) { return 444; }
+            if ($waits_at = "") { return 503; }
             set $waited $waits;
             if ($is_grpc) { grpc_pass grpc://127.0.0.1:{{ again_grpc }}; }
-            proxy_pass http://127.0.0.1:{{ again }};
+            proxy_pass http://$waits_at:{{ again }};
           }
           location = /away.html { internal; root {{ instance.files }}; }
       {%- if redirect != "" %}
@@ -316,7 +403,7 @@ backup: false          # the data folder holds only the access log
 traffic: access.json   # 'pryvd traffic' reads this access log
 ports: { http: { node: 80, public: true }, https: { node: 443, public: true }, again: auto, again-grpc: auto }
 checks:
-  - http: /alive
+  - http: /running
     port: http
 resources: { memory: 64MiB }
 priority: 90

@@ -137,7 +137,7 @@ public sealed class ClusterRestoreTests(ITestOutputHelper output) : AlertCluster
         var request = await SetUpBackupsAsync();
         (await Nodes[0].Cli("backup", "create", "--detach")).Ok();
         await WaitAsync("all data is backed up", async () =>
-            !(await Nodes[0].StatusAsync()).Backups.Contains("none yet", StringComparison.Ordinal)
+            !(await Nodes[0].StatusAsync()).Backups.Contains(" yet", StringComparison.Ordinal)
         );
         return request;
     }

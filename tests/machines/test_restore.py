@@ -111,7 +111,7 @@ class Restoring(FromLaptop):
             self.assertEqual("hidden 1\nhidden 1\n", machine.sh("cat /var/lib/pryvd/homes/notes/?/starts").stdout)
         status = laptop.pryvd("status")
         self.assertIn("in n3:/srv/saved, the last job", status)
-        self.assertNotIn("none yet", status)
+        self.assertNotRegex(status, "no (backup )?job has")
         file, = laptop.home.glob(".config/pryvd/prod-*.recovery.key")
         self.assertIn('\npryvd.backup.to="n3:/srv/saved"', file.read_text())
         self.site[2].run("systemctl", "restart", "pryvd")

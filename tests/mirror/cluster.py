@@ -54,6 +54,10 @@ echo "$QUERY_STRING" >"/uploads/$QUERY_STRING"
 echo " $QUERY_STRING" | dd of=/rows/ledger oflag=append conv=notrunc,fsync status=none
 printf 'Content-Type: text/plain\\r\\n\\r\\nstored'
 """
+ECHO = """#!/bin/sh -e
+printf 'Content-Type: text/plain\\r\\n\\r\\n'
+echo "$HTTP_X_FORWARDED_FOR" "$(head -c "${CONTENT_LENGTH:-0}" | wc -c)" $HTTP_PRYVD_PASSED
+"""
 
 
 class Notes:
@@ -64,7 +68,8 @@ class Notes:
         create_cluster(machines)
         run("sh", "-ec", "mkdir -p image/bin image/www/cgi-bin; cp /bin/busybox image/bin; image/bin/busybox --install image/bin")
         Path("image/www/cgi-bin/write").write_text(WRITE)
-        run("sh", "-ec", "chmod +x image/www/cgi-bin/write; tar -C image -cf image.tar .")
+        Path("image/www/cgi-bin/echo").write_text(ECHO)
+        run("sh", "-ec", "chmod +x image/www/cgi-bin/*; tar -C image -cf image.tar .")
         for machine in machines:
             machine.import_image("localhost/notes:1", "image.tar")
         self.deploy()
@@ -153,6 +158,23 @@ def machine_dies(notes: Notes) -> None:
     notes.home.cut_power()
     notes.wait_for_writes()
     until("the failover reports no loss", lambda: "No flushed write is lost" in json.dumps(notes.any.api("Jobs/ListJobs")))
+    notes.home.power_on()
+
+
+def failover_is_reported(notes: Notes) -> None:
+    def status() -> dict[str, Any]:
+        return json.loads(notes.standby.pryvd("status", "-o", "json"))
+
+    def history_ms() -> int:
+        return int(notes.standby.api("Components/GetComponent", name="notes")["component"]["safety"].get("historyMs", 0))
+
+    oldest, route = until("there is a history", history_ms), f"notes/0 failed over from {notes.home.name} to {notes.standby.name}"
+    notes.home.cut_power()
+    [report] = until("the failover is reported", lambda: [item for item in status()["ended_alerts"] if item["code"] == "failed_over" and route in item["text"]][:1])
+    assert "It was down for" in report["text"] and "No flushed write is lost" in report["text"], report
+    until("the protection is reported", lambda: f"in sync on {notes.third.name}" in notes.standby.pryvd("status"))
+    assert any("notes/0, which failed over" in alert["text"] for alert in status()["alerts"]), status()["alerts"]
+    until("the history from before the failover counts", lambda: history_ms() == oldest)
     notes.home.power_on()
 
 
@@ -301,6 +323,7 @@ def all_daemons_hang(notes: Notes) -> None:
 
 def sender_crashes(notes: Notes) -> None:
     send(signal.SIGKILL, "mirror-process send", notes.home)
+    until("the restart is explained", lambda: "its mirror" in notes.pryvd("component", "explain", "notes/0"))
 
 
 def sender_hangs(notes: Notes) -> None:
@@ -552,13 +575,49 @@ def network_outage(notes: Notes) -> None:
     half_dead.separate(notes.machines, notes.wait_for_writes)
 
 
-def cut_off_proxy(notes: Notes) -> None:
-    def is_alive(machine: Machine) -> bool:
-        return attempt("curl", "-fsm3", f"http://{machine.address}/alive").returncode == 0
+def is_alive(machine: Machine) -> bool:
+    return attempt("curl", "-fsm3", f"http://{machine.address}/alive").returncode == 0
 
+
+def start_proxies(notes: Notes) -> None:
     proxy = notes.pryvd("https", "export").split("\n---\n")[0]
     Path("proxy.yaml").write_text(proxy + '\n---\ncomponent: certificates\ncount: 0\ncommand: ["true"]\nports: {challenge: auto}\n')
     notes.pryvd("component", "apply", "proxy.yaml", "--yes")
+
+
+def outdated_proxy(notes: Notes) -> None:
+    """The proxy beside a hung daemon never learns that the project has failed over."""
+    def visit(machine: Machine, *options: str) -> list[str]:
+        forged = ["-HX-Forwarded-For: 192.0.2.1", "-HHost: notes.example"]
+        return attempt("curl", "-fskm8", *forged, *options, f"https://{machine.address}/cgi-bin/echo").stdout.split()
+
+    def alive_status() -> str:
+        return attempt(*notes.home.inside, "curl", "-sm20", "-o/dev/null", "-w%{http_code}", "http://127.0.0.1/alive").stdout
+
+    run("sh", "-ec", "openssl req -x509 -newkey ed25519 -nodes -subj /CN=notes.example -keyout key -out crt; cat crt key >site.pem")
+    Path("upload").write_bytes(os.urandom(5 << 20))
+    notes.pryvd("var", "set", "--secret", "https.pem=@site.pem")
+    start_proxies(notes)
+    notes.deploy(", ports: {http: {part: web, port: 80}}, routes: {notes.example: http}")
+    notes.settle()
+    visitor = until("the site answers", lambda: visit(notes.home))[0]
+    assert visitor != "192.0.2.1" and visit(notes.home, "-HPryvd-Passed: yes")[0] == visitor
+    with hung("run", notes.home):
+        until("the project fails over", lambda: notes.instance(notes.third).get("node") == notes.standby.name)
+        until("the current proxies serve", lambda: visit(notes.third) and visit(notes.standby))
+        for _ in range(4):
+            assert visit(notes.home) == [visitor, "0", "yes"]
+            assert visit(notes.home, "--data-binary", "@upload") == [visitor, str(5 << 20), "yes"]
+        assert alive_status() == "204"
+        notes.home.shell("""nft 'table inet cut { chain input { type filter hook input priority -300; iifname != "lo" drop; }; }'""")
+        assert alive_status() == "503"
+        notes.home.shell("nft delete table inet cut")
+    notes.settle()
+    notes.deploy()
+
+
+def cut_off_proxy(notes: Notes) -> None:
+    start_proxies(notes)
     with hung("run", notes.home, notes.standby):
         for _ in range(10):
             notes.wait_for_writes()
@@ -599,10 +658,10 @@ def purge(notes: Notes) -> None:
 
 
 FAULTS = [machine_dies, power_cut_damages_containers, standby_dies, all_machines_die, daemon_hangs, all_daemons_hang, sender_crashes, sender_hangs, receiver_crashes, receiver_hangs]
-FAULTS += [machine_reboots, all_machines_reboot, standby_returns_with_old_disk, home_returns_with_old_disk, failover_in_namespace]
 FAULTS += [random_reboots, standby_disk_is_reset_while_both_are_off, loss_is_refused, mirror_is_unmounted]
+FAULTS += [failover_is_reported, machine_reboots, all_machines_reboot, standby_returns_with_old_disk, home_returns_with_old_disk, failover_in_namespace]
 OPERATIONS = [line_is_added_during_a_sync, replace_daemons, history, history_after_failover, history_after_move, backup, backup_during_failover, scrub, rollback_with_data]
-HALF_DEAD = [*map(half_dead_step, half_dead.FAULTS), standby_disk_hangs, forced_failover, busy_machine, network_outage, cut_off_proxy]
+HALF_DEAD = [*map(half_dead_step, half_dead.FAULTS), standby_disk_hangs, forced_failover, busy_machine, network_outage, cut_off_proxy, outdated_proxy]
 STEPS = {step.__name__: step for step in [upgrade, upgrade_mirror, *FAULTS, port_is_closed, standby_is_full, *OPERATIONS, without_fuse, *HALF_DEAD]}
 
 

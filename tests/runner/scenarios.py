@@ -39,6 +39,7 @@ SCENARIOS = [
     Scenario("protection-Speed", PROTECTION, checks_time_limits=True),
     Scenario("mirror-cluster", MIRROR, f"{MIRROR} standby_dies sender_crashes backup all_machines_reboot"),
     Scenario("mirror-contract", "tests/mirror/contract.py", "tests/mirror/contract.py keeps_points_that_can_be_opened_and_restored takes_over"),
+    with_steps("mirror-visitors", MIRROR, "failover_is_reported outdated_proxy"),
     Scenario("mirror-half-dead", f"HOMES_DISK=1 {MIRROR} {HALF_DEAD}", f"HOMES_DISK=1 {MIRROR} disk_hangs engine_dies", checks_time_limits=True),
     with_steps("mirror-upgrade", f'RELEASED="$PWD/out/machines/released/pryvd" {MIRROR}', "upgrade_mirror machine_dies"),
     Scenario("postgres", POSTGRES, POSTGRES),

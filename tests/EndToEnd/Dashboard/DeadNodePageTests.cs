@@ -93,6 +93,7 @@ public sealed class DeadNodePageTests(ITestOutputHelper output) : AlertClusterTe
         await EndsAsync("writes_lost");
         await ShowsAsync(page, "the loss is gone", "!document.getElementById('list').innerText.includes('failed over to')");
         await LookAsync(page, "risk", "components/db", @"At risk\s+no failover, because no voter is spare");
+        await LookAsync(page, "failovers", "components/db", $@"Failovers\s[\s\S]*db/0 failed over from {home.Name} to");
         Assert.Empty(errors);
     }
 

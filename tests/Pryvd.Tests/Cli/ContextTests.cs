@@ -222,7 +222,13 @@ public sealed class ContextTests : IAsyncLifetime
         Assert.Equal(ExitCode.Failed, (await RunAsync("leave --yes --context far", ("PATH", tools))).ExitCode);
         Assert.Empty(_there.RequestsOf<LeaveRequest>());
 
+        _there.On<RecoverRequest>(_ => new RecoverReply());
+        var recovery = await OkAsync("raft recover --yes --context far", ("PATH", tools));
+        Assert.Contains("n1.example does not answer; using n2.example", recovery.Error.ToString(), StringComparison.Ordinal);
+
         status.ClusterId = "two";
+        Assert.Equal(ExitCode.Failed, (await RunAsync("raft recover --yes --context far", ("PATH", tools))).ExitCode);
+        Assert.Equal([false, true], _there.RequestsOf<RecoverRequest>().Select(request => request.Confirm));
         Assert.Equal(ExitCode.Failed, (await RunAsync("token list --context far", ("PATH", tools))).ExitCode);
         Assert.Equal((0, 2), RequestCounts());
     }

@@ -99,6 +99,23 @@ public sealed class ProjectOutputTests
     }
 
     [Fact]
+    public void A_project_in_a_namespace_has_the_name_of_its_file() =>
+        Assert.Equal(
+            ["+ project notes in the namespace staging"],
+            ProjectChangeText.Lines(new ComponentDiff { Name = "_staging_notes", Change = "new" }, [], [])
+        );
+
+    [Fact]
+    public void The_history_has_the_lines_that_up_prints()
+    {
+        _cluster.Apply(Shop.Replace("nodes: 2 }", "nodes: 2, environment: { A: b } }", StringComparison.Ordinal));
+
+        var history = VersionMessages.ToProto(_cluster.State, "shop", new ReadInfo())!;
+
+        Assert.Equal(["~ service web", "    environment.A: b"], history.Versions[0].Changes);
+    }
+
+    [Fact]
     public void An_update_shows_only_what_changes()
     {
         var file = Shop.Replace(

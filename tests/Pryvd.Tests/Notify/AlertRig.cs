@@ -21,6 +21,7 @@ internal sealed class AlertRig
 
     private readonly MemoryRecords _records = new();
     private AlertTracker _tracker = new();
+    private FailoverTracker _failovers = new();
     private NotificationScheduler _scheduler = new(NotificationState.Initial("ops"), []);
     private LeaderOutage? _leaderless;
 
@@ -96,7 +97,8 @@ internal sealed class AlertRig
             var at = TimeSpan.FromMilliseconds(NowMs);
             _tracker.Update(Active, at);
             Send(at);
-            if (IncidentPlanner.Plan(State, _tracker, NowMs, _leaderless) is { } command)
+            var failovers = _failovers.Update(State, new NodeDowntime(State, _ => NodeHistory), _tracker.Periods.Debounce, NowMs);
+            if (IncidentPlanner.Plan(State, _tracker, NowMs, _leaderless, failovers) is { } command)
             {
                 Apply(command);
             }
@@ -106,7 +108,7 @@ internal sealed class AlertRig
     public void ChangeLeader()
     {
         (_tracker, _scheduler) = (new AlertTracker(), new NotificationScheduler(_scheduler.Current, State.Incidents.Values));
-        _leaderless = null;
+        (_leaderless, _failovers) = (null, new FailoverTracker());
     }
 
     /// <summary>Returns the number of incidents that were acknowledged.</summary>
@@ -123,6 +125,7 @@ internal sealed class AlertRig
     private void Send(TimeSpan at)
     {
         _scheduler.AddLeaderOutages(State.Incidents.Values, _ => true);
+        _scheduler.SetFailovers(State, sinceMs: 0, _ => true, _ => false);
         if (_scheduler.Next("prod", _tracker, _ => true, _ => false, at, NowMs) is not { } notification)
         {
             return;

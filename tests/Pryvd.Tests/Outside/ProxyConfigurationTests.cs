@@ -47,7 +47,7 @@ public sealed class ProxyConfigurationTests : IDisposable
         _world.Ok(Make.Set("cluster", "pryvd.namespace.qa", """{"unconfined":true}"""));
         _world.Ok(Make.Set("cluster", "pryvd.namespace.pr", """{"unconfined":true}"""));
         var proxy = FrontDoorFile.Read().Split("\n---\n")[0];
-        _world.Run(proxy.Replace("count: each_node", "count: 1", StringComparison.Ordinal), "n1");
+        _world.Run(proxy.Replace("count: each_node", "count: 2", StringComparison.Ordinal), "n1", "n2");
         Run("shop", "shop.example: http");
     }
 
@@ -66,6 +66,7 @@ public sealed class ProxyConfigurationTests : IDisposable
             var configuration = await RenderAsync();
 
             Assert.Contains("server_name shop.example;", configuration, StringComparison.Ordinal);
+            Assert.Contains("upstream others {", configuration, StringComparison.Ordinal);
             await RequireValidAsync(configuration);
         }
     }
@@ -192,6 +193,7 @@ public sealed class ProxyConfigurationTests : IDisposable
             configuration
                 .Replace("listen [::]:80 default_server;", "", StringComparison.Ordinal)
                 .Replace("listen 80", $"listen unix:{_folder.In("80")}", StringComparison.Ordinal)
+                .Replace("listen 127.255.0.1:", $"listen unix:{_folder.In("relay")}", StringComparison.Ordinal)
                 .Replace("\nhttp {", $"\nhttp {{ {temporary}", StringComparison.Ordinal)
         );
         using var nginx = Process.Start(

@@ -20,7 +20,7 @@ internal sealed class Call : IDisposable
     /// Commands that modify the particular machine that receives them. If that machine is unreachable, the CLI never sends these
     /// commands to another node instead.
     /// </summary>
-    private static readonly string[] _oneMachineCommands = ["init", "join", "leave", "recover"];
+    private static readonly string[] _oneMachineCommands = ["init", "join", "leave"];
 
     private readonly GlobalOptions _globals;
     private readonly ParseResult _arguments;
@@ -210,6 +210,22 @@ internal sealed class Call : IDisposable
 
     /// <summary>Returns a copy of this call that ignores Ctrl-C, for work that must finish after an interrupt.</summary>
     public Call Uncancellable() => new(_globals, _arguments, CancellationToken.None) { _node = _node };
+
+    /// <summary>Makes this call use the context's own machine, or the only other one that answers. It never changes afterwards.</summary>
+    public void ConnectToSurvivor()
+    {
+        if (UsedContext is not { } name)
+        {
+            return;
+        }
+
+        var contexts = ContextFile.Read(Terminal);
+        if (contexts.Find(name) is { Host: not null, IsDirect: false } saved)
+        {
+            _connection = new ContextConnector(Terminal, name, saved, Timeout, Stop).ConnectToSurvivor(contexts.NodesOf(name));
+            _node = _connection.Address;
+        }
+    }
 
     /// <summary>Returns a copy of this call that connects to one machine over ssh, whatever the context is.</summary>
     public Call On(ContextAddress node) => new(_globals, _arguments, Stop) { _node = node };

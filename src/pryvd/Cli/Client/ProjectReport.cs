@@ -1,7 +1,9 @@
 using Grpc.Core;
 using Pryv.V1;
 using Pryvd.Cli.Formatting;
+using Pryvd.Model.Namespaces;
 using Pryvd.Model.Projects;
+using Pryvd.Specs;
 
 namespace Pryvd.Cli.Client;
 
@@ -29,7 +31,10 @@ internal sealed class ProjectReport(Call call, string name, AppliedProject proje
 
     public IEnumerable<string> Notes(PlanComponentsReply plan) =>
         ComponentFormatter
-            .Waits(plan.Waits.Where(wait => !wait.WaitsForTurn))
+            .Waits(
+                from wait in plan.Waits
+                where !wait.WaitsForTurn
+                select new PlanWait(wait) { Instance = NamespaceName.Local(wait.Instance) })
             .Concat(plan.Notes.Except(_knownRisks).Select(note => $"  ! {note}"));
 
     /// <summary>Prints where the services of a new project run. A terminal already shows that.</summary>

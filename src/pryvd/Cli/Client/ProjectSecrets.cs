@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using Grpc.Core;
 using Pryv.V1;
 using Pryvd.Model;
+using Pryvd.Model.Namespaces;
 using Pryvd.Specs.Compose;
 
 namespace Pryvd.Cli.Client;
@@ -22,7 +23,7 @@ internal sealed record ProjectSecrets(string Component, IReadOnlyDictionary<stri
     public AppliedProject? Project { get; init; }
 
     /// <summary>The lines that are printed in the change preview, one for each new secret.</summary>
-    public IEnumerable<string> Lines => Values.Keys.Select(key => $"+ secret {key} of {Component}");
+    public IEnumerable<string> Lines => Values.Keys.Select(key => $"+ secret {key} of {NamespaceName.Local(Component)}");
 
     /// <param name="import">Converts the project to a component.</param>
     public static async Task<(ImportedProject Project, ProjectSecrets Secrets)> ImportAsync(

@@ -71,6 +71,46 @@ internal sealed class ContextConnector(
         return connection;
     }
 
+    /// <summary>Connects to the saved address. If that node is down, connects to the only other node that answers.</summary>
+    /// <exception cref="CliException">No node or several others answer. Only the user can choose the one with the newest log.</exception>
+    public Connection ConnectToSurvivor(KnownNodes known)
+    {
+        var survivors = new Dictionary<string, ContextAddress>(StringComparer.Ordinal);
+        var others = known.Candidates(saved).Where(address => address != saved).ToList();
+        foreach (var address in others.Count == 0 ? [] : others.Prepend(saved))
+        {
+            using var connection = TryOpen(address);
+            if (connection is null || StatusOf(connection) is not { } status || status.ClusterId != known.ClusterId)
+            {
+                continue;
+            }
+
+            if (address == saved)
+            {
+                break;
+            }
+
+            survivors.TryAdd(status.Node, address);
+        }
+
+        if (survivors.Count > 1)
+        {
+            throw new CliException(
+                ExitCode.Conflict,
+                $"{saved.Host} does not answer, but {string.Join(" and ", survivors.Keys)} do. Nothing was changed.",
+                "log in to each of them, run 'pryvd raft recover' there, and confirm only on the one with the newest log"
+            );
+        }
+
+        if (survivors.Values.SingleOrDefault() is not { } survivor)
+        {
+            return ConnectToSaved();
+        }
+
+        Report.Note(terminal, $"{saved.Host} does not answer; using {survivor.Host}.");
+        return Open(survivor, connectTimeout: null);
+    }
+
     /// <summary>Returns the ssh address at which a node of the cluster answers, or null if there is none.</summary>
     public ContextAddress? Find(KnownNodes known, string node)
     {

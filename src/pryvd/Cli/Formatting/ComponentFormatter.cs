@@ -1,5 +1,6 @@
 using Pryv.V1;
 using Pryvd.Cli.Parsing;
+using Pryvd.Specs;
 
 namespace Pryvd.Cli.Formatting;
 
@@ -154,26 +155,9 @@ internal static class ComponentFormatter
     /// <summary>Formats the changes that applying the component files would make, one line per change.</summary>
     public static IEnumerable<string> Lines(IEnumerable<ComponentDiff> components) =>
         components.SelectMany(diff =>
-            Fields(diff.Words.Count > 0 ? diff.Words : diff.Fields)
+            FieldChangeText.Lines(diff.Words.Count > 0 ? diff.Words : diff.Fields)
                 .Prepend($"{Sign(diff.Change)} component {diff.Name} ({diff.Change})")
         );
-
-    public static IEnumerable<string> Fields(IEnumerable<FieldDiff> fields) =>
-        fields
-            .Where(field => !IsNothing(field.Old) || !IsNothing(field.New))
-            .SelectMany(field =>
-                TextOf(field.Old) is var old
-                && TextOf(field.New) is var now
-                && (old + now).Contains('\n', StringComparison.Ordinal)
-                    ? LineDiff
-                        .Compute(old, now)
-                        .Select(line => $"      {line}")
-                        .Prepend($"    {field.Path}:{(now.Length == 0 ? " removed" : "")}")
-                    : [$"    {field.Path}: {Change(field)}"]
-            );
-
-    /// <summary>Removes the quotes from a JSON string. Other JSON values are returned unchanged.</summary>
-    private static string TextOf(string json) => json.StartsWith('"') ? JsonText.Bare(json) : json;
 
     /// <summary>Formats the preview of a change: what the cluster would do, and what it would wait for.</summary>
     public static IEnumerable<string> Lines(PlanComponentsReply plan) =>
@@ -193,16 +177,6 @@ internal static class ComponentFormatter
 
     public static bool Changes(PlanComponentsReply plan) =>
         plan.Decisions.Count > 0 || plan.Components.Any(diff => diff.Change != "unchanged");
-
-    private static bool IsNothing(string json) => json is "" or "null";
-
-    private static string Change(FieldDiff field) =>
-        field switch
-        {
-            { Old: "" } => LongValues.Truncate(field.New),
-            { New: "" } => $"{LongValues.Truncate(field.Old)} removed",
-            _ => LongValues.Change(field.Old, field.New),
-        };
 
     private static string Sign(string change) =>
         change switch

@@ -117,6 +117,12 @@ internal sealed class MachineSurvey
 
     public string ClusterName => Status("cluster");
 
+    /// <summary>The number of the last recovery that the machine's node knows, or 0.</summary>
+    public long Epoch => long.TryParse(Status("epoch"), CultureInfo.InvariantCulture, out var epoch) ? epoch : 0;
+
+    /// <summary>Whether the other nodes have told the machine's node that it no longer belongs to them.</summary>
+    public bool IsRefused => Status("denial").Length > 0;
+
     public bool Has(string program) => _values["program"].Contains(program);
 
     private string Fact(string key) => _values[key].FirstOrDefault() ?? "";

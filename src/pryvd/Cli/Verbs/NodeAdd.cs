@@ -46,7 +46,14 @@ internal static class NodeAdd
             }
 
             await setup.SurveyAsync();
-            CheckMembership(setup, status, nodes.Nodes);
+            foreach (var node in setup.Nodes)
+            {
+                if (FindConflict(node.Survey, status, nodes.Nodes, call.Value(role)) is { } conflict)
+                {
+                    setup.AddProblem(node.Machine.Host, conflict);
+                }
+            }
+
             using (var member = call.Daemon.Address is { } address ? new RemoteMachine(address, call.Terminal, call.Stop) : null)
             {
                 await setup.CheckPortsAsync(members, member);
@@ -71,41 +78,43 @@ internal static class NodeAdd
         });
     }
 
-    private static void CheckMembership(MachineSetup setup, StatusReply status, IEnumerable<Node> nodes)
+    /// <summary>Returns why the machine would not be a working node with the wanted role afterwards, or null.</summary>
+    internal static string? FindConflict(MachineSurvey machine, StatusReply status, IEnumerable<Node> nodes, string? role)
     {
-        // Names of dead nodes count as free, because a dead node is replaced by adding a machine with the same name.
-        var taken = nodes
-            .Where(node => node.State is not ("dead" or "decommissioned" or "commissioning"))
-            .Select(node => node.Name)
-            .ToHashSet();
-        foreach (var node in setup.Nodes)
+        var name = machine.NodeName;
+        var known = nodes.FirstOrDefault(node => node.Name == name && node.State != "decommissioned");
+        if (machine.ClusterId.Length == 0)
         {
-            if (node.Survey.ClusterId.Length == 0 && taken.Contains(node.Name))
-            {
-                setup.AddProblem(
-                    node.Machine.Host,
-                    $"the cluster has a node named {node.Name}. Rename the machine with 'hostnamectl set-hostname NAME'."
-                );
-            }
-            else if (node.Survey.ClusterId.Length > 0 && node.Survey.ClusterId != status.ClusterId)
-            {
-                setup.AddProblem(
-                    node.Machine.Host,
-                    $"the machine is a node of another cluster, named {node.Survey.ClusterName}. Run 'pryvd leave' on "
-                        + "that machine first."
-                );
-            }
-            else if (
-                node.Survey.ClusterId.Length > 0
-                && !nodes.Any(known => known.Name == node.Name && known.State != "decommissioned")
-            )
-            {
-                setup.AddProblem(
-                    node.Machine.Host,
-                    "the machine was removed from this cluster. Run 'pryvd leave --force' on that machine first."
-                );
-            }
+            // Names of dead nodes count as free, because a dead node is replaced by adding a machine with the same name.
+            return known is null or { State: "dead" or "commissioning" }
+                ? null
+                : $"the cluster has a node named {name}. Rename the machine with 'hostnamectl set-hostname NAME'.";
         }
+
+        if (machine.ClusterId != status.ClusterId)
+        {
+            return $"the machine is a node of another cluster, named {machine.ClusterName}. Run 'pryvd leave' on that machine first.";
+        }
+
+        if (known is null)
+        {
+            return "the machine was removed from this cluster. Run 'pryvd leave --force' on that machine first.";
+        }
+
+        if (machine.IsRefused || (machine.Epoch > 0 && machine.Epoch < status.Epoch))
+        {
+            return "the cluster no longer accepts the machine, for example because it was recovered without it. Run "
+                + "'pryvd leave --force' on that machine first.";
+        }
+
+        if (known.State == "dead")
+        {
+            return $"the machine already is the node {name}, but the cluster counts it as dead. 'pryvd status' on that machine shows why.";
+        }
+
+        return role is null || role == known.Role
+            ? null
+            : $"the machine already is a node with the role {known.Role}. To change that, run 'pryvd leave' on that machine first.";
     }
 
     private static async Task JoinAsync(Call call, MachineSetup setup, NewNode node, IEnumerable<HostAndPort> peers, string role)

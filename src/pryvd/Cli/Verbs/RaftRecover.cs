@@ -35,6 +35,7 @@ internal static class RaftRecover
             var secret = call.Value(key) is { } path
                 ? await BoundedText.Secret(path, "recovery key", call.Terminal, call.Stop)
                 : "";
+            call.ConnectToSurvivor();
             var before = await call.Once(options =>
                 call.Daemon.Raft.RecoverAsync(new RecoverRequest { RecoveryKey = secret }, options)
             );

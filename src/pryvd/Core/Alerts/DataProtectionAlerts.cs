@@ -42,7 +42,7 @@ internal static class DataProtectionAlerts
             .Concat(LonePrimaries(state, nowMs));
 
     /// <summary>Whole minutes would hide up to a third of an outage with the default failover delay.</summary>
-    private static string FormatOutage(long ms) => ms is >= 1_000 and < 600_000 ? $"{ms / 1_000} s" : Age.Format(ms);
+    public static string FormatOutage(long ms) => ms is >= 1_000 and < 600_000 ? $"{ms / 1_000} s" : Age.Format(ms);
 
     /// <summary>
     /// Continues the outage alert of a dead node until its instances serve again, which is when clients see it end.

@@ -250,7 +250,7 @@ internal static class InstanceAlerts
                 NodeNotice(
                     AlertCode.NodeDead,
                     node,
-                    $"{node.Name} is dead; {DescribeCopiesOn(state, node)}. {DiskCopies.Advice(node)}".TrimEnd()
+                    $"{node.Name} is dead; {DescribeCopiesOn(state, node, downtime.SinceMs(node))}. {DiskCopies.Advice(node)}".TrimEnd()
                 ) with
                 {
                     SinceMs = downtime.SinceMs(node),
@@ -258,11 +258,22 @@ internal static class InstanceAlerts
             );
     }
 
-    private static string DescribeCopiesOn(ClusterState state, Node node)
+    private static string DescribeCopiesOn(ClusterState state, Node node, long downMs)
     {
         var standbys = state.Running.Assignments.StandbysOn(node.Id).ToList();
         var followers = state.Running.Assignments.On(node.Id).Where(item => item.Role == InstanceRole.Follower).ToList();
+        var departed = (
+            from job in state.Jobs.Values
+            let failover = Operations.FailoverJob.FailoverOf(job)
+            where failover?.From == node.Name && failover.AtMs >= downMs
+            select state.Running.Assignments.Find(failover.Instance)
+        ).OfType<Assignment>().Distinct().ToList();
         List<string> copies = [];
+        if (departed.Count > 0)
+        {
+            copies.Add($"{ListNames(departed)}, which failed over{(standbys.Count + followers.Count > 0 ? "," : "")}");
+        }
+
         if (standbys.Count > 0)
         {
             copies.Add($"the standby of {ListNames(standbys)}");

@@ -41,7 +41,7 @@ public static class BackupSchedule
                 + "starts a backup now";
     }
 
-    /// <summary>Describes where backups are stored and when the last one was created.</summary>
+    /// <summary>Describes where backups are stored, and the last job. Frequent backups run without a job.</summary>
     /// <param name="subjects">Names of all items that must be backed up, such as instances.</param>
     public static string Summary(ClusterState state, IReadOnlyList<string> subjects)
     {
@@ -51,9 +51,9 @@ public static class BackupSchedule
             ? "the last job "
                 + $"{DateTimeOffset.FromUnixTimeMilliseconds(made[true].Max(subject => state.PastMs(state.Backups[subject]))):yyyy-MM-dd HH:mm} "
                 + "UTC"
-            : "none yet";
+            : "no backup job has finished yet";
         return $"in {settings.To}, {newest}"
-            + (made[true].Any() && made[false].Any() ? $", none yet of {ListNames([.. made[false]])}" : "");
+            + (made[true].Any() && made[false].Any() ? $", no job has saved {ListNames([.. made[false]])} yet" : "");
     }
 
     /// <summary>Enumerates all future backup times.</summary>

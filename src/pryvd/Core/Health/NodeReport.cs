@@ -73,6 +73,9 @@ public sealed record NodeReport
     /// <summary>The time of the data in the newest frequent backup or archived log, by instance.</summary>
     public ImmutableDictionary<string, long> BackupMs { get; init; } = ImmutableDictionary<string, long>.Empty;
 
+    /// <summary>The time of the oldest history snapshot on the node, by instance.</summary>
+    public ImmutableDictionary<string, long> HistoryMs { get; init; } = ImmutableDictionary<string, long>.Empty;
+
     /// <summary>The machine is shutting down: its instances stop, and this daemon process starts no new ones.</summary>
     public bool MachineEnds { get; init; }
 

@@ -80,6 +80,9 @@ public sealed record NodeView
     /// <summary>The time of the data in the newest frequent backup or archived log, by instance.</summary>
     public ImmutableDictionary<string, long> BackupMs { get; init; } = ImmutableDictionary<string, long>.Empty;
 
+    /// <inheritdoc cref="NodeReport.HistoryMs"/>
+    public ImmutableDictionary<string, long> HistoryMs { get; init; } = ImmutableDictionary<string, long>.Empty;
+
     /// <summary>
     /// The replication positions in the node's previous report. A replica's current position is compared with another replica's
     /// previous position, so that the result does not depend on which node reported first.
@@ -129,6 +132,7 @@ public sealed record NodeView
                 Restarts = report.Restarts,
                 Standbys = report.Standbys,
                 BackupMs = report.BackupMs,
+                HistoryMs = report.HistoryMs,
                 PreviousPositions = previous?.Positions ?? report.Positions,
             }
         );

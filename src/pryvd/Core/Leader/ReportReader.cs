@@ -117,6 +117,7 @@ internal static class ReportReader
                     }
                 ),
             BackupMs = report.BackupMs.Take(MaxItems).ToImmutableDictionary(),
+            HistoryMs = report.HistoryMs.Take(MaxItems).ToImmutableDictionary(),
             Work = [.. report.Work.Take(MaxWorkResults).Select(Read).OfType<WorkResult>()],
         };
 

@@ -34,7 +34,12 @@ internal sealed record Notification(
 
     private (string Title, string Text)? FixedContent { get; init; }
 
-    public bool IsEmpty => Firing.Count + Resolved.Count == 0;
+    public IReadOnlyList<Notice> Failovers { get; init; } = [];
+
+    /// <summary>The cluster time at which the newest of <see cref="Failovers"/> was recorded.</summary>
+    public long FailoversUntilMs { get; init; }
+
+    public bool IsEmpty => Firing.Count + Resolved.Count + Failovers.Count == 0;
 
     /// <summary>True if this notification includes a critical alert, even one that has already ended.</summary>
     public bool IsUrgent =>
@@ -62,6 +67,7 @@ internal sealed record Notification(
             '\n',
             [
                 .. Section("CRITICAL", [.. Firing.Where(notice => notice.IsCritical).Select(Describe)]),
+                .. Section("FAILOVERS", [.. Failovers.Select(Describe)]),
                 .. Section("WARNINGS", [.. Firing.Where(notice => !notice.IsCritical).Select(Describe)]),
                 .. Section("RESOLVED", [.. Resolved.Select(Describe)]),
                 Footer(),
@@ -70,7 +76,8 @@ internal sealed record Notification(
 
     private static (string Topic, string Text) Describe(Notice notice)
     {
-        var since = notice.SinceMs > 0 ? $" Since {ClusterTimeText.Format(notice.SinceMs)}." : "";
+        var label = notice.Code == AlertCode.FailedOver ? "The failure was at" : "Since";
+        var since = notice.SinceMs > 0 ? $" {label} {ClusterTimeText.Format(notice.SinceMs)}." : "";
         var acknowledge = notice.Code.IsLoss ? $", then pryvd alert acknowledge {notice.Name}" : "";
         string[] lines = [notice.Text, $"{notice.Effect}{since}", $"Next: {notice.Command}{acknowledge}"];
         return (notice.Topic, string.Join("\n  ", lines.Select(TextEscaping.OneLine)));
@@ -105,6 +112,8 @@ internal sealed record Notification(
     private string Summary =>
         Firing.Count switch
         {
+            _ when Failovers.Count > 0 && !Firing.Any(notice => notice.IsCritical) =>
+                Failovers.Count == 1 ? Failovers[0].Text : $"{Failovers.Count} instances failed over",
             0 when Resolved.FirstOrDefault(alert => alert is { WasNotified: false, Worst.IsCritical: true }) is { } unsent =>
                 $"Resolved: {unsent.Worst!.Text}",
             0 when IsAllClear => Resolved.Count == 1 ? $"Resolved: {Notice.NameOf(Resolved[0].Key)}" : "All alerts resolved",

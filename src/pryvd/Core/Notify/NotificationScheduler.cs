@@ -1,3 +1,5 @@
+using Pryvd.Alerts;
+using Pryvd.Model;
 using Pryvd.Model.Alerts;
 using Pryvd.Model.Receivers;
 
@@ -47,6 +49,15 @@ internal sealed class NotificationScheduler(NotificationState recorded, IEnumera
     /// The receiver has already been told, or is about to be told, about all leader outages that ended up to this cluster time.
     /// </summary>
     private long _outagesUntilMs = recorded.SentMs;
+
+    /// <summary>The reports of failovers that wait to be sent.</summary>
+    private List<Notice> _failovers = [];
+
+    /// <summary>The cluster time at which the newest of those reports was recorded.</summary>
+    private long _newestFailoverMs;
+
+    /// <summary>The receiver has been told about the failovers that were recorded up to this cluster time.</summary>
+    private long _failoversUntilMs = recorded.SentMs;
 
     private AlertPeriods _periods = AlertPeriods.Default;
     private TimeSpan _nextUrgentTry;
@@ -103,14 +114,18 @@ internal sealed class NotificationScheduler(NotificationState recorded, IEnumera
             firing,
             resolved,
             Current.Open.Count(item => item.Value.IsNotified && !tracker.IsResolved(item.Key))
-        );
+        )
+        {
+            Failovers = _failovers,
+            FailoversUntilMs = _newestFailoverMs,
+        };
         _pendingSince = notification.IsEmpty ? null : _pendingSince ?? at;
         if (_pendingSince is null || at - _pendingSince < _periods.BatchWindow)
         {
             return null;
         }
 
-        if (notification.IsUrgent && at >= _nextUrgentTry)
+        if ((notification.IsUrgent || _failovers.Count > 0) && at >= _nextUrgentTry)
         {
             _nextUrgentTry = at + _periods.UrgentInterval;
             return notification;
@@ -144,6 +159,19 @@ internal sealed class NotificationScheduler(NotificationState recorded, IEnumera
         }
     }
 
+    /// <summary>Queues the reports of failovers that are newer than the last notification.</summary>
+    /// <param name="sinceMs">When the receiver was configured.</param>
+    public void SetFailovers(ClusterState state, long sinceMs, Func<Notice, bool> wants, Func<string, bool> isSilenced)
+    {
+        var unsent = state.Incidents.Values.Where(item => item.IsFailover && item.EndedMs > Math.Max(sinceMs, _failoversUntilMs)).ToList();
+        _newestFailoverMs = unsent.Select(report => report.EndedMs).DefaultIfEmpty().Max();
+        _failovers = [.. unsent.Select(report => FailoverReports.ToNotice(state, report)!).Where(notice => wants(notice) && !isSilenced(notice.Key))];
+        if (_failovers.Count == 0)
+        {
+            _failoversUntilMs = Math.Max(_failoversUntilMs, _newestFailoverMs);
+        }
+    }
+
     public bool MayTry(TimeSpan at) => at >= _nextTry;
 
     public void OnSent(Notification notification, long nowMs)
@@ -165,6 +193,7 @@ internal sealed class NotificationScheduler(NotificationState recorded, IEnumera
                     : _periods.InitialDelayMs,
         };
         (_pendingSince, _isDue) = (null, true);
+        _failoversUntilMs = Math.Max(_failoversUntilMs, notification.FailoversUntilMs);
         OnReachable();
     }
 

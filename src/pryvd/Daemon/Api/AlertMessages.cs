@@ -1,4 +1,6 @@
 using Pryv.V1;
+using Pryvd.Alerts;
+using Pryvd.Model;
 using Pryvd.Model.Alerts;
 
 namespace Pryvd.Api;
@@ -27,9 +29,9 @@ internal static class AlertMessages
         };
 
     /// <summary>Returns null if this pryvd version does not know the incident's code.</summary>
-    public static Need? ToProto(Incident incident)
+    public static Need? ToProto(ClusterState state, Incident incident)
     {
-        if (incident.ToNotice() is not { } notice)
+        if (FailoverReports.ToNotice(state, incident) is not { } notice)
         {
             return null;
         }

@@ -53,13 +53,29 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop, NodeHost host
             .Where(item => item.Restarts is not null)
             .ToDictionary(item => $"{item.Instance}", item => ComponentMessages.ToProto(item.Restarts!), StringComparer.Ordinal);
 
-    private static Dictionary<string, Standby> StandbysIn(PlanInput input) =>
-        input
-            .Running.Assignments.All.Select(assignment =>
-                (assignment.Instance, Standby: ComponentMessages.StandbyOf(input.State, assignment, input.StandbyOf(assignment)))
-            )
-            .Where(item => item.Standby is not null)
-            .ToDictionary(item => $"{item.Instance}", item => item.Standby!, StringComparer.Ordinal);
+    private static Dictionary<string, Standby> StandbysIn(PlanInput input)
+    {
+        var standbys = new Dictionary<string, Standby>(StringComparer.Ordinal);
+        foreach (var assignment in input.Running.Assignments.All)
+        {
+            if (ComponentMessages.StandbyOf(input.State, assignment, input.StandbyOf(assignment)) is { } standby)
+            {
+                standbys[$"{assignment.Instance}"] = standby;
+            }
+        }
+
+        // The history from before a failover or a move is on the node that had the standby then.
+        var nodes = input.State.Nodes.Active.Where(node => !node.IsUnresponsive);
+        foreach (var (instance, oldestMs) in nodes.SelectMany(node => input.View.Find(node.Id)?.HistoryMs ?? []))
+        {
+            if (standbys.TryGetValue(instance, out var standby) && (standby.HistoryMs == 0 || oldestMs < standby.HistoryMs))
+            {
+                standby.HistoryMs = oldestMs;
+            }
+        }
+
+        return standbys;
+    }
 
     /// <summary>Leaves out the backups of replaced data, and those that the repository may no longer have.</summary>
     private static Dictionary<string, long> BackupsIn(PlanInput input)

@@ -41,11 +41,12 @@ internal static class NodeStatus
         reply.Needs.AddRange(notices.Select(AlertMessages.ToProto));
         if (host is { Phase: NodePhase.Running, Session: { } session })
         {
+            var state = session.Store.Read().State;
             var ended = Incidents
-                .Ended(session.Store.Read().State, active)
+                .Ended(state, active)
                 .Where(item => item.ToNotice() is { } notice && ReferenceEquals(sees.Alert(notice), notice));
-            var shown = allAlerts ? ended : ended.Where(item => Incidents.IsUnseen(item, session.Time.NowMs)).Take(MaxEnded);
-            reply.Ended.AddRange(shown.Select(AlertMessages.ToProto).OfType<Need>());
+            var shown = allAlerts ? ended : ended.Where(item => Incidents.IsUnseen(item, session.Time.NowMs)).GroupBy(item => item.IsFailover).SelectMany(same => same.Take(MaxEnded));
+            reply.Ended.AddRange(shown.Select(item => AlertMessages.ToProto(state, item)).OfType<Need>());
         }
 
         if (!sees.Cluster)

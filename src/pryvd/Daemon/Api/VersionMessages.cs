@@ -133,10 +133,18 @@ internal static class VersionMessages
             Cause = item.Cause,
             Fields = { diff?.Fields ?? [] },
             Words = { diff?.Words ?? [] },
+            Changes = { diff is null ? [] : ChangesOf(diff, before!, item) },
             SpecJson = item.SpecJson,
             Fate = item.Outcome.Word(),
             Reason = item.Reason,
             RestorePointMs = restorePointMs,
         };
     }
+
+    private static IEnumerable<string> ChangesOf(ComponentDiff diff, ComponentVersion before, ComponentVersion after) =>
+        after.Spec.WithAllParts().Parts.Count == 0
+            ? FieldChangeText.Lines(diff.Words).Select(line => line[FieldChangeText.Indent.Length..])
+            : ProjectChangeText.Lines(diff, ServicesOf(before), ServicesOf(after));
+
+    private static List<string> ServicesOf(ComponentVersion version) => [.. version.Spec.WithAllParts().Parts.Select(part => part.Name)];
 }

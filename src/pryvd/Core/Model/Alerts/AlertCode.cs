@@ -377,6 +377,15 @@ public sealed record AlertCode(
         "pryvd component explain {name}"
     );
 
+    public static readonly AlertCode FailedOver = Register(
+        "failed_over",
+        NoticeKind.Instance,
+        AlertSeverity.Info,
+        "An instance has failed over to its standby or a replica. This report is sent once, and listed as an ended alert.",
+        "{name} was moved to another machine.",
+        "pryvd component explain {name}"
+    );
+
     public static readonly AlertCode UpdateStopped = Register(
         "update_stopped",
         NoticeKind.Update,

@@ -26,6 +26,9 @@ public sealed record Incident(string Key, string Code, string Text, bool IsCriti
 
     public bool IsLoss => AlertCode.Find(Code)?.IsLoss == true;
 
+    /// <summary>Whether the incident is the report of a failover, which is recorded only when the failover is over.</summary>
+    internal bool IsFailover => Code == AlertCode.FailedOver.Name;
+
     /// <summary>
     /// Whether the incident is still open. A data-loss incident stays open until it is acknowledged. Any other incident closes
     /// when its alert ends.
@@ -41,7 +44,12 @@ public sealed record Incident(string Key, string Code, string Text, bool IsCriti
             ? new Notice(code, Notice.SubjectOf(Key), Text)
             {
                 SinceMs = SinceMs,
-                Severity = IsCritical ? AlertSeverity.Critical : AlertSeverity.Warning,
+                Severity = this switch
+                {
+                    { IsCritical: true } => AlertSeverity.Critical,
+                    { IsFailover: true } => AlertSeverity.Info,
+                    _ => AlertSeverity.Warning,
+                },
             }
             : null;
 }

@@ -6,6 +6,8 @@ public static class Incidents
     /// <summary>How long the status command keeps showing an unacknowledged critical incident after it has ended.</summary>
     private static readonly TimeSpan ShownFor = TimeSpan.FromDays(3);
 
+    private static readonly TimeSpan FailoverShownFor = TimeSpan.FromDays(1);
+
     /// <summary>
     /// Returns the active alerts, most severe first. An alert with a recorded incident uses that incident's start time. A
     /// data-loss alert stays active until it is acknowledged, even if its cause is gone.
@@ -41,6 +43,6 @@ public static class Incidents
 
     /// <summary>Returns true if an incident that has ended should still be brought to an operator's attention.</summary>
     public static bool IsUnseen(Incident ended, long nowMs) =>
-        ended is { IsCritical: true, AcknowledgedMs: 0 }
-        && (ended.EndedMs == 0 || nowMs - ended.EndedMs < ShownFor.TotalMilliseconds);
+        ended is { AcknowledgedMs: 0 } and ({ IsCritical: true } or { IsFailover: true })
+        && (ended.EndedMs == 0 || nowMs - ended.EndedMs < (ended.IsFailover ? FailoverShownFor : ShownFor).TotalMilliseconds);
 }

@@ -95,6 +95,9 @@ internal sealed record AgentContext
 
     public RecentBackups Backups { get; } = new();
 
+    /// <summary>The time of the oldest history snapshot on this node, by instance. A history stays when its standby has gone.</summary>
+    public Dictionary<string, long> HistoryMs { get; set; } = [];
+
     public StartedUpdates StartedUpdates { get; } = new();
 
     /// <summary>The followers on this node that report how far they have replayed their log.</summary>
@@ -131,6 +134,7 @@ internal sealed record AgentContext
         report.Standbys.Add(Standbys.Reports());
         MirrorReadiness.AddTo(report);
         report.BackupMs.MergeFrom(Backups.Report(Session.Store.Read().State));
+        report.HistoryMs.Add(HistoryMs);
         var sentAt = Session.Clock.GetTimestamp();
         var reply = await Leader.CallAsync<AgentReportReply>(
             ReportMethod,

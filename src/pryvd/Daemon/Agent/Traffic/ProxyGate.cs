@@ -28,7 +28,7 @@ internal sealed class ProxyGate(AgentContext context, NetworkTools tools)
 
     public PeriodicTask Periodic => new("closing the proxy while the node is cut off", Interval, RunAsync);
 
-    private static bool IsProxy(Assignment assignment) => assignment.Spec.Traffic.Length > 0;
+    public static bool IsProxy(Assignment assignment) => assignment.Spec.Traffic.Length > 0;
 
     /// <summary>The daemon's own health check passes, because the proxy itself works.</summary>
     private static string RulesFor(List<int> ports) =>

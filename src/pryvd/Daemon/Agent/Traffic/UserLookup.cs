@@ -1,6 +1,7 @@
 using System.Net.Sockets;
 using System.Text;
 using Pryvd.Hosting;
+using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Users;
 using Pryvd.Sessions;
@@ -28,11 +29,12 @@ internal sealed class UserLookup(ClusterSession session, string path)
     private volatile Patterns? _patterns;
 
     /// <summary>
-    /// Opens the lookup socket as soon as a component has per-user routes. Serves lookups until the given task completes.
+    /// Opens the lookup socket as soon as a component has per-user routes, or the node has a proxy, which also learns from the
+    /// socket whether the daemon runs. Serves lookups until the given task completes.
     /// </summary>
     public PeriodicTask Periodic(Task ended) =>
         new("finding users for proxies", TimeSpan.FromSeconds(1), _ =>
-            Owners().Count > 0 ? ServeAsync(ended) : Task.CompletedTask
+            Owners().Count > 0 || HasProxy() ? ServeAsync(ended) : Task.CompletedTask
         );
 
     /// <summary>
@@ -40,6 +42,9 @@ internal sealed class UserLookup(ClusterSession session, string path)
     /// name.
     /// </summary>
     public static string NameOf(InstanceId instance) => $"{instance.Component}-{instance.First.Suffix}";
+
+    private bool HasProxy() =>
+        session.Store.Read().State.Running.Assignments.On(new NodeId(session.NodeId)).Any(ProxyGate.IsProxy);
 
     private async Task ServeAsync(Task ended)
     {

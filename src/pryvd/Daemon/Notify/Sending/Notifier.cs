@@ -3,6 +3,7 @@ using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Pryv.Consensus;
 using Pryv.Internal.V1;
+using Pryvd.Alerts;
 using Pryvd.Api;
 using Pryvd.Commands;
 using Pryvd.Discovery;
@@ -43,6 +44,7 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
     private readonly ReceiverLoader _receivers = new(host, leader);
     private readonly Dictionary<string, ReceiverSession> _sessions = new(StringComparer.Ordinal);
     private AlertTracker _alerts = new();
+    private FailoverTracker _failovers = new();
     private Task _recording = Task.CompletedTask;
     private Term _term;
     private TimeSpan _lastScanDuration;
@@ -111,7 +113,7 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
 
         if (session.Term != _term)
         {
-            (_alerts, _term) = (new AlertTracker(), session.Term);
+            (_alerts, _failovers, _term) = (new AlertTracker(), new FailoverTracker(), session.Term);
             _sessions.Clear();
         }
 
@@ -164,9 +166,10 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
 
     private Task RecordIncidentsAsync()
     {
-        var nowMs = session.Time.NowMs;
+        var (view, nowMs) = (session.Store.Read(), session.Time.NowMs);
+        var failovers = _failovers.Update(view.State, new NodeDowntime(view.State, view.NodeHistory), _alerts.Periods.Debounce, nowMs);
         return
-            IncidentPlanner.Plan(session.Store.Read().State, _alerts, nowMs, session.Absence.FindOutage(nowMs)) is { } incidents
+            IncidentPlanner.Plan(view.State, _alerts, nowMs, session.Absence.FindOutage(nowMs), failovers) is { } incidents
             ? ProposeAsync(envelope => envelope.RecordIncidents = incidents)
             : Task.CompletedTask;
     }
@@ -192,6 +195,7 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
                     state.Incidents.Values.Where(incident => incident.EndedMs > item.TimeMs),
                     notice => setting.Matches(state, notice)
                 );
+                receiver.Scheduler.SetFailovers(state, item.TimeMs, notice => setting.Matches(state, notice), key => Silence.Covers(silences, key));
             }
 
             StartDelivery(

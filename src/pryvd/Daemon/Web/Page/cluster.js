@@ -45,6 +45,8 @@ export class Cluster {
   safety;
   // The times of the open component's snapshots that can be restored.
   history;
+  // The reports of all failovers, newest first.
+  failovers;
   events = [];
   // Why the node does not answer; null while it does.
   failure = null;
@@ -66,6 +68,7 @@ export class Cluster {
     this.reasons = new PolledQuery(explain, changed, MEASURED_EVERY);
     this.safety = new PolledQuery(readSafety, changed);
     this.history = new PolledQuery(readHistory, changed, HISTORY_INTERVAL);
+    this.failovers = new PolledQuery(readFailovers, changed);
     this.present = new PolledQuery(readCurrent, changed, MEASURED_EVERY);
   }
 
@@ -271,6 +274,11 @@ async function readSafety({ name, isStale }, signal) {
 async function readHistory(name, signal) {
   const { copies } = await get('DataCopies/ListCopies', { component: name }, signal);
   return { name, times: copies.filter(copy => copy.role === 'history').map(copy => Number(copy.timeMs)) };
+}
+
+async function readFailovers(_, signal) {
+  const { ended } = await get('Cluster/GetStatus', { allAlerts: true }, signal);
+  return ended.filter(alert => alert.code === 'failed_over');
 }
 
 async function findUsers(prefix, signal) {

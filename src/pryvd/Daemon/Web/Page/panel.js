@@ -176,6 +176,11 @@ const LIVE = {
     const hasFollower = isAllReplicated && instances.some(instance => instance.role === 'follower');
     return [h('h3', {}, 'Data'), facts(safetyOf(answer.safety, snapshots, { isDown, hasFollower }))];
   },
+  failovers(cluster, _, name) {
+    cluster.failovers.seek('');
+    const own = (cluster.failovers.answer ?? []).filter(report => projectOf(cluster, { id: nameOf(report) })?.name === name).slice(0, MAX_HISTORY);
+    return own.length === 0 ? [] : [h('h3', {}, 'Failovers'), table(own.map(report => [clock(report.sinceMs), report.text]))];
+  },
 };
 
 function trafficOf(cluster, sites) {
@@ -207,6 +212,7 @@ const FACTS = {
     ...actions('component', component, cluster),
     live('services'),
     live('safety'),
+    live('failovers'),
     ...instances(component.instances, cluster, linkTo, instance => instance.node || 'no node'),
     h('details', {}, h('summary', {}, 'Specification'), h('pre', {}, ...linesOf(component.specJson))),
   ],
@@ -272,9 +278,11 @@ const PAST = {
   component: {
     title: 'Versions', changesWith: component => `${component.version} ${updateOf(component).state}`,
     read: async name => (await get('Components/GetComponentHistory', { name, ...STALE })).versions.map((version, index) => [
-      `v${version.version}`, Number(version.timeMs) ? clock(version.timeMs) : '', index === 0 && ['open', 'ran'].includes(version.fate) ? 'present' : version.fate === 'open' ? '' : version.fate, [version.reason, ...version.words.map(field => `${field.path}: ${field.old || 'none'} → ${field.new || 'none'}`)].filter(Boolean).join(', ')]),
+      `v${version.version}`, Number(version.timeMs) ? clock(version.timeMs) : '', index === 0 && ['open', 'ran'].includes(version.fate) ? 'present' : version.fate === 'open' ? '' : version.fate, changesOf(version)]),
   },
 };
+
+const changesOf = ({ reason, changes }) => h('div', {}, reason, changes.length > 0 ? h('pre', {}, changes.map(text => h('div', {}, text))) : '');
 
 // Fetched once.
 const MORE = {

@@ -177,7 +177,7 @@ function alertRow(cluster, alert, index) {
 
 function ended(cluster, search) {
   const rows = (cluster.status?.ended ?? [])
-    .map(alert => ({ key: `notice:${idOf(alert)}`, kind: 'idle', name: nameOf(alert), state: word(alert.code), text: periodOf(alert), end: '' }))
+    .map(alert => ({ key: `notice:${idOf(alert)}`, kind: 'idle', name: nameOf(alert), state: word(alert.code), text: alert.code === 'failed_over' ? `${clock(alert.sinceMs)}: ${alert.text} ${alert.effect}` : periodOf(alert), end: '' }))
     .filter(row => search(`${row.name} ${row.state} ${row.text}`));
   return rows.length === 0 ? [] : [{ key: 'ended', title: 'Ended recently', text: '' }, ...rows];
 }

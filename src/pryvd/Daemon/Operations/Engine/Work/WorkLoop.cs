@@ -174,6 +174,10 @@ internal sealed class WorkLoop(AgentContext context, IReadOnlyList<WorkKind> kin
         }
 
         var remaining = decisions.Count == 0 ? copies : _catalog.Scan();
+        context.HistoryMs = remaining
+            .Where(copy => copy.Role == CopyRole.History)
+            .GroupBy(copy => $"{copy.Instance}")
+            .ToDictionary(points => points.Key, points => points.Min(copy => copy.TimeMs));
         context.OrphanedData.All =
         [
             .. CopyRetention.BlockingMounts(decisions),

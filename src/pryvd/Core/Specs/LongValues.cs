@@ -1,7 +1,7 @@
 using System.Globalization;
-using Clip = Pryvd.Model.Clip;
+using Pryvd.Model;
 
-namespace Pryvd.Cli.Formatting;
+namespace Pryvd.Specs;
 
 /// <summary>Shortens long values, such as the content of whole files, to the section that is relevant for display.</summary>
 internal static class LongValues

@@ -1,4 +1,4 @@
-namespace Pryvd.Cli.Formatting;
+namespace Pryvd.Specs;
 
 /// <summary>Computes a line-by-line diff of two texts, with a few lines of context.</summary>
 internal static class LineDiff

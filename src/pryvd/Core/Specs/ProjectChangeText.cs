@@ -1,6 +1,8 @@
-using Pryv.V1;
+using Pryvd.Model.Namespaces;
+using ComponentDiff = Pryv.V1.ComponentDiff;
+using FieldDiff = Pryv.V1.FieldDiff;
 
-namespace Pryvd.Cli.Formatting;
+namespace Pryvd.Specs;
 
 /// <summary>Formats the change of a compose project by service. A new or removed service takes one line.</summary>
 internal static class ProjectChangeText
@@ -19,7 +21,8 @@ internal static class ProjectChangeText
         var fields = diff.Words.ToLookup(field =>
             services.Where(name => field.Path.StartsWith(PrefixOf(name), StringComparison.Ordinal)).MaxBy(name => name.Length)
         );
-        var lines = isNew ? [$"+ project {diff.Name}"] : Changed($"project {diff.Name}", fields[null], prefix: "");
+        var title = $"project {NamespaceName.Describe(diff.Name)}";
+        var lines = isNew ? [$"+ {title}"] : Changed(title, fields[null], prefix: "");
         return lines.Concat(
             services.SelectMany(name =>
                 (isNew || !before.Contains(name), after.Contains(name)) switch
@@ -51,6 +54,6 @@ internal static class ProjectChangeText
     {
         var own = fields.Select(field => new FieldDiff(field) { Path = field.Path[prefix.Length..] }).ToList();
 
-        return own.Count == 0 ? [] : ComponentFormatter.Fields(own).Prepend($"~ {title}");
+        return own.Count == 0 ? [] : FieldChangeText.Lines(own).Prepend($"~ {title}");
     }
 }
