@@ -391,7 +391,10 @@ public sealed class DashboardPageTests(DashboardSite site) : IClassFixture<Dashb
                     (await site.Leader.Cli("component", "export", "idle")).Ok().Out.Contains("1000000", StringComparison.Ordinal)
                 );
                 await HoldsAsync(page, "document.querySelector('#panel td')?.textContent === 'v2'");
-                await HoldsAsync(page, "/^command: .*infinity.* -> .*1000000/.test(document.querySelector('#panel td pre')?.textContent)");
+                await HoldsAsync(
+                    page,
+                    "/^command: .*infinity.* -> .*1000000/.test(document.querySelector('#panel td pre')?.textContent)"
+                );
             },
             site.OperatorAddress
         );

@@ -14,13 +14,24 @@ public sealed class NodeAddTests
     [InlineData("dead", 2, "\"older epoch\"", null, "pryvd leave --force")]
     [InlineData("unreachable", 1, "null", null, "pryvd leave --force")]
     [InlineData("decommissioned", 2, "null", null, "was removed")]
-    public void A_machine_of_the_cluster_is_accepted_only_if_it_works_in_the_wanted_role(string state, int epoch, string denial, string? role, string? expected)
+    public void A_machine_of_the_cluster_is_accepted_only_if_it_works_in_the_wanted_role(
+        string state,
+        int epoch,
+        string denial,
+        string? role,
+        string? expected
+    )
     {
         var machine = new MachineSurvey(
             $$"""status={"node": "n2", "cluster_id": "one", "epoch": {{epoch}}, "denial": {{denial}} }""",
             DateTimeOffset.UnixEpoch
         );
-        var node = new Node { Name = "n2", State = state, Role = "witness" };
+        var node = new Node
+        {
+            Name = "n2",
+            State = state,
+            Role = "witness",
+        };
 
         var conflict = NodeAdd.FindConflict(machine, new StatusReply { ClusterId = "one", Epoch = 2 }, [node], role);
 

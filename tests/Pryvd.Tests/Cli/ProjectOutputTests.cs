@@ -108,7 +108,7 @@ public sealed class ProjectOutputTests
     [Fact]
     public void The_history_has_the_lines_that_up_prints()
     {
-        _cluster.Apply(Shop.Replace("nodes: 2 }", "nodes: 2, environment: { A: b } }", StringComparison.Ordinal));
+        _cluster.Deploy(Shop.Replace("nodes: 2 }", "nodes: 2, environment: { A: b } }", StringComparison.Ordinal));
 
         var history = VersionMessages.ToProto(_cluster.State, "shop", new ReadInfo())!;
 

@@ -11,17 +11,29 @@ namespace Pryvd.Tests.Notify;
 
 public sealed class FailoverReportTests
 {
-    private const string Story = "db/0 failed over from n2 to n1, because n2 had failed. It was down for 23 s. No flushed write is lost.";
+    private const string Story =
+        "db/0 failed over from n2 to n1, because n2 had failed. It was down for 23 s. No flushed write is lost.";
 
     private static readonly TimeSpan Minute = TimeSpan.FromMinutes(1);
 
-    private static readonly Job Lossless = Failover(1, Make.StartMs).With(Job.Lossless, true).With(FailoverJob.ServingMs, Make.StartMs + 5_000);
+    private static readonly Job Lossless = Failover(1, Make.StartMs)
+        .With(Job.Lossless, true)
+        .With(FailoverJob.ServingMs, Make.StartMs + 5_000);
 
     private readonly AlertRig _rig = new(WithJob(StateOf(null), Lossless))
     {
         NodeHistory =
         [
-            new(new NodeId("any"), 1, NodeState.Ready, NodeState.Unreachable, "", new Actor("", -1, 0), Make.StartMs - 15_000, new LogIndex(1)),
+            new(
+                new NodeId("any"),
+                1,
+                NodeState.Ready,
+                NodeState.Unreachable,
+                "",
+                new Actor("", -1, 0),
+                Make.StartMs - 15_000,
+                new LogIndex(1)
+            ),
         ],
     };
 
@@ -35,7 +47,11 @@ public sealed class FailoverReportTests
         _rig.Run(5 * Minute);
 
         var notification = Assert.Single(_rig.Sent);
-        Assert.Contains($"- {Story}\n  db/0 has no second copy that could take over.", notification.Text, StringComparison.Ordinal);
+        Assert.Contains(
+            $"- {Story}\n  db/0 has no second copy that could take over.",
+            notification.Text,
+            StringComparison.Ordinal
+        );
         Assert.Equal($"[prod] {Story}", notification.Title);
         Assert.Empty(_rig.Active);
         _rig.Skip(TimeSpan.FromHours(23));

@@ -34,7 +34,8 @@ internal sealed class ProjectReport(Call call, string name, AppliedProject proje
             .Waits(
                 from wait in plan.Waits
                 where !wait.WaitsForTurn
-                select new PlanWait(wait) { Instance = NamespaceName.Local(wait.Instance) })
+                select new PlanWait(wait) { Instance = NamespaceName.Local(wait.Instance) }
+            )
             .Concat(plan.Notes.Except(_knownRisks).Select(note => $"  ! {note}"));
 
     /// <summary>Prints where the services of a new project run. A terminal already shows that.</summary>

@@ -155,7 +155,8 @@ internal static class ComponentFormatter
     /// <summary>Formats the changes that applying the component files would make, one line per change.</summary>
     public static IEnumerable<string> Lines(IEnumerable<ComponentDiff> components) =>
         components.SelectMany(diff =>
-            FieldChangeText.Lines(diff.Words.Count > 0 ? diff.Words : diff.Fields)
+            FieldChangeText
+                .Lines(diff.Words.Count > 0 ? diff.Words : diff.Fields)
                 .Prepend($"{Sign(diff.Change)} component {diff.Name} ({diff.Change})")
         );
 

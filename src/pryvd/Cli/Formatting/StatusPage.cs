@@ -273,9 +273,10 @@ internal sealed class StatusPage(Terminal terminal)
         Line("\nENDED RECENTLY");
         foreach (var incident in status.Ended)
         {
-            var text = incident.Code == AlertCode.FailedOver.Name
-                ? $"{Times.Local(incident.SinceMs, terminal.Zone)}: {incident.Text} {incident.Effect}"
-                : $"{AlertText.Name(incident)}: {incident.Code}, {AlertText.Period(incident, terminal.Zone)}";
+            var text =
+                incident.Code == AlertCode.FailedOver.Name
+                    ? $"{Times.Local(incident.SinceMs, terminal.Zone)}: {incident.Text} {incident.Effect}"
+                    : $"{AlertText.Name(incident)}: {incident.Code}, {AlertText.Period(incident, terminal.Zone)}";
             Line(Visible.Sanitize($"  {text}"));
         }
 

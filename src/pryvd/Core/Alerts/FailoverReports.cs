@@ -20,7 +20,13 @@ internal static class FailoverReports
         };
         var text =
             $"{failover.Instance} failed over from {failover.From} to {failover.To}, because {failover.Cause}.{outage} {failover.Loss}.";
-        return new Incident(KeyOf(failover), AlertCode.FailedOver.Name, text, IsCritical: false, downMs > 0 ? downMs : failover.AtMs)
+        return new Incident(
+            KeyOf(failover),
+            AlertCode.FailedOver.Name,
+            text,
+            IsCritical: false,
+            downMs > 0 ? downMs : failover.AtMs
+        )
         {
             EndedMs = Math.Max(nowMs, failover.AtMs),
         };

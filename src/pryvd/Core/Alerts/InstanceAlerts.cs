@@ -267,7 +267,10 @@ internal static class InstanceAlerts
             let failover = Operations.FailoverJob.FailoverOf(job)
             where failover?.From == node.Name && failover.AtMs >= downMs
             select state.Running.Assignments.Find(failover.Instance)
-        ).OfType<Assignment>().Distinct().ToList();
+        )
+            .OfType<Assignment>()
+            .Distinct()
+            .ToList();
         List<string> copies = [];
         if (departed.Count > 0)
         {

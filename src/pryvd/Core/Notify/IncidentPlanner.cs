@@ -32,7 +32,13 @@ internal static class IncidentPlanner
     /// <summary>Returns the command that updates the recorded incidents, or null if nothing has changed.</summary>
     /// <param name="leaderless">The period without a leader that ended with this leader's election, or null.</param>
     /// <param name="failovers">The reports of failovers that are not recorded yet.</param>
-    public static RecordIncidents? Plan(ClusterState state, AlertTracker tracker, long nowMs, LeaderOutage? leaderless = null, IEnumerable<Incident>? failovers = null)
+    public static RecordIncidents? Plan(
+        ClusterState state,
+        AlertTracker tracker,
+        long nowMs,
+        LeaderOutage? leaderless = null,
+        IEnumerable<Incident>? failovers = null
+    )
     {
         var command = new RecordIncidents();
         command.Remove.AddRange(Expired(state, nowMs).Select(incident => incident.Id));
@@ -65,7 +71,9 @@ internal static class IncidentPlanner
             }
         }
 
-        command.Put.AddRange((failovers ?? []).Take(Incident.MaxCount - count).Select(report => IncidentCommand.ToRecord(report)));
+        command.Put.AddRange(
+            (failovers ?? []).Take(Incident.MaxCount - count).Select(report => IncidentCommand.ToRecord(report))
+        );
         return command.Put.Count + command.Remove.Count > 0 ? command : null;
     }
 

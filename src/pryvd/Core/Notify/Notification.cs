@@ -112,8 +112,9 @@ internal sealed record Notification(
     private string Summary =>
         Firing.Count switch
         {
-            _ when Failovers.Count > 0 && !Firing.Any(notice => notice.IsCritical) =>
-                Failovers.Count == 1 ? Failovers[0].Text : $"{Failovers.Count} instances failed over",
+            _ when Failovers.Count > 0 && !Firing.Any(notice => notice.IsCritical) => Failovers.Count == 1
+                ? Failovers[0].Text
+                : $"{Failovers.Count} instances failed over",
             0 when Resolved.FirstOrDefault(alert => alert is { WasNotified: false, Worst.IsCritical: true }) is { } unsent =>
                 $"Resolved: {unsent.Worst!.Text}",
             0 when IsAllClear => Resolved.Count == 1 ? $"Resolved: {Notice.NameOf(Resolved[0].Key)}" : "All alerts resolved",

@@ -163,9 +163,16 @@ internal sealed class NotificationScheduler(NotificationState recorded, IEnumera
     /// <param name="sinceMs">When the receiver was configured.</param>
     public void SetFailovers(ClusterState state, long sinceMs, Func<Notice, bool> wants, Func<string, bool> isSilenced)
     {
-        var unsent = state.Incidents.Values.Where(item => item.IsFailover && item.EndedMs > Math.Max(sinceMs, _failoversUntilMs)).ToList();
+        var unsent = state
+            .Incidents.Values.Where(item => item.IsFailover && item.EndedMs > Math.Max(sinceMs, _failoversUntilMs))
+            .ToList();
         _newestFailoverMs = unsent.Select(report => report.EndedMs).DefaultIfEmpty().Max();
-        _failovers = [.. unsent.Select(report => FailoverReports.ToNotice(state, report)!).Where(notice => wants(notice) && !isSilenced(notice.Key))];
+        _failovers =
+        [
+            .. unsent
+                .Select(report => FailoverReports.ToNotice(state, report)!)
+                .Where(notice => wants(notice) && !isSilenced(notice.Key)),
+        ];
         if (_failovers.Count == 0)
         {
             _failoversUntilMs = Math.Max(_failoversUntilMs, _newestFailoverMs);

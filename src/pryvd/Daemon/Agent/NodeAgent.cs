@@ -109,7 +109,8 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
             }
 
             using var network = new NodeNetwork(session, leader, NetworkTools, () => SelfNow().Bind, () => images.Engine);
-            var senders = new Mirroring.MirrorSenders(session, self.Paths, driver, leader);
+            var restarts = new RestartHistory(local, host.Clock);
+            var senders = new Mirroring.MirrorSenders(session, self.Paths, driver, leader, restarts);
             var receiver = new Mirroring.MirrorReceiver(session, self.Paths, driver);
             var storage = new Storage.StorageManager(session, self.Paths, driver, senders, receiver);
             var standbys = new StandbyContext(session, leader, self.Paths, driver, receiver, new StandbyRegistry());
@@ -129,7 +130,7 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
                 Network = network,
                 Counts = Counts,
                 Work = new WorkJournal(local),
-                Restarts = new RestartHistory(local, host.Clock),
+                Restarts = restarts,
                 ReportReturnedProjects = projects => Returned = projects,
                 Hooks = new HookRunner(() => session.Store.Read().State, SelfNow, _secrets, driver),
                 Folders = new HomeFolders(self.Paths, session.ClusterId, host.Clock),

@@ -45,7 +45,12 @@ internal static class NodeStatus
             var ended = Incidents
                 .Ended(state, active)
                 .Where(item => item.ToNotice() is { } notice && ReferenceEquals(sees.Alert(notice), notice));
-            var shown = allAlerts ? ended : ended.Where(item => Incidents.IsUnseen(item, session.Time.NowMs)).GroupBy(item => item.IsFailover).SelectMany(same => same.Take(MaxEnded));
+            var shown = allAlerts
+                ? ended
+                : ended
+                    .Where(item => Incidents.IsUnseen(item, session.Time.NowMs))
+                    .GroupBy(item => item.IsFailover)
+                    .SelectMany(same => same.Take(MaxEnded));
             reply.Ended.AddRange(shown.Select(item => AlertMessages.ToProto(state, item)).OfType<Need>());
         }
 

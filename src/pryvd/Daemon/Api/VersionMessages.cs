@@ -146,5 +146,6 @@ internal static class VersionMessages
             ? FieldChangeText.Lines(diff.Words).Select(line => line[FieldChangeText.Indent.Length..])
             : ProjectChangeText.Lines(diff, ServicesOf(before), ServicesOf(after));
 
-    private static List<string> ServicesOf(ComponentVersion version) => [.. version.Spec.WithAllParts().Parts.Select(part => part.Name)];
+    private static List<string> ServicesOf(ComponentVersion version) =>
+        [.. version.Spec.WithAllParts().Parts.Select(part => part.Name)];
 }

@@ -40,7 +40,8 @@ internal static class NamespaceName
     public static string Local(string name) => IsQualified(name) ? name[(name.IndexOf(Separator, 1) + 1)..] : name;
 
     /// <summary>Names a component as its file and the option --namespace do.</summary>
-    public static string Describe(string name) => IsQualified(name) ? $"{Local(name)} in the namespace {OfComponent(name)}" : name;
+    public static string Describe(string name) =>
+        IsQualified(name) ? $"{Local(name)} in the namespace {OfComponent(name)}" : name;
 
     /// <summary>Returns the namespace of a component, an instance or a part.</summary>
     public static string OfComponent(string name)

@@ -438,6 +438,28 @@ public static class FailoverJob
         return nowMs - atMs < StartTimeout.TotalMilliseconds ? (instance, job.Get(To), atMs) : null;
     }
 
+    /// <summary>Returns null unless the job is a failover that has reassigned its instance.</summary>
+    internal static Failover? FailoverOf(Job job)
+    {
+        if (job.Kind != Name || job.Get(FailedOver) is not { } instance)
+        {
+            return null;
+        }
+
+        var from = job.Get(Job.From);
+        var cause = job switch
+        {
+            _ when job.Get(Lost) => $"its data on {from} was lost",
+            _ when job.Get(Force) => "an operator forced the failover",
+            _ when job.Get(ShutdownMs) > 0 => $"{from} was shut down",
+            _ => $"{from} had failed",
+        };
+        return new Failover(instance, from, job.Get(To), job.Get(SnapshotMs) + job.Get(AgeMs), cause, LostWrites(job))
+        {
+            ServingMs = job.Get(ServingMs),
+        };
+    }
+
     private static string DescribeData(Job job) => job.Get(Job.Lossless) ? "with its mirrored data" : DescribeSnapshot(job);
 
     private static string DescribeSnapshot(Job job) =>

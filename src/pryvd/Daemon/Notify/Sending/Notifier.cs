@@ -167,9 +167,13 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
     private Task RecordIncidentsAsync()
     {
         var (view, nowMs) = (session.Store.Read(), session.Time.NowMs);
-        var failovers = _failovers.Update(view.State, new NodeDowntime(view.State, view.NodeHistory), _alerts.Periods.Debounce, nowMs);
-        return
-            IncidentPlanner.Plan(view.State, _alerts, nowMs, session.Absence.FindOutage(nowMs), failovers) is { } incidents
+        var failovers = _failovers.Update(
+            view.State,
+            new NodeDowntime(view.State, view.NodeHistory),
+            _alerts.Periods.Debounce,
+            nowMs
+        );
+        return IncidentPlanner.Plan(view.State, _alerts, nowMs, session.Absence.FindOutage(nowMs), failovers) is { } incidents
             ? ProposeAsync(envelope => envelope.RecordIncidents = incidents)
             : Task.CompletedTask;
     }
@@ -195,7 +199,12 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
                     state.Incidents.Values.Where(incident => incident.EndedMs > item.TimeMs),
                     notice => setting.Matches(state, notice)
                 );
-                receiver.Scheduler.SetFailovers(state, item.TimeMs, notice => setting.Matches(state, notice), key => Silence.Covers(silences, key));
+                receiver.Scheduler.SetFailovers(
+                    state,
+                    item.TimeMs,
+                    notice => setting.Matches(state, notice),
+                    key => Silence.Covers(silences, key)
+                );
             }
 
             StartDelivery(

@@ -3,6 +3,7 @@ using Microsoft.Extensions.Logging;
 using Pryvd.Agent.Core;
 using Pryvd.Agent.Data;
 using Pryvd.Agent.Drivers;
+using Pryvd.Agent.Runner;
 using Pryvd.Guard.Native;
 using Pryvd.Hosting;
 using Pryvd.Membership;
@@ -19,7 +20,13 @@ namespace Pryvd.Agent.Mirroring;
 /// Mounts and unmounts the mirrors over this node's data folders. Both happen only while no process of the instance runs, because
 /// such a process would keep writing behind the mount.
 /// </summary>
-internal sealed class MirrorSenders(ClusterSession session, AgentPaths paths, IDriver driver, LeaderCalls leader)
+internal sealed class MirrorSenders(
+    ClusterSession session,
+    AgentPaths paths,
+    IDriver driver,
+    LeaderCalls leader,
+    RestartHistory restarts
+)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MountCheckInterval = TimeSpan.FromSeconds(3);
@@ -293,6 +300,17 @@ internal sealed class MirrorSenders(ClusterSession session, AgentPaths paths, ID
         );
         await KillProcessesAsync(instance, entry, cancel);
         await _launcher.UnmountAsync(folder, home, cancel);
+        CountRestart(instance, $"its mirror exited or was killed; see {MirrorLauncher.LogIn(folder)} on {session.NodeName}");
+    }
+
+    /// <summary>The agent takes processes that the daemon has killed for stopped, and would not count them.</summary>
+    private void CountRestart(InstanceId instance, string cause)
+    {
+        if (Find(instance) is { Wanted: true })
+        {
+            // The ids of real runs are positive.
+            restarts.Count(instance, run: -session.Time.NowMs, cause);
+        }
     }
 
     /// <summary>
