@@ -1,4 +1,5 @@
 using Pryv.V1;
+using Pryvd.Cli.Formatting;
 using Pryvd.Specs;
 
 namespace Pryvd.Tests.Cli;

@@ -51,8 +51,8 @@ internal static class ComponentDiff
                     ["fields"] = ComponentJson.Fields(fields),
                 },
                 [
-                    .. ComponentFormatter
-                        .Fields(diff.DisplayFields.Count > 0 ? Messages(diff.DisplayFields) : fields)
+                    .. FieldChangeText
+                        .Lines(diff.DisplayFields.Count > 0 ? Messages(diff.DisplayFields) : fields)
                         .Prepend(
                             $"component {component}, version {older.Version} -> {newer.Version}{(fields.Count == 0 ? ": no difference" : "")}"
                         )

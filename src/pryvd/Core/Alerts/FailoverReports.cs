@@ -9,7 +9,7 @@ namespace Pryvd.Alerts;
 internal static class FailoverReports
 {
     /// <summary>Returns the incident that records a failover.</summary>
-    public static Incident Create(ClusterState state, Failover failover, NodeDowntime downtime, long nowMs)
+    public static Incident Create(ClusterState state, FailoverRecord failover, NodeDowntime downtime, long nowMs)
     {
         var downMs = state.Nodes.Find(failover.From) is { } node ? downtime.SinceMs(node, failover.AtMs) : 0;
         var outage = failover.ServingMs switch
@@ -32,7 +32,7 @@ internal static class FailoverReports
         };
     }
 
-    public static string KeyOf(Failover failover) =>
+    public static string KeyOf(FailoverRecord failover) =>
         $"{new Notice(AlertCode.FailedOver, $"instance/{failover.Instance}", "").Key}#{failover.AtMs}";
 
     /// <summary>Returns a recorded alert. The effect of a failover is the instance's present protection, which is not stored.</summary>

@@ -18,7 +18,7 @@ internal sealed class FailoverTracker
 
     private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(5);
 
-    private readonly List<Failover> _promotions = [];
+    private readonly List<FailoverRecord> _promotions = [];
 
     /// <summary>The keys of the reports that were recorded. The cluster deletes some early if there are very many.</summary>
     private readonly HashSet<string> _recorded = new(StringComparer.Ordinal);
@@ -42,7 +42,7 @@ internal sealed class FailoverTracker
             _promotions[index] = WithServingTime(state, _promotions[index]);
         }
 
-        var ended = state.Jobs.Values.Where(job => !job.IsOpen).Select(FailoverJob.FailoverOf).OfType<Failover>();
+        var ended = state.Jobs.Values.Where(job => !job.IsOpen).Select(FailoverJob.FailoverOf).OfType<FailoverRecord>();
         var started = _promotions.Where(item => item.ServingMs is not null || nowMs - item.AtMs > StartTimeout.TotalMilliseconds);
         return
         [
@@ -54,13 +54,13 @@ internal sealed class FailoverTracker
             select FailoverReports.Create(state, failover, downtime, nowMs),
         ];
 
-        bool IsNews(Failover failover) =>
+        bool IsNews(FailoverRecord failover) =>
             nowMs - failover.AtMs < MaxAge.TotalMilliseconds
             && state.Running.Components.ContainsKey(failover.Instance.Component)
             && !_recorded.Contains(FailoverReports.KeyOf(failover));
     }
 
-    private static IEnumerable<Failover> Promotions(ClusterState previous, ClusterState state) =>
+    private static IEnumerable<FailoverRecord> Promotions(ClusterState previous, ClusterState state) =>
         from old in previous.Running.Assignments.All
         where old.Role == InstanceRole.Primary
         let primary = state.Running.Assignments.PrimaryOf(old.Instance)
@@ -80,7 +80,7 @@ internal sealed class FailoverTracker
             _ => null,
         }
         where cause is not null
-        select new Failover(
+        select new FailoverRecord(
             old.Instance.First,
             node?.Name ?? old.Node.Value,
             state.Nodes.Find(primary.Node)?.Name ?? primary.Node.Value,
@@ -89,7 +89,7 @@ internal sealed class FailoverTracker
             mayLose ? "Writes that had not reached that replica are lost" : "No commit is lost"
         );
 
-    private static Failover WithServingTime(ClusterState state, Failover failover) =>
+    private static FailoverRecord WithServingTime(ClusterState state, FailoverRecord failover) =>
         failover.ServingMs is null
         && state.Running.Assignments.PrimaryOf(failover.Instance) is { } primary
         && state.Running.IsServing(primary)

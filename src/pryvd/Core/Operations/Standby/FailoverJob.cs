@@ -439,7 +439,7 @@ public static class FailoverJob
     }
 
     /// <summary>Returns null unless the job is a failover that has reassigned its instance.</summary>
-    internal static Failover? FailoverOf(Job job)
+    internal static FailoverRecord? FailoverOf(Job job)
     {
         if (job.Kind != Name || job.Get(FailedOver) is not { } instance)
         {
@@ -454,7 +454,7 @@ public static class FailoverJob
             _ when job.Get(ShutdownMs) > 0 => $"{from} was shut down",
             _ => $"{from} had failed",
         };
-        return new Failover(instance, from, job.Get(To), job.Get(SnapshotMs) + job.Get(AgeMs), cause, LostWrites(job))
+        return new FailoverRecord(instance, from, job.Get(To), job.Get(SnapshotMs) + job.Get(AgeMs), cause, LostWrites(job))
         {
             ServingMs = job.Get(ServingMs),
         };

@@ -5,7 +5,7 @@ namespace Pryvd.Model.Components;
 /// <param name="AtMs">The cluster time of the takeover.</param>
 /// <param name="Cause">Completes "because".</param>
 /// <param name="Loss">A sentence without a period that says which writes are lost.</param>
-internal sealed record Failover(InstanceId Instance, string From, string To, long AtMs, string Cause, string Loss)
+internal sealed record FailoverRecord(InstanceId Instance, string From, string To, long AtMs, string Cause, string Loss)
 {
     /// <summary>When the instance began to serve on its new node, or null if it has not.</summary>
     public long? ServingMs { get; init; }
