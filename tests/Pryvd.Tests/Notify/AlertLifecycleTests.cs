@@ -196,8 +196,8 @@ public sealed class AlertLifecycleTests
             Assert.Equal(AlertCode.WritesLost, Assert.Single(rig.Sent[id].Firing).Code);
         }
 
-        // The jobs are still in the state, and must not raise their alerts again.
-        Assert.Equal(2, rig.Acknowledge("db/0"));
+        // The jobs are still in the state, and must not raise their alerts again. Each has a loss and a report.
+        Assert.Equal(4, rig.Acknowledge("db/0"));
         rig.Run(5 * Minute);
         Assert.Equal(AlertCode.StandbyOutdated, Assert.Single(rig.Active).Code);
     }
