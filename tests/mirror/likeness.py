@@ -1,6 +1,7 @@
 """The mount behaves like the disk below it, where random operations do not reach."""
 
 import contextlib
+import ctypes
 import mmap
 import os
 import re
@@ -83,6 +84,15 @@ def test_an_overlay_can_have_its_layers_in_the_mount(base: Path, _: int) -> None
         layers = "mount -t overlay layers -o lowerdir=image,upperdir=upper,workdir=work root"
         script = f"mkdir image upper work root; echo text >image/a; {layers}; mv root/a root/b; ls root; umount root"
         assert run("sh", "-ec", script, cwd=pair.home).split() == ["b"] and (pair.home / "upper/a").is_char_device()
+        pair.assert_mirrored()
+
+
+def test_a_failed_rename_leaves_the_same_times_on_both_sides(base: Path, _: int) -> None:
+    current_folder, whiteout = -100, 4
+    with Pair(base) as pair:
+        run("mkdir", "-p", "empty", "full/inner", cwd=pair.home)
+        pair.assert_mirrored()
+        assert ctypes.CDLL(None).renameat2(current_folder, bytes(pair.home / "empty"), current_folder, bytes(pair.home / "full"), whiteout)
         pair.assert_mirrored()
 
 

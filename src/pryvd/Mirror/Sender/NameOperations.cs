@@ -88,7 +88,17 @@ internal sealed class NameOperations(NodeTable nodes, Outbox outbox)
             // XFS changes the modification time of a folder that is exchanged.
             using var exchanged = flags == Exchange && node.Kind.IsFolder ? nodes.OpenForChange(node) : null;
             using var otherExchanged = flags == Exchange && other is { Kind.IsFolder: true } ? nodes.OpenForChange(other) : null;
-            folder.Rename(name, newFolder, newName, flags & ~NoReplace);
+            try
+            {
+                folder.Rename(name, newFolder, newName, flags & ~NoReplace);
+            }
+            catch (PosixException)
+            {
+                // ext4 undoes a whiteout by writing the old entry again, which changes the folder's time.
+                Touch(parent, folder);
+                throw;
+            }
+
             if (other == node)
             {
                 return;
