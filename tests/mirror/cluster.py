@@ -594,7 +594,7 @@ def outdated_proxy(notes: Notes) -> None:
     def alive_status() -> str:
         return attempt(*notes.home.inside, "curl", "-sm20", "-o/dev/null", "-w%{http_code}", "http://127.0.0.1/alive").stdout
 
-    run("sh", "-ec", "openssl req -x509 -newkey ed25519 -nodes -subj /CN=notes.example -keyout key -out crt; cat crt key >site.pem")
+    run("sh", "-ec", "openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=notes.example -keyout key -out crt; cat crt key >site.pem")
     Path("upload").write_bytes(os.urandom(5 << 20))
     notes.pryvd("var", "set", "--secret", "https.pem=@site.pem")
     start_proxies(notes)
