@@ -57,7 +57,8 @@ internal sealed record Notification(
         };
 
     /// <summary>True if no alerts remain active.</summary>
-    public bool IsAllClear => FixedContent is null && Firing.Count + StillFiring == 0 && (Failovers.Count == 0 || Resolved.Count > 0);
+    public bool IsAllClear =>
+        FixedContent is null && Firing.Count + StillFiring == 0 && (Failovers.Count == 0 || Resolved.Count > 0);
 
     public string Title => FixedContent?.Title ?? $"[{Cluster}] {Shorten(TextEscaping.OneLine(Summary))}";
 
