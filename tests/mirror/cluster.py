@@ -54,9 +54,11 @@ echo "$QUERY_STRING" >"/uploads/$QUERY_STRING"
 echo " $QUERY_STRING" | dd of=/rows/ledger oflag=append conv=notrunc,fsync status=none
 printf 'Content-Type: text/plain\\r\\n\\r\\nstored'
 """
+# nginx stops sending a request's body when the answer begins.
 ECHO = """#!/bin/sh -e
+bytes=$(head -c "${CONTENT_LENGTH:-0}" | wc -c)
 printf 'Content-Type: text/plain\\r\\n\\r\\n'
-echo "$HTTP_X_FORWARDED_FOR" "$(head -c "${CONTENT_LENGTH:-0}" | wc -c)" $HTTP_PRYVD_PASSED
+echo "$HTTP_X_FORWARDED_FOR" "$bytes" $HTTP_PRYVD_PASSED
 """
 
 
