@@ -188,6 +188,7 @@ files:
 
         # The routes of this proxy are outdated while its daemon is down. If no target takes a request, or after its last wait, the relay passes it to
         # another proxy. That one neither waits nor passes it on, but closes the connection (444). Only a proxy has the proof, and may name the visitor.
+        # The relay is the first server of each route, because nginx rejects 'backup' after 'hash'.
         map $http_pryvd_passed $is_passed { default yes; "" ""; }
         map $http_pryvd_passed $is_proven { {% if main_pem != "" %}"~^{{ proof }}$" yes; {% endif %}}
       {%- if others.size > 0 %}
