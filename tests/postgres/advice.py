@@ -55,7 +55,8 @@ def take_folder_away(shop: Shop) -> str:
     machine = home_of(shop)
     shop.any.pryvd("component", "stop", "shop", "--yes")
     machine.shell(f"rm -rf {machine.data}/elsewhere; mv {folder_of(machine)} {machine.data}/elsewhere")
-    shop.any.pryvd("component", "start", "shop", "--detach")
+    # The command waits for an instance that cannot become healthy.
+    attempt(*shop.any.command("component", "start", "shop", seconds=5))
     return f"{machine.data}/elsewhere"
 
 

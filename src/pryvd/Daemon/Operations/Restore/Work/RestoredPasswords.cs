@@ -15,13 +15,14 @@ internal sealed class RestoredPasswords(AgentContext context)
 {
     private const string Hook = "password";
 
-    /// <summary>The password stays in the container's environment, and appears on no command line.</summary>
+    /// <summary>The password stays in the container's environment, and appears on no command line. An empty one would remove it.</summary>
     private const string Script = """
         export PGUSER="$(cat "$POSTGRES_USER_FILE" 2>/dev/null || echo "${POSTGRES_USER:-postgres}")"
         export PGPASSWORD="$(cat "$POSTGRES_PASSWORD_FILE" 2>/dev/null || printf %s "$POSTGRES_PASSWORD")"
+        [ -n "$PGPASSWORD" ] || exit 0
         until pg_isready -q -d template1; do sleep 0.1; done
         psql -wXq -v ON_ERROR_STOP=1 -d template1 <<'END'
-        \set word `printenv PGPASSWORD`
+        \set word `printf %s "$PGPASSWORD"`
         set log_statement = none; set log_min_error_statement = panic; set log_min_duration_statement = -1;
         alter role current_user password :'word';
         END
