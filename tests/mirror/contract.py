@@ -104,8 +104,9 @@ def keeps_both_versions_of_rotten_data(service: Service) -> None:
 
 
 def survives_what_a_service_does_to_the_marker(service: Service) -> None:
-    for name in (".pryvd-point", ".pryvd-unnamed-1"):
+    for name in (".pryvd-point", ".pryvd-in-image", ".pryvd-unnamed-1"):
         service.put(name)
+    until("a point has these files", lambda: any(service.read(one, name) == service.files[name] for one in service.copies(role="history")[:1] + service.copies(role="history")[-1:]), interval=2)
     for change in (f"rm {MARKER}", f"echo nonsense >{MARKER}", f"rm {MARKER}; mkdir {MARKER} {MARKER}.tmp"):
         service.shell(change)
         service.any.pryvd("component", "restart", service.name, "--yes")

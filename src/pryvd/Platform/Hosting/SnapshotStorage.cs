@@ -54,8 +54,9 @@ internal sealed record SnapshotStorage(string Folder)
             : [];
 
     /// <summary>Returns the snapshot that a history folder stands for, or null if the folder has its own files.</summary>
+    /// <remarks>A placeholder has only the marker besides. In a full copy, the service may have a file of that name.</remarks>
     public static string? FindSnapshot(string folder) =>
-        File.Exists($"{folder}/{PlaceholderName}")
+        File.Exists($"{folder}/{PlaceholderName}") && !Directory.EnumerateFileSystemEntries(folder).Skip(2).Any()
             ? $"{new SnapshotStorage(Path.GetDirectoryName(folder)!).Source}/{Path.GetFileName(folder)}"
             : null;
 
