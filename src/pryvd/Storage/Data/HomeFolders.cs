@@ -322,7 +322,7 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
         }
 
         var warning = InstallCopiedHome(assignment);
-        var repair = Markers.Check(assignment);
+        var repair = Markers.CheckForStart(assignment);
         var marker = HomeMarker.Read(folder);
         if (marker is not null && (marker.ClusterId != clusterId || marker.Instance != assignment.Instance.ToString()))
         {

@@ -53,6 +53,39 @@ internal sealed partial class MarkerKeeper(AgentPaths paths, string clusterId, T
         return [.. messages.OfType<string>()];
     }
 
+    /// <summary>Repairs the marker of a home that its instance has left, so that the folder is retired like any other.</summary>
+    public void RepairLeft(InstanceId instance)
+    {
+        var home = paths.Home(instance);
+        if (
+            ReadCopy(home) is { Marker: { } marker, Folder.Length: > 0 } kept
+            && marker.ClusterId == clusterId
+            && Directory.Exists(home)
+            && kept.Folder == IdentityOf(home)
+            && ReadOwn(home, clusterId, instance) is null
+            && HasData(home)
+        )
+        {
+            marker.Write(home);
+        }
+    }
+
+    /// <summary>A start that finds the home emptied ends all repairs. A half-finished recovery by hand would look like the data.</summary>
+    public string? CheckForStart(Assignment assignment)
+    {
+        var home = paths.Home(assignment.Instance);
+        if (Directory.Exists(home) && !Directory.EnumerateFileSystemEntries(home).Any() && ReadCopy(home) is { } kept)
+        {
+            // A disk that is not mounted may return.
+            if (kept.Folder == IdentityOf(home) || MountTable.Read().IsMirror(home))
+            {
+                File.Delete(RecordFile.Beside(home, Kind));
+            }
+        }
+
+        return Check(assignment);
+    }
+
     /// <summary>Copies the marker if it is intact, and otherwise repairs it if that is safe.</summary>
     /// <returns>A message if the marker was repaired.</returns>
     public string? Check(Assignment assignment)
@@ -64,7 +97,7 @@ internal sealed partial class MarkerKeeper(AgentPaths paths, string clusterId, T
         }
 
         var (found, mounts) = (ReadOwn(home, clusterId, assignment.Instance), MountTable.Read());
-        var kept = RecordFile.Read(RecordFile.Beside(home, Kind), CopyFormat.Default.MarkerCopy);
+        var kept = ReadCopy(home);
 
         // A mirror hides the folder, and keeps it from being exchanged.
         var folder = mounts.IsMirror(home) ? kept?.Folder ?? "" : IdentityOf(home);
@@ -85,7 +118,7 @@ internal sealed partial class MarkerKeeper(AgentPaths paths, string clusterId, T
             || (kept.Marker.ClusterId, kept.Folder) != (clusterId, folder)
             || (folder.Length == 0 && !mounts.IsMirror(home))
             || (found is not null && isOwnDisk)
-            || !Directory.EnumerateFileSystemEntries(home).Any(entry => Path.GetFileName(entry) != HomeMarker.FileName)
+            || !HasData(home)
         )
         {
             return null;
@@ -97,6 +130,12 @@ internal sealed partial class MarkerKeeper(AgentPaths paths, string clusterId, T
         );
         return $"{assignment.Instance}: the marker {HomeMarker.FileName} in its data folder was deleted or replaced, and has been restored.";
     }
+
+    private static bool HasData(string home) =>
+        Directory.EnumerateFileSystemEntries(home).Any(entry => Path.GetFileName(entry) != HomeMarker.FileName);
+
+    private static MarkerCopy? ReadCopy(string home) =>
+        RecordFile.Read(RecordFile.Beside(home, Kind), CopyFormat.Default.MarkerCopy);
 
     private static void Store(string home, MarkerCopy copy)
     {

@@ -446,6 +446,23 @@ public sealed class HomeFoldersTests : IDisposable
         Sh.Run($"cd {Home}/..; touch 0/data; {script}");
 
         Assert.Throws<DataLostException>(() => Folders.Ensure(Make.Assignment(Make.Core0, 7) with { HomeMade = true }));
+
+        Sh.Run($"touch {Home}/first-recovered-file");
+        Assert.Throws<DataLostException>(() => Folders.Ensure(Make.Assignment(Make.Core0, 7) with { HomeMade = true }));
+        Folders.Markers.RepairLeft(Make.Core0);
+        Assert.Null(HomeMarker.Read(Home));
+    }
+
+    [Fact]
+    public void A_home_that_its_instance_has_left_gets_its_marker_back()
+    {
+        Folders.Ensure(Make.Assignment(Make.Core0, 7));
+        var marker = HomeMarker.Read(Home);
+        Sh.Run($"cd {Home}; touch data; echo nonsense >.pryvd-home");
+
+        Folders.Markers.RepairLeft(Make.Core0);
+
+        Assert.Equal(marker, HomeMarker.Read(Home));
     }
 
     /// <summary>An instance can replace its marker with anything.</summary>

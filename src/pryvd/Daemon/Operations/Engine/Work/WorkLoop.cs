@@ -194,6 +194,13 @@ internal sealed class WorkLoop(AgentContext context, IReadOnlyList<WorkKind> kin
             .Running.Assignments.On(context.Self.Node)
             .Where(item => item is { HomeMade: true, Spec.KeepsData: true } && JobRules.OpenJobOn(State, item.Instance) is null);
         context.Folders.Markers.Poll([.. idle]).ForEach(message => Log.LogWarning("{Message}", message));
+        foreach (var orphan in remaining.Where(copy => copy.Role == CopyRole.Orphaned))
+        {
+            if (orphan.Instance is { } instance && State.Running.Assignments.Find(instance)?.Node != context.Self.Node)
+            {
+                context.Folders.Markers.RepairLeft(instance);
+            }
+        }
     }
 
     /// <summary>Deletes the log output of old jobs that the cluster no longer keeps in its job history.</summary>
