@@ -25,6 +25,11 @@ if (args is [CopyProcess.Verb, .. var copyArguments])
     return CopyProcess.Run(copyArguments);
 }
 
+if (args is [DataProcess.Verb, .. var dataArguments])
+{
+    return await DataProcess.RunAsync(dataArguments);
+}
+
 if (args is [MirrorProgram.Verb, .. var mirrorArguments])
 {
     BundledAssemblies.LoadReferencesOf(typeof(MirrorProgram).Assembly);

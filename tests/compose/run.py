@@ -11,11 +11,12 @@ import time
 import traceback
 from pathlib import Path
 
+import folders
 import sequences
 from registry import Registry
 from sides import Pair, lab, machines
 
-SEQUENCES = {sequence.__name__: sequence for sequence in sequences.ALL}
+SEQUENCES = {sequence.__name__: sequence for sequence in folders.ALL + sequences.ALL}
 
 
 def main() -> None:
@@ -25,7 +26,7 @@ def main() -> None:
     parser.add_argument("--folder", type=Path, default=Path(f"/tmp/pryvd-compose-{time.time_ns() // 1000}"))
     options = parser.parse_args()
     failed = []
-    with machines(options.folder, 3 if "failover" in options.sequences else 1) as (reference, nodes):
+    with machines(options.folder, 3 if any("failover" in name for name in options.sequences) else 1) as (reference, nodes):
         lab.say(f"seed {options.seed}, logs in {options.folder}")
         random.seed(options.seed)
         for name in options.sequences:

@@ -2,6 +2,7 @@
 
 import json
 import random
+import time
 from typing import Any
 
 from registry import HOST, LOGIN, Registry
@@ -42,7 +43,7 @@ def synapse(pair: Pair) -> None:
     """Generates its configuration into a mounted folder, and upgrades under a moving tag."""
     install(pair, files="./files", tag="synapse")
     _, generated = pair.run("compose run --rm --no-deps -e NAME=a.example web sh -c 'echo $NAME >/data/homeserver.yaml'")
-    assert "pryvd compose cp web:/data/. ./files" in generated.stderr, generated
+    assert "pryvd data pull ./files" in generated.stderr, generated
     pair.run("compose up -d")
     pair.prints("compose cp web:/data/homeserver.yaml copy >&2 && cat copy")
     Registry.publish("synapse", "second")
@@ -102,6 +103,16 @@ def immich(pair: Pair) -> None:
     pair.run("compose down -v $YES")
     pair.run("compose create && compose start db")
     pair.run("compose exec -T db sh -c 'cat >/data/table' <dump && compose up -d")
+
+
+def profiles(pair: Pair) -> None:
+    """'down -v' leaves the volumes of inactive profiles."""
+    project = install(pair, saver=service("saver", "1", "dumps", profiles=["tools"]))
+    project["volumes"]["dumps"] = {}
+    pair.write("compose.yaml", project)
+    pair.run("compose up -d && compose run --rm -T saver sh -c 'echo rows >/data/dump'")
+    pair.run("compose down -v $YES && compose up -d")
+    pair.prints("compose run --rm -T -v profiles_dumps:/from web cat /from/dump")
 
 
 def files(pair: Pair) -> None:
@@ -258,6 +269,32 @@ def bare(pair: Pair) -> None:
     pair.compare()
 
 
+def options(pair: Pair) -> None:
+    """The options and keys that scripts for docker compose use."""
+    stubborn = service("worker", "1", "files", command="sleep 1000", stop_grace_period="100s")
+    project = install(pair, worker=stubborn, mailer=service("mailer", "1", "files", deploy={"replicas": 0}))
+    project["services"]["web"] |= {"container_name": "front", "ports": ["8081:80"]}
+    pair.write("compose.yaml", project)
+    pair.write(".env", "DRY_RUN=yes\n")
+    pair.run("compose --ansi never --progress plain up -d db && compose restart")
+    pair.run("compose up -d")
+    pair.prints("compose run --rm -T -e DRY_RUN web sh -c 'echo $DRY_RUN'")
+    pair.only_pryvd("compose exec -T front true && compose logs front && compose cp front:/data/web.starts . && pryvd exec front true")
+    for result in pair.run("compose ps --format json web"):
+        assert {"URL": "0.0.0.0", "TargetPort": 80, "PublishedPort": 8081, "Protocol": "tcp"} in json.loads(result.stdout)["Publishers"], result
+    started = time.monotonic()
+    pair.run("compose restart -t 1 worker && compose stop -t 1 worker && compose start worker && compose stop db")
+    pair.only_pryvd("compose cp .env db:/dump", code=1, says="would not be in a volume")
+    pair.run("compose down -t 1")
+    assert time.monotonic() - started < 90, "-t was not applied"
+
+    project["services"] = {name: project["services"][name] for name in ("db", "web")}
+    project["services"]["db"]["healthcheck"] = {"test": ["CMD", "ls", "/missing"], "interval": "1s", "retries": 2}
+    project["services"]["web"]["depends_on"] = {"db": {"condition": "service_healthy"}}
+    pair.write("compose.yaml", project)
+    pair.only_pryvd("compose down -v --yes && compose up -d", code=1, says="because db is unhealthy")
+
+
 def scaled(pair: Pair) -> None:
     """The two programs name copies differently, so only their number is compared."""
     install(pair)
@@ -324,4 +361,4 @@ def roles(pair: Pair) -> None:
     assert "hush" not in pair.pryvd.shell("pryvd audit -o json").stdout
 
 
-ALL = (files, mastodon, synapse, zulip, ghost, plausible, immich, shuffled, regret, streams, bare, scaled, built, login, roles, safeguards, failover)
+ALL = (files, mastodon, synapse, zulip, ghost, plausible, immich, profiles, shuffled, regret, streams, bare, options, scaled, built, login, roles, safeguards, failover)

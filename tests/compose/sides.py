@@ -74,7 +74,7 @@ class Side:
         return [machine for machine in self.machines if machine.pid]
 
     def functions(self) -> str:
-        """Defines the shell function 'compose'."""
+        """Defines the shell functions 'compose', and 'data' for the steps that only pryvd needs."""
         raise NotImplementedError
 
     def service_of(self, labels: dict[str, str]) -> str | None:
@@ -110,7 +110,7 @@ def read(file: Path) -> list[str]:
 
 class Docker(Side):
     def functions(self) -> str:
-        return f'export DOCKER_HOST={docker(self.machines[0])[-1]}; compose() {{ {COMPOSE} "$@"; }}'
+        return f'export DOCKER_HOST={docker(self.machines[0])[-1]}; compose() {{ {COMPOSE} "$@"; }}; data() {{ :; }}'
 
     def service_of(self, labels: dict[str, str]) -> str | None:
         return labels["com.docker.compose.service"] if labels.get("com.docker.compose.project") == self.project else None
@@ -122,7 +122,7 @@ class Pryvd(Side):
 
     def functions(self) -> str:
         start = f'YES=--yes; TO="--socket {self.running[0].socket}"; {self.profile}'
-        return f'{start}; pryvd() {{ {lab.PRYVD} $TO --timeout 100s "$@"; }}; compose() {{ pryvd compose "$@"; }}'
+        return f'{start}; pryvd() {{ {lab.PRYVD} $TO --timeout 100s "$@"; }}; compose() {{ pryvd compose "$@"; }}; data() {{ pryvd data "$@"; }}'
 
     def service_of(self, labels: dict[str, str]) -> str | None:
         instance = labels.get("pryvd.instance", "").split("/")
@@ -150,7 +150,7 @@ class Pair:
 
     def write(self, path: str, content: object) -> None:
         for side in (self.docker, self.pryvd):
-            (side.folder / path).parent.mkdir(exist_ok=True)
+            (side.folder / path).parent.mkdir(parents=True, exist_ok=True)
             (side.folder / path).write_text(content if isinstance(content, str) else json.dumps(content, indent=1))
 
     def run(self, line: str, code: int = 0) -> tuple[Result, Result]:

@@ -274,6 +274,8 @@ internal static class CommandTree
             "Copies of instance data: live data, standbys, snapshots and backups",
             DataList.Create(globals),
             DataRestore.Create(globals),
+            DataPull.Create(globals),
+            DataPush.Create(globals),
             DataCopyVerb.Create(globals),
             DataLost.Create(globals),
             DataDelete.Create(globals)

@@ -4,7 +4,7 @@ using Xunit.Abstractions;
 
 namespace EndToEnd.Components;
 
-/// <summary>A deploy sends only the local changes of a mounted folder, and a restart sends nothing.</summary>
+/// <summary>A deploy sends only the local changes of a mounted folder, and a starting container sends nothing.</summary>
 public sealed class MountedFolderTests(ITestOutputHelper output) : ClusterTest(output)
 {
     private const string Service =
@@ -55,6 +55,35 @@ public sealed class MountedFolderTests(ITestOutputHelper output) : ClusterTest(o
         (await ComposeAsync("run", "-T", "web", "sh", "-c", "exit 0")).Ok();
         (await ComposeAsync("restart", "web")).Ok();
         Assert.Equal("plugin=1 settings=3", LiveFiles());
+
+        Write($"{Folder}/data", "settings=2");
+        (await ComposeAsync("up", "-d", "web")).Ok();
+        Assert.Equal("plugin=1 settings=2", LiveFiles());
+    }
+
+    [ContainerFact]
+    public async Task A_rollback_undoes_what_its_deploy_sent_and_a_push_can_be_undone()
+    {
+        await CreateAsync("web");
+        Write($"{Folder}/data", "changed=1 removed=1");
+        (await ComposeAsync("up", "-d")).Ok();
+        Write(LiveFolder, "generated=live");
+        (await DataAsync("pull")).Ok();
+        Write($"{Folder}/data", "added=2 changed=2 generated=2");
+        File.Delete($"{Folder}/data/removed");
+        (await ComposeAsync("restart")).Ok();
+        Assert.Equal("added=2 changed=2 generated=2", LiveFiles());
+
+        Write(LiveFolder, "changed=live");
+        (await PryvdAsync("component", "rollback", "shop", "--yes")).Ok();
+        Assert.Equal("changed=live generated=live removed=1", LiveFiles());
+
+        var restorePoint = (await DataAsync("push", $"{Folder}/data", "--yes", "-o", "json"))
+            .Ok()
+            .Json.GetProperty("restore_point");
+        Assert.Equal("added=2 changed=2 generated=2", LiveFiles());
+        (await PryvdAsync("data", "restore", restorePoint.GetString()!, "--yes")).Ok();
+        Assert.Equal("changed=live generated=live removed=1", LiveFiles());
     }
 
     private static void Write(string folder, string files)
@@ -75,7 +104,13 @@ public sealed class MountedFolderTests(ITestOutputHelper output) : ClusterTest(o
         );
 
     private Task<CommandResult> ComposeAsync(params string[] arguments) =>
-        PryvdProgram.RunAsync(["--socket", Nodes[0].Socket, "compose", "-f", $"{Folder}/compose.yaml", .. arguments]);
+        PryvdAsync(["compose", "-f", $"{Folder}/compose.yaml", .. arguments]);
+
+    private Task<CommandResult> DataAsync(params string[] arguments) =>
+        PryvdAsync(["data", .. arguments, "-f", $"{Folder}/compose.yaml"]);
+
+    private Task<CommandResult> PryvdAsync(params string[] arguments) =>
+        PryvdProgram.RunAsync(["--socket", Nodes[0].Socket, .. arguments]);
 
     private async Task CreateAsync(params string[] services)
     {

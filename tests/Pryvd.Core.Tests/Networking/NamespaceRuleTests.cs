@@ -247,6 +247,22 @@ public sealed class NamespaceRuleTests
         Assert.DoesNotContain(AddressFor("shop"), permitted);
     }
 
+    [Fact]
+    public void A_one_off_container_needs_free_memory_or_that_of_a_stopped_service()
+    {
+        var space = Staging with { MemoryMb = (2 * NamespaceMemory.DefaultMb) + 1 };
+        _world.Ok(Set(space));
+        _world.Ok(Put(space, Web));
+        var spec = _world.State.Running.Components["_staging_shop"].Spec;
+        var running = Pryvd.Tests.Agent.Core.Make.Assignment(new InstanceId(spec.Name, 0), generation: 1, spec);
+        var oneOff = OneOffs.Create(running, spec.Parts[0], OneOffs.Names[0], sequence: 1);
+        var besideStopped = oneOff with { Parent = running with { StoppedParts = ["web"] } };
+
+        Assert.Null(NamespaceMemory.FindExcess(_world.State, oneOff, []));
+        Assert.NotNull(NamespaceMemory.FindExcess(_world.State, oneOff, [oneOff]));
+        Assert.Null(NamespaceMemory.FindExcess(_world.State, besideStopped, [oneOff]));
+    }
+
     private static string Routed(string host, string port = "auto") =>
         $"{Web}\nports: {{ web: {{ part: web, port: 80, node: {port} }} }}\nroutes: {{ '{host}': web }}";
 

@@ -33,6 +33,31 @@ public sealed class FileArchiveTests : IDisposable
         Assert.True(Directory.Exists($"{_folder}/to/empty"));
     }
 
+    [Fact]
+    public async Task A_line_break_in_a_name_or_an_attribute_of_a_backup_does_not_fail_the_copy()
+    {
+        // The writer refuses line breaks too, so they replace a placeholder afterwards.
+        var attributes = new Dictionary<string, string> { ["SCHILY.xattr.user.comment"] = "one|two" };
+        using var tar = new MemoryStream();
+        await using (var writer = new TarWriter(tar, leaveOpen: true))
+        {
+            await writer.WriteEntryAsync(
+                new PaxTarEntry(TarEntryType.RegularFile, "name/\u00e9|f", attributes)
+                {
+                    DataStream = new MemoryStream("data"u8.ToArray()),
+                }
+            );
+            await writer.WriteEntryAsync(new PaxTarEntry(TarEntryType.SymbolicLink, "name/link") { LinkName = "\u00e9|f" });
+        }
+
+        var bytes = tar.ToArray();
+        bytes.AsSpan().Replace((byte)'|', (byte)'\n');
+        await Archive.UnpackAsync(new MemoryStream(bytes), "name", $"{_folder}/to");
+
+        Assert.Equal("data", await File.ReadAllTextAsync($"{_folder}/to/\u00e9\nf"));
+        Assert.Equal("\u00e9\nf", new FileInfo($"{_folder}/to/link").LinkTarget);
+    }
+
     [Theory]
     [InlineData("name/../beside")]
     [InlineData("beside")]

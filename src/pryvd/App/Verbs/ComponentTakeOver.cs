@@ -95,7 +95,7 @@ internal static class ComponentTakeOver
             );
 
             File.Delete(takeOver.Folder.Log);
-            await new ArtifactUpload(call).Upload(input.Files.Uploads);
+            await new ArtifactUpload(call).Upload(input.Files);
             var copy = new ProjectCopy(folders, takeOver.HomeOf(spec.Name), takeOver.Folder.Work, takeOver.Log);
             await takeOver
                 .CreateTakeOver(engine, spec.Name, input.Files, isLast =>

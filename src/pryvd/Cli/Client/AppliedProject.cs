@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Pryv.V1;
+using Pryvd.Cli.Folders;
 using Pryvd.Cli.Formatting;
 using Pryvd.Specs.Compose;
 
@@ -14,10 +15,12 @@ internal sealed record AppliedProject(ImportedProject Imported, ExistingProject 
 {
     public const string RecordKey = Commands.ProjectVariables.RecordKey;
 
+    public FolderSync Folders { get; init; } = FolderSync.None;
+
     /// <summary>
     /// A warning that this compose project replaces a different project with the same name. Null if it does not.
     /// </summary>
-    private string? OriginWarning
+    public string? OriginWarning
     {
         get
         {

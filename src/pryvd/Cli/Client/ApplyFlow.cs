@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Pryv.V1;
+using Pryvd.Cli.Folders;
 using Pryvd.Cli.Formatting;
 using Pryvd.Model;
 using Pryvd.Model.Namespaces;
@@ -29,10 +30,10 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
     /// <summary>Whether to refuse a project whose services would miss the data that a node has at a mounted path.</summary>
     public bool RequiresData { get; init; }
 
-    /// <summary>Whether skipping the confirmation also lets local edits replace the changes of a project's programs.</summary>
-    public bool ReplacesLiveChanges { get; init; } = true;
+    private FolderSync Folders => files.Secrets.Project?.Folders ?? FolderSync.None;
 
-    private IEnumerable<string> StartLines => Start?.Lines ?? [];
+    /// <summary>The changes that the plan of the components does not show.</summary>
+    private IEnumerable<string> OtherLines => Folders.Lines.Concat(Start?.Lines ?? []);
 
     private string Namespace =>
         previous is not null && NamespaceName.IsQualified(previous.Component)
@@ -48,7 +49,7 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
     public async Task Run(bool yes, bool isDetached, long? ifVersion)
     {
         var plan = await Plan();
-        await new LiveFileCheck(call, files).RequireAsync(replacesSent: yes && ReplacesLiveChanges);
+        Folders.RequireNoConflict();
         var report = await ShortReportAsync(plan);
         if (!yes)
         {
@@ -57,7 +58,12 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
             await OfferToMoveUsersAsync(plan);
         }
 
-        await new ArtifactUpload(call).Upload(files.Uploads);
+        await new ArtifactUpload(call).Upload(files);
+        if (ifVersion is null || ifVersion == files.Secrets.Project?.Existing.Version)
+        {
+            await Folders.SendAsync(call);
+        }
+
         var change = await files.Secrets.PrepareAsync(call);
         change?.Services = Start?.Change;
         var reply = await Apply(plan, ifVersion, change);
@@ -68,9 +74,15 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
         }
 
         reply.Notes.ToList().ForEach(note => Report.Note(call.Terminal, note));
+        if (files.Secrets.Project?.Imported is { } imported)
+        {
+            FolderSync.NoteLiveData(call, imported.Record, imported.Folders.Select(folder => folder.Home));
+        }
+
         var wait = new HealthyWait(call)
         {
             ByService = report is not null,
+            Dependencies = files.Secrets.Project is null ? null : new DependencyWatch(call),
             MinHealthyTime = reply.Components.Any(IsReportedLater) ? ReportDelay : TimeSpan.Zero,
             New = reply
                 .Components.Where(diff => diff.Change == "new" && Start is not { StartsNothing: true })
@@ -177,11 +189,11 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
             [
                 .. ComponentFormatter.Lines(changes),
                 .. files.Secrets.Lines,
-                .. StartLines,
+                .. OtherLines,
                 .. ComponentFormatter.Steps(plan),
                 .. ComponentFormatter.Notes(plan),
             ]
-            : [.. report.Changes(changes), .. files.Secrets.Lines, .. StartLines, .. report.Notes(plan)];
+            : [.. report.Changes(changes), .. files.Secrets.Lines, .. OtherLines, .. report.Notes(plan)];
 
     private async Task<IReadOnlyList<Component>> WaitAsync(HealthyWait wait, ApplyComponentsReply reply)
     {
@@ -217,7 +229,7 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
 
     private async Task Confirm(PlanComponentsReply plan)
     {
-        if (ComponentFormatter.Changes(plan) || plan.ReturnsData || StartLines.Any() || files.Secrets.Values.Count > 0)
+        if (ComponentFormatter.Changes(plan) || plan.ReturnsData || OtherLines.Any() || files.Secrets.Values.Count > 0)
         {
             await Question.Confirm(call, yes: false, "The cluster will make these changes.");
         }

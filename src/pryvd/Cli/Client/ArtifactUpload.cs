@@ -13,12 +13,16 @@ internal sealed class ArtifactUpload(Call call)
     // Maximum time between two chunks. The upload as a whole has no timeout.
     private static readonly TimeSpan _idleTimeout = TimeSpan.FromSeconds(60);
 
-    public async Task Upload(IReadOnlyDictionary<string, string> uploads)
+    public async Task Upload(ComponentFiles files)
     {
-        foreach (var (sha256, path) in uploads)
+        foreach (var (sha256, path) in files.Uploads)
         {
             var size = 0L;
-            if (await UploadIfMissing(sha256, path, (sent, total) => ShowProgress(path, sent, size = total)))
+            if (
+                await UploadIfMissing(sha256, path, files.Bundles.GetValueOrDefault(sha256), (sent, total) =>
+                    ShowProgress(path, sent, size = total)
+                )
+            )
             {
                 Print($"{Path.GetFileName(path)}: {size} bytes uploaded to this node.");
             }
@@ -28,25 +32,25 @@ internal sealed class ArtifactUpload(Call call)
     /// <summary>Returns false if the node already has the content.</summary>
     /// <param name="onProgress">Receives the number of bytes sent so far.</param>
     public Task<bool> UploadIfMissing(string sha256, string path, Action<long> onProgress) =>
-        UploadIfMissing(sha256, path, (sent, _) => onProgress(sent));
+        UploadIfMissing(sha256, path, pack: null, (sent, _) => onProgress(sent));
 
     /// <param name="onProgress">Receives the number of bytes sent so far, and the size of the content.</param>
-    private async Task<bool> UploadIfMissing(string sha256, string path, Action<long, long> onProgress)
+    private async Task<bool> UploadIfMissing(string sha256, string path, Func<FileStream>? pack, Action<long, long> onProgress)
     {
         var found = await call.Read(options =>
             call.Daemon.Artifacts.FindArtifactAsync(new FindArtifactRequest { Sha256 = sha256 }, options)
         );
         if (!found.Found)
         {
-            await Upload(sha256, path, onProgress);
+            await Upload(sha256, path, pack, onProgress);
         }
 
         return !found.Found;
     }
 
-    private async Task Upload(string sha256, string path, Action<long, long> onProgress)
+    private async Task Upload(string sha256, string path, Func<FileStream>? pack, Action<long, long> onProgress)
     {
-        await using var content = LocalBundle.OpenUpload(path);
+        await using var content = pack?.Invoke() ?? File.OpenRead(path);
         using var idle = CancellationTokenSource.CreateLinkedTokenSource(call.Stop);
         idle.CancelAfter(call.Timeout ?? _idleTimeout);
         try

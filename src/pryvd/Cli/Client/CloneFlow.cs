@@ -84,7 +84,7 @@ internal sealed class CloneFlow(Call call, bool yes)
 
         // Uploading the artifacts and secrets does not affect the running version, which does not use them. A changed secret of a
         // compose project gets a new variable name, so the old value stays in place.
-        await new ArtifactUpload(call).Upload(files.Uploads);
+        await new ArtifactUpload(call).Upload(files);
         await files.Secrets.UploadAsync(call);
         foreach (var request in requests)
         {

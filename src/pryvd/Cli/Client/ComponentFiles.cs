@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using Pryv.V1;
 using Pryvd.Agent.Images;
+using Pryvd.Cli.Folders;
 using Pryvd.Cli.Parsing;
 using Pryvd.Model.Schema;
 using Pryvd.Specs;
@@ -16,7 +17,8 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
     /// <summary>Secrets to store together with the components. Empty unless a compose file is imported.</summary>
     public ProjectSecrets Secrets { get; init; } = ProjectSecrets.None;
 
-    public IReadOnlyList<LocalBundle.Packed> Bundles { get; init; } = [];
+    /// <summary>The uploads that are archives of local files, by their hashes.</summary>
+    public IReadOnlyDictionary<string, Func<FileStream>> Bundles { get; init; } = new Dictionary<string, Func<FileStream>>();
 
     public static readonly ComponentFiles None = new([], new Dictionary<string, string>());
 
@@ -43,7 +45,8 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
         bool isBuilt,
         bool needsYes = false,
         bool isVerbose = true,
-        ComposeSelection? selection = null
+        ComposeSelection? selection = null,
+        ConflictChoice? choice = null
     )
     {
         var sources = new List<(string Path, string Yaml)>();
@@ -67,6 +70,7 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
             first.Yaml,
             running: null,
             selection,
+            choice ?? ConflictChoice.None,
             [.. others.Select(file => file.Path)]
         );
         ProjectFile.PrintNotes(call, project);
@@ -82,7 +86,12 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
             IsChange = secrets.Values.Count > 0 || secrets.Project is { Existing.Versions: [] },
             BuildFolder = ResolvePath(main, "."),
         };
-        var loaded = await FromSources(call, [.. sources.Except(composed), ($"{main} as a component", project.Yaml)], images);
+        var loaded = await FromSources(
+            call,
+            [.. sources.Except(composed), ($"{main} as a component", project.Yaml)],
+            images,
+            secrets.Project.Folders
+        );
         loaded.Files[^1].FromCompose = true;
         return loaded with { Secrets = secrets };
     }
@@ -94,13 +103,14 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
     public static async Task<ComponentFiles> FromSources(
         Call call,
         IEnumerable<(string Path, string Yaml)> sources,
-        ImageResolver? resolver = null
+        ImageResolver? resolver = null,
+        FolderSync? folders = null
     )
     {
         var files = new List<ComponentFile>();
         var images = new List<(ComponentFile File, string Image)>();
         var uploads = new Dictionary<string, string>(StringComparer.Ordinal);
-        var bundles = new List<LocalBundle.Packed?>();
+        var bundles = new Dictionary<string, Func<FileStream>>(StringComparer.Ordinal);
         foreach (var (path, yaml) in sources)
         {
             var file = new ComponentFile { Name = path, Yaml = yaml };
@@ -108,12 +118,19 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
             {
                 if (content.BundlePath is { } bundle)
                 {
-                    var folder = ResolvePath(path, bundle);
-                    var record =
-                        FetchRecord.ExistsFor(folder) && ComponentsIn(yaml).FirstOrDefault() is { } project
-                            ? await FetchRecord.ForAsync(call, call.Qualify(project))
-                            : null;
-                    bundles.Add(await LocalBundle.AddAsync(file, content.Name, folder, record, uploads, call.Stop));
+                    // The daemon reports a missing bundle, with its line number.
+                    var folder = Path.TrimEndingDirectorySeparator(ResolvePath(path, bundle));
+                    var packed = folders?.Folders.FirstOrDefault(item => item.LocalPath == folder)?.Bundle
+                        ?? (Path.Exists(folder) ? await LocalBundle.PackAsync(folder, included: null, [], call.Stop) : null);
+                    if (packed is not null)
+                    {
+                        file.Artifacts[content.Name] = new ArtifactContent { Sha256 = packed.Sha256, Size = packed.Size };
+                    }
+
+                    if (packed?.Open is { } open)
+                    {
+                        (uploads[packed.Sha256], bundles[packed.Sha256]) = (folder, open);
+                    }
                 }
                 else if (content.IsFile)
                 {
@@ -138,7 +155,7 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
         }
 
         await ResolveImages(call, files, images, resolver ?? new ImageResolver(call));
-        return new ComponentFiles(files, uploads) { Bundles = [.. bundles.OfType<LocalBundle.Packed>()] };
+        return new ComponentFiles(files, uploads) { Bundles = bundles };
     }
 
     /// <summary>

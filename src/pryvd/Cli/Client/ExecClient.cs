@@ -39,7 +39,7 @@ internal sealed class ExecClient(Call call) : IDisposable
         {
             // Not awaited, because the process may exit while its input is still open.
             _ = FeedAsync(raw?.Keys ?? Input ?? JoinedPipe.Input(call.Terminal.In), stream.RequestStream);
-            end = await ReceiveAsync(stream.ResponseStream, escapesErrors: request.Files is not null);
+            end = await ReceiveAsync(stream.ResponseStream, escapesErrors: request.Files is not null || request.Data is not null);
         }
 
         if (end.Reason.Length > 0)

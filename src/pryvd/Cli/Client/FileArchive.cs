@@ -14,12 +14,17 @@ internal sealed class FileArchive(Action<string> reportSkipped, CancellationToke
 
     private static readonly EnumerationOptions AllEntries = new() { AttributesToSkip = 0, IgnoreInaccessible = false };
 
+    private readonly byte[] _buffer = new byte[64 << 10];
+
     public int Files { get; private set; }
 
     public long Bytes { get; private set; }
 
+    /// <summary>Includes the part of the current file that has been written.</summary>
+    public long Position { get; private set; }
+
     /// <summary>The paths that were unpacked, relative to the target. Each is empty or begins with a separator.</summary>
-    public List<string> Unpacked { get; } = [];
+    public Dictionary<string, TarEntry> Unpacked { get; } = [];
 
     /// <param name="name">The name of the source in the archive, or empty for only the content of a folder.</param>
     public void Pack(string source, string name, Stream output)
@@ -145,7 +150,7 @@ internal sealed class FileArchive(Action<string> reportSkipped, CancellationToke
         entry.EntryType != TarEntryType.Directory && HomePath.Split(entry.Name).SequenceEqual([.. prefix, HomePath.MarkerName]);
 
     /// <summary><see cref="DirectoryTree"/> needs Linux. Only this process writes here, and all names are text.</summary>
-    private static void DeleteStaging(string path)
+    public static void DeleteStaging(string path)
     {
         if (!IsFolder(path))
         {
@@ -197,8 +202,9 @@ internal sealed class FileArchive(Action<string> reportSkipped, CancellationToke
 
     private void Rename(Stream input, string[] prefix, string name, TarOutput archive)
     {
-        using var reader = new TarReader(input, leaveOpen: true);
-        while (reader.GetNextEntry() is { } old)
+        using var filter = new PaxFilter(input);
+        using var reader = new TarReader(filter, leaveOpen: true);
+        while (filter.Complete(reader.GetNextEntry()) is { } old)
         {
             if (IsMarker(old, prefix))
             {
@@ -232,11 +238,12 @@ internal sealed class FileArchive(Action<string> reportSkipped, CancellationToke
             string.Join('/', HomePath.Split(path).Skip(prefix.Length).Prepend(name.Length == 0 ? "." : name));
     }
 
-    private async Task ExtractAsync(Stream input, string root, string target)
+    public async Task ExtractAsync(Stream input, string root, string target)
     {
         var prefix = HomePath.Split(root);
-        await using var reader = new TarReader(input, leaveOpen: true);
-        while (await reader.GetNextEntryAsync(copyData: false, cancel) is { } entry)
+        await using var filter = new PaxFilter(input);
+        await using var reader = new TarReader(filter, leaveOpen: true);
+        while (filter.Complete(await reader.GetNextEntryAsync(copyData: false, cancel)) is { } entry)
         {
             var path = PathOf(TarOutput.RequireText(entry.Name), prefix, target);
             if (IsMarker(entry, prefix))
@@ -278,7 +285,7 @@ internal sealed class FileArchive(Action<string> reportSkipped, CancellationToke
                     continue;
             }
 
-            Unpacked.Add(path[target.Length..]);
+            Unpacked[path[target.Length..]] = entry;
         }
 
         await input.CopyToAsync(Stream.Null, cancel);
@@ -298,7 +305,11 @@ internal sealed class FileArchive(Action<string> reportSkipped, CancellationToke
         {
             await using (var file = new FileStream(partial, options))
             {
-                await content.CopyToAsync(file, cancel);
+                for (int read; (read = await content.ReadAsync(_buffer, cancel)) > 0; Position += read)
+                {
+                    await file.WriteAsync(_buffer.AsMemory(0, read), cancel);
+                }
+
                 Count(file.Position);
             }
 

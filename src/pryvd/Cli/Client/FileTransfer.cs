@@ -1,6 +1,7 @@
 using System.IO.Pipelines;
 using Grpc.Core;
 using Pryv.V1;
+using Pryvd.Cli.Folders;
 using Pryvd.Cli.Formatting;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
@@ -147,7 +148,7 @@ internal sealed class FileTransfer(Call call, string service, string user)
                 input => Archive.UnpackAsync(input, name, target),
                 forwardsFailure: true
             );
-            await new FetchRecorder(call, service).RunAsync(source, target, Archive.Unpacked);
+            await new FetchRecorder(call, service).RunAsync(source, target, [.. Archive.Unpacked.Keys]);
             return target;
         }
 
@@ -233,7 +234,7 @@ internal sealed class FileTransfer(Call call, string service, string user)
 
     /// <summary>Streams the output of one function into another. If both fail, the cause is thrown instead of its effect.</summary>
     /// <param name="forwardsFailure">Whether the consumer needs to learn of a failure, because its input may end anywhere.</param>
-    private static async Task ConnectAsync(Func<Stream, Task> produce, Func<Stream, Task> consume, bool forwardsFailure = false)
+    public static async Task ConnectAsync(Func<Stream, Task> produce, Func<Stream, Task> consume, bool forwardsFailure = false)
     {
         var pipe = new Pipe();
         var consuming = ConsumeAsync();

@@ -38,6 +38,9 @@ internal sealed class HealthyWait(Call call)
     /// <summary>Whether the progress of a project is shown by service, instead of by instance.</summary>
     public bool ByService { get; init; }
 
+    /// <summary>Null unless a compose project is deployed.</summary>
+    public DependencyWatch? Dependencies { get; init; }
+
     private ServiceProgress Services => field ??= new ServiceProgress(call, _lines);
 
     private readonly InstanceLines _lines = new(call);
@@ -165,6 +168,11 @@ internal sealed class HealthyWait(Call call)
             .Where(instance => instance.Missing != "")
             .ToList();
         ThrowIfStuck(missing);
+        if (missing.Count > 0 && Dependencies is not null && components is [var only])
+        {
+            await Dependencies.CheckAsync(only);
+        }
+
         _healthyDeadline =
             isUpdating || missing.Count > 0
                 ? null

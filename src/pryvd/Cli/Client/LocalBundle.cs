@@ -1,9 +1,9 @@
 using System.Formats.Tar;
 using System.Security.Cryptography;
 using System.Text.RegularExpressions;
-using Pryv.V1;
+using Pryvd.Cli.Folders;
+using Pryvd.Hosting;
 using Pryvd.Model.Components;
-using Pryvd.Specs;
 using Pryvd.Specs.Compose;
 
 namespace Pryvd.Cli.Client;
@@ -13,6 +13,9 @@ namespace Pryvd.Cli.Client;
 /// </summary>
 internal static partial class LocalBundle
 {
+    /// <summary>Begins the name of the folder in which a download waits. It is never sent.</summary>
+    public const string StagingPrefix = ".pryvd-pull-";
+
     /// <summary>Maximum size of a folder that a compose import uploads.</summary>
     private const long MaxImportedBytes = 2L << 30;
 
@@ -23,96 +26,36 @@ internal static partial class LocalBundle
     /// </summary>
     private const UnixFileMode DefaultMode = (UnixFileMode)0b111_101_101;
 
-    private static readonly string[] DatabaseFiles =
-    [
-        "PG_VERSION",
-        "ibdata1",
-        "aria_log_control",
-        "WiredTiger",
-        "dump.rdb",
-        "appendonly.aof",
-        "appendonlydir",
-        "node.lock",
-    ];
-
-    /// <summary>
-    /// Hashes a bundle (a local folder or file that is packed into an archive) and schedules its upload. A missing bundle is
-    /// skipped here, and the daemon later reports it with its line number in the component file.
-    /// </summary>
-    public static async Task<Packed?> AddAsync(
-        ComponentFile file,
-        string name,
+    /// <summary>Hashes the archive of a folder or file.</summary>
+    /// <param name="included">The paths to pack, or null for all.</param>
+    /// <param name="kept">The paths that are left out, but not deleted.</param>
+    public static async Task<Packed> PackAsync(
         string path,
-        FetchRecord? record,
-        Dictionary<string, string> uploads,
+        IReadOnlySet<string>? included,
+        IReadOnlyList<string> kept,
         CancellationToken stop
     )
     {
-        if (!Path.Exists(path))
-        {
-            return null;
-        }
-
-        await using var archive = Pack(path, record);
-        var sha256 = Convert.ToHexStringLower(await SHA256.HashDataAsync(archive, stop));
-        file.Artifacts[name] = new ArtifactContent { Sha256 = sha256, Size = archive.Length };
-        uploads[sha256] = $"{ContentReference.BundlePrefix}{record?.Owner}:{path}";
-        return new Packed(path, sha256, record);
-    }
-
-    /// <summary>
-    /// Opens the content of a pending upload. A plain file is opened directly. A bundle (a folder or file that the nodes unpack)
-    /// is packed into an archive first.
-    /// </summary>
-    public static FileStream OpenUpload(string upload) =>
-        upload.StartsWith(ContentReference.BundlePrefix, StringComparison.Ordinal)
-        && upload.Split(':', 3) is [_, var owner, var path]
-            ? Pack(path, owner.Length > 0 ? new FetchRecord(owner) : null)
-            : File.OpenRead(upload);
-
-    /// <summary>Lists the content of a bundle as the node will see it.</summary>
-    public static IEnumerable<BundleFile> FilesOf(Packed bundle)
-    {
-        var fetched = bundle.Record?.Read(bundle.Path) ?? [];
-        return from item in Entries(bundle.Path).Skip(1)
-            let path = item.Name[BundleSpec.RootEntry.Length..]
-            select new BundleFile
-            {
-                Path = path,
-                Fingerprint = FingerprintOf(item.Entry),
-                Fetched = fetched.GetValueOrDefault(path, ""),
-            };
-    }
-
-    /// <summary>Returns the fingerprint that a file, link or folder has on the node.</summary>
-    public static string FingerprintOf(FileSystemInfo entry)
-    {
-        if (entry.LinkTarget is { } target)
-        {
-            return MountedFile.FingerprintOfLink(ComposeFolder.ToComposePath(target));
-        }
-
-        using var content = OpenContent(entry);
-        return entry is DirectoryInfo
-            ? MountedFile.Folder
-            : MountedFile.FingerprintOfFile(
-                SHA256.HashData(content ?? Stream.Null),
-                ModeOf(entry).HasFlag(UnixFileMode.UserExecute)
-            );
+        await using var archive = Pack(path, included, kept);
+        return new Packed(Convert.ToHexStringLower(await SHA256.HashDataAsync(archive, stop)), archive.Length, () =>
+            Pack(path, included, kept)
+        );
     }
 
     /// <summary>Summarizes the content of a folder or file. Stops at the first problem found.</summary>
-    public static LocalContent Inspect(string path)
+    public static LocalContent Inspect(string path) => Inspect(Path.Exists(path) ? Entries(path).Select(item => item.Entry) : []);
+
+    public static LocalContent Inspect(IEnumerable<FileSystemInfo> entries)
     {
         var content = new LocalContent(0);
         var bytes = 0L;
         try
         {
-            foreach (var (_, entry) in Path.Exists(path) ? Entries(path) : [])
+            foreach (var entry in entries)
             {
                 var size = entry is FileInfo { LinkTarget: null } file ? file.Length : 0;
                 var isDatabase =
-                    DatabaseFiles.Contains(entry.Name) || (size > 0 && entry.Name.EndsWith("-wal", StringComparison.Ordinal));
+                    DatabasePaths.IsMarker(entry.Name) || (size > 0 && entry.Name.EndsWith("-wal", StringComparison.Ordinal));
                 bytes += size;
                 content = content with
                 {
@@ -137,7 +80,7 @@ internal static partial class LocalBundle
 
     /// <summary>Returns the archive as a temporary file that is deleted when it is closed.</summary>
     /// <exception cref="CliException">A file cannot be read.</exception>
-    internal static FileStream Pack(string path, FetchRecord? record = null)
+    internal static FileStream Pack(string path, IReadOnlySet<string>? included = null, IReadOnlyList<string>? kept = null)
     {
         var archive = new FileStream(
             Path.GetTempFileName(),
@@ -151,17 +94,22 @@ internal static partial class LocalBundle
         {
             using (var writer = new TarWriter(archive, TarEntryFormat.Gnu, leaveOpen: true))
             {
-                var (known, fetched) = (record?.Read(path) ?? [], new Dictionary<string, string>());
-                foreach (var (name, entry) in Entries(path))
+                foreach (
+                    var (name, entry) in Entries(path)
+                        .Where(item => item.Path.Length == 0 || included?.Contains(item.Path) != false)
+                )
                 {
-                    Write(writer, name, entry);
-                    if (known.TryGetValue(name[BundleSpec.RootEntry.Length..], out var fingerprint))
+                    using var content = OpenContent(entry);
+                    var header = EntryOf(BundleSpec.RootEntry + name, entry);
+                    if (content is not null)
                     {
-                        fetched[name[BundleSpec.RootEntry.Length..]] = fingerprint;
+                        header.DataStream = content;
                     }
+
+                    writer.WriteEntry(header);
                 }
 
-                WriteFetched(writer, fetched);
+                WriteKept(writer, kept ?? []);
             }
 
             archive.Position = 0;
@@ -174,16 +122,16 @@ internal static partial class LocalBundle
         }
     }
 
-    private static void WriteFetched(TarWriter writer, Dictionary<string, string> fetched)
+    private static void WriteKept(TarWriter writer, IReadOnlyList<string> kept)
     {
-        if (fetched.Count == 0)
+        if (kept.Count == 0)
         {
             return;
         }
 
-        using var content = new MemoryStream(Model.StringMapJson.Format(fetched));
+        using var content = new MemoryStream(Model.StringMapJson.Format(kept.ToDictionary(path => path, _ => "")));
         writer.WriteEntry(
-            new GnuTarEntry(TarEntryType.RegularFile, BundleSpec.FetchedEntry)
+            new GnuTarEntry(TarEntryType.RegularFile, BundleSpec.KeptEntry)
             {
                 ModificationTime = DateTimeOffset.UnixEpoch,
                 DataStream = content,
@@ -191,14 +139,14 @@ internal static partial class LocalBundle
         );
     }
 
-    private static UnixFileMode ModeOf(FileSystemInfo source) =>
+    public static UnixFileMode ModeOf(FileSystemInfo source) =>
         OperatingSystem.IsWindows() || source.LinkTarget is not null ? DefaultMode : source.UnixFileMode & Permissions;
 
     /// <summary>A pipe or a socket has no length and is packed as an empty file, because opening it could block.</summary>
-    private static FileStream? OpenContent(FileSystemInfo source) =>
+    public static FileStream? OpenContent(FileSystemInfo source) =>
         source is FileInfo { LinkTarget: null, Length: > 0 } file ? file.OpenRead() : null;
 
-    private static void Write(TarWriter writer, string name, FileSystemInfo source)
+    public static GnuTarEntry EntryOf(string name, FileSystemInfo source)
     {
         var type = source switch
         {
@@ -212,37 +160,46 @@ internal static partial class LocalBundle
             entry.LinkName = ComposeFolder.ToComposePath(target);
         }
 
-        using var content = OpenContent(source);
-        if (content is not null)
-        {
-            entry.DataStream = content;
-        }
+        return entry;
+    }
 
-        writer.WriteEntry(entry);
+    public static void Add(TarOutput archive, TarEntry entry, FileSystemInfo source)
+    {
+        using var content = OpenContent(source);
+        if (content is null)
+        {
+            archive.Add(entry);
+        }
+        else
+        {
+            archive.Add(entry, content, content.Length);
+        }
     }
 
     /// <summary>
     /// Lists the files and folders below a path in a deterministic order. If the path itself is a symbolic link, it is followed.
     /// Links below the path are not followed, which matches the behavior of a bind mount.
     /// </summary>
-    private static IEnumerable<(string Name, FileSystemInfo Entry)> Entries(string path)
+    public static IEnumerable<(string Path, FileSystemInfo Entry)> Entries(string path)
     {
         FileSystemInfo top = Directory.Exists(path)
             ? new DirectoryInfo(Path.TrimEndingDirectorySeparator(path))
             : new FileInfo(path);
-        var pending = new Stack<(string Name, FileSystemInfo Entry)>();
-        pending.Push((BundleSpec.RootEntry, top.ResolveLinkTarget(returnFinalTarget: true) ?? top));
+        var pending = new Stack<(string Path, FileSystemInfo Entry)>();
+        pending.Push(("", top.ResolveLinkTarget(returnFinalTarget: true) ?? top));
         while (pending.TryPop(out var next))
         {
             yield return next;
             var children = next.Entry is DirectoryInfo { LinkTarget: null } folder ? folder.GetFileSystemInfos() : [];
             foreach (
                 var child in children
-                    .Where(child => child.Name != FetchRecord.FolderName)
+                    .Where(child =>
+                        child.Name != FetchRecord.FolderName && !child.Name.StartsWith(StagingPrefix, StringComparison.Ordinal)
+                    )
                     .OrderByDescending(child => child.Name, StringComparer.Ordinal)
             )
             {
-                pending.Push(($"{next.Name}/{child.Name}", child));
+                pending.Push(($"{next.Path}/{child.Name}", child));
             }
         }
     }
@@ -253,6 +210,6 @@ internal static partial class LocalBundle
     )]
     private static partial Regex SecretFileName();
 
-    /// <param name="Record">The record of fetched files that belongs to the archive, or null.</param>
-    internal sealed record Packed(string Path, string Sha256, FetchRecord? Record);
+    /// <param name="Open">Packs the archive again. Null if the cluster already has it.</param>
+    internal sealed record Packed(string Sha256, long Size, Func<FileStream>? Open);
 }

@@ -1,3 +1,4 @@
+using Pryvd.Cli.Folders;
 using Pryvd.Cli.Formatting;
 using Pryvd.Cli.Parsing;
 using Pryvd.Model.Components;
@@ -50,7 +51,7 @@ internal sealed record ProjectFile(string Project, ComponentSpec Spec, Component
             return new ProjectFile(spec.Name, spec, loaded);
         }
 
-        var (imported, secrets) = await ImportedAsync(call, path, text, running, selection: null, others);
+        var (imported, secrets) = await ImportedAsync(call, path, text, running, selection: null, choice: null, others);
         PrintNotes(call, imported);
         var files = await ComponentFiles.FromSources(
             call,
@@ -73,6 +74,7 @@ internal sealed record ProjectFile(string Project, ComponentSpec Spec, Component
     /// <param name="running">
     /// Looks up the project's running containers when a running compose project is migrated to pryvd. Null in all other cases.
     /// </param>
+    /// <param name="choice">Null for a command that sends no files, and so need not compare them.</param>
     /// <exception cref="CliException">The file cannot be read.</exception>
     public static async Task<(ImportedProject Project, ProjectSecrets Secrets)> ImportedAsync(
         Call call,
@@ -80,6 +82,7 @@ internal sealed record ProjectFile(string Project, ComponentSpec Spec, Component
         string text,
         ContainerSettingsLookup? running,
         ComposeSelection? selection,
+        ConflictChoice? choice,
         params string[] others
     )
     {
@@ -104,7 +107,7 @@ internal sealed record ProjectFile(string Project, ComponentSpec Spec, Component
             environment = AsStarted(file, text, environment, containers);
         }
 
-        var (imported, secrets) = await ProjectSecrets.ImportAsync(call, environment, known =>
+        var (imported, secrets) = await ProjectSecrets.ImportAsync(call, environment, choice, known =>
             ComposeProject.Import(file, text, known)
         );
         if (imported.Fault is { } fault)

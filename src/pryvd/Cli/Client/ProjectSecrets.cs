@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using Grpc.Core;
 using Pryv.V1;
+using Pryvd.Cli.Folders;
 using Pryvd.Model;
 using Pryvd.Model.Namespaces;
 using Pryvd.Specs.Compose;
@@ -29,6 +30,7 @@ internal sealed record ProjectSecrets(string Component, IReadOnlyDictionary<stri
     public static async Task<(ImportedProject Project, ProjectSecrets Secrets)> ImportAsync(
         Call call,
         ComposeEnvironment environment,
+        ConflictChoice? choice,
         Func<ComposeEnvironment, ImportedProject> import
     )
     {
@@ -42,7 +44,20 @@ internal sealed record ProjectSecrets(string Component, IReadOnlyDictionary<stri
         var known = await ExistingProject.LoadAsync(call, call.Qualify(project.Name), existing =>
             import(existing.AddTo(environment))
         );
-        project = import(known.AddTo(environment));
+        environment = known.AddTo(environment) with
+        {
+            OtherProjects = choice is null ? [] : await OtherProjects.FindAsync(call, project),
+        };
+        project = import(environment);
+        var folders =
+            choice is null || project.Fault is not null
+                ? FolderSync.None
+                : await FolderSync.CompareAsync(call, new AppliedProject(project, known), environment, choice);
+        if (folders.Contents.Count > 0)
+        {
+            project = import(environment with { Outgoing = folders.Contents });
+        }
+
         return (
             project,
             new ProjectSecrets(
@@ -50,7 +65,7 @@ internal sealed record ProjectSecrets(string Component, IReadOnlyDictionary<stri
                 project.Secrets.Where(secret => !known.HasSecret(secret.Key, secret.Value)).ToDictionary(StringComparer.Ordinal)
             )
             {
-                Project = new AppliedProject(project, known),
+                Project = new AppliedProject(project, known) { Folders = folders },
             }
         );
     }

@@ -8,7 +8,7 @@ internal sealed class ServiceStart(Call call, string project, Component? before,
 {
     private readonly ProjectServices _services = new(call, project);
 
-    /// <summary>The new services that are created without being started.</summary>
+    /// <summary>The services that must not run: new ones that are only created, and those with 0 replicas.</summary>
     public IReadOnlyList<string> Created { get; init; } = [];
 
     /// <summary>Whether a service that has exited with code 0 runs again.</summary>

@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using Pryv.V1;
 using Pryvd.Cli.Client;
+using Pryvd.Cli.Folders;
 using Pryvd.Cli.Formatting;
 using Pryvd.Cli.Parsing;
 using static Pryvd.Cli.Compose.ComposeNoun;
@@ -12,13 +13,13 @@ internal static class ComposeLifecycle
 {
     public static Verb Start(ComposeNoun noun)
     {
-        var services = Services();
+        var (services, refresher) = (Services(), new FileRefresher());
         var verb = new Verb("start", "Start deployed services and those that they depend on", "pryvd compose start web")
         {
             services,
             Flag("--wait", "Wait until they are healthy, which is the default"),
         };
-        return noun.With(verb, async (call, project) =>
+        return noun.With(refresher.AddTo(verb), async (call, project) =>
         {
             var named = project.Select(call.Optional(services) ?? []);
             var current = await project.RequireDeployedAsync();
@@ -30,54 +31,71 @@ internal static class ComposeLifecycle
                 );
             }
 
-            await StartAsync(project, current, project.Model.WithDependencies(named));
+            var all = project.Model.WithDependencies(
+                await WithoutUnstartedAsync(project, current, call.Optional(services) ?? [])
+            );
+            if (await refresher.RunAsync(project, current.Component, all.Except(Running(project, current, all))))
+            {
+                current = await project.RequireDeployedAsync();
+            }
+
+            await StartAsync(project, current, all);
             return ExitCode.Done;
         });
     }
 
     public static Verb Stop(ComposeNoun noun)
     {
-        var services = Services();
+        var (services, grace) = (Services(), new StopTimeOption());
         return noun.With(
-            new Verb("stop", "Stop services until they are started again", "pryvd compose stop web") { services },
-            (call, project) => StopAsync(noun, project, call.Optional(services) ?? [])
+            new Verb("stop", "Stop services until they are started again", "pryvd compose stop web") { services, grace.Option },
+            (call, project) => StopAsync(noun, project, call.Optional(services) ?? [], grace)
         );
     }
 
     public static Verb Restart(ComposeNoun noun)
     {
-        var services = Services();
-        var verb = new Verb("restart", "Restart services with their deployed settings", "pryvd compose restart web")
+        var (services, refresher, grace) = (Services(), new FileRefresher(), new StopTimeOption());
+        var verb = new Verb(
+            "restart",
+            "Restart services with their deployed settings and your mounted files",
+            "pryvd compose restart web"
+        )
         {
             services,
             Flag("--no-deps", "Restart no other service, which is the default"),
+            grace.Option,
         };
-        return noun.With(verb, async (call, project) =>
+        return noun.With(refresher.AddTo(verb), async (call, project) =>
         {
-            var named = project.Select(call.Optional(services) ?? []);
+            project.Select(call.Optional(services) ?? []);
             if (await FindAsync(project) is not { } current)
             {
                 return ExitCode.Done;
             }
 
-            var running = ProjectServices
-                .ContainersOf(current.Component, named)
-                .Where(item =>
-                    item.Container.State is not ("stopped" or ComponentFormatter.Scheduled)
-                    && !ProjectServices.HasExited(item.Container)
-                )
-                .Select(item => item.Service)
-                .Distinct()
-                .OrderBy(service => project.Model.WithDependencies([service]).Count)
-                .ToList();
-            await StartAsync(project, current, named.Except(running));
+            var named = await WithoutUnstartedAsync(project, current, call.Optional(services) ?? []);
+            var running = Running(project, current, named);
+            var stopped = named.Except(running).ToList();
+            await grace.ApplyAsync(project, current.Component, running);
+            if (await refresher.RunAsync(project, current.Component, named))
+            {
+                var updated = running.Except(await ComposeUp.UntouchedAsync(project, current.Component, running)).ToList();
+                current = await project.RequireDeployedAsync();
+                running.RemoveAll(updated.Contains);
+                updated.ForEach(service =>
+                    Report.Note(call.Terminal, $"{project.Name}/{service} has restarted with its edited files.")
+                );
+            }
+
+            await StartAsync(project, current, stopped);
             return await RestartAsync(noun, project, running);
         });
     }
 
     public static Verb Down(ComposeNoun noun)
     {
-        var (services, yes) = (Services(), Flags.Yes());
+        var (services, yes, grace) = (Services(), Flags.Yes(), new StopTimeOption());
         var volumes = Flag("--volumes", "Delete the project with its volumes. This can be undone", "-v");
         var orphans = Flag("--remove-orphans", "Also stop the services that are no longer in the file, which is the default");
         var verb = new Verb("down", "Stop the project. Its data, standby and backups stay", "pryvd compose down")
@@ -85,6 +103,7 @@ internal static class ComposeLifecycle
             services,
             volumes,
             orphans,
+            grace.Option,
             yes,
         };
         return noun.With(verb, async (call, project) =>
@@ -98,13 +117,19 @@ internal static class ComposeLifecycle
                 );
             }
 
+            var existing = await ExistingProject.LoadAsync(call, project.Name);
+            FolderSync.NoteLiveData(
+                call,
+                existing.Record,
+                existing.Versions.Take(1).SelectMany(version => version.Parts).SelectMany(part => part.Folders.Values)
+            );
             if (!call.Value(volumes))
             {
                 // As under docker compose, the services that depend on the named ones go down with them.
                 var dependents = project
                     .Select()
                     .Where(service => project.Model.WithDependencies([service]).Intersect(named).Any());
-                return await StopAsync(noun, project, [.. named.Union(dependents)]);
+                return await StopAsync(noun, project, [.. named.Union(dependents)], grace);
             }
 
             if (await FindAsync(project) is { } current)
@@ -114,6 +139,7 @@ internal static class ComposeLifecycle
                     throw ProjectServices.NeedsUpgrade();
                 }
 
+                await grace.ApplyAsync(project, current.Component, ProjectServices.NamesIn(current.Component));
                 await new VolumeRemover(project).RemoveAsync(current.Component, call.Value(yes));
             }
 
@@ -126,6 +152,53 @@ internal static class ComposeLifecycle
             project.Call,
             services.Select(service => new[] { "component", "restart", $"{project.Name}/{service}", "--yes" })
         );
+
+    /// <summary>Returns the running services, each after those that it depends on.</summary>
+    private static List<string> Running(LocalProject project, GetComponentReply current, IEnumerable<string> services) =>
+        [
+            .. ProjectServices
+                .ContainersOf(current.Component, services)
+                .Where(item =>
+                    item.Container.State is not ("stopped" or ComponentFormatter.Scheduled)
+                    && !ProjectServices.HasExited(item.Container)
+                )
+                .Select(item => item.Service)
+                .Distinct()
+                .OrderBy(service => project.Model.WithDependencies([service]).Count),
+        ];
+
+    /// <summary>Returns the named services, or else all that would have a container under docker compose.</summary>
+    private static async Task<IReadOnlyList<string>> WithoutUnstartedAsync(
+        LocalProject project,
+        GetComponentReply current,
+        string[] named
+    )
+    {
+        var selected = project
+            .Select(named)
+            .Except(
+                project
+                    .Model.Services.Where(service => service.IsScaledToZero)
+                    .Select(service => service.Name)
+                    .Intersect(current.Component.StoppedServices)
+            );
+        if (named.Length > 0 || current.Component.StoppedServices.Count == 0)
+        {
+            return [.. selected];
+        }
+
+        var existing = await ExistingProject.LoadAsync(project.Call, project.Name);
+        var unstarted = selected.Intersect(existing.Record.Unstarted ?? []).Intersect(current.Component.StoppedServices).ToList();
+        if (unstarted.Count > 0)
+        {
+            Report.Note(
+                project.Call.Terminal,
+                $"these services were never started, and wait for 'pryvd compose up -d': {Lines.Names(unstarted)}."
+            );
+        }
+
+        return [.. selected.Except(unstarted)];
+    }
 
     private static async Task StartAsync(LocalProject project, GetComponentReply current, IEnumerable<string> named)
     {
@@ -149,7 +222,7 @@ internal static class ComposeLifecycle
         Print(project, "started", services);
     }
 
-    private static async Task<int> StopAsync(ComposeNoun noun, LocalProject project, string[] named)
+    private static async Task<int> StopAsync(ComposeNoun noun, LocalProject project, string[] named, StopTimeOption grace)
     {
         var selected = project.Select(named);
         if (await FindAsync(project) is not { } current)
@@ -157,6 +230,11 @@ internal static class ComposeLifecycle
             return ExitCode.Done;
         }
 
+        await grace.ApplyAsync(
+            project,
+            current.Component,
+            named.Length > 0 ? selected : ProjectServices.NamesIn(current.Component)
+        );
         if (named.Length == 0)
         {
             return await noun.ForwardAsync(project.Call, "component", "stop", project.Name, "--yes");

@@ -8,20 +8,7 @@ namespace Pryvd.Cli.Compose;
 /// <param name="run">Runs another command line of pryvd in this process.</param>
 internal sealed class ComposeNoun(GlobalOptions globals, Func<IReadOnlyList<string>, CancellationToken, Task<int>> run)
 {
-    private readonly Option<string[]> _files = Repeated(
-        "--file",
-        "FILE",
-        "A compose file; later ones override earlier ones",
-        "-f"
-    );
-    private readonly Option<string?> _name = Text("--project-name", "NAME", "The name of the project", "-p");
-    private readonly Option<string[]> _profiles = Repeated("--profile", "NAME", "Include the services of this profile");
-    private readonly Option<string[]> _envFiles = Repeated("--env-file", "FILE", "Read variables from this file instead of .env");
-    private readonly Option<string?> _folder = Text(
-        "--project-directory",
-        "DIR",
-        "The folder to which paths are relative [default: that of the first file]"
-    );
+    private readonly ProjectOptions _project = new();
 
     public static Option<bool> Flag(string name, string description, params string[] aliases) =>
         new(name, aliases) { Description = description, Arity = ArgumentArity.Zero };
@@ -36,43 +23,45 @@ internal sealed class ComposeNoun(GlobalOptions globals, Func<IReadOnlyList<stri
         new("SERVICE") { Description = "Names of services [default: all]", Arity = ArgumentArity.ZeroOrMore };
 
     public Verb Create() =>
-        new("compose", "The commands of docker compose, for the project in this folder")
-        {
-            _files,
-            _name,
-            _profiles,
-            _envFiles,
-            _folder,
-            ComposeUp.Up(this),
-            ComposeLifecycle.Down(this),
-            ComposeRun.Run(this),
-            ComposeRun.Exec(this),
-            ComposeUp.Create(this),
-            ComposeLifecycle.Start(this),
-            ComposeLifecycle.Stop(this),
-            ComposeLifecycle.Restart(this),
-            ComposeImages.Pull(this),
-            ComposeImages.Build(this),
-            ComposeConfig.Create(this),
-            ComposePs.Create(this),
-            ComposeOutput.Logs(this),
-            ComposeOutput.Copy(this),
-            Version(),
-        };
+        _project.AddTo(
+            new("compose", "The commands of docker compose, for the project in this folder")
+            {
+                Flags.OneOf(
+                    "--ansi",
+                    "Accepted for docker compose. Colours follow the terminal and NO_COLOR",
+                    "never",
+                    "always",
+                    "auto"
+                ),
+                Flags.OneOf(
+                    "--progress",
+                    "Accepted for docker compose. Progress is shown only on a terminal",
+                    "auto",
+                    "tty",
+                    "plain",
+                    "quiet"
+                ),
+                ComposeUp.Up(this),
+                ComposeLifecycle.Down(this),
+                ComposeRun.Run(this),
+                ComposeRun.Exec(this),
+                ComposeUp.Create(this),
+                ComposeLifecycle.Start(this),
+                ComposeLifecycle.Stop(this),
+                ComposeLifecycle.Restart(this),
+                ComposeImages.Pull(this),
+                ComposeImages.Build(this),
+                ComposeConfig.Create(this),
+                ComposePs.Create(this),
+                ComposeOutput.Logs(this),
+                ComposeOutput.Copy(this),
+                Version(),
+            }
+        );
 
     /// <summary>Sets the action of a command that works on the project.</summary>
-    public Verb With(Verb verb, Func<Call, LocalProject, Task<int>> action) => verb.WithAction(globals, async call =>
-        {
-            var selection = new ComposeSelection
-            {
-                Files = call.Value(_files) ?? [],
-                Name = call.Value(_name),
-                Profiles = call.Value(_profiles) ?? [],
-                EnvFiles = call.Value(_envFiles) ?? [],
-                Folder = call.Value(_folder),
-            };
-            return await action(call, await LocalProject.LoadAsync(call, selection));
-        });
+    public Verb With(Verb verb, Func<Call, LocalProject, Task<int>> action) =>
+        verb.WithAction(globals, async call => await action(call, await _project.LoadAsync(call)));
 
     /// <summary>Runs another command against the same cluster, and returns its exit code.</summary>
     public Task<int> ForwardAsync(Call call, params IEnumerable<string> command) => ForwardAsync(call, command, call.Stop);

@@ -1,6 +1,8 @@
 using System.Text.Json.Nodes;
 using Pryvd.Cli.Formatting;
 using Pryvd.Cli.Parsing;
+using Pryvd.Model.Components;
+using Pryvd.Model.Projects;
 using static Pryvd.Cli.Compose.ComposeNoun;
 
 namespace Pryvd.Cli.Compose;
@@ -27,7 +29,8 @@ internal static class ComposePs
         return noun.With(verb, async (call, project) =>
         {
             var selected = call.Optional(named) is [_, ..] some ? project.Select(some) : null;
-            var deployed = await project.Services.FindAsync() is { } current ? ServiceStatus.ListOf(current.Component) : [];
+            var current = (await project.Services.FindAsync())?.Component;
+            var deployed = current is null ? [] : ServiceStatus.ListOf(current);
             var services = deployed
                 .Where(service => selected?.Contains(NameOf(service)) != false)
                 .Where(service =>
@@ -41,7 +44,10 @@ internal static class ComposePs
             }
             else if (call.Value(format) == "json")
             {
-                call.Output.Print(json, [.. services.Select(service => JsonText.Line(ToJson(project, service)))]);
+                call.Output.Print(
+                    json,
+                    [.. services.Select(service => JsonText.Line(ToJson(project, service, PortsOf(current!, NameOf(service)))))]
+                );
             }
             else
             {
@@ -67,7 +73,22 @@ internal static class ComposePs
             _ => "restarting",
         };
 
-    private static JsonObject ToJson(LocalProject project, ServiceStatus service) =>
+    private static List<Publisher> PortsOf(Pryv.V1.Component component, string service) =>
+        [
+            .. (
+                from port in SpecJson.Read(component.SpecJson).WithAllParts().Ports
+                where port.Part == service
+                from instance in component.Instances
+                where instance.Ports.ContainsKey(port.Name)
+                from protocol in new[] { PortProtocol.Tcp, PortProtocol.Udp }
+                where port.Protocol == protocol || port.Protocol == PortProtocol.Both
+                from address in port.Address.Length > 0 ? port.Address.Split(',') : [port.IsLocal ? "127.0.0.1" : "0.0.0.0"]
+                let published = instance.Ports[port.Name]
+                select new Publisher(address, port.Inside ?? published, published, protocol == PortProtocol.Tcp ? "tcp" : "udp")
+            ).Distinct(),
+        ];
+
+    private static JsonObject ToJson(LocalProject project, ServiceStatus service, List<Publisher> ports) =>
         new()
         {
             ["Name"] = service.Name,
@@ -75,5 +96,18 @@ internal static class ComposePs
             ["Service"] = NameOf(service),
             ["State"] = StateOf(service),
             ["Health"] = StateOf(service) == "running" ? service.State : "",
+            ["Ports"] = string.Join(
+                ", ",
+                ports.Select(port => $"{port.Address}:{port.Published}->{port.Target}/{port.Protocol}")
+            ),
+            ["Publishers"] = JsonText.Array(ports, port => new JsonObject
+            {
+                ["URL"] = port.Address,
+                ["TargetPort"] = port.Target,
+                ["PublishedPort"] = port.Published,
+                ["Protocol"] = port.Protocol,
+            }),
         };
+
+    private sealed record Publisher(string Address, int Target, int Published, string Protocol);
 }

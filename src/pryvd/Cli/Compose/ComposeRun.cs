@@ -32,15 +32,17 @@ internal static class ComposeRun
             using var setup = call.ToStandardError();
             var (service, order) = (program.ServiceOf(project), program.Read(project));
             var deployer = options.Read(project with { Call = setup });
-            var deployed = await StartDependenciesAsync(
-                deployer,
-                service,
-                call.Value(noDeps) ? [] : [.. project.Model.WithDependencies([service]).Skip(1)]
-            );
-            var converted = await ConvertedProject.LoadAsync(
-                WithMounts(deployer.Project, service, call.Value(volumes) ?? []),
-                deployed.Append(service)
-            );
+            var mounted = WithMounts(deployer.Project, service, call.Value(volumes) ?? []);
+            List<string> needed = call.Value(noDeps) ? [] : [.. project.Model.WithDependencies([service]).Skip(1)];
+            if (needed.Count > 0 && project.Model.Services.Any(item => item.Name == service && item.HasFiles))
+            {
+                // A conflict must stop the command before the dependencies change.
+                var early = await ConvertedProject.LoadAsync(mounted, [service], deployer.Choice);
+                early.Applied.Folders.For(early.Imported, [service]).RequireNoConflict();
+            }
+
+            var deployed = await StartDependenciesAsync(deployer, service, needed);
+            var converted = await ConvertedProject.LoadAsync(mounted, deployed.Append(service), deployer.Choice);
             order.NewContainer = new NewContainer
             {
                 File = await UploadAsync(deployer, converted, service, deployed),
@@ -52,7 +54,7 @@ internal static class ComposeRun
             }
 
             var code = await program.RunAsync(call, order);
-            NoteFolders(call, converted, service, call.Value(volumes) ?? []);
+            NoteFolders(call, converted, service);
             return code;
         });
     }
@@ -139,8 +141,10 @@ internal static class ComposeRun
         await converted.Applied.ConfirmAsync(call, deployer.Yes, deployer.WithoutData);
         var files = await converted.ToFilesAsync([service], deployed, deployer.Images);
         await new ApplyFlow(call, files) { RequiresData = !deployer.WithoutData }.Plan();
-        await new LiveFileCheck(call, files) { IsOneOff = true }.RequireAsync(replacesSent: deployer.Yes);
-        await new ArtifactUpload(call).Upload(files.Uploads);
+        var folders = files.Secrets.Project!.Folders;
+        folders.RequireNoConflict();
+        await new ArtifactUpload(call).Upload(files);
+        await folders.SendAsync(call);
         var image = converted.Details([service])[0].Image;
         await converted.StageRunAsync(image, files.Files[0].Artifacts.GetValueOrDefault(image)?.ImageId);
         return files.Files[0];
@@ -157,23 +161,18 @@ internal static class ComposeRun
             );
 
     /// <summary>Under docker compose, the files that the command wrote would now be on this machine.</summary>
-    private static void NoteFolders(Call call, ConvertedProject converted, string service, string[] mounts)
+    private static void NoteFolders(Call call, ConvertedProject converted, string service)
     {
-        var deployed = converted
-            .Applied.Existing.Versions.Take(1)
-            .SelectMany(version => version.Parts)
-            .FirstOrDefault(part => part.Name == service);
-        foreach (var folder in converted.Imported.Folders.Where(folder => folder.Part == service && folder.IsPath))
+        var written = converted
+            .Imported.Folders.Where(folder => folder.Part == service && folder.IsPath)
+            .Select(folder => folder.Source);
+        foreach (
+            var source in written
+                .Distinct()
+                .Where(source => converted.Imported.Record.Sources.GetValueOrDefault(source)?.IsWritten != false)
+        )
         {
-            var run = $"pryvd compose run -T --no-deps {string.Concat(mounts.Select(mount => $"-v {mount} "))}--entrypoint";
-            var fetch = (deployed?.Folders.GetValueOrDefault(folder.Target) == folder.Home, folder.IsFile) switch
-            {
-                (true, true) => $"pryvd compose cp {service}:{folder.Target} {folder.Source}",
-                (true, false) => $"pryvd compose cp {service}:{folder.Target}/. {folder.Source}",
-                (false, true) => $"{run} cat {service} {folder.Target}",
-                (false, false) => $"{run} tar {service} -cC {folder.Target} . | tar -xC {folder.Source}",
-            };
-            Report.Note(call.Terminal, $"anything written to {folder.Source} is in the cluster; '{fetch}' fetches it.");
+            Report.Note(call.Terminal, $"anything written to {source} is in the cluster; 'pryvd data pull {source}' fetches it.");
         }
     }
 }

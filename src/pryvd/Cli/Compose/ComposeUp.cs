@@ -88,12 +88,11 @@ internal static class ComposeUp
             if (
                 pair.Split('=') is not [var service, var text]
                 || !int.TryParse(text, out var count)
-                || count is < 1 or > Model.Components.SpecLimits.PartCount
+                || count is < 0 or > Model.Components.SpecLimits.PartCount
             )
             {
                 throw CliException.Usage(
-                    $"'{pair}' is not SERVICE=N with a number from 1 to {Model.Components.SpecLimits.PartCount}.",
-                    "'pryvd compose stop SERVICE' stops all containers of a service"
+                    $"'{pair}' is not SERVICE=N with a number from 0 to {Model.Components.SpecLimits.PartCount}."
                 );
             }
 
@@ -104,7 +103,7 @@ internal static class ComposeUp
     }
 
     /// <summary>Returns the services that still run in the containers from before the deploy.</summary>
-    private static async Task<List<string>> UntouchedAsync(LocalProject project, Component before, IReadOnlyList<string> services)
+    public static async Task<List<string>> UntouchedAsync(LocalProject project, Component before, IReadOnlyList<string> services)
     {
         IEnumerable<(string Service, string Id, long Run)> RunsIn(Component component) =>
             ProjectServices

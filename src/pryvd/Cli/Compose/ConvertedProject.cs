@@ -1,5 +1,6 @@
 using Grpc.Core;
 using Pryvd.Cli.Client;
+using Pryvd.Cli.Folders;
 using Pryvd.Specs.Compose;
 
 namespace Pryvd.Cli.Compose;
@@ -22,7 +23,11 @@ internal sealed class ConvertedProject
         Applied.Existing.Record.StagedImages ?? new Dictionary<string, string>();
 
     /// <param name="enabled">The services to include whatever their profiles are.</param>
-    public static async Task<ConvertedProject> LoadAsync(LocalProject local, IEnumerable<string> enabled)
+    public static async Task<ConvertedProject> LoadAsync(
+        LocalProject local,
+        IEnumerable<string> enabled,
+        ConflictChoice? choice = null
+    )
     {
         var selection = local.Selection with { EnabledServices = local.Model.WithDependencies(enabled) };
         var (_, secrets) = await ProjectFile.ImportedAsync(
@@ -31,6 +36,7 @@ internal sealed class ConvertedProject
             local.Text,
             running: null,
             selection,
+            choice,
             [.. selection.Files.Skip(1)]
         );
         return new ConvertedProject(local, secrets);
@@ -43,25 +49,48 @@ internal sealed class ConvertedProject
     public async Task<ComponentFiles> ToFilesAsync(
         IReadOnlyList<string> changed,
         IReadOnlyList<string> retained,
-        ImageOptions options
+        ImageOptions options,
+        IReadOnlyList<string>? unstarted = null
     )
     {
         var services = Details(changed);
         await using var resolver = await CreateResolverAsync(services, options);
-        var files = await ComponentFiles.FromSources(
-            Call,
-            [($"{_local.Selection.InFolder(_local.Selection.Files[0])} as a component", Imported.Yaml)],
-            resolver
-        );
-        files.Files[0].FromCompose = true;
+        var files = await LoadFilesAsync(resolver);
         files.Files[0].KeptServices.Add(Imported.Services.Union(retained).Except(changed));
         var unused = Staged.ExceptBy(services.Select(service => service.Image), image => image.Key).ToDictionary();
         var imported = Imported with
         {
             Services = [.. changed.Union(retained)],
-            Record = Imported.Record with { StagedImages = unused.Count > 0 ? unused : null },
+            Record = Imported.Record with
+            {
+                StagedImages = unused.Count > 0 ? unused : null,
+                Unstarted = unstarted is [_, ..] ? unstarted : null,
+            },
         };
-        return files with { Secrets = _secrets with { Project = Applied with { Imported = imported } } };
+        return files with
+        {
+            Secrets = _secrets with
+            {
+                Project = Applied with { Imported = imported, Folders = Applied.Folders.For(Imported, changed) },
+            },
+        };
+    }
+
+    /// <summary>Returns the files that change nothing but the mounted files of some services.</summary>
+    public async Task<ComponentFiles> ToRefreshAsync(IReadOnlyList<string> refreshed, IReadOnlyList<string> deployed)
+    {
+        await using var resolver = new ImageResolver(Call) { IsNeeded = _ => false };
+        var files = await LoadFilesAsync(resolver);
+        files.Files[0].KeptServices.Add(Imported.Services.Union(deployed));
+        files.Files[0].RefreshedServices.Add(refreshed);
+        var imported = Imported with { Services = deployed, Record = Applied.Existing.Record };
+        return files with
+        {
+            Secrets = _secrets with
+            {
+                Project = Applied with { Imported = imported, Folders = Applied.Folders.For(Imported, refreshed) },
+            },
+        };
     }
 
     public List<ImportedService> Details(IEnumerable<string> names) =>
@@ -84,7 +113,22 @@ internal sealed class ConvertedProject
         await _secrets.UploadAsync(Call);
         var secrets = (Applied.Existing.Record.Secrets ?? []).Union(Imported.Secrets.Keys).Order(StringComparer.Ordinal).ToList();
         var ids = id is null || id == DeployedIdOf(image) ? [] : new Dictionary<string, string> { [image] = id };
-        await SaveAsync(Imported.Record with { Secrets = secrets.Count > 0 ? secrets : null }, ids);
+        await SaveAsync(
+            Imported.Record with
+            {
+                Secrets = secrets.Count > 0 ? secrets : null,
+                Unstarted = Applied.Existing.Record.Unstarted,
+            },
+            ids
+        );
+    }
+
+    private async Task<ComponentFiles> LoadFilesAsync(ImageResolver resolver)
+    {
+        var name = $"{_local.Selection.InFolder(_local.Selection.Files[0])} as a component";
+        var files = await ComponentFiles.FromSources(Call, [(name, Imported.Yaml)], resolver, Applied.Folders);
+        files.Files[0].FromCompose = true;
+        return files;
     }
 
     private async Task SaveAsync(ProjectRecord record, IReadOnlyDictionary<string, string> ids)

@@ -42,6 +42,7 @@ internal sealed record LocalProject(Call Call, ComposeSelection Selection, strin
     /// <exception cref="CliException">The files have no such service.</exception>
     public IReadOnlyList<string> Select(params IReadOnlyList<string> named)
     {
+        named = [.. named.Select(ServiceOf)];
         if (named.Except(AllServices).FirstOrDefault() is { } unknown)
         {
             throw CliException.Failed(
@@ -52,6 +53,10 @@ internal sealed record LocalProject(Call Call, ComposeSelection Selection, strin
 
         return named.Count > 0 ? named : [.. Model.Services.Where(service => service.IsActive).Select(service => service.Name)];
     }
+
+    /// <summary>Returns the service with this container_name, and any other name unchanged.</summary>
+    public string ServiceOf(string name) =>
+        AllServices.Contains(name) ? name : Model.Services.FirstOrDefault(service => service.ContainerName == name)?.Name ?? name;
 
     /// <exception cref="CliException">The project is not deployed.</exception>
     public async Task<GetComponentReply> RequireDeployedAsync() =>

@@ -18,7 +18,7 @@ internal sealed class ProgramOptions
     private readonly Option<string[]> _variables = Repeated(
         "--env",
         "KEY=VALUE",
-        "Set a variable; a KEY alone passes on your own",
+        "Set a variable; a KEY alone passes on your own, or that of .env",
         "-e"
     );
     private readonly Option<string?> _user = Text("--user", "NAME", "Run as this user", "-u");
@@ -49,7 +49,7 @@ internal sealed class ProgramOptions
         };
         foreach (var pair in (call.Value(_variables) ?? []).Select(text => text.Split('=', 2)))
         {
-            if ((pair.ElementAtOrDefault(1) ?? call.Terminal.Environment(pair[0])) is { } value)
+            if ((pair.ElementAtOrDefault(1) ?? project.Model.Variable(pair[0])) is { } value)
             {
                 order.Environment[pair[0]] = value;
             }

@@ -19,8 +19,8 @@ internal static class ServiceNameResolver
             return name;
         }
 
-        var service = NamespaceName.Local(name);
-        if (name == project.Name || name != call.Qualify(service) || !project.AllServices.Contains(service))
+        var service = project.ServiceOf(NamespaceName.Local(name));
+        if (name == project.Name || name != call.Qualify(NamespaceName.Local(name)) || !project.AllServices.Contains(service))
         {
             return name;
         }
@@ -30,12 +30,17 @@ internal static class ServiceNameResolver
             return name;
         }
 
-        return await ExistsAsync(call, name)
-            ? throw CliException.Usage(
+        if (!await ExistsAsync(call, name))
+        {
+            return $"{project.Name}/{service}";
+        }
+
+        return service != NamespaceName.Local(name)
+            ? name
+            : throw CliException.Usage(
                 $"'{service}' is both a service of {project.Name}, whose folder this is, and another project. Nothing was done.",
                 $"write {project.Name}/{service} for the service, or run the command in another folder for the project"
-            )
-            : $"{project.Name}/{service}";
+            );
     }
 
     /// <summary>

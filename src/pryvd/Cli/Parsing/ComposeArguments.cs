@@ -5,10 +5,13 @@ namespace Pryvd.Cli.Parsing;
 /// </summary>
 internal static class ComposeArguments
 {
+    /// <summary>In docker compose, --timeout is a number of seconds.</summary>
+    public const string TimeoutAdvice = " It limits how long the command waits. In 'pryvd compose', -t is the time to stop.";
+
     /// <summary>The options of 'compose', 'compose run' and 'compose exec' that take a value.</summary>
     private static readonly string[] OptionsWithValue = (
         "-f --file -p --project-name --profile --env-file --project-directory -e --env -u --user -w --workdir --index "
-        + "--entrypoint -v --volume --pull -o --output --socket --context --namespace --timeout"
+        + "--entrypoint -v --volume --pull --prefer --ansi --progress -o --output --socket --context --namespace --timeout"
     ).Split(' ');
 
     /// <summary>Words that show that a command line without 'compose' was written for docker compose.</summary>
@@ -48,7 +51,7 @@ internal static class ComposeArguments
             "-d|--detach|--name",
             "a command lasts as long as its session; make long work a service, and start it with 'pryvd compose up -d SERVICE'"
         ),
-        ("-t", "the time to stop must also hold in a failover; set stop_grace_period in the file"),
+        ("-t", "an update uses stop_grace_period from the file; 'pryvd compose stop -t' stops services in another time"),
         ("--wait-timeout", "use --timeout with a unit, such as 90s"),
         ("--rmi", "the nodes remove unused images by themselves; omit the option"),
         ("-V|--renew-anon-volumes", "a deploy never discards data; give the path a new named volume"),
@@ -57,7 +60,7 @@ internal static class ComposeArguments
             "--privileged|--cap-add|--cap-drop|--label|-l",
             "a container has only the settings of its service; add them to the file"
         ),
-        ("--ansi|--progress|--no-color", "the output adapts to the terminal, and NO_COLOR=1 turns colours off"),
+        ("--no-color", "the output adapts to the terminal, and NO_COLOR=1 turns colours off"),
     ];
 
     /// <summary>

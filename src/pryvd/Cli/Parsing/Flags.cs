@@ -81,7 +81,8 @@ internal static class Flags
                     return duration;
                 }
 
-                result.AddError($"'{text}' is not a valid duration for {name}; write 500ms, 10s, 5m, 24h or 7d.");
+                var advice = name == "--timeout" && int.TryParse(text, out _) ? ComposeArguments.TimeoutAdvice : "";
+                result.AddError($"'{text}' is not a valid duration for {name}; write 500ms, 10s, 5m, 24h or 7d.{advice}");
                 return null;
             },
         };

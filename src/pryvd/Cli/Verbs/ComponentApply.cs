@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Pryvd.Cli.Client;
+using Pryvd.Cli.Folders;
 using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Cli.Verbs;
@@ -52,7 +53,7 @@ internal static class ComponentApply
             Description = "Apply a compose project even if a service would start without its existing compose data",
         };
         var rehearsal = new RehearsalOptions();
-        var yes = Flags.Yes();
+        var (yes, prefer) = (Flags.Yes(), ConflictChoice.Option());
         var verbose = new Option<bool>("--verbose")
         {
             Description =
@@ -65,6 +66,7 @@ internal static class ComponentApply
             pull,
             noBuild,
             withoutData,
+            prefer,
             rehearsal.Rehearse,
             rehearsal.Keep,
             rehearsal.NoIsolation,
@@ -103,7 +105,8 @@ internal static class ComponentApply
                 isBuilt: !call.Value(noBuild),
                 needsYes,
                 call.Value(verbose),
-                selection
+                selection,
+                new ConflictChoice(call.Value(prefer), call.Value(yes))
             );
             if (loaded.Secrets.Project is { } project)
             {
@@ -120,12 +123,15 @@ internal static class ComponentApply
             {
                 IsVerbose = call.Value(verbose),
                 RequiresData = !call.Value(withoutData),
-                Start = isUp ? await StartOfAsync(call, loaded.Secrets) : null,
+                Start =
+                    isUp || loaded.Secrets.Project?.Imported.Details.Any(service => service.IsScaledToZero) == true
+                        ? await StartOfAsync(call, loaded.Secrets, isUp)
+                        : null,
             }.Run(call.Value(yes), call.Value(detach), call.Value(ifVersion));
         });
     }
 
-    private static async Task<ServiceStart?> StartOfAsync(Call call, ProjectSecrets secrets)
+    private static async Task<ServiceStart?> StartOfAsync(Call call, ProjectSecrets secrets, bool startsServices)
     {
         if (secrets.Project?.Imported is not { } project)
         {
@@ -133,10 +139,23 @@ internal static class ComponentApply
         }
 
         var before = await new ProjectServices(call, secrets.Component).FindAsync();
-        return new ServiceStart(call, secrets.Component, before?.Component, project.Services)
+        var unscaled = project.Details.Where(service => service.IsScaledToZero).Select(service => service.Name).ToList();
+        return new ServiceStart(
+            call,
+            secrets.Component,
+            before?.Component,
+            [.. startsServices || before is null ? project.Services.Except(unscaled) : []]
+        )
         {
+            Created = unscaled,
+            IsPartial = unscaled.Count > 0,
             RunsAgain = name => project.Details.Any(service => service.Name == name && service.IsServer),
-            Servers = [.. project.Details.Where(service => service.HasPorts).Select(service => service.Name)],
+            Servers =
+            [
+                .. project
+                    .Details.Where(service => startsServices && service.HasPorts && !service.IsScaledToZero)
+                    .Select(service => service.Name),
+            ],
         };
     }
 }

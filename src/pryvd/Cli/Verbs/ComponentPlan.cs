@@ -29,11 +29,12 @@ internal static class ComponentPlan
                 var loaded = await ComponentFiles.Read(call, call.Value(files), isPulled: false, isBuilt: !call.Value(noBuild));
                 loaded.Secrets.Project?.Warn(call);
                 var plan = await new ApplyFlow(call, loaded).Plan();
+                var sent = loaded.Secrets.Project?.Folders.Lines.ToList() ?? [];
                 call.Output.Print(
                     ComponentJson.Plan(plan),
-                    [.. ComponentFormatter.Lines(plan).Concat(loaded.Secrets.Lines).Select(Visible.InFile)]
+                    [.. ComponentFormatter.Lines(plan).Concat(loaded.Secrets.Lines).Concat(sent).Select(Visible.InFile)]
                 );
-                return ComponentFormatter.Changes(plan) || loaded.Secrets.Values.Count > 0 ? Changes : ExitCode.Done;
+                return ComponentFormatter.Changes(plan) || loaded.Secrets.Values.Count + sent.Count > 0 ? Changes : ExitCode.Done;
             }
             catch (Exception e)
             {

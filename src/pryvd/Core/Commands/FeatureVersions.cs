@@ -85,6 +85,7 @@ public static class FeatureVersions
     // Release 0.9
     internal const uint ApprovedVersions = 9;
     public const uint BackupCorrections = 9;
+    public const uint RefreshedFiles = 9;
     public const uint CompletePurges = 9;
     public const uint EarlierBaseBackups = 9;
     internal const uint OverlappingOperations = 9;

@@ -76,6 +76,9 @@ internal sealed class ComponentService(
             context,
             Caller.Identify(context, host.RequireSession().NodeName)
         );
+        plan.RefreshesFiles =
+            Commands.CommandVersions.FindNodeBehind(host.RequireStore().Read().State, Commands.FeatureVersions.RefreshedFiles)
+                is null;
         plan.SingleServices = PartStops.AreSupported(host.RequireStore().Read().State);
         IEnumerable<string> paths = Caller.GrantOf(context) is { IsRestricted: true } ? [] : request.NodePaths;
         await new MachineInspection(host).AddToAsync(plan, specs, paths, context.CancellationToken);
@@ -364,7 +367,7 @@ internal sealed class ComponentService(
         DeployLimits.Require(actor.Grant, host.RequireStore().Read().State, specs);
         var cause = request.Former is { } previous
             ? $"{RestorePoints.RollbackCause} to version {previous.Version}"
-            : "component apply";
+            : RestorePoints.ApplyCause;
         var envelope = RequestIds.Envelope(request.RequestId, actor, cause);
         envelope.PutComponent = ComponentRequests.Put(host.RequireStore().Read().State, request, specs);
         if (request.Project is { } project)

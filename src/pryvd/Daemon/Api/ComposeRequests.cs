@@ -57,6 +57,13 @@ internal sealed class ComposeRequests(ProjectWrites projects, ArtifactService ar
             Record = record
                 .AfterRollback(state.Running.Versions.ForComponent(name).LastOrDefault()?.Spec)
                 .AfterRemoval(state.Running.Deleted.GetValueOrDefault(name)?.Version ?? 0),
+            OtherProjects =
+            [
+                .. from other in state.ComponentsIn(space)
+                let found = other.Name == name ? null : ProjectRecord.Find(state, other.Name)
+                where found is not null
+                select new OtherProject(other.Name, found),
+            ],
             StoredVariables = stored,
             Versions = [.. state.Running.Versions.ForComponent(name).Reverse().Select(version => version.Spec)],
         };

@@ -53,9 +53,12 @@ internal sealed class ExecService(NodeHost host, AuditLog audit, ArtifactService
             );
         }
 
-        var (instance, node) = request.NewContainer is null
-            ? Find(state, request.Instance)
-            : PrepareContainer(state, request, context);
+        var (instance, node) = request switch
+        {
+            { Data: not null } => FindProject(state, request.Instance),
+            { NewContainer: not null } => PrepareContainer(state, request, context),
+            _ => Find(state, request.Instance),
+        };
         var (command, caller) = (CommandOf(request), Caller.Identify(context, session.NodeName));
         AuditLog.SetSubject(context, $"instance/{instance} on {node.Name}: {command}");
         audit.ExecStarted(context, $"{instance}", node.Name, command);
@@ -78,6 +81,8 @@ internal sealed class ExecService(NodeHost host, AuditLog audit, ArtifactService
     public static string CommandOf(ProgramOrder request) =>
         request switch
         {
+            { HasStopGraceMs: true } => $"a time to stop of {request.StopGraceMs} ms",
+            { Data: { } data } => $"data {data.Action} {string.Join(' ', data.Folders)}",
             { Files: { } files } =>
                 $"cp ({files.Action} {Path.Join(files.Folder, files.Name)}), or else {string.Join(' ', request.Command)}",
             { NewContainer: { } container } =>
@@ -97,6 +102,14 @@ internal sealed class ExecService(NodeHost host, AuditLog audit, ArtifactService
                 $"{instance} is not running on any node: its node was removed from the cluster, and no other node is assigned yet."
             );
     }
+
+    /// <summary>A program outside a container could run a pushed file with the rights of its owner, so no part may be one.</summary>
+    private static (InstanceId Instance, Node Node) FindProject(ClusterState state, string name) =>
+        state.Running.Assignments.ServingOf(new InstanceId(name, 0)) is { Spec.Parts: [_, ..] parts } project
+        && parts.All(part => part.Image is not null)
+        && state.Nodes.Find(project.Node) is { IsRemoved: false } node
+            ? (project.Instance, node)
+            : throw Errors.Conflict($"'{Clip.To(name, Names.MaxName)}' is no project of containers that is deployed on a node.");
 
     /// <summary>
     /// Replaces the file in the request with the spec of the service, which passes the same checks as a deploy.

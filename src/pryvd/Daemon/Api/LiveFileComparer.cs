@@ -1,7 +1,9 @@
 using Grpc.Core;
 using Pryv.V1;
 using Pryvd.Agent.Core;
+using Pryvd.Agent.Exec;
 using Pryvd.Agent.Images;
+using Pryvd.Hosting;
 using Pryvd.Membership;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
@@ -9,9 +11,11 @@ using Pryvd.Rpc;
 
 namespace Pryvd.Api;
 
-/// <summary>Compares the files of a checkout with a project's live folder, on the node that has it.</summary>
+/// <summary>Reads the live and the recorded state of a mounted folder, on the node that has it.</summary>
 internal sealed class LiveFileComparer(NodeHost host)
 {
+    private const int SentPageSize = 5_000;
+
     public async Task<CompareFilesReply> RunAsync(CompareFilesRequest request, ServerCallContext context)
     {
         var session = host.RequireSession();
@@ -33,44 +37,66 @@ internal sealed class LiveFileComparer(NodeHost host)
 
     public Task<CompareFilesReply> RunHereAsync(CompareFilesRequest request) => Task.Run(() => Compare(request));
 
+    private static void AddRecord(CompareFilesReply reply, FolderRecord record, int offset)
+    {
+        (reply.Complete, reply.Content, reply.SentCount) = (record.State.IsComplete, record.Content, record.Sent.Count);
+        reply.Sent.Add(
+            record
+                .Sent.OrderBy(item => item.Key, StringComparer.Ordinal)
+                .Skip(offset)
+                .Take(SentPageSize)
+                .Select(item => new SentPath
+                {
+                    Path = item.Key,
+                    Fingerprint = item.Value.Fingerprint,
+                    Fetch = item.Value.Fetch,
+                    Adopted = item.Value.IsAdopted,
+                })
+        );
+    }
+
     private Assignment? FindAssignment(CompareFilesRequest request) =>
-        host.RequireStore().Read().State.Running.Assignments.ForComponent(request.Component).FirstOrDefault();
+        host.RequireStore().Read().State.Running.Assignments.ServingOf(new InstanceId(request.Component, 0));
 
     private CompareFilesReply Compare(CompareFilesRequest request)
     {
         if (
-            !HomePath.IsValid(request.Folder)
-            || !request.Files.All(file => file.Path.StartsWith('/') && HomePath.IsValid(file.Path))
+            !DataSession.IsFolderName(request.Folder)
+            || !request.Paths.All(path => path is "" or ['/', ..] && HomePath.IsValid(path))
         )
         {
             throw Errors.Invalid("Each path must begin with a slash, and neither it nor the folder may contain '..'.");
         }
 
-        var reply = new CompareFilesReply();
+        var reply = new CompareFilesReply { Kind = MountedFile.Absent };
         if (FindAssignment(request) is not { } assignment)
         {
             return reply;
         }
 
-        var home = new AgentPaths(Path.GetFullPath(host.Folder.Path)).RootOf(assignment);
-        var copy = new BundleCopy(home, $"/{request.Folder}", account: null);
+        reply.HasInstance = true;
+        var (home, homePath) = (new AgentPaths(Path.GetFullPath(host.Folder.Path)).RootOf(assignment), $"/{request.Folder}");
         try
         {
-            using var folder = PinnedPath.Open(home, request.Folder);
-            reply.Differs =
-                folder is not null
-                && Hosting.FileStat.FromPath(folder.Path) is { IsFolder: true }
-                && !copy.IsApplied(request.Sha256);
-            var services = assignment
-                .Spec.Parts.Where(part => part.Folders.Values.Contains(request.Folder))
-                .Select(part => part.Name);
-            reply.Superseded = reply.Differs && SharedContent.IsKnownTo(services, request.Sha256, home, $"/{request.Folder}");
-            var found = copy.Compare(
-                request.Files.Select(file => (file.Path, file.Fingerprint, file.Fetched.Length > 0 ? file.Fetched : null))
-            );
-            var paths = request.Files.Zip(found).ToLookup(item => item.Second, item => item.First.Path);
-            reply.SentConflicts.Add(paths[FileComparison.ConflictWithSent]);
-            reply.Conflicts.Add(paths[FileComparison.Conflict]);
+            using var folder = PinnedPath.Open(home, homePath);
+            if (folder is null || FileStat.FromPath(folder.Path) is not (({ IsFolder: true } or { IsFile: true }) and var stat))
+            {
+                return reply;
+            }
+
+            reply.Kind = stat.IsFolder ? MountedFile.Folder : "file";
+            if (request.HasSentOffset)
+            {
+                AddRecord(reply, new FolderRecord(home, homePath, stat.IsFile), request.SentOffset);
+            }
+
+            if (request.Measure)
+            {
+                reply.Bytes = stat.IsFile ? new FileInfo(folder.Path).Length : DirectoryTree.Size(home + homePath);
+            }
+
+            reply.Live.Add(request.Paths.Select(path => LiveFile.FingerprintOf(home, homePath, path)));
+            reply.Databases.Add(request.Paths.Where(path => LiveFile.IsSqlite(home, homePath + path)));
             return reply;
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)

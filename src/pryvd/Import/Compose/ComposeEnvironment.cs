@@ -142,6 +142,11 @@ public sealed record ComposeEnvironment(Func<string, string?> Variable, Func<str
         };
     }
 
+    /// <summary>What the bundle of a writable folder would contain, for the folders that were compared with their live data.</summary>
+    internal IReadOnlyDictionary<string, LocalContent> Outgoing { get; init; } = new Dictionary<string, LocalContent>();
+
+    internal IReadOnlyList<OtherProject> OtherProjects { get; init; } = [];
+
     internal LocalContent ContentOf(string path) =>
         Inspect?.Invoke(path) ?? new LocalContent(IsFile(path) == true ? 1 : FilesIn(path).Count);
 

@@ -7,10 +7,20 @@ namespace Pryvd.Specs.Compose;
 /// <summary>Converts a compose file to component files, one per service.</summary>
 public static class ComposeFile
 {
-    public static bool IsComposeFile(string text) =>
-        YamlTreeReader.Read("", text, hasAliases: true).Documents is [YamlMap document, ..]
-        && document.Find("component") is null
-        && (document.Find("services") is YamlMap || document.Find("include") is YamlList);
+    public static bool IsComposeFile(string text)
+    {
+        var (documents, fault) = YamlTreeReader.Read("", text, hasAliases: true);
+        if (fault is not null)
+        {
+            // The reader of component files would stop at the first anchor, and not at the mistake.
+            var keys = text.Split('\n').Select(line => line.Split(':')[0]).ToList();
+            return !keys.Contains("component") && (keys.Contains("services") || keys.Contains("include"));
+        }
+
+        return documents is [YamlMap document, ..]
+            && document.Find("component") is null
+            && (document.Find("services") is YamlMap || document.Find("include") is YamlList);
+    }
 
     /// <param name="file">The file name, used in messages to the user.</param>
     /// <param name="environment">Provides the variables and files that the compose file references.</param>

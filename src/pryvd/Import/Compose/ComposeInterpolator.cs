@@ -150,6 +150,7 @@ internal sealed partial class ComposeInterpolator
     public void CollectSecrets(IEnumerable<(string Name, ComposeSection Settings)> services)
     {
         var found = new List<(string Name, Action Seal)>();
+        var readFiles = new HashSet<string>(StringComparer.Ordinal);
         foreach (var (name, settings) in services)
         {
             Separators()
@@ -164,6 +165,7 @@ internal sealed partial class ComposeInterpolator
             found.AddRange(
                 ServiceVariable
                     .EnvFilesOf(settings, this)
+                    .Where(file => readFiles.Add(file.Path))
                     .SelectMany(file =>
                         EnvFile
                             .Read(_environment.File(file.Path) ?? "", Main.PublicValueOf)

@@ -9,12 +9,22 @@ internal sealed record ComposeModel(string Name, YamlMap Document, IReadOnlyList
     /// <inheritdoc cref="ImportNotes.Refusal"/>
     public SpecFault? Refusal { get; private init; }
 
-    /// <summary>The volumes that belong to the project, as <see cref="ProjectRecord.Sources"/> names them.</summary>
+    /// <summary>Looks a name up in the caller's environment and in the project's env files.</summary>
+    public Func<string, string?> Variable { get; private init; } = _ => null;
+
+    /// <summary>The volumes of the project that an active service mounts, as <see cref="ProjectRecord.Sources"/> names them.</summary>
     public IEnumerable<string> OwnVolumes =>
-        from volume in (Document.Find("volumes") as YamlMap)?.Entries ?? []
-        let settings = volume.Value as YamlMap ?? YamlNodes.EmptyMap
-        where settings.Find("external") is null || ComposeUnits.Flag(settings.Text("external")) == false
-        select FolderNames.VolumePrefix + settings.Text("name", $"{Name}_{volume.Key.Value}");
+        from key in Services.Where(service => service.IsActive).SelectMany(service => service.Volumes).Distinct()
+        where (Document.Find("volumes") as YamlMap)?.Find(key) is not null && !IsExternal(SettingsOf(key))
+        select FolderNames.VolumePrefix + VolumeNameOf(key);
+
+    /// <summary>Returns the full name of a volume, which the container engine would use.</summary>
+    public string VolumeNameOf(string key)
+    {
+        var settings = SettingsOf(key);
+        var external = settings.Find("external") as YamlMap ?? YamlNodes.EmptyMap;
+        return settings.Text("name", external.Text("name", IsExternal(settings) ? key : $"{Name}_{key}"));
+    }
 
     public static (ComposeModel? Model, SpecFault? Fault) Load(string file, string yaml, ComposeEnvironment environment)
     {
@@ -49,11 +59,29 @@ internal sealed record ComposeModel(string Name, YamlMap Document, IReadOnlyList
                     isActive,
                     [.. ServiceReader.NeedsOf(service, IsActive)]
                 )
+                {
+                    Volumes =
+                    [
+                        .. service
+                            .Items("volumes")
+                            .Select(item =>
+                                item is YamlMap map ? service.Wrap(map).Text("source") ?? "" : service.Fill(item).Split(':')[0]
+                            ),
+                    ],
+                    ContainerName = service.Text("container_name"),
+                    IsScaledToZero = ServicePart.IsScaledToZero(service),
+                    HasFiles =
+                        service.Items("volumes").Count
+                            + service.Items("configs").Count
+                            + service.Items("secrets").Count
+                            + service.Items("volumes_from").Count
+                        > 0,
+                }
             );
         }
 
         var filled = (YamlMap)Fill(document, interpolator);
-        return (new ComposeModel(name, filled, services) { Refusal = notes.Refusal }, null);
+        return (new ComposeModel(name, filled, services) { Refusal = notes.Refusal, Variable = interpolator.ValueOf }, null);
     }
 
     /// <summary>Returns the services and all that they depend on.</summary>
@@ -68,6 +96,12 @@ internal sealed record ComposeModel(string Name, YamlMap Document, IReadOnlyList
 
         return all;
     }
+
+    private static bool IsExternal(YamlMap volume) =>
+        volume.Find("external") is not null && ComposeUnits.Flag(volume.Text("external")) != false;
+
+    private YamlMap SettingsOf(string volume) =>
+        (Document.Find("volumes") as YamlMap)?.Find(volume) as YamlMap ?? YamlNodes.EmptyMap;
 
     /// <summary>Escapes the remaining dollar signs, so that the result means the same as a compose file.</summary>
     private static YamlNode Fill(YamlNode node, ComposeInterpolator interpolator) =>
@@ -91,5 +125,16 @@ internal sealed record ComposeModel(string Name, YamlMap Document, IReadOnlyList
         IReadOnlyList<string> Profiles,
         bool IsActive,
         IReadOnlyList<string> Needs
-    );
+    )
+    {
+        /// <summary>The sources of its mounts.</summary>
+        public IReadOnlyList<string> Volumes { get; init; } = [];
+
+        public string? ContainerName { get; init; }
+
+        public bool IsScaledToZero { get; init; }
+
+        /// <summary>Whether it may mount a local file.</summary>
+        public bool HasFiles { get; init; }
+    }
 }

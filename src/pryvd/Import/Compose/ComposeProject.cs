@@ -64,6 +64,11 @@ public static partial class ComposeProject
         var root = new ComposeSection(document, interpolator, notes);
         var name = NameOf(root, interpolator, environment);
         interpolator.Project = name;
+        if (FindExcess(file, root, environment) is { } excess)
+        {
+            return new ImportedProject("", "", [], new Dictionary<string, string>(), [], excess);
+        }
+
         var files = new ProjectFiles(root, environment);
         var services = ActiveServices(read, root, interpolator, notes, environment);
         IReadOnlyList<ServiceBuild> builds = environment.BuildsImages
@@ -91,6 +96,7 @@ public static partial class ComposeProject
             notes.MissingData.ForEach(notes.Add);
         }
 
+        UnappliedKeys.Note(root, services);
         ImportValidator.NoteRejections(name, component, ReferencedFiles(component, files, environment), root);
         var graph = new ServiceGraph(services);
         var details = services.Select(service => ImportedService.From(name, service, graph)).ToList();
@@ -104,6 +110,7 @@ public static partial class ComposeProject
         )
         {
             Details = details,
+            Sources = project.Sources,
             NodeFolders = ExtensionKeys.NodeFoldersOf(root),
             Unset = interpolator.Unset,
             Record = project.Record,
@@ -185,6 +192,21 @@ public static partial class ComposeProject
         var selected = (service.Variable("COMPOSE_PROFILES") ?? "").Split(',', StringSplitOptions.TrimEntries);
         var profiles = service.Strings("profiles");
         return profiles.Count == 0 || selected.Contains("*") || profiles.Intersect(selected, StringComparer.Ordinal).Any();
+    }
+
+    /// <summary>Refuses too many services before their variables are read, which can take long.</summary>
+    private static SpecFault? FindExcess(string file, ComposeSection document, ComposeEnvironment environment)
+    {
+        var (services, at) = (document.Child("services"), document.PositionOf("services"));
+        var count = services.Names.Count(name => environment.EnabledServices.Contains(name) || IsInProfile(services.Child(name)));
+        return count > Model.Components.SpecLimits.Parts
+            ? new SpecFault(
+                at.File ?? file,
+                at.Line,
+                at.Column,
+                $"the project has {count} services, but at most {Model.Components.SpecLimits.Parts} are allowed; split it into several projects"
+            )
+            : null;
     }
 
     private static bool IsActive(YamlText name, ComposeSection service)

@@ -9,7 +9,7 @@ internal static class ComposeSchema
     /// <summary>
     /// The keys that the compose specification allows in each map. The items of a list have the path of the list.
     /// </summary>
-    private static readonly Dictionary<string, string> Keys = new(StringComparer.Ordinal)
+    internal static readonly Dictionary<string, string> Keys = new(StringComparer.Ordinal)
     {
         [""] = "configs include models name networks secrets services version volumes",
         ["services.*"] =

@@ -10,6 +10,8 @@ internal sealed class ComposeSection(YamlMap? map, ComposeInterpolator interpola
 
     public bool Exists => map is not null;
 
+    public IEnumerable<string> Names => (map?.Entries ?? []).Select(entry => entry.Key.Value);
+
     /// <summary>Marks a key as used and returns its value, or null if it is missing or empty.</summary>
     public YamlNode? Take(string key)
     {

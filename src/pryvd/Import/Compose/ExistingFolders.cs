@@ -50,6 +50,17 @@ internal sealed partial class ExistingFolders(IReadOnlyList<ComponentSpec> versi
             && (part.Files.Any(file => file.Mount == target) || part.Bundles.Any(bundle => bundle.Mount == target))
         );
 
+    /// <summary>Whether the deployed service has anything but a data folder at a path.</summary>
+    public bool Mounts(string service, string target) =>
+        MountsFile(service, target)
+        || Parts.Any(part =>
+            part.Name == service
+            && (
+                HasFilesBelow(part, target)
+                || part.Container.GetValueOrDefault(ContainerSettings.Machine, []).Any(mount => mount.Split(':').Contains(target))
+            )
+        );
+
     public static bool IsPrivate(string name) => ProjectPath.IsBelow(name, SpecRules.PrivateFolders);
 
     /// <summary>

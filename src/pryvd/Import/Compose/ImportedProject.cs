@@ -38,6 +38,9 @@ public sealed record ImportedProject(
 
     internal IReadOnlyList<ImportedService> Details { get; init; } = [];
 
+    /// <inheritdoc cref="ProjectFolders.Sources"/>
+    internal IReadOnlyList<string> Sources { get; init; } = [];
+
     internal bool MayPull(string image) => !Details.Any(service => service.Image == image && service.Pull == PullPolicy.Never);
 
     /// <summary>The folders that the file asks to mount from the node, under <c>node_folders</c>.</summary>
@@ -58,4 +61,7 @@ public sealed record ImportedFolder(string Part, string Target, string Source, b
 {
     /// <summary>Whether the source is a single file.</summary>
     public bool IsFile { get; init; }
+
+    /// <summary>Whether the service has turned off the sending of local files, by listing its bundles itself.</summary>
+    internal bool IsUnsent { get; init; }
 }

@@ -5,6 +5,9 @@ internal sealed record ImportedService(string Name, string Image, PullPolicy Pul
 {
     public bool HasBuild { get; private init; }
 
+    /// <summary>Whether the file asks for no container. The service is deployed, and stopped.</summary>
+    public bool IsScaledToZero { get; private init; }
+
     /// <summary>Whether the service is meant to keep running, even if its restart policy lets it exit.</summary>
     public bool IsServer { get; private init; }
 
@@ -18,6 +21,7 @@ internal sealed record ImportedService(string Name, string Image, PullPolicy Pul
         new(service.Name, service.Keys.Text("image") ?? $"{project}-{service.Name}", PullPolicyOf(service.Keys))
         {
             HasBuild = service.Keys.Peek("build") is not null,
+            IsScaledToZero = ServicePart.IsScaledToZero(service.Keys),
 
             IsServer = graph.IsServer(service),
             HasPorts = service.Ports.Count > 0 && !graph.IsAwaited(service),

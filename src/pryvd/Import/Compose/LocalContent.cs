@@ -6,6 +6,12 @@ public sealed record LocalContent(int Files)
 {
     public bool HasLinks { get; init; }
 
+    /// <summary>The number of files that a deploy would delete in the cluster, if the folder was compared.</summary>
+    internal int Deletions { get; init; }
+
+    /// <summary>False if a compared folder needs no bundle.</summary>
+    internal bool HasBundle { get; init; } = true;
+
     /// <summary>
     /// The reason why the file or folder cannot be sent to the nodes, such as "is larger than 2 GiB". Empty if it can be sent.
     /// </summary>

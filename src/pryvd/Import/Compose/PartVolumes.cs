@@ -10,7 +10,7 @@ namespace Pryvd.Specs.Compose;
 internal sealed partial class PartVolumes
 {
     private const string HowToCopy =
-        "to keep the data, use 'pryvd component take-over' where the project runs, or copy it afterwards as docs/reference/import.md explains";
+        "to keep the data, use 'pryvd component take-over' where the project runs, or 'pryvd compose create --without-data' and then 'pryvd data push'";
 
     /// <summary>
     /// A local folder is suspected to be incomplete if at least this many of its files are missing. More than half of the
@@ -61,7 +61,7 @@ internal sealed partial class PartVolumes
     /// Whether the compose service lists the folders to upload itself, under x-pryvd.bundles. That list replaces the one that the
     /// import would generate.
     /// </summary>
-    private bool HasOwnBundles => (_service.Keys.Peek("x-pryvd") as YamlMap)?.Find("bundles") is not null;
+    public static bool ListsBundles(Service service) => (service.Keys.Peek("x-pryvd") as YamlMap)?.Find("bundles") is not null;
 
     /// <summary>Whether a volume is the socket of a container engine.</summary>
     public static bool IsEngineSocket(ServiceVolume volume) =>
@@ -211,7 +211,8 @@ internal sealed partial class PartVolumes
     private void AddBundle(ServiceVolume volume)
     {
         _bundles.Add((volume.Source, volume.Target));
-        if (_environment.ContentOf(volume.Source).SecretFile is { Length: > 0 } secret)
+        var content = _environment.Outgoing.GetValueOrDefault(volume.Source) ?? _environment.ContentOf(volume.Source);
+        if (content.SecretFile is { Length: > 0 } secret)
         {
             AddNote(
                 volume,
@@ -280,7 +281,8 @@ internal sealed partial class PartVolumes
     private void AddLocalFiles(ServiceVolume volume)
     {
         var folder = _folders.RecordOf(volume);
-        if (_environment.IsTakenOver || folder.IsDetached || HasOwnBundles)
+        var outgoing = _environment.Outgoing.GetValueOrDefault(volume.Source);
+        if (_environment.IsTakenOver || (folder.IsDetached && outgoing is null) || ListsBundles(_service))
         {
             _folders.SetRecord(volume, folder with { IsDetached = folder.IsDetached || _environment.IsTakenOver });
             if (
@@ -293,22 +295,27 @@ internal sealed partial class PartVolumes
                 AddNote(
                     volume,
                     $"the component already has its own copy of {volume.Source}, which its program may have changed. "
-                        + "Copy any new files into the instance's data folder manually"
+                        + $"Your edits are sent again after 'pryvd data pull {volume.Source}'"
                 );
             }
 
             return;
         }
 
-        var content = _environment.ContentOf(volume.Source);
+        var content = outgoing ?? _environment.ContentOf(volume.Source);
         var obstacle = ObstacleOf(volume, content);
-        if (obstacle.Length == 0 && content.Files > 0)
+        if (obstacle.Length == 0 && (content.Files > 0 || outgoing is not null))
         {
-            NoteLostFiles(volume, content);
-            AddBundle(volume);
+            var recorded = _environment.Record.Sources.GetValueOrDefault(volume.Source)?.Files ?? 0;
+            NoteLostFiles(volume, content, before: outgoing is null ? recorded : content.Files + content.Deletions);
+            if (content.HasBundle)
+            {
+                AddBundle(volume);
+            }
+
             _folders.SetRecord(volume, folder with { Files = content.Files });
         }
-        else if (obstacle.Length > 0 && folder.Files > 0)
+        else if (obstacle.Length > 0 && (folder.Files > 0 || outgoing is not null))
         {
             _service.Keys.AddMissingData(
                 volume.At,
@@ -347,9 +354,8 @@ internal sealed partial class PartVolumes
     /// in a fresh checkout that lacks the data. The warning matters because files that are missing locally are also deleted in
     /// the cluster.
     /// </summary>
-    private void NoteLostFiles(ServiceVolume volume, LocalContent content)
+    private void NoteLostFiles(ServiceVolume volume, LocalContent content, int before)
     {
-        var before = _environment.Record.Sources.GetValueOrDefault(volume.Source)?.Files ?? 0;
         if (before - content.Files >= Math.Max(MinSuspiciousLoss, content.Files))
         {
             _service.Keys.AddMissingData(

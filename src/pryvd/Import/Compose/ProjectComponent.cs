@@ -20,6 +20,8 @@ internal sealed class ProjectComponent(
     /// <summary>The component's folders. Available after <see cref="Write"/>.</summary>
     public IReadOnlyList<ImportedFolder> Folders => _folders.All;
 
+    public IReadOnlyList<string> Sources => _folders.Sources;
+
     public IReadOnlyList<string> Services => [.. services.Select(service => service.Name)];
 
     /// <summary>The updated project record, which maps volumes to data folders. Available after <see cref="Write"/>.</summary>
@@ -59,6 +61,7 @@ internal sealed class ProjectComponent(
                 )
         );
         _folders.NoteUnmounted(document);
+        _folders.NoteShared(document);
         document.Take("version");
         networks.AddNotes(document);
         document.NoteUnusedKeys();

@@ -41,6 +41,7 @@ internal sealed partial class ProjectFolders
     /// </summary>
     private readonly PathSet _propagated;
 
+    private readonly List<Mount> _mounts;
     private readonly List<Mount> _dataMounts;
     private readonly IReadOnlyList<string> _displaced;
 
@@ -63,6 +64,7 @@ internal sealed partial class ProjectFolders
             .Where(mount => mount.Volume is { IsTmpfs: false, Share.Length: 0 } && !IsAnonymous(mount.Volume))
             .Select(mount => new Mount(SourceOf(mount.Volume), mount.Service, mount.Volume))
             .ToList();
+        _mounts = mounts;
         var paths = mounts.Select(mount => mount.Volume).Where(volume => volume.IsPath).ToList();
         _propagated = new PathSet(paths.Where(volume => volume.Propagation.Length > 0).Select(volume => volume.Source));
         Names = new FolderNames(environment, mounts.Select(mount => mount.Source).ToHashSet(StringComparer.Ordinal));
@@ -83,6 +85,10 @@ internal sealed partial class ProjectFolders
 
     public IReadOnlyList<ImportedFolder> All => _all;
 
+    /// <summary>The volumes and paths that another project could have too.</summary>
+    public IReadOnlyList<string> Sources =>
+        [.. _mounts.Where(mount => !BelongsToMachine(mount.Volume)).SelectMany(SharedNamesOf).Distinct()];
+
     public FolderNames Names { get; }
 
     public ExistingFolders Existing { get; }
@@ -92,7 +98,13 @@ internal sealed partial class ProjectFolders
     {
         var name = IsAnonymous(volume) ? AnonymousName(service, volume) : Assign(volume).Name;
         var source = volume.IsPath || IsAnonymous(volume) ? volume.Source : EngineVolumeName(volume.Source);
-        _all.Add(new ImportedFolder(service.Name, volume.Target, source, volume.IsPath, name) { IsFile = volume.IsFile });
+        _all.Add(
+            new ImportedFolder(service.Name, volume.Target, source, volume.IsPath, name)
+            {
+                IsFile = volume.IsFile,
+                IsUnsent = !volume.IsFile && PartVolumes.ListsBundles(service),
+            }
+        );
         _usedNames.Add(name);
         return name;
     }
@@ -213,6 +225,41 @@ internal sealed partial class ProjectFolders
         bool Has(ComponentSpec version, Mount mount) =>
             version.Parts.Any(part => part.Folders.Values.Contains(Names.All[mount.Source].Name));
     }
+
+    /// <summary>Each project has its own data, which moves with it, so a second project would get an empty or outdated folder.</summary>
+    public void NoteShared(ComposeSection document)
+    {
+        foreach (var mount in _mounts.Where(mount => !BelongsToMachine(mount.Volume)))
+        {
+            var (_, service, volume) = mount;
+            OtherProject? Find(bool orBelow) =>
+                _environment.OtherProjects.FirstOrDefault(other =>
+                    SharedNamesOf(mount).Any(source => other.Writes(source, _environment.Machine, orBelow))
+                );
+            if (Find(orBelow: true) is not { } owner)
+            {
+                continue;
+            }
+
+            var advice =
+                $"the project {owner.Name} keeps the live data of {volume.Source}, and projects cannot share data, so {service.Name} "
+                + $"does not see it at {volume.Target}. Make {service.Name} a service of {owner.Name}, or copy the data with 'pryvd data pull' there";
+            if (Find(orBelow: false) is null || _known.Contains(mount.Source) || Existing.Mounts(service.Name, volume.Target))
+            {
+                document.AddNote(volume.At, "volumes", advice);
+            }
+            else
+            {
+                document.AddMissingData(volume.At, advice);
+            }
+        }
+    }
+
+    /// <summary>A volume that the file does not declare, as in 'run -v', may be given by its full name.</summary>
+    private IEnumerable<string> SharedNamesOf(Mount mount) =>
+        mount.Volume.IsPath || _volumes.Peek(mount.Volume.Source) is not null
+            ? [mount.Source]
+            : [mount.Source, FolderNames.VolumePrefix + mount.Volume.Source];
 
     /// <summary>Warns if a new volume takes the place of one with data, even if other services still mount the old one.</summary>
     private void NoteEmptySuccessor(ComposeSection document, Mount mount)
@@ -358,6 +405,11 @@ internal sealed partial class ProjectFolders
     /// <summary>Returns the name that the container engine uses for a volume.</summary>
     private string EngineVolumeName(string volume)
     {
+        if (_volumes.Peek(volume) is null && _volumes.Names.Any(key => EngineVolumeName(key) == volume))
+        {
+            return volume;
+        }
+
         var definition = _volumes.Child(volume);
         return definition.Text("name")
             ?? definition.Child("external").Text("name")

@@ -11,6 +11,7 @@ internal sealed class ServiceGraph
     private readonly IReadOnlyList<Service> _services;
     private readonly Dictionary<string, Service> _byHost = new(StringComparer.OrdinalIgnoreCase);
     private readonly Dictionary<Service, IReadOnlyList<ServicePort>> _ports;
+    private readonly Dictionary<Service, IReadOnlyList<Service>> _referenced = [];
 
     public ServiceGraph(IReadOnlyList<Service> services)
     {
@@ -167,7 +168,10 @@ internal sealed class ServiceGraph
                 ),
         ];
 
-    private IEnumerable<Service> ReferencedBy(Service service) =>
+    private IReadOnlyList<Service> ReferencedBy(Service service) =>
+        _referenced.TryGetValue(service, out var known) ? known : _referenced[service] = [.. FindReferenced(service).Distinct()];
+
+    private IEnumerable<Service> FindReferenced(Service service) =>
         Settings(service)
             .SelectMany(setting => HostReferences.Find(setting.Name, setting.Value))
             .Select(found => _byHost.GetValueOrDefault(found.Host))

@@ -94,6 +94,9 @@ internal sealed class ServicePart(
         };
     }
 
+    public static bool IsScaledToZero(ComposeSection service) =>
+        (service.Child("deploy").Number("replicas") ?? service.Number("scale")) == "0";
+
     private void Network()
     {
         if (NetworkOf(service, all) is { Length: > 0 } network)
@@ -210,7 +213,7 @@ internal sealed class ServicePart(
         {
             component.AddUnquoted("count", count == 1 ? null : replicas);
         }
-        else
+        else if (replicas != "0" || !environment.BuildsImages)
         {
             service.Keys.AddNote(
                 service.Key.At,

@@ -19,18 +19,10 @@ internal sealed record ServiceVariable(string Name, string Value, string? File, 
     )
     {
         var own = FromEnvironmentKey(service, interpolator).ToList();
-        var variables = new List<ServiceVariable>();
+        var variables = new OrderedDictionary<string, ServiceVariable>(StringComparer.Ordinal);
         foreach (var variable in FromEnvFiles(service, interpolator, environment, own).Concat(own))
         {
-            var known = variables.FindIndex(other => other.Name == variable.Name);
-            if (known >= 0)
-            {
-                variables[known] = variable;
-            }
-            else
-            {
-                variables.Add(variable);
-            }
+            variables[variable.Name] = variable;
         }
 
         // A variable listed without a value overrides the env files. If it is not set in the caller's environment, it is removed.
@@ -38,7 +30,16 @@ internal sealed record ServiceVariable(string Name, string Value, string? File, 
             .Select(pair => pair.Name)
             .Except(own.Select(variable => variable.Name))
             .ToList();
-        return [.. variables.Where(variable => !bare.Contains(variable.Name))];
+        if (bare.Count > 0)
+        {
+            service.AddNote(
+                "environment",
+                $"{Model.Clip.To(string.Join(", ", bare), 200)} {(bare.Count == 1 ? "has" : "have")} no value here. If the image sets one, it stays, "
+                    + "while compose removes it; write NAME= for an empty value"
+            );
+        }
+
+        return [.. variables.Values.Where(variable => !bare.Contains(variable.Name))];
     }
 
     /// <summary>Returns the env files of a service.</summary>
@@ -135,6 +136,7 @@ internal sealed record ServiceVariable(string Name, string Value, string? File, 
         IReadOnlyList<ServiceVariable> own
     )
     {
+        var ownValues = own.ToDictionary(variable => variable.Name, variable => variable.Value, StringComparer.Ordinal);
         var before = new Dictionary<string, string?>(StringComparer.Ordinal);
         foreach (var (at, definition, path) in EnvFilesOf(service, interpolator))
         {
@@ -166,8 +168,7 @@ internal sealed record ServiceVariable(string Name, string Value, string? File, 
                         .ToList()
                     : EnvFile.Read(
                         text,
-                        name =>
-                            interpolator.Main.PublicValueOf(name) ?? own.LastOrDefault(variable => variable.Name == name)?.Value,
+                        name => interpolator.Main.PublicValueOf(name) ?? ownValues.GetValueOrDefault(name),
                         variable => interpolator.Seal(variable, path),
                         before
                     );

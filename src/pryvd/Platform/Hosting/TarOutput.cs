@@ -8,6 +8,9 @@ namespace Pryvd.Hosting;
 /// </summary>
 internal sealed class TarOutput(Stream output)
 {
+    /// <summary>The user name of an entry that gets the owner of its folder. No account can have it.</summary>
+    public const string InheritedOwner = ":folder";
+
     private const int EndBytes = 1_024;
 
     private TarWriter Writer => new(output, TarEntryFormat.Gnu, leaveOpen: true);

@@ -119,13 +119,13 @@ public sealed class ContainerFolderTests : IDisposable
         Directory.CreateDirectory(_folder.In("files"));
         Directory.CreateDirectory(_folder.In("home"));
 
-        Start("worker", "old", new("web", "old", IsNewer: false));
-        Start("web", "new", new("worker", "old", IsNewer: false));
-        Start("worker", "old", new("web", "new", IsNewer: true));
+        Start("old", since: 1);
+        Start("new", since: 2);
+        Start("old", since: 0);
 
         Assert.Equal("new", File.ReadAllText(_folder.In("home/state.json")));
 
-        void Start(string service, string content, ContentSenders.Other other)
+        void Start(string content, long since)
         {
             File.WriteAllText(_folder.In("files/state.json"), content);
             var request = Request with
@@ -133,7 +133,7 @@ public sealed class ContainerFolderTests : IDisposable
                 Files = _folder.In("files"),
                 WritableFiles = ["state.json"],
                 Folders = new Dictionary<string, string> { ["/state.json"] = "state.json" },
-                Senders = new Dictionary<string, ContentSenders> { ["/state.json"] = new(service, content, [other]) },
+                Contents = new Dictionary<string, DeployedContent> { ["state.json"] = new("shop", 2) { Since = since } },
             };
             NodeImages.FolderOf(request, "/state.json", ImageWithUser(0));
         }

@@ -110,33 +110,16 @@ public sealed class ContainerMountTests : IDisposable
     }
 
     [RootFact]
-    public void Fetched_files_are_sent_only_after_an_edit_and_another_checkout_does_not_delete_them()
+    public void A_bundle_does_not_delete_the_files_that_it_lists_as_kept()
     {
-        var (local, other, data) = (_folder.In("mine/app"), _folder.In("other/app"), $"{Home}/app");
-        var record = new FetchRecord("shop");
-        Sh.Run($"mkdir -p {local}/dir {other} {data}; echo 1 >{other}/own");
-        Sh.Run($"cd {local}; for f in both changed dir/deleted edited same; do echo 1 >$f; done; cp -r . {data}");
-        record.Add(_folder.In("mine"), Directory.GetFileSystemEntries(local, "*", SearchOption.AllDirectories));
-        Sh.Run($"cd {data}; echo p >both; echo p >changed; rm -r dir; cd {local}; echo 2 >both; echo 2 >edited");
+        var local = Directory.CreateDirectory(_folder.In("local")).FullName;
+        Sh.Run($"cd {local}; echo 1 >gone; echo 1 >kept; echo 1 >same");
+        StartWithBundle(local);
+        Sh.Run($"cd {local}; rm gone kept");
 
-        StartWithBundle(local, record);
-        Assert.Equal("both=p changed=p edited=2 same=1", Files(data));
-        Assert.False(Path.Exists($"{data}/dir"));
+        StartWithBundle(local, "/kept");
 
-        StartWithBundle(other);
-        Assert.Equal("both=p changed=p own=1 same=1", Files(data));
-    }
-
-    [RootFact]
-    public void A_new_folder_also_gets_the_files_that_were_fetched()
-    {
-        var (local, record) = (_folder.In("mine/app"), new FetchRecord("shop"));
-        Sh.Run($"mkdir -p {local}; echo 1 >{local}/page");
-        record.Add(_folder.In("mine"), [$"{local}/page"]);
-
-        StartWithBundle(local, record);
-
-        Assert.Equal("page=1", Files($"{Home}/app"));
+        Assert.Equal("kept=1 same=1", Files($"{Home}/app"));
     }
 
     [RootFact]
@@ -151,7 +134,7 @@ public sealed class ContainerMountTests : IDisposable
 
         pinned.CreateFolder(NodeImages.FolderMode);
 
-        Assert.Throws<IOException>(() => new BundleCopy(Home, "/app", null).Update(local, "1"));
+        Assert.Throws<IOException>(() => new BundleCopy(Home, "/app", null).Update(local, "1", ConflictRule.ReplaceAll));
         Assert.True(Directory.Exists($"{Home}/moved/new"));
         Assert.Empty(Directory.GetFileSystemEntries(outside));
     }
@@ -211,11 +194,11 @@ public sealed class ContainerMountTests : IDisposable
                 .Select(mount => $"{mount.Target}={Path.GetRelativePath(Home, mount.Source)}")
         );
 
-    private void StartWithBundle(string local, FetchRecord? record = null)
+    private void StartWithBundle(string local, params string[] kept)
     {
         var (request, image) = (Request("/app=app"), new ImageInfo("id", 7, 7, [], [], IsOurs: false));
         var (archive, sha256) = (_folder.In("archive"), Guid.NewGuid().ToString("N"));
-        using (var packed = LocalBundle.Pack(local, record))
+        using (var packed = LocalBundle.Pack(local, included: null, kept))
         using (var stored = File.Create(archive))
         {
             packed.CopyTo(stored);

@@ -117,7 +117,7 @@ public static class StartRequestBuilder
             ],
             ImageArchive = $"{self.Paths.Artifacts}/{assignment.Spec.Artifact?.Sha256}",
             Bundles = assignment.Spec.Bundles,
-            Senders = ContentSenders.For(assignment),
+            Part = assignment.Parent is null ? null : assignment,
             WritableFiles = [.. assignment.Spec.Files.Where(file => file.IsWritten).Select(file => file.Path)],
             Network = PartNetworks.For(assignment, self),
         };

@@ -103,8 +103,11 @@ public sealed record ContainerRequest(string Version, string Home, IReadOnlyList
     /// <summary>The file bundles for the container. They are unpacked in the folder of the component version.</summary>
     public IReadOnlyList<BundleSpec> Bundles { get; init; } = [];
 
-    /// <summary>The services that bring content for a data folder or a written file, keyed by its path in the container.</summary>
-    internal IReadOnlyDictionary<string, ContentSenders> Senders { get; init; } = new Dictionary<string, ContentSenders>();
+    /// <summary>The assignment of the part that starts, or null if the component has no parts.</summary>
+    internal Assignment? Part { get; init; }
+
+    /// <summary>The history of the content of each named folder, by its name. It is set just before the container starts.</summary>
+    internal IReadOnlyDictionary<string, DeployedContent> Contents { get; init; } = new Dictionary<string, DeployedContent>();
 
     /// <summary>The container's network, or null to use the node's network.</summary>
     public ContainerNetwork? Network { get; init; }

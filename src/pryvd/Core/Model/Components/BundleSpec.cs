@@ -13,8 +13,8 @@ public sealed record BundleSpec(string Source, string Mount, string Sha256, long
     /// <summary>The name under which the bundled folder or file is stored at the top level of the archive.</summary>
     public const string RootEntry = "content";
 
-    /// <summary>An optional entry beside it: a JSON object with the <see cref="MountedFile.Fetched"/> state of each path.</summary>
-    internal const string FetchedEntry = "fetched";
+    /// <summary>An optional entry beside it: a JSON object whose keys are the paths that are left out, but not deleted.</summary>
+    internal const string KeptEntry = "kept";
 
     public ArtifactRef Artifact => new(Sha256, Size, ArtifactFormat.File, Source);
 }

@@ -1,46 +1,54 @@
 namespace Pryvd.Model.Components;
 
-/// <summary>
-/// One path in a folder that exists both in a checkout and in an instance's data. Each state is a fingerprint, or null if the
-/// path does not exist.
-/// </summary>
+/// <summary>One path in a folder that exists both in a checkout and in an instance's data. Each state is a fingerprint.</summary>
 /// <param name="Sent">What a deploy has last sent.</param>
-/// <param name="Fetched">What the checkout has fetched, unless a deploy has sent an edit of it since.</param>
-internal sealed record MountedFile(string Local, string? Sent, string? Fetched)
+/// <param name="Fetched">What the checkout has fetched, or null if it has not, or has sent an edit of it since.</param>
+internal sealed record MountedFile(string Local, string Sent, string? Fetched)
 {
     public const string Folder = "folder";
+    public const string Absent = "absent";
+
+    /// <summary>The live state matters only for a local change, so the cost does not follow the live data.</summary>
+    public bool IsChangedLocally => Local != Common;
+
+    public bool HasRecord => Fetched is not null || Sent != Absent;
+
+    private string Common => Fetched ?? Sent;
 
     public static string FingerprintOfFile(byte[] sha256, bool isExecutable) =>
-        $"{(isExecutable ? "program" : "file")} {Convert.ToHexStringLower(sha256)}";
+        FingerprintOfFile(Convert.ToHexStringLower(sha256), isExecutable);
+
+    public static string FingerprintOfFile(string sha256, bool isExecutable) => $"{(isExecutable ? "program" : "file")} {sha256}";
 
     public static string FingerprintOfLink(string? target) => $"link {target}";
 
-    /// <param name="readLive">Called only for a local change, so that the cost does not follow the live data.</param>
-    public FileComparison Compare(Func<string?> readLive)
+    /// <summary>Returns the SHA-256 in the fingerprint of a file.</summary>
+    public static string HashOf(string fingerprint) => fingerprint[(fingerprint.IndexOf(' ', StringComparison.Ordinal) + 1)..];
+
+    public FileComparison Compare(string live)
     {
-        if (Local == (Fetched ?? Sent))
+        if (!IsChangedLocally)
         {
             return FileComparison.NoLocalChange;
         }
 
-        var live = readLive();
         if (live == Local)
         {
             return FileComparison.Equal;
         }
 
         // Another checkout may have sent the file after this one fetched it.
-        if (live == (Fetched ?? Sent) || (live is not null && live == Sent))
+        if (live == Common || (live != Absent && live == Sent))
         {
             return FileComparison.LocalChange;
         }
 
-        if (Local == Sent)
+        if (Local == Sent && Sent != Absent)
         {
             return FileComparison.NoLocalChange;
         }
 
-        return Sent is not null && Fetched is null ? FileComparison.ConflictWithSent : FileComparison.Conflict;
+        return Sent != Absent && Fetched is null ? FileComparison.ConflictWithSent : FileComparison.Conflict;
     }
 }
 

@@ -11,6 +11,8 @@ public static class RestorePoints
     /// <summary>The start of the stored cause of a version that a user's rollback has created.</summary>
     public const string RollbackCause = "component rollback";
 
+    internal const string ApplyCause = "component apply";
+
     /// <summary>Whether a change starts other programs, which may then migrate the data.</summary>
     public static bool ChangesPrograms(ComponentSpec before, ComponentSpec after) =>
         !ProgramsOf(before).SequenceEqual(ProgramsOf(after));

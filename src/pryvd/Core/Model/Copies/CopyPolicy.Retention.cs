@@ -8,6 +8,9 @@ namespace Pryvd.Model.Copies;
 /// <summary>Decides when unused copies of instance data are set aside, and when they are finally deleted.</summary>
 public static partial class CopyPolicy
 {
+    /// <summary>The snapshot of a 'data pull' or 'data push' has its cluster time instead of the number of a job.</summary>
+    private const long MinSessionNumber = 1_000_000_000_000;
+
     /// <summary>How long an unused data folder is kept, unless a job or a setting says otherwise.</summary>
     public const long DefaultRetentionMs = LostHome.DefaultRetentionMs;
 
@@ -117,7 +120,9 @@ public static partial class CopyPolicy
 
     /// <summary>Returns true if the job has ended. Returns false for a job that is not yet in this cluster state.</summary>
     public static bool IsJobOver(ClusterState state, long job) =>
-        !state.Jobs.IsEmpty && job <= state.Jobs.Keys.Last() && state.Jobs.GetValueOrDefault(job) is not { IsOpen: true };
+        job > MinSessionNumber
+            ? state.TimeMs - job > DefaultRetentionMs
+            : !state.Jobs.IsEmpty && job <= state.Jobs.Keys.Last() && state.Jobs.GetValueOrDefault(job) is not { IsOpen: true };
 
     /// <summary>
     /// Whether the node must keep the snapshot that it took of the instance's data before an update. This can be true even if the

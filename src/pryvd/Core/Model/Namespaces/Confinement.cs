@@ -68,7 +68,7 @@ internal static class Confinement
         var errors = CheckKeys(spec).ToList();
         if (spec.Parts.Count == 0)
         {
-            errors.AddRange(CheckProcess(spec));
+            errors.AddRange(CheckProcess(spec, spec));
         }
 
         if (spec is { Parts.Count: 0, Image: not null })
@@ -91,7 +91,7 @@ internal static class Confinement
         );
         errors.AddRange(
             from part in spec.Parts
-            from error in CheckKeys(new ComponentSpec(part)).Concat(CheckProcess(part))
+            from error in CheckKeys(new ComponentSpec(part)).Concat(CheckProcess(spec, part))
             select error with
             {
                 Path = $"parts.{part.Name}.{error.Path}",
@@ -121,7 +121,7 @@ internal static class Confinement
         where field.StoredName.Length > 0 && !IsAccepted(field.StoredName) && !field.IsSame(spec, field.Reset(spec))
         select new SpecError(field.StoredName, "this key affects the node; remove it");
 
-    private static IEnumerable<SpecError> CheckProcess(ProcessSpec process)
+    private static IEnumerable<SpecError> CheckProcess(ComponentSpec spec, ProcessSpec process)
     {
         if (process is not { Driver: Driver.Container, Image: not null })
         {
@@ -134,7 +134,11 @@ internal static class Confinement
         }
 
         // A container that has the outer folder could replace the inner one with a link just before the engine mounts it.
-        foreach (var folder in process.Folders.Values.Where(name => name.Contains('/')).Order(StringComparer.Ordinal))
+        foreach (
+            var folder in process
+                .Folders.Values.Where(name => name.Contains('/') && !IsLikeImageVolume(spec, name))
+                .Order(StringComparer.Ordinal)
+        )
         {
             yield return new SpecError("data", $"'{folder}' lies inside another volume; give it a volume of its own");
         }
@@ -147,6 +151,19 @@ internal static class Confinement
             }
         }
     }
+
+    /// <summary>
+    /// An anonymous volume lies where the image could have declared one. Only in default does that give nothing new, because
+    /// images may nest their volumes there.
+    /// </summary>
+    private static bool IsLikeImageVolume(ComponentSpec spec, string folder) =>
+        !NamespaceName.IsQualified(spec.Name)
+        && spec.Parts.Any(part =>
+            part.Folders.Any(own => own.Value == folder && folder == $"{SpecRules.PrivateFolders}/{part.Name}{own.Key}")
+        )
+        && !spec
+            .Parts.SelectMany(part => part.Folders.Values)
+            .Any(outer => folder.StartsWith($"{outer}/", StringComparison.Ordinal));
 
     private static HashSet<string> Words(string text) => [.. text.Split(' ')];
 }

@@ -37,4 +37,22 @@ internal static class NamespaceMemory
             : $"the namespace {space} would need {neededMb} MiB of memory, but its limit is {limitMb} MiB. A container without a "
                 + $"limit counts as {DefaultMb} MiB. Lower the limits in the file, or run 'pryvd namespace update {space} --memory SIZE'";
     }
+
+    /// <summary>One-off containers may use the memory of the services of their own project that do not run.</summary>
+    /// <param name="others">The one-off containers that the node already runs.</param>
+    public static string? FindExcess(ClusterState state, Assignment oneOff, IEnumerable<Assignment> others)
+    {
+        var space = NamespaceName.OfComponent(oneOff.Instance.Component);
+        long ExcessOf(IGrouping<InstanceId, Assignment> containers)
+        {
+            var parent = containers.Last().Parent!;
+            var idle = parent.Spec.Parts.Where(part =>
+                parent.IsStopped(part.Name) || part.Schedule is not null || RunOnce.AppliesTo(new ComponentSpec(part))
+            );
+            return Math.Max(0, containers.Sum(item => (long)MbOf(item.Spec)) - idle.Sum(part => (long)part.Count * MbOf(part)));
+        }
+
+        var all = others.Append(oneOff).Where(item => NamespaceName.OfComponent(item.Instance.Component) == space);
+        return FindExcess(state, space, all.GroupBy(item => item.Instance.Parent).Sum(ExcessOf));
+    }
 }

@@ -48,6 +48,27 @@ internal static class KeptServices
         };
     }
 
+    /// <summary>Returns the deployed spec, in which some services have the mounted files of the new one.</summary>
+    public static ComponentSpec WithFiles(ComponentSpec next, ComponentSpec stored, ICollection<string> services)
+    {
+        var current = stored.WithAllParts();
+        return current with
+        {
+            Parts =
+            [
+                .. current.Parts.Select(part =>
+                    services.Contains(part.Name) && next.Parts.FirstOrDefault(other => other.Name == part.Name) is { } edited
+                        ? part with
+                        {
+                            Files = edited.Files,
+                            Bundles = edited.Bundles,
+                        }
+                        : part
+                ),
+            ],
+        };
+    }
+
     private static List<T> InOrder<T>(IEnumerable<T> items, IEnumerable<T> current, IEnumerable<T> next, Func<T, string> keyOf)
     {
         var hasNew = items.Select(keyOf).Except(current.Select(keyOf)).Any();

@@ -115,7 +115,11 @@ internal static class SpecCompiler
     private static ComponentSpec WithKept(ClusterState state, ComponentSpec spec, List<ComponentFile> files)
     {
         var kept = files.SelectMany(file => file.KeptServices).ToList();
-        var merged = KeptServices.Apply(spec, state.Running.Components.GetValueOrDefault(spec.Name)?.Spec, kept);
+        var stored = state.Running.Components.GetValueOrDefault(spec.Name)?.Spec;
+        var merged =
+            stored is not null && files.SelectMany(file => file.RefreshedServices).ToList() is [_, ..] refreshed
+                ? KeptServices.WithFiles(spec, stored, refreshed)
+                : KeptServices.Apply(spec, stored, kept);
         return kept.Count > 0 && SpecRules.Validate(merged) is [var error, ..]
             ? throw Errors.Invalid(
                 $"The services that stay unchanged ({string.Join(", ", kept)}) do not fit the others: {error.Path}: "

@@ -35,6 +35,11 @@ public sealed partial record ProjectRecord(string Machine, string Folder, IReadO
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public VolumeRemoval? Removal { get; init; }
 
+    /// <summary>The stopped services that no command has asked for yet. Under docker compose they would have no container.</summary>
+    [JsonInclude]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    internal IReadOnlyList<string>? Unstarted { get; init; }
+
     /// <summary>
     /// Returns the record for the next deploy. Removed volumes get new folders, and their old folders keep their names, so that
     /// a rollback finds them.

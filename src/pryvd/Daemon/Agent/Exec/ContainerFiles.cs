@@ -124,7 +124,7 @@ internal sealed class ContainerFiles : IDisposable
         if (IsTemporary && _mounts[MountIdOf(folder.Handle)] is { Point: "/" } or { Type: "tmpfs", Root: "/" })
         {
             throw new IOException(
-                $"{path} would not be in a volume, and a stopped service keeps nothing else. Choose a volume, or start the project first"
+                $"{path} would not be in a volume, and a stopped service keeps nothing else. Choose a volume, or start the service first"
             );
         }
     }

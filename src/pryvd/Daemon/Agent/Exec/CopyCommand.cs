@@ -44,7 +44,7 @@ internal static class CopyCommand
         }
 
         var pid = (await context.Driver.ListAsync(cancel)).FirstOrDefault(run => (run.Instance, run.Run) == inside)?.Pid ?? 0;
-        var isStopped = ShellContainer.Is(inside.Instance);
+        var isStopped = ShellContainer.Is(inside.Instance) || program.IsOneOff;
         if (
             ProcessTable.Find(pid) is not { } process
             || !ContainerSettings.UseNodeKernel(program.Spec.Container)

@@ -27,6 +27,8 @@ internal sealed class ExecSessions
 
     public OneOffTable OneOffs { get; } = new();
 
+    public StopTimes StopTimes { get; } = new();
+
     /// <summary>Whether an exec session is still active in the instance.</summary>
     public bool AnyIn(InstanceId instance) => _running.Values.Contains(instance);
 
@@ -60,6 +62,14 @@ internal sealed class ExecSessions
             }
 
             _ = InstanceId.TryParseWithPart(request.Instance, out var instance);
+            if (request.HasStopGraceMs)
+            {
+                var runs = (await context.Driver.ListAsync(cancel)).Where(run => run.Instance == instance && run.End is null);
+                runs.ToList().ForEach(run => StopTimes.Set(instance, run.Run, request.StopGraceMs));
+                await to.WriteAsync(new ProgramOutput { End = new ProgramEnd() }, cancel);
+                return;
+            }
+
             using var session = new ExecSession(context.Driver, to);
             using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(cancel);
             var watching = Task.CompletedTask;
@@ -81,11 +91,29 @@ internal sealed class ExecSessions
                     context.Self.Paths.Home(instance.Parent)
                 );
                 watching = HangUpOnChangeAsync(context, instance.Parent, session, lifetime.Token);
+                if (request.Data is { } order)
+                {
+                    var project =
+                        context.Session.Store.Read().State.Running.Assignments.Find(instance.Parent) is { } found
+                        && found.Node == context.Self.Node
+                            ? found
+                            : throw Errors.Conflict($"{instance} is not on node {context.Self.Name} any more; try again.");
+                    await new DataSession(context, project, order, from, to).RunAsync(session, cancel);
+                    return;
+                }
+
                 if (FindOneOff(context, instance, request) is var (parent, service))
                 {
                     var isAttached = request.NewContainer is not null && await context.Driver.CanAttachAsync(cancel);
                     using var container = new OneOffContainer(context, parent, service, request, isAttached);
-                    await session.RunAsync(await container.StartAsync(cancel), request.Terminal, from, cancel);
+                    var inside = await CopyCommand.ReplaceAsync(
+                        context,
+                        container.Assignment,
+                        request,
+                        await container.StartAsync(cancel),
+                        cancel
+                    );
+                    await session.RunAsync(inside, request.Terminal, from, cancel);
                     return;
                 }
 

@@ -12,13 +12,16 @@ internal sealed class FolderPacker(Stream output, ContainerFiles? container, Tex
     /// <param name="name">Empty for the folder itself.</param>
     public void Run(DiskFolder folder, string name)
     {
-        Add(folder, name.Length == 0 ? "." : name, prefix: "", depth: 0);
-        _archive.Complete();
+        var entry = name.Length == 0 ? "." : name;
+        Add(folder, entry, CopyProcess.ToText(entry));
+        Complete();
     }
 
-    private void Add(DiskFolder parent, string name, string prefix, int depth)
+    public void Complete() => _archive.Complete();
+
+    /// <param name="path">The name of the entry in the archive.</param>
+    public void Add(DiskFolder parent, string name, string path, int depth = 0)
     {
-        var path = prefix + CopyProcess.ToText(name);
         if (depth > Manifests.MaxDepth)
         {
             throw new IOException($"{path} is nested too deeply");
@@ -39,7 +42,7 @@ internal sealed class FolderPacker(Stream output, ContainerFiles? container, Tex
         if (stat is { IsFolder: true } && folder is not null)
         {
             _archive.Add(EntryOf(TarEntryType.Directory, path, stat));
-            folder.Names().ToList().ForEach(child => Add(folder, child, $"{path}/", depth + 1));
+            folder.Names().ToList().ForEach(child => Add(folder, child, $"{path}/{CopyProcess.ToText(child)}", depth + 1));
         }
         else if (stat is { IsFile: true } && file is not null)
         {
@@ -60,6 +63,8 @@ internal sealed class FolderPacker(Stream output, ContainerFiles? container, Tex
         new(type, path)
         {
             Mode = (UnixFileMode)(stat.Mode & ~DiskEntry.KindBits),
+            Uid = (int)Math.Min(stat.User, int.MaxValue),
+            Gid = (int)Math.Min(stat.Group, int.MaxValue),
             ModificationTime = DateTimeOffset.UnixEpoch.AddTicks(Math.Max(0, stat.Written) / TimeSpan.NanosecondsPerTick),
         };
 }

@@ -33,6 +33,8 @@ internal sealed class FolderUnpacker(DiskFolder root, ContainerFiles? container,
     /// <summary>Whether the owners in the archive are those of this service. Otherwise they mean nothing here.</summary>
     public bool KeepsOwners { get; init; }
 
+    public CancellationToken Cancel { get; init; }
+
     public void Run(Stream input)
     {
         _entries[""] = ([], OwnerWithin(DiskFolder.StatHandle(root.Handle)));
@@ -41,6 +43,7 @@ internal sealed class FolderUnpacker(DiskFolder root, ContainerFiles? container,
             using var reader = new TarReader(input, leaveOpen: true);
             while (reader.GetNextEntry() is { } entry)
             {
+                Cancel.ThrowIfCancellationRequested();
                 Stage(entry);
             }
 
@@ -132,7 +135,8 @@ internal sealed class FolderUnpacker(DiskFolder root, ContainerFiles? container,
             place = [.. place, _staging];
         }
 
-        owner = _requestedOwner ?? (KeepsOwners ? ((uint)entry.Uid, (uint)entry.Gid) : owner);
+        var hasOwner = KeepsOwners && entry is not PosixTarEntry { UserName: TarOutput.InheritedOwner };
+        owner = _requestedOwner ?? (hasOwner ? ((uint)entry.Uid, (uint)entry.Gid) : owner);
         Create(entry, [.. place, name], owner);
         _entries[string.Join('/', names)] = ([.. place, name], owner);
     }

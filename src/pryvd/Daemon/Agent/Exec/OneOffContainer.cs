@@ -29,8 +29,15 @@ internal sealed class OneOffContainer : IDisposable
     {
         (_context, _service, _order, _isAttached) = (context, OneOffSpecs.WithCommand(service, order), order, isAttached);
         var spec = isAttached ? OneOffSpecs.Attached(_service, order) : OneOffSpecs.Idle(_service);
-        _assignment = context.ExecSessions.OneOffs.Add(parent, spec, context.Session.Clock.GetUtcNow().ToUnixTimeMilliseconds());
+        _assignment = context.ExecSessions.OneOffs.Add(
+            context.Session.Store.Read().State,
+            parent,
+            spec,
+            context.Session.Clock.GetUtcNow().ToUnixTimeMilliseconds()
+        );
     }
+
+    public Assignment Assignment => _assignment;
 
     /// <summary>Waits for the container, and returns the session's command.</summary>
     /// <exception cref="Grpc.Core.RpcException">The container did not start.</exception>

@@ -1,5 +1,6 @@
 using Pryvd.Agent.Core;
 using Pryvd.Model.Components;
+using Pryvd.Model.Namespaces;
 using Pryvd.Rpc;
 
 namespace Pryvd.Agent.Exec;
@@ -23,8 +24,8 @@ internal sealed class OneOffTable
         }
     }
 
-    /// <exception cref="Grpc.Core.RpcException">The instance has too many one-off containers.</exception>
-    public Assignment Add(Assignment parent, PartSpec service, long sequence)
+    /// <exception cref="Grpc.Core.RpcException">The instance has too many one-off containers, or its namespace too little memory.</exception>
+    public Assignment Add(Model.ClusterState state, Assignment parent, PartSpec service, long sequence)
     {
         lock (_gate)
         {
@@ -34,6 +35,12 @@ internal sealed class OneOffTable
                         + "Wait until one has ended."
                 );
             var assignment = OneOffs.Create(parent, service, name, sequence);
+            var others = _entries.Values.Where(entry => entry.IsWanted).Select(entry => entry.Assignment);
+            if (NamespaceMemory.FindExcess(state, assignment, others) is { } excess)
+            {
+                throw Errors.Conflict($"No container was started for {assignment.Owner}, because {excess}.");
+            }
+
             _entries[assignment.Instance] = new Entry(assignment);
             Signal();
             return assignment;

@@ -120,7 +120,8 @@ internal sealed class ShellContainer(AgentContext context, Assignment assignment
                 Stop = Kill,
                 LogFolder = context.Self.Paths.LogsOf(Id.Instance),
                 Container = container with { Settings = settings, Network = NetworkOf(container.Network) },
-            }
+            },
+            context.Session.Store.Read().State
         );
     }
 

@@ -1,4 +1,3 @@
-using System.Security.Cryptography;
 using Pryvd.Agent.Data;
 using Pryvd.Hosting;
 using Pryvd.Model.Components;
@@ -13,44 +12,18 @@ namespace Pryvd.Agent.Images;
 /// <param name="account">The Unix account that the container runs as, or null for root.</param>
 internal sealed class BundleCopy(string home, string homePath, UserAccount? account)
 {
-    /// <summary>
-    /// The key under which the hash of the whole archive is stored. All other keys are file paths, which are never empty.
-    /// </summary>
-    private const string BundleKey = "";
-
     private readonly string _folder = home + homePath;
-    private readonly string _manifest = HomeState.PathOf(home, "bundles", homePath);
-
-    /// <summary>The fetched states that no longer count, because a later state of the file has been sent.</summary>
-    private readonly string _superseded = HomeState.PathOf(home, "superseded", homePath);
-
-    /// <summary>Whether a bundle has nothing to change, because it was applied last.</summary>
-    public bool IsApplied(string sha256) => HomeState.Read(_manifest)?.GetValueOrDefault(BundleKey) == sha256;
-
-    /// <summary>Has the next update send all files. A new folder lacks those that were fetched from its predecessor.</summary>
-    public void IgnoreFetched(string source)
-    {
-        if (UnpackedBundle.FetchedOf(source) is { Count: > 0 } fetched)
-        {
-            HomeState.Write(_superseded, fetched);
-        }
-    }
-
-    /// <summary>Returns what an update would find for each local file, and changes nothing.</summary>
-    public List<FileComparison> Compare(IEnumerable<(string Path, string Local, string? Fetched)> files)
-    {
-        var (sent, superseded) = (HomeState.Read(_manifest) ?? [], HomeState.Read(_superseded) ?? []);
-        return [.. files.Select(file => Compare(file.Path, Describe(file.Path, file.Local, file.Fetched, sent, superseded)))];
-    }
+    private readonly string _staging = HomeState.PathOf(home, "bundles", homePath);
 
     /// <param name="source">The unpacked bundle.</param>
+    /// <returns>False if the folder already has the changes of this bundle.</returns>
     /// <exception cref="IOException">A file could not be written. The next call completes the copy.</exception>
-    public void Update(string source, string sha256)
+    public bool Update(string source, string sha256, ConflictRule rule)
     {
-        var previous = HomeState.Read(_manifest) ?? [];
-        if (previous.GetValueOrDefault(BundleKey) == sha256)
+        var record = new FolderRecord(home, homePath, isFile: false);
+        if (record.Content == sha256)
         {
-            return;
+            return false;
         }
 
         if (!Directory.Exists(source))
@@ -60,26 +33,27 @@ internal sealed class BundleCopy(string home, string homePath, UserAccount? acco
             );
         }
 
-        previous.Remove(BundleKey);
-        var next = Entries(source, "").ToDictionary(path => path, path => FingerprintOf(source + path)!, StringComparer.Ordinal);
-        foreach (
-            var (path, fingerprint) in previous
-                .Where(entry => !next.ContainsKey(entry.Key))
-                .OrderByDescending(entry => entry.Key.Length)
-        )
+        var next = Entries(source, "")
+            .ToDictionary(path => path, path => LiveFile.FingerprintOf(source + path), StringComparer.Ordinal);
+        var missing = record.Sent.Keys.Except(next.Keys).Except(UnpackedBundle.KeptOf(source));
+        foreach (var path in missing.Where(path => !record.Sent[path].IsAdopted).OrderByDescending(path => path.Length).ToList())
         {
-            RemoveIfUnchanged(path, fingerprint);
+            RemoveIfUnchanged(path, record.Sent[path].Fingerprint);
+            record.Sent.Remove(path);
         }
 
-        var (fetched, superseded) = (UnpackedBundle.FetchedOf(source), HomeState.Read(_superseded) ?? []);
-        var sent = previous.Where(entry => next.ContainsKey(entry.Key)).ToDictionary();
-        foreach (var (path, fingerprint) in next)
+        foreach (var (path, fingerprint) in next.Where(file => file.Value != record.SentOf(file.Key).Fingerprint))
         {
-            var file = Describe(path, fingerprint, fetched.GetValueOrDefault(path), previous, superseded);
-            var comparison = Compare(path, file);
-
-            // Without a fetched state, the command has stopped at a conflict, or the bundle belongs to a component file.
-            if (comparison == FileComparison.NoLocalChange || (comparison == FileComparison.Conflict && file.Fetched is not null))
+            // A copy from a developer's machine would destroy a live database.
+            var live = LiveFile.IsSqlite(home, homePath + path) ? fingerprint : LiveFile.FingerprintOf(home, homePath, path);
+            var comparison = new MountedFile(fingerprint, record.SentOf(path).Fingerprint, Fetched: null).Compare(live);
+            if (
+                (comparison, rule)
+                is
+                    (FileComparison.Conflict, not ConflictRule.ReplaceAll)
+                    or
+                    (FileComparison.ConflictWithSent, ConflictRule.KeepAll)
+            )
             {
                 continue;
             }
@@ -89,43 +63,14 @@ internal sealed class BundleCopy(string home, string homePath, UserAccount? acco
                 Put(source + path, path, fingerprint, savesLive: comparison != FileComparison.LocalChange);
             }
 
-            sent[path] = fingerprint;
-            if (file.Fetched is not null)
-            {
-                superseded[path] = file.Fetched;
-            }
+            record.Sent[path] = record.SentOf(path) with { Fingerprint = fingerprint };
         }
 
         DurableFile.FlushAll(_folder);
-        if (fetched.Count > 0)
-        {
-            HomeState.Write(_superseded, superseded);
-        }
-
-        sent[BundleKey] = sha256;
-        HomeState.Write(_manifest, sent);
+        record.Content = sha256;
+        record.Save();
+        return true;
     }
-
-    private static MountedFile Describe(
-        string path,
-        string local,
-        string? fetched,
-        Dictionary<string, string> sent,
-        Dictionary<string, string> superseded
-    ) => new(local, sent.GetValueOrDefault(path), superseded.GetValueOrDefault(path) == fetched ? null : fetched);
-
-    private FileComparison Compare(string path, MountedFile file) =>
-        file.Compare(() =>
-        {
-            using var pinned = PinnedPath.Open(home, homePath + path);
-            if (pinned is null)
-            {
-                return null;
-            }
-
-            // A database is never replaced, so it need not be read and causes no conflict.
-            return IsDatabase(pinned.Path) ? file.Local : FingerprintOf(pinned.Path);
-        });
 
     /// <summary>Lists the paths below a folder, each folder before its content.</summary>
     private static IEnumerable<string> Entries(string root, string path) =>
@@ -136,39 +81,16 @@ internal sealed class BundleCopy(string home, string homePath, UserAccount? acco
 
     private static bool IsFolder(string path) => FileStat.FromPath(path) is { IsFolder: true };
 
-    /// <summary>
-    /// Returns a fingerprint of a file, folder or link for detecting changes, or null if the path does not exist.
-    /// </summary>
-    private static string? FingerprintOf(string path)
-    {
-        switch (FileStat.FromPath(path))
-        {
-            case null:
-                return null;
-            case { IsFolder: true }:
-                return MountedFile.Folder;
-            case { IsFile: true } stat:
-                using (var content = OpenFile(path))
-                {
-                    return MountedFile.FingerprintOfFile(SHA256.HashData(content), stat.Mode.HasFlag(UnixFileMode.UserExecute));
-                }
-
-            default:
-                return MountedFile.FingerprintOfLink(new FileInfo(path).LinkTarget);
-        }
-    }
-
-    private static FileStream OpenFile(string path) =>
-        new(RegularFile.Open(path, _ => true, followsLink: false) ?? throw Replaced(Path.GetFileName(path)), FileAccess.Read);
-
-    private static IOException Replaced(string path) => new($"A running container replaced {path} while it was being updated.");
-
-    private PinnedPath Pin(string path) => PinnedPath.Open(home, homePath + path) ?? throw Replaced(_folder + path);
+    private PinnedPath Pin(string path) => PinnedPath.Open(home, homePath + path) ?? throw LiveFile.Replaced(_folder + path);
 
     private void RemoveIfUnchanged(string path, string fingerprint)
     {
         using var pinned = PinnedPath.Open(home, homePath + path);
-        if (pinned?.Path is not { } target || FingerprintOf(target) != fingerprint || IsDatabase(target))
+        if (
+            pinned?.Path is not { } target
+            || LiveFile.FingerprintOf(target) != fingerprint
+            || LiveFile.IsSqlite(home, homePath + path)
+        )
         {
             return;
         }
@@ -187,7 +109,7 @@ internal sealed class BundleCopy(string home, string homePath, UserAccount? acco
     {
         // Checks the parent folders. The container may have removed one, or replaced it with a link that points outside the data
         // folder.
-        foreach (var parent in ParentsOf(path).Where(parent => !IsFolder(_folder + parent)))
+        foreach (var parent in LiveFile.ParentsOf(path).Where(parent => !IsFolder(_folder + parent)))
         {
             SetAside(parent);
             CreateFolder(source[..^(path.Length - parent.Length)], parent);
@@ -206,7 +128,7 @@ internal sealed class BundleCopy(string home, string homePath, UserAccount? acco
             return;
         }
 
-        var staging = $"{_manifest}.new";
+        var staging = $"{_staging}.new";
         Directory.CreateDirectory(Path.GetDirectoryName(staging)!);
         File.Delete(staging);
         if (new FileInfo(source).LinkTarget is { } link)
@@ -224,54 +146,20 @@ internal sealed class BundleCopy(string home, string homePath, UserAccount? acco
 
     private void CreateFolder(string source, string path)
     {
-        var staging = Directory.CreateDirectory($"{_manifest}.folder").FullName;
+        var staging = Directory.CreateDirectory($"{_staging}.folder").FullName;
         File.SetUnixFileMode(staging, File.GetUnixFileMode(source));
         account?.Chown(staging, recursive: false);
         using var pinned = Pin(path);
         ContainerFolders.Rename(staging, pinned.Path);
     }
 
-    /// <summary>
-    /// Keeps a copy of a file that the container wrote, before the component's own file replaces it. Only one copy is kept per
-    /// path.
-    /// </summary>
+    /// <summary>Keeps a file that the container wrote, before the component's own file replaces it.</summary>
     private void SetAside(string path)
     {
         using var pinned = Pin(path);
-        if (FileStat.FromPath(pinned.Path) is null)
+        if (FileStat.FromPath(pinned.Path) is not null)
         {
-            return;
+            ContainerFolders.Rename(pinned.Path, LiveFile.ClearSavedPath(home, homePath + path));
         }
-
-        var kept = $"{home}/{HomeState.Folder}/.replaced/{Uri.EscapeDataString(homePath[1..] + path)}";
-        if (Path.GetFileName(kept).Length > SpecLimits.FileNameCharacters)
-        {
-            kept = HomeState.PathOf(home, "replaced", homePath + path);
-        }
-
-        Directory.CreateDirectory(Path.GetDirectoryName(kept)!);
-        DirectoryTree.Delete(kept);
-        ContainerFolders.Rename(pinned.Path, kept);
     }
-
-    /// <summary>
-    /// Whether the file is an SQLite database. Uploaded files never replace a database, because a copy from a developer's machine
-    /// would destroy the live data.
-    /// </summary>
-    private static bool IsDatabase(string path)
-    {
-        if (FileStat.FromPath(path) is not { IsFile: true })
-        {
-            return false;
-        }
-
-        var signature = "SQLite format 3\0"u8;
-        var start = new byte[signature.Length];
-        using var file = OpenFile(path);
-        return file.ReadAtLeast(start, start.Length, throwOnEndOfStream: false) == start.Length && signature.SequenceEqual(start);
-    }
-
-    /// <summary>Returns the folders above a path, outermost first.</summary>
-    private static IEnumerable<string> ParentsOf(string path) =>
-        Enumerable.Range(1, path.Length - 1).Where(at => path[at] == '/').Select(at => path[..at]);
 }

@@ -95,20 +95,18 @@ internal sealed class ContainerFolders(ContainerRequest container, ImageInfo ima
 
     private string FolderOf(ContainerRequest located, string target)
     {
-        if (container.Bundles.FirstOrDefault(bundle => bundle.Mount == target) is not { } bundle)
+        var (homePath, bundle) = (located.HomePathOf(target), container.Bundles.FirstOrDefault(item => item.Mount == target));
+        if (container.WritableFiles.Contains(homePath[1..], StringComparer.Ordinal))
         {
             return NodeImages.FolderOf(located, target, image);
         }
 
-        var copy = new BundleCopy(container.Home, located.HomePathOf(target), image.Account);
-        var isNew = !Directory.Exists(container.Home + located.HomePathOf(target));
-        if (isNew)
-        {
-            copy.IgnoreFetched(PathOf(bundle));
-        }
-
-        var folder = NodeImages.FolderOf(located, target, image, isFilled: false);
-        SharedContent.Update(located, target, isNew, () => copy.Update(PathOf(bundle), bundle.Sha256));
+        var isNew = !Directory.Exists(container.Home + homePath);
+        var folder = NodeImages.FolderOf(located, target, image, isFilled: bundle is null);
+        MountedContent.Update(located, homePath, isNew, isFile: false, rule =>
+            bundle is not null
+            && new BundleCopy(container.Home, homePath, image.Account).Update(PathOf(bundle), bundle.Sha256, rule)
+        );
         return folder;
     }
 

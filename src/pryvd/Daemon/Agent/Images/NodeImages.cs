@@ -113,9 +113,18 @@ internal sealed class NodeImages(string? enginePath)
 
     /// <summary>Adds the image id and the data mounts to a start request.</summary>
     /// <exception cref="IOException">The image is missing, or a folder cannot be created.</exception>
-    public StartRequest Complete(StartRequest request)
+    public StartRequest Complete(StartRequest request, Model.ClusterState state)
     {
         var container = request.Container!;
+        if (container.Part is { } part)
+        {
+            var folders = container.Folders.Values.Distinct();
+            container = container with
+            {
+                Contents = folders.ToDictionary(name => name, name => DeployedContent.Find(state, part, name)),
+            };
+        }
+
         var image = ImageInfo.Read(container.Version)
             ?? throw new FileNotFoundException($"The image of {request.Instance} is not ready on this node.");
         var mounts = new ContainerFolders(
@@ -187,8 +196,8 @@ internal sealed class NodeImages(string? enginePath)
         if (container.WritableFiles.Contains(homePath[1..], StringComparer.Ordinal))
         {
             EnsureParent(folder, image);
-            var file = new WritableFile(folder, $"{container.Home}/{HomeState.Folder}/{homePath[1..].Replace('/', '~')}");
-            SharedContent.Update(container, target, isNew: !File.Exists(folder), () =>
+            var file = new WritableFile(folder, FolderRecord.HashFileOf(container.Home, homePath));
+            MountedContent.Update(container, homePath, isNew: !File.Exists(folder), isFile: true, _ =>
                 file.Update($"{container.Files}{homePath}", path => image.Account?.Chown(path, recursive: false))
             );
             return folder;

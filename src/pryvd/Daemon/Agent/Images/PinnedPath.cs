@@ -10,6 +10,8 @@ internal sealed class PinnedPath(SafeFileHandle parent, string name) : IDisposab
     /// <summary>Valid only in this process. The last segment may still be a link, which callers must not follow.</summary>
     public string Path => $"/proc/self/fd/{parent.DangerousGetHandle()}/{name}";
 
+    public FileStat Parent => FileStat.FromHandle(parent);
+
     /// <summary>Returns null unless the path stays below the root and all its parents are real folders.</summary>
     public static PinnedPath? Open(string root, string path)
     {

@@ -8,17 +8,19 @@ namespace Pryvd.Agent.Images;
 internal static class UnpackedBundle
 {
     private const UnixFileMode Permissions = (UnixFileMode)0b111_111_111;
-    private const int MaxFetchedBytes = 256 << 20;
+    private const int MaxKeptBytes = 256 << 20;
 
     /// <summary>Returns the path at which an uploaded folder or file is unpacked.</summary>
     public static string PathOf(string version, string sha256) => $"{FolderOf(version, sha256)}/{BundleSpec.RootEntry}";
 
-    /// <summary>Returns the fingerprints of the files that the sending checkout had fetched from the data folder.</summary>
+    /// <summary>Returns the paths that the bundle leaves out, but does not delete.</summary>
     /// <param name="content">The result of <see cref="PathOf"/>.</param>
-    public static Dictionary<string, string> FetchedOf(string content) =>
-        Model.StringMapJson.Parse(
-            Hosting.RegularFile.Read($"{Path.GetDirectoryName(content)}/{BundleSpec.FetchedEntry}", MaxFetchedBytes) ?? []
-        ) ?? [];
+    public static IEnumerable<string> KeptOf(string content) =>
+        (
+            Model.StringMapJson.Parse(
+                Hosting.RegularFile.Read($"{Path.GetDirectoryName(content)}/{BundleSpec.KeptEntry}", MaxKeptBytes) ?? []
+            ) ?? []
+        ).Keys;
 
     /// <summary>
     /// Unpacks a bundle of files and makes the container's user their owner. Symbolic links in the bundle may point anywhere,

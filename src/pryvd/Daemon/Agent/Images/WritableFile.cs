@@ -13,8 +13,9 @@ internal sealed class WritableFile(string file, string hashFile)
     /// <summary>Creates the file, or updates it if it is unmodified.</summary>
     /// <param name="source">Path of the component's current content.</param>
     /// <param name="chown">Makes the container's user the owner of a file.</param>
+    /// <returns>Whether the file was written.</returns>
     /// <exception cref="IOException">The write failed.</exception>
-    public void Update(string source, Action<string> chown)
+    public bool Update(string source, Action<string> chown)
     {
         var next = HashOf(source);
         if (!File.Exists(file))
@@ -33,11 +34,12 @@ internal sealed class WritableFile(string file, string hashFile)
         }
         else
         {
-            return;
+            return false;
         }
 
         Directory.CreateDirectory(Path.GetDirectoryName(hashFile)!);
         File.WriteAllText(hashFile, next);
+        return true;
     }
 
     private static string HashOf(string path) => Convert.ToHexStringLower(SHA256.HashData(File.ReadAllBytes(path)));

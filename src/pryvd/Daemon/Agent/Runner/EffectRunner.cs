@@ -256,7 +256,14 @@ internal sealed class EffectRunner : IAsyncDisposable
                 break;
             case AgentEffect.Stop stop:
                 RunInBackground(effect, () =>
-                    DriverAsync(() => _context.Driver.StopAsync(stop.Instance, stop.Run, stop.Policy, _stop))
+                    DriverAsync(() =>
+                        _context.Driver.StopAsync(
+                            stop.Instance,
+                            stop.Run,
+                            _context.ExecSessions.StopTimes.Apply(stop.Instance, stop.Run, stop.Policy),
+                            _stop
+                        )
+                    )
                 );
                 break;
             case AgentEffect.SetStop stop:
@@ -669,7 +676,7 @@ internal sealed class EffectRunner : IAsyncDisposable
         var completed = request;
         await _folderQueue.Enqueue($"{request.Instance.Parent}", () =>
         {
-            completed = _context.Images.Complete(request);
+            completed = _context.Images.Complete(request, _context.Session.Store.Read().State);
             return Task.CompletedTask;
         })();
         return completed;

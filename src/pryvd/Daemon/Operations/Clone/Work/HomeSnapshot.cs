@@ -23,9 +23,15 @@ internal sealed class HomeSnapshot(AgentPaths paths, InstanceId instance, TimeSp
     private const int MaxLivePasses = 5;
     private static readonly TimeSpan TargetPassDuration = TimeSpan.FromMilliseconds(200);
 
+    /// <summary>What to do if the pause is too short.</summary>
+    public string Advice { get; init; } = "A clone of an earlier time (--at) needs no pause";
+
+    public Task TakeAsync(string folder, CancellationToken cancel) => TakeAsync(folder, [""], cancel);
+
     /// <param name="folder">The folder for the copy, which must not exist.</param>
+    /// <param name="names">The entries of the data folder that the copy needs. An empty name stands for all.</param>
     /// <exception cref="IOException">No consistent copy could be made.</exception>
-    public async Task TakeAsync(string folder, CancellationToken cancel)
+    public async Task TakeAsync(string folder, IReadOnlyList<string> names, CancellationToken cancel)
     {
         if (!Directory.Exists(paths.Home(instance)))
         {
@@ -43,13 +49,27 @@ internal sealed class HomeSnapshot(AgentPaths paths, InstanceId instance, TimeSp
 
         // A clone must not share any file with the original instance. TreeCopy hard-links only files older than the given date,
         // so passing the Unix epoch disables hard links.
-        var tree = new TreeCopy(paths.Home(instance), folder, DateTimeOffset.UnixEpoch, readAt: DateTimeOffset.UnixEpoch);
+        string SourceOf(string name) => Path.Combine(paths.Home(instance), name);
+        var files = names.Where(name => FileStat.FromPath(SourceOf(name)) is { IsFile: true }).ToList();
+        var trees = names
+            .Except(files)
+            .Select(name => new TreeCopy(
+                SourceOf(name),
+                Directory.CreateDirectory(Path.Combine(folder, name)).FullName,
+                DateTimeOffset.UnixEpoch,
+                readAt: DateTimeOffset.UnixEpoch
+            ))
+            .ToList();
         for (var attempt = 1; ; attempt++)
         {
-            CopyWhileRunning(tree, cancel);
+            trees.ForEach(tree => CopyWhileRunning(tree, cancel));
             try
             {
-                pause.Run(limit => CopyWhilePaused(tree, limit, cancel));
+                pause.Run(limit =>
+                {
+                    trees.ForEach(tree => CopyWhilePaused(tree, limit, cancel));
+                    files.ForEach(name => CopyFile(SourceOf(name), $"{folder}/{name}"));
+                });
                 return;
             }
             catch (SnapshotException failure)
@@ -57,7 +77,7 @@ internal sealed class HomeSnapshot(AgentPaths paths, InstanceId instance, TimeSp
                 cancel.ThrowIfCancellationRequested();
                 if (attempt == MaxAttempts)
                 {
-                    throw new IOException($"{failure.Message.TrimEnd('.')}. A clone of an earlier time (--at) needs no pause");
+                    throw new IOException($"{failure.Message.TrimEnd('.')}. {Advice}");
                 }
             }
         }
@@ -83,6 +103,13 @@ internal sealed class HomeSnapshot(AgentPaths paths, InstanceId instance, TimeSp
         }
 
         return false;
+    }
+
+    private static void CopyFile(string from, string to)
+    {
+        var stat = FileStat.FromPath(from) ?? throw new FileNotFoundException($"{from} no longer exists");
+        File.Copy(from, to, overwrite: true);
+        new UserAccount("", stat.Owner, stat.Group).Chown(to, recursive: false);
     }
 
     private static void CopyWhileRunning(TreeCopy tree, CancellationToken cancel)

@@ -1,11 +1,12 @@
 using Grpc.Core;
 using Pryv.V1;
+using Pryvd.Cli.Client;
 using Pryvd.Cli.Formatting;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
 
-namespace Pryvd.Cli.Client;
+namespace Pryvd.Cli.Folders;
 
 /// <summary>Records the files that <c>pryvd cp</c> has copied from a mounted folder to their own place in a checkout.</summary>
 /// <param name="service">The source of the copy, such as shop/web.</param>
@@ -20,7 +21,7 @@ internal sealed class FetchRecorder(Call call, string service)
     /// <param name="written">The paths below both, each empty or with a leading separator.</param>
     public async Task RunAsync(string source, string target, IReadOnlyList<string> written)
     {
-        var checkouts = FetchRecord.AndAbove(target).Where(MayHaveComposeFile).ToList();
+        var checkouts = AndAbove(target).Where(MayHaveComposeFile).ToList();
         if (checkouts.Count == 0)
         {
             return;
@@ -33,14 +34,17 @@ internal sealed class FetchRecorder(Call call, string service)
                 from path in written
                 let names = HomePath.Split(source + ComposeFolder.ToComposePath(path))
                 let mount = mounts.FindLast(mount => names.AsSpan().StartsWith(mount.Target))
-                where mount.Source is not null && names.Length > mount.Target.Length
+                where mount.Source is not null && (names.Length > mount.Target.Length || File.Exists(localTarget + path))
                 from checkout in checkouts
                 where Path.Combine([checkout, .. mount.Source!, .. names[mount.Target.Length..]]) == localTarget + path
-                select (Checkout: checkout, Path: localTarget + path)
-            ).GroupBy(file => file.Checkout, file => file.Path);
+                let name = string.Join('/', names[mount.Target.Length..].Prepend(mount.Folder))
+                select (Checkout: checkout, Name: name, File: LocalFile.At(localTarget + path, hasMode: name != mount.Folder))
+            ).GroupBy(file => file.Checkout);
+            var id = FetchRecord.NewId();
             foreach (var files in fetched)
             {
-                (await FetchRecord.ForAsync(call, _project)).Add(files.Key, files);
+                var record = await FetchRecord.ForAsync(call, files.Key, _project);
+                record.Update("", files.Select(item => (item.Name, (FetchedFile?)new FetchedFile(item.File.Fingerprint, id))));
             }
         }
         catch (RpcException failure) when (failure.StatusCode is StatusCode.NotFound or StatusCode.Unimplemented)
@@ -54,6 +58,14 @@ internal sealed class FetchRecorder(Call call, string service)
         }
     }
 
+    private static IEnumerable<string> AndAbove(string folder)
+    {
+        for (var above = Path.TrimEndingDirectorySeparator(folder); above is not null; above = Path.GetDirectoryName(above))
+        {
+            yield return above;
+        }
+    }
+
     /// <summary>A compose file can have any name.</summary>
     private static bool MayHaveComposeFile(string folder) =>
         Directory.Exists(folder) && Directory.EnumerateFiles(folder, "*.y*ml", new EnumerationOptions()).Any();
@@ -62,7 +74,7 @@ internal sealed class FetchRecorder(Call call, string service)
     /// Returns the volumes of the service, outer ones first. The source is the path in the project's folder, or null for any
     /// other volume. The reads are stale, because a copy needs no leader.
     /// </summary>
-    private async Task<List<(string[] Target, string[]? Source)>> MountsAsync()
+    private async Task<List<(string[] Target, string[]? Source, string Folder)>> MountsAsync()
     {
         var vars = await Pages.All(call, new ListVarsRequest { Scope = $"{VarScope.ForComponent(_project)}", Mode = Stale });
         var sources = new ExistingProject(vars.Vars, []).Record.Sources.Where(item => item.Key.StartsWith('.')).ToList();
@@ -81,7 +93,7 @@ internal sealed class FetchRecorder(Call call, string service)
             from folder in process.Part.Folders
             let source = sources.Find(item => item.Value.Name == folder.Value).Key
             orderby folder.Key.Length
-            select (HomePath.Split(folder.Key), source is null ? null : HomePath.Split(source)),
+            select (HomePath.Split(folder.Key), source is null ? null : HomePath.Split(source), folder.Value),
         ];
     }
 }

@@ -1,0 +1,59 @@
+using Pryv.V1;
+using Pryvd.Hosting;
+using Pryvd.Model.Components;
+
+namespace Pryvd.Cli.Client;
+
+/// <summary>Fails a deploy as soon as a service waits for one that has failed its health check, as docker compose does.</summary>
+internal sealed class DependencyWatch(Call call)
+{
+    /// <summary>The watch has only the states of instances, so those of services are polled.</summary>
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
+
+    private Task<GetComponentReply?>? _poll;
+    private Deadline _nextPoll = Deadline.In(PollInterval);
+
+    /// <summary>Never waits for the poll, which is slow while a node does not answer.</summary>
+    /// <exception cref="CliException">A dependency is unhealthy.</exception>
+    public async Task CheckAsync(Pryv.V1.Component component)
+    {
+        if (_poll is { IsCompleted: true })
+        {
+            var reply = await _poll;
+            (_poll, _nextPoll) = (null, Deadline.In(PollInterval));
+            if (reply?.Component.Version == component.Version && FindFailure(reply.Component) is { } failure)
+            {
+                throw failure;
+            }
+        }
+
+        if (_poll is null && _nextPoll.IsExpired && NeedsOf(component).Any())
+        {
+            _poll = ProjectReport.ReadAsync(call, component.Name, withParts: true);
+        }
+    }
+
+    private static IEnumerable<(string Service, string Needed)> NeedsOf(Pryv.V1.Component component) =>
+        from part in SpecJson.Read(component.SpecJson).Parts
+        from needed in part.After
+        where needed.Value == PartStage.Healthy
+        select (part.Name, needed.Key);
+
+    private static CliException? FindFailure(Pryv.V1.Component component) =>
+        (
+            from need in NeedsOf(component)
+            from waiting in ProjectServices.ContainersOf(component, [need.Service])
+            where !waiting.Instance.Outdated && waiting.Container.State == "starting"
+            from failed in ProjectServices.ContainersOf(component, [need.Needed])
+            where failed.Container.State == "unhealthy"
+            select CliException.Failed(
+                $"{need.Service} cannot start, because {need.Needed} is unhealthy: {Model.Sentence.WithPeriod(failed.Container.Detail)}",
+                $"'pryvd logs {component.Name}/{need.Needed}' shows its output. The cluster keeps trying"
+                    + (
+                        component.Update?.State == "updating"
+                            ? $" until it rolls the update back, which 'pryvd component rollback {component.Name}' does now"
+                            : ""
+                    )
+            )
+        ).FirstOrDefault();
+}

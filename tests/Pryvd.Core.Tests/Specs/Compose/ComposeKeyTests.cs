@@ -1,0 +1,202 @@
+using System.Text.Json.Nodes;
+using Pryvd.Model.Namespaces;
+using Pryvd.Specs;
+using Pryvd.Specs.Compose;
+
+namespace Pryvd.Tests.Specs.Compose;
+
+/// <summary>Invariant 27: a deploy applies, refuses or mentions each input of a compose file.</summary>
+public sealed class ComposeKeyTests
+{
+    /// <summary>Has a map at each path of the schema. Entry is the name of each network, volume, secret and config.</summary>
+    private const string Project = """
+        { "services": { "entry": { "image": "db", "restart": "always" }, "web": {
+            "image": "web", "restart": "always", "build": { "context": "." }, "healthcheck": { "test": ["CMD", "true"] },
+            "deploy": { "resources": { "limits": {}, "reservations": {} }, "restart_policy": {} }, "logging": {},
+            "configs": [{ "source": "entry" }], "secrets": [{ "source": "entry" }], "depends_on": { "entry": {} },
+            "devices": [{ "source": "/dev/a", "target": "/dev/a" }], "env_file": [{ "path": "a" }], "networks": { "entry": {} },
+            "ports": [{ "target": 80 }], "ulimits": { "entry": { "soft": 1, "hard": 9 } },
+            "volumes": [{ "type": "volume", "source": "entry", "target": "/a", "bind": {}, "volume": {}, "tmpfs": {} }] } },
+          "networks": { "entry": {} }, "volumes": { "entry": {} },
+          "secrets": { "entry": { "file": "a" } }, "configs": { "entry": { "file": "a" } } }
+        """;
+
+    /// <summary>A key gets each of these values until one makes a difference.</summary>
+    private const string Values = """
+        ["b", "/b", "2", "2s", "2m", true, false, "host", "raw", "rslave", "service_healthy", "10.0.0.2", ["b"], ["b=c"], { "b": "c" },
+         { "max-size": "2m" }, { "order": "start-first" }, [{ "capabilities": ["gpu"] }], { "device": ":/b" }]
+        """;
+
+    private static readonly string[] WithoutEffect =
+    [
+        // Docker compose ignores these too, or only a swarm uses them.
+        "version",
+        "services.*.deploy.endpoint_mode",
+        "services.*.deploy.labels",
+        "services.*.deploy.mode",
+        "services.*.deploy.rollback_config",
+        "services.*.deploy.restart_policy.window",
+        "services.*.ports.app_protocol",
+        "services.*.ports.mode",
+        "services.*.volumes.consistency",
+        "networks.*.attachable",
+        "secrets.*.labels",
+        "secrets.*.name",
+        "configs.*.labels",
+        "configs.*.name",
+        // 'compose watch' is refused.
+        "services.*.develop",
+    ];
+
+    /// <summary>Keys that count only together with another setting, which other tests cover.</summary>
+    private static readonly Dictionary<string, (string Key, string Value)> Companions = new()
+    {
+        ["services.*.cpu_period"] = ("cpu_quota", "\"50000\""),
+        ["services.*.volumes.image"] = ("type", "\"image\""),
+        ["services.*.env_file.required"] = ("path", "\"missing\""),
+    };
+
+    [Fact]
+    public void No_key_of_the_specification_is_dropped_in_silence()
+    {
+        var dropped =
+            from map in ComposeSchema.Keys
+            from key in map.Value.Split(' ')
+            let path = $"{map.Key}.{key}".TrimStart('.')
+            where !WithoutEffect.Contains(path) && !HasEffect(map.Key, key, path)
+            select path;
+
+        Assert.Equal("", string.Join(' ', dropped));
+    }
+
+    [Theory]
+    [InlineData("labels: [saver.include=yes]", "saver.include")]
+    [InlineData("environment: [DEBUG]", "DEBUG has no value")]
+    [InlineData("expose: [80], volumes: ['/run/docker.sock:/run/docker.sock']", "does not list these ports")]
+    public void A_setting_that_other_programs_would_miss_gets_a_note(string setting, string note) =>
+        Assert.Contains(note, Outcome($"services: {{ web: {{ image: web, {setting} }} }}"), StringComparison.Ordinal);
+
+    [Fact]
+    public void A_missing_quote_is_not_blamed_on_anchors()
+    {
+        const string text = "x-base: &base { image: web }\nservices:\n  web:\n    <<: *base\n    command: \"serve\n";
+
+        Assert.True(ComposeFile.IsComposeFile(text));
+        Assert.DoesNotContain("anchors", Outcome(text), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(2)]
+    [InlineData(100)]
+    public void The_cost_of_a_shared_env_file_is_linear_and_too_many_services_are_refused_first(int services)
+    {
+        long Allocated(int variables)
+        {
+            var files = new Dictionary<string, string>
+            {
+                ["a"] = string.Concat(Enumerable.Range(0, variables).Select(i => $"V{i}=value-{i}\n")),
+            };
+            var text =
+                "services:\n"
+                + string.Concat(Enumerable.Range(0, services).Select(i => $"  w{i}: {{ image: web, env_file: a }}\n"));
+            var before = GC.GetAllocatedBytesForCurrentThread();
+            var project = ComposeProject.Import("compose.yaml", text, ComposeEnvironment.FromTexts("shop", files));
+            Assert.Equal(services > 64, project.Fault is not null);
+            return GC.GetAllocatedBytesForCurrentThread() - before;
+        }
+
+        Allocated(1);
+        Assert.InRange(Allocated(2_000), 0, (services > 64 ? 2 : 15) * Allocated(200));
+    }
+
+    [Theory]
+    [InlineData("[/cache]", 0)]
+    [InlineData("[/cache, /cache/inner]", 1)]
+    public void An_anonymous_volume_needs_an_administrator_only_inside_another_one(string volumes, int errors)
+    {
+        var image = new ArtifactInfo(new string('0', 64), 1, $"sha256:{new string('0', 64)}");
+        var yaml = Import($"services: {{ web: {{ image: web, volumes: {volumes} }} }}").Yaml;
+
+        var spec = SpecFiles.Read([new SpecFile("", yaml, new Dictionary<string, ArtifactInfo> { ["web"] = image })]).Specs[0];
+
+        Assert.Equal(errors, Confinement.Check(spec).Count);
+    }
+
+    [Theory]
+    [InlineData("common:/from", true)]
+    [InlineData("/srv/blog/files/2027:/from:ro", true)]
+    [InlineData("/srv/blog/other:/from", false)]
+    public void The_data_of_another_project_is_refused(string mount, bool isRefused)
+    {
+        var folder = new RecordedFolder("files") { IsWritten = true };
+        var blog = new ProjectRecord(
+            "",
+            "/srv/blog",
+            new Dictionary<string, RecordedFolder> { ["volume:common"] = folder, ["./files"] = folder }
+        );
+
+        var project = Import($"services: {{ web: {{ image: web, volumes: ['{mount}'] }} }}", new OtherProject("blog", blog));
+
+        Assert.Equal(isRefused, project.MissingData.Any(note => note.Advice.Contains("blog keeps", StringComparison.Ordinal)));
+    }
+
+    private static bool HasEffect(string map, string key, string path)
+    {
+        string OutcomeOf(JsonNode? value)
+        {
+            var project = JsonNode.Parse(Project)!;
+            var names = map.Replace("services.*", "services.web", StringComparison.Ordinal)
+                .Replace("*", "entry", StringComparison.Ordinal);
+            var settings = names
+                .Split('.', StringSplitOptions.RemoveEmptyEntries)
+                .Aggregate(project, (node, name) => (node[name] as JsonArray)?[0] ?? node[name]!);
+            if (Companions.TryGetValue(path, out var companion))
+            {
+                settings[companion.Key] = JsonNode.Parse(companion.Value);
+            }
+
+            if (value is not null)
+            {
+                settings[key] = value.DeepClone();
+            }
+
+            return Outcome(project.ToJsonString());
+        }
+
+        var plain = OutcomeOf(null);
+        return JsonNode.Parse(Values)!.AsArray().Any(value => OutcomeOf(value) != plain);
+    }
+
+    private static ImportedProject Import(string text, params OtherProject[] others) =>
+        ComposeProject.Import(
+            "compose.yaml",
+            text,
+            ComposeEnvironment.FromTexts("shop", new Dictionary<string, string> { ["a"] = "A='1'", ["b"] = "B=2" }) with
+            {
+                IsApplied = true,
+                Variable = name => name == "b" ? "value" : null,
+                Folder = "/srv/shop",
+                OtherProjects = others,
+            }
+        );
+
+    private static string Outcome(string text)
+    {
+        var project = Import(text);
+        var builds = project.Builds.Select(build =>
+            $"{build.Context} {build.InlineDockerfile} {build.Platform} {string.Join(' ', build.Options)}"
+        );
+        return string.Join(
+            '\n',
+            [
+                project.Yaml,
+                $"{project.Fault?.Message}",
+                .. builds,
+                .. project.Secrets.Values,
+                .. project.Record.Sources.Keys,
+                .. project.Details.Select(service => $"{service}"),
+                .. project.Notes.Select(note => $"{note.Key} {note.Advice}"),
+            ]
+        );
+    }
+}
