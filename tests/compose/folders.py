@@ -1,9 +1,11 @@
 """Mounted folders: random edits on both sides, and the manuals of applications that keep their data in such folders."""
 
 import itertools
+import os
 import random
 import re
 import shutil
+import signal
 from pathlib import Path
 
 from sequences import install, service
@@ -11,6 +13,7 @@ from sides import Pair, lab, serve_registry
 
 GUIDE = Path(__file__).resolve().parents[2] / "docs/guides/leaving.md"
 NAMES = ["a", "b", "c", "d"]
+COMMANDS = ["up -d", "up -d worker", "restart web", "start worker", "run --rm -T --no-deps web true", "run --rm -T -v ./files:/mounted db true"]
 CONFLICT = 5
 SQLITE = r"SQLite format 3\0"
 
@@ -37,6 +40,7 @@ class Editors:
         project["x-pryvd"] |= settings
         for checkout in (".", "second", "fresh"):
             pair.write(f"{checkout}/compose.yaml", project)
+            pair.write(f"{checkout}/broken.yaml", {"services": {"web": {"command": "busybox false"}}})
         pair.write("files/a", "first\n")
         pair.run("compose up -d && data pull")
 
@@ -56,7 +60,7 @@ class Editors:
         name, live, before = random.choice(NAMES), content(self.shared), content(self.local)
         text = None if name in before and random.random() < 0.25 else f"edit{next(self.numbers)}\n"
         put(self.local / name, text)
-        command = random.choice(["up -d", "up -d worker", "restart web", "run --rm -T --no-deps --entrypoint true web", "start worker"])
+        command = random.choice(COMMANDS)
         verb, rest = command.split(" ", 1)
         self.pryvd("compose stop worker" if verb == "start" else ":")
         lab.say(f"{self.checkout}: {name} = {text!r}, {command}")
@@ -102,11 +106,20 @@ class Editors:
         self.pryvd(f"pryvd component rollback {self.pair.pryvd.project} --yes")
         put(self.local / name, before)
 
+    def fail(self) -> None:
+        """The cluster rolls a failed update back by itself."""
+        self.pull()
+        name = random.choice(NAMES)
+        before = content(self.local).get(name)
+        put(self.local / name, "broken\n")
+        self.pair.only_pryvd(f"cd {self.checkout} && compose -f compose.yaml -f broken.yaml up -d", code=1, says=f"./files/{name}")
+        put(self.local / name, before)
+
     def restart(self) -> None:
         self.pryvd(f"pryvd restart {random.choice(['web', 'worker'])} --yes")
 
     def shuffle(self, rounds: int) -> None:
-        steps = [self.write_live] * 4 + [self.edit] * 5 + [self.pull, self.push, self.switch, self.clone, self.roll_back, self.restart]
+        steps = [self.write_live] * 4 + [self.edit] * 5 + [self.pull, self.push, self.switch, self.clone, self.roll_back, self.fail, self.restart]
         for _ in range(rounds):
             for step in random.sample(steps, len(steps)):
                 step()
@@ -186,4 +199,60 @@ def leaving(pair: Pair) -> None:
     lab.until("docker compose has the same files", lambda: pair.docker.containers() == expected)
 
 
-ALL = (mounted, vaultwarden, mailserver, authentik, leaving, mounted_failover)
+def busy(pair: Pair) -> None:
+    """A pull gets one moment of two folders, although the service counts up in one after the other."""
+    count = "i=0; while :; do i=$$((i+1)); for to in /first /second; do echo $$i >$$to/.new; busybox mv $$to/.new $$to/count; done; done"
+    counter = service("counter", "1", "files", command=["sh", "-c", count], stop_grace_period="100ms")
+    counter["volumes"] += ["./first:/first", "./second:/second"]
+    install(pair, counter=counter)
+    pair.only_pryvd("compose up -d && data pull --dry-run && test ! -e first/count", says="would fetch")
+    counts = []
+    for _ in range(5):
+        pair.only_pryvd("data pull")
+        first, second = (int((pair.pryvd.folder / name / "count").read_text()) for name in ("first", "second"))
+        assert first - second in (0, 1), (first, second)
+        counts.append(first)
+    assert counts == sorted(set(counts)), counts
+    pair.only_pryvd("compose down")
+
+
+def upgraded(pair: Pair) -> None:
+    """A project that the previous release has deployed needs no manual step, and its scripts keep working."""
+    project = install(pair, files="./files")
+    project["services"]["web"]["volumes"] += ["./state.json:/state.json", "./copied:/copied"]
+    project["volumes"]["rows"] = {"name": "common"}
+    pair.write("compose.yaml", project)
+    pair.write("saver/compose.yaml", {"services": {"saver": service("saver", "1", "rows")}, "volumes": project["volumes"]})
+    for path in ("files/a", "files/b", "files/c", "files/d", "state.json"):
+        pair.write(path, "first\n")
+    pair.run("compose up -d && compose exec -T web sh -c 'echo live | busybox tee /data/a /data/b /copied/page; rm /data/c'")
+    pair.only_pryvd("compose cp web:/copied . && compose exec -T web sh -c 'echo newer >/copied/page' && cd saver && compose up -d")
+    started = "compose exec -T web busybox cut -d ' ' -f22 /proc/1/stat"
+    before = pair.pryvd.shell(started).stdout
+    upgrade(pair.pryvd.machines)
+
+    pair.only_pryvd("compose up -d", says="stay as they are: ./copied/page")
+    assert pair.pryvd.shell(started).stdout == before, "the project was restarted"
+    pair.only_pryvd("cd saver && compose up -d && compose down", says="projects cannot share data")
+    pair.run("echo edit >files/d && echo edit >state.json && compose up -d")
+    pair.only_pryvd("compose exec -T web cat /state.json /copied/page", says="edit\nnewer\n")
+    pair.write("files/b", "edit\n")
+    pair.only_pryvd("compose up -d", code=CONFLICT, says="./files/b")
+    pair.only_pryvd("compose up -d --yes", says="made in the cluster to ./files/b")
+    pair.run("data pull --prefer cluster && compose up -d")
+    pair.prints("cat files/?")
+
+
+def upgrade(nodes: list[lab.Machine]) -> None:
+    for node in nodes:
+        assert node.program != lab.PRYVD, "RELEASED must name the previous release, and this sequence must come first"
+        daemon = f"^{node.program} run "
+        for pid in node.find(daemon):
+            os.kill(pid, signal.SIGTERM)
+        lab.until("the daemon has stopped", lambda: not node.find(daemon))
+        node.program = lab.PRYVD
+        node.start_daemon()
+        lab.until("the daemon answers", lambda: lab.attempt(*node.command("component", "list")).returncode == 0)
+
+
+ALL = (upgraded, mounted, busy, vaultwarden, mailserver, authentik, leaving, mounted_failover)

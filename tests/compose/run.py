@@ -2,9 +2,11 @@
 """Runs the same commands through docker compose and 'pryvd compose', and compares the results.
 
 Requires root and dockerd. DOCKER_COMPOSE and PRYVD name the two programs. With ENGINE=podman, the nodes use podman.
+The sequence "upgraded" must come first. It starts on the previous release, whose program is named by RELEASED.
 """
 
 import argparse
+import os
 import random
 import sys
 import time
@@ -21,12 +23,13 @@ SEQUENCES = {sequence.__name__: sequence for sequence in folders.ALL + sequences
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("sequences", nargs="*", default=list(SEQUENCES), help=", ".join(SEQUENCES))
+    parser.add_argument("sequences", nargs="*", default=[name for name in SEQUENCES if name != "upgraded"], help=", ".join(SEQUENCES))
     parser.add_argument("--seed", type=int, default=random.randrange(10_000))
     parser.add_argument("--folder", type=Path, default=Path(f"/tmp/pryvd-compose-{time.time_ns() // 1000}"))
     options = parser.parse_args()
     failed = []
-    with machines(options.folder, 3 if any("failover" in name for name in options.sequences) else 1) as (reference, nodes):
+    count = 3 if any("failover" in name for name in options.sequences) else 1
+    with machines(options.folder, count, os.environ["RELEASED"] if "upgraded" in options.sequences else lab.PRYVD) as (reference, nodes):
         lab.say(f"seed {options.seed}, logs in {options.folder}")
         random.seed(options.seed)
         for name in options.sequences:

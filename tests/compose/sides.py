@@ -40,7 +40,7 @@ def serve_registry(machine: lab.Machine) -> None:
 
 
 @contextlib.contextmanager
-def machines(folder: Path, count: int) -> Iterator[tuple[lab.Machine, list[lab.Machine]]]:
+def machines(folder: Path, count: int, program: str = lab.PRYVD) -> Iterator[tuple[lab.Machine, list[lab.Machine]]]:
     """Starts a machine for docker compose and a cluster, in namespaces of their own."""
     lab.enter(folder)
     for name in ("DOCKER_HOST", "DOCKER_CONTEXT", "CONTAINER_HOST"):
@@ -50,6 +50,8 @@ def machines(folder: Path, count: int) -> Iterator[tuple[lab.Machine, list[lab.M
     os.environ.update(DOCKER_CONFIG=f"{folder}/docker", CONTAINERS_REGISTRIES_CONF=f"{folder}/registries.conf", DOCKER_BUILDKIT="0")
     reference = lab.Machine(9, disk_gb=1)
     nodes = [lab.Machine(number + 1, disk_gb=8) for number in range(count)]
+    for node in nodes:
+        node.program = program
     try:
         reference.spawn("engine", "dockerd", f"--data-root={reference.folder}/engine", *docker(reference)[1:])
         lab.create_cluster(nodes)
@@ -122,7 +124,7 @@ class Pryvd(Side):
 
     def functions(self) -> str:
         start = f'YES=--yes; TO="--socket {self.running[0].socket}"; {self.profile}'
-        return f'{start}; pryvd() {{ {lab.PRYVD} $TO --timeout 100s "$@"; }}; compose() {{ pryvd compose "$@"; }}; data() {{ pryvd data "$@"; }}'
+        return f'{start}; pryvd() {{ {self.running[0].program} $TO --timeout 100s "$@"; }}; compose() {{ pryvd compose "$@"; }}; data() {{ pryvd data "$@"; }}'
 
     def service_of(self, labels: dict[str, str]) -> str | None:
         instance = labels.get("pryvd.instance", "").split("/")

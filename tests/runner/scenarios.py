@@ -8,6 +8,7 @@ POSTGRES = "tests/postgres/run.py"
 MIRROR = "tests/mirror/cluster.py"
 PROTECTION = "tests/protection/run.py"
 ON_DOCKER = 'PATH="$PWD/out/docker:$PATH" ENGINE=docker'
+UPGRADED_PROJECT = f'export RELEASED="$PWD/out/machines/released/pryvd" ARGS=upgraded\n{SUITES["compose"].script()}'
 HALF_DEAD = "disk_hangs disk_fails disk_is_full engine_dies engine_hangs guard_hangs other_guard_hangs network_outage"
 
 
@@ -33,6 +34,7 @@ def suite(name: str, short: str, needs_micromamba: bool = False) -> Scenario:
 SCENARIOS = [
     suite("years", 'ARGS="--days 40"'),
     suite("compose", 'ARGS="files mastodon shuffled mounted failover"', needs_micromamba=True),
+    Scenario("compose-upgrade", UPGRADED_PROJECT, UPGRADED_PROJECT, needs_micromamba=True),
     # Docker's own address pools are used up after about 30 networks.
     suite("crowd", "PROJECTS=40"),
     Scenario("protection", PROTECTION, f"{PROTECTION} daemon_hangs machine_is_lost"),

@@ -19,6 +19,7 @@ public sealed class FolderPlanTests
     [InlineData("a=2", "", "a=1", "a=3", "cluster", "yield a")]
     [InlineData("a=2", "a=1", "", "a=3", "", "conflict a")]
     [InlineData("a=2", "a=1", "", "a=3", "yes", "send a")]
+    [InlineData("a=2", "a=1", "a=4", "a=3", "yes", "send a")]
     [InlineData("b=1", "a=1 b=1", "", "a=3", "", "conflict a")]
     [InlineData("b=1", "a=1 b=1", "", "a=3", "yes", "unsent a")]
     [InlineData("a=2 b=1", "", "", "a=3", "0.8", "send b, unsent a")]

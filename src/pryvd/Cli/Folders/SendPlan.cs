@@ -62,7 +62,7 @@ internal sealed class SendPlan(FolderStates states, ConflictChoice choice)
             }
             else
             {
-                Resolve(path, state, database, isUnknown, wasSent: file is { Fetched: null, Sent: not MountedFile.Absent });
+                Resolve(path, state, database, isUnknown, wasSent: file.Sent != MountedFile.Absent);
             }
         }
     }
