@@ -285,6 +285,7 @@ def options(pair: Pair) -> None:
     started = time.monotonic()
     pair.run("compose restart -t 1 worker && compose stop -t 1 worker && compose start worker && compose stop db")
     pair.only_pryvd("compose cp .env db:/dump", code=1, says="would not be in a volume")
+    pair.only_pryvd(f"{lab.PRYVD} $TO compose stop --timeout 60 db", says="-t is the time")
     pair.run("compose down -t 1")
     assert time.monotonic() - started < 90, "-t was not applied"
 
@@ -292,7 +293,10 @@ def options(pair: Pair) -> None:
     project["services"]["db"]["healthcheck"] = {"test": ["CMD", "ls", "/missing"], "interval": "1s", "retries": 2}
     project["services"]["web"]["depends_on"] = {"db": {"condition": "service_healthy"}}
     pair.write("compose.yaml", project)
-    pair.only_pryvd("compose down -v --yes && compose up -d", code=1, says="because db is unhealthy")
+    pair.only_pryvd("compose down -v --yes")
+    started = time.monotonic()
+    pair.only_pryvd("compose up -d", code=1, says="because db is unhealthy")
+    assert time.monotonic() - started < 25, "the deploy waited longer than the health check allows"
 
 
 def scaled(pair: Pair) -> None:

@@ -18,7 +18,6 @@ public sealed class ComposeCommandTests
     [Theory]
     [InlineData("compose kill web", "'pryvd compose stop'")]
     [InlineData("compose up -t 5", "stop_grace_period")]
-    [InlineData("compose stop --timeout 5", "-t is the time to stop")]
     [InlineData("compose run --service-ports web", "port-forward")]
     [InlineData("compose exec -d web ls -d", "as long as its session")]
     [InlineData("compose up --abort-on-container-exit", "'pryvd compose run --rm'")]

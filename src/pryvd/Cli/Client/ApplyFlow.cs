@@ -82,7 +82,7 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
         var wait = new HealthyWait(call)
         {
             ByService = report is not null,
-            Dependencies = files.Secrets.Project is null ? null : new DependencyWatch(call),
+            Dependencies = files.Secrets.Project is { } applied ? new DependencyWatch(call, applied.Imported.Details) : null,
             MinHealthyTime = reply.Components.Any(IsReportedLater) ? ReportDelay : TimeSpan.Zero,
             New = reply
                 .Components.Where(diff => diff.Change == "new" && Start is not { StartsNothing: true })

@@ -99,6 +99,10 @@ internal sealed class Call : IDisposable
     /// <summary>The value of --timeout, ignoring PRYVD_TIMEOUT.</summary>
     public TimeSpan? ExplicitTimeout => Value(_globals.Timeout);
 
+    /// <summary>Whether --timeout is a bare number, as in docker compose, where it has another meaning.</summary>
+    public bool HasTimeoutWithoutUnit =>
+        _arguments.GetResult(_globals.Timeout)?.Tokens is [var token] && token.Value.All(char.IsAsciiDigit);
+
     /// <summary>Whether the command may have changed a setting that the recovery file contains.</summary>
     public bool AffectsRecoveryFile { get; set; }
 

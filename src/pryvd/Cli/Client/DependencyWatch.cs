@@ -1,14 +1,18 @@
 using Pryv.V1;
+using Pryvd.Agent.Core;
 using Pryvd.Hosting;
 using Pryvd.Model.Components;
+using Pryvd.Specs.Compose;
 
 namespace Pryvd.Cli.Client;
 
 /// <summary>Fails a deploy as soon as a service waits for one that has failed its health check, as docker compose does.</summary>
-internal sealed class DependencyWatch(Call call)
+internal sealed class DependencyWatch(Call call, IReadOnlyList<ImportedService> services)
 {
     /// <summary>The watch has only the states of instances, so those of services are polled.</summary>
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
+
+    private readonly Dictionary<(string Container, long Run), Deadline> _limits = [];
 
     private Task<GetComponentReply?>? _poll;
     private Deadline _nextPoll = Deadline.In(PollInterval);
@@ -39,13 +43,33 @@ internal sealed class DependencyWatch(Call call)
         where needed.Value == PartStage.Healthy
         select (part.Name, needed.Key);
 
-    private static CliException? FindFailure(Pryv.V1.Component component) =>
+    /// <summary>The cluster ignores failed checks for a while after each start, but docker does not. Replicas need that time.</summary>
+    private bool HasFailed(Pryv.V1.Component component, string service, Part container)
+    {
+        if (
+            container.State != "starting"
+            || !container.Detail.Contains($"{LocalDiff.ChecksNotPassed}:", StringComparison.Ordinal)
+            || SpecJson
+                .Read(component.SpecJson)
+                .WithAllParts()
+                .Parts.Any(part => part.Name == service && (part.IsReplicated || part.Archives))
+            || services.FirstOrDefault(item => item.Name == service)?.TimeToFail is not { } limit
+        )
+        {
+            return container.State == "unhealthy";
+        }
+
+        _limits.TryAdd((container.Id, container.Run), Deadline.In(limit));
+        return _limits[(container.Id, container.Run)].IsExpired;
+    }
+
+    private CliException? FindFailure(Pryv.V1.Component component) =>
         (
             from need in NeedsOf(component)
             from waiting in ProjectServices.ContainersOf(component, [need.Service])
             where !waiting.Instance.Outdated && waiting.Container.State == "starting"
             from failed in ProjectServices.ContainersOf(component, [need.Needed])
-            where failed.Container.State == "unhealthy"
+            where HasFailed(component, need.Needed, failed.Container)
             select CliException.Failed(
                 $"{need.Service} cannot start, because {need.Needed} is unhealthy: {Model.Sentence.WithPeriod(failed.Container.Detail)}",
                 $"'pryvd logs {component.Name}/{need.Needed}' shows its output. The cluster keeps trying"

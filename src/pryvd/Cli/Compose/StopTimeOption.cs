@@ -14,7 +14,8 @@ internal sealed class StopTimeOption
     public Option<int?> Option { get; } =
         new("-t")
         {
-            Description = "Kill the containers that have not stopped after this time [default: stop_grace_period]",
+            Description =
+                "Kill the containers that have not stopped after this time. --timeout only limits the wait [default: stop_grace_period]",
             HelpName = "SECONDS",
         };
 
@@ -24,6 +25,14 @@ internal sealed class StopTimeOption
         var call = project.Call;
         if (call.Value(Option) is not { } seconds)
         {
+            if (call.HasTimeoutWithoutUnit)
+            {
+                Report.Note(
+                    call.Terminal,
+                    "--timeout limits how long this command waits. -t is the time that containers get to stop."
+                );
+            }
+
             return;
         }
 

@@ -5,9 +5,6 @@ namespace Pryvd.Cli.Parsing;
 /// </summary>
 internal static class ComposeArguments
 {
-    /// <summary>In docker compose, --timeout is a number of seconds.</summary>
-    public const string TimeoutAdvice = " It limits how long the command waits. In 'pryvd compose', -t is the time to stop.";
-
     /// <summary>The options of 'compose', 'compose run' and 'compose exec' that take a value.</summary>
     private static readonly string[] OptionsWithValue = (
         "-f --file -p --project-name --profile --env-file --project-directory -e --env -u --user -w --workdir --index "

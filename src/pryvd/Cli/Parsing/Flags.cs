@@ -81,8 +81,7 @@ internal static class Flags
                     return duration;
                 }
 
-                var advice = name == "--timeout" && int.TryParse(text, out _) ? ComposeArguments.TimeoutAdvice : "";
-                result.AddError($"'{text}' is not a valid duration for {name}; write 500ms, 10s, 5m, 24h or 7d.{advice}");
+                result.AddError($"'{text}' is not a valid duration for {name}; write 500ms, 10s, 5m, 24h or 7d.");
                 return null;
             },
         };

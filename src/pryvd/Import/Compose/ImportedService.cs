@@ -14,6 +14,9 @@ internal sealed record ImportedService(string Name, string Image, PullPolicy Pul
     /// <summary>Whether clients connect to the service, so that its exit is a failure with any exit code.</summary>
     public bool HasPorts { get; private init; }
 
+    /// <inheritdoc cref="ServiceHealth.TimeToFail"/>
+    public TimeSpan? TimeToFail { get; private init; }
+
     /// <param name="isRequested">Whether the command line asks for a pull.</param>
     public bool IsPulled(bool isRequested) => Pull == PullPolicy.Always || (isRequested && Pull == PullPolicy.Missing);
 
@@ -22,7 +25,7 @@ internal sealed record ImportedService(string Name, string Image, PullPolicy Pul
         {
             HasBuild = service.Keys.Peek("build") is not null,
             IsScaledToZero = ServicePart.IsScaledToZero(service.Keys),
-
+            TimeToFail = ServiceHealth.TimeToFail(service.Keys.Child("healthcheck")),
             IsServer = graph.IsServer(service),
             HasPorts = service.Ports.Count > 0 && !graph.IsAwaited(service),
         };

@@ -188,7 +188,7 @@ internal sealed class ProjectNetworks(ComposeSection networks, IReadOnlyList<Ser
             .Where(entry => entry.Value is YamlMap)
             .Select(entry => (entry.Key.Value, service.Keys.Wrap((YamlMap)entry.Value)));
 
-    private static IReadOnlyList<string> NamesOf(Service service) =>
+    public static IReadOnlyList<string> NamesOf(Service service) =>
         service.Keys.Peek("networks") switch
         {
             YamlMap { Entries.Count: > 0 } map => [.. map.Entries.Select(entry => entry.Key.Value)],

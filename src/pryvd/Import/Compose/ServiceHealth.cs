@@ -7,6 +7,7 @@ namespace Pryvd.Specs.Compose;
 internal static class ServiceHealth
 {
     private const string DefaultDuration = "30s";
+    private const int DefaultRetries = 3;
     private const int MinMs = 100;
 
     /// <summary>Writes the service's health checks.</summary>
@@ -48,6 +49,24 @@ internal static class ServiceHealth
         }
 
         return checks.Count > 0;
+    }
+
+    /// <summary>
+    /// The time after which docker calls a container unhealthy that has passed no check. Null if the file sets a start period,
+    /// with which the cluster needs no longer, or leaves the timing to the image.
+    /// </summary>
+    public static TimeSpan? TimeToFail(ComposeSection health)
+    {
+        if (health.Peek("test") is null || health.Peek("start_period") is not null)
+        {
+            return null;
+        }
+
+        var retries = int.TryParse(health.Number("retries"), out var count) && count > 0 ? count : DefaultRetries;
+        var interval = ComposeUnits.Time(health.Text("interval") ?? DefaultDuration);
+        return interval is not null && Model.Quantities.TryMilliseconds(interval, out var ms) && ms > 0
+            ? TimeSpan.FromMilliseconds(Math.Min((long)ms * retries, SpecLimits.WeekMs))
+            : null;
     }
 
     private static void WriteCommand(ComposeSection health, IReadOnlyList<string> command, ComponentFileWriter component)

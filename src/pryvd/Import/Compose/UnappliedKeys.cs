@@ -58,7 +58,12 @@ internal static class UnappliedKeys
         }
 
         var hasAddresses = SectionsAt(document, services, "services.*.networks.*").Any(network => IsSet(network, "ipv4_address"));
-        foreach (var network in SectionsAt(document, services, "networks.*"))
+        var joined = services.SelectMany(ProjectNetworks.NamesOf).Distinct();
+        foreach (
+            var network in joined.SelectMany(name =>
+                SectionsAt(document, services, "networks").SelectMany(all => ChildrenOf(all, name))
+            )
+        )
         {
             if (IsSet(network, "ipam") && !hasAddresses)
             {

@@ -66,7 +66,8 @@ public sealed class ComposeKeyTests
             where !WithoutEffect.Contains(path) && !HasEffect(map.Key, key, path)
             select path;
 
-        Assert.Equal("", string.Join(' ', dropped));
+        var names = string.Join(' ', dropped);
+        Assert.True(names.Length == 0, $"These keys change nothing and get no note: {names}");
     }
 
     [Theory]

@@ -1,4 +1,5 @@
 using Pryvd.Agent.Core;
+using Pryvd.Agent.Exec;
 using Pryvd.Operations.Work;
 using Pryvd.Tests.Agent.Drivers;
 

@@ -57,6 +57,8 @@ public sealed record LocalStep(LocalAction Action, InstanceState? State, string 
 /// </summary>
 public static class LocalDiff
 {
+    internal const string ChecksNotPassed = "its checks have not passed yet";
+
     public const string PreviousRunStopping = "stopping the previous run first";
 
     /// <summary>
@@ -621,7 +623,7 @@ public static class LocalDiff
         var (failure, error) = (LastFailure(runtime), runtime.CheckError);
         return error.Length > 0 && failure.EndsWith(error, StringComparison.Ordinal)
             ? failure
-            : $"{(failure.Length > 0 ? $"{failure}; " : "")}its checks have not passed yet{(error.Length > 0 ? $": {error}" : "")}";
+            : $"{(failure.Length > 0 ? $"{failure}; " : "")}{ChecksNotPassed}{(error.Length > 0 ? $": {error}" : "")}";
     }
 
     /// <summary>

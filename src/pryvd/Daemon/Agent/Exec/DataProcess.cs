@@ -8,7 +8,6 @@ using Pryvd.Agent.Images;
 using Pryvd.Hosting;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
-using Pryvd.Operations.Work;
 using Pryvd.Snapshots;
 
 namespace Pryvd.Agent.Exec;

@@ -253,7 +253,11 @@ internal sealed class DataSession(
                 argument,
                 .. order.Folders,
             ],
-            new Dictionary<string, string>(OwnProgram.Variables, StringComparer.Ordinal) { ["DOTNET_EnableDiagnostics"] = "0" },
+            new Dictionary<string, string>(OwnProgram.Variables, StringComparer.Ordinal)
+            {
+                ["PATH"] = HostCommand.SearchPath,
+                ["DOTNET_EnableDiagnostics"] = "0",
+            },
             "/",
             null,
             (int)MaxDuration.TotalMilliseconds,

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Pryvd.Agent.Data;
+using Pryvd.Agent.Exec;
 using Pryvd.Agent.Logs;
 using Pryvd.Agent.Runner;
 using Pryvd.Hosting;
