@@ -25,7 +25,7 @@ if (args is [CopyProcess.Verb, .. var copyArguments])
     return CopyProcess.Run(copyArguments);
 }
 
-if (args is [DataProcess.Verb, .. var dataArguments])
+if (args is [DataSession.Verb, .. var dataArguments])
 {
     return await DataProcess.RunAsync(dataArguments);
 }

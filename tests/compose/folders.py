@@ -165,6 +165,7 @@ def mailserver(pair: Pair) -> None:
     pair.write("state.json", "first\n")
     pair.run("compose run --rm --no-deps -T web sh -c 'echo ann >/data/accounts.cf; echo generated >>/state.json' && compose up -d")
     pair.run("compose exec -T web sh -c 'echo letter >/mail/ann; busybox chown 5000:5000 /mail /mail/ann; busybox chmod 640 /mail/ann'")
+    pair.only_pryvd("data pull && pryvd component plan compose.yaml")
     pair.run("data pull && echo bob | tee -a dms/config/accounts.cf state.json >rules.cf && compose restart web")
     pair.prints("compose exec -T web cat /etc/rules.cf /state.json")
     pair.run("data pull && tar -cf backup.tar dms && compose exec -T web rm /mail/ann")

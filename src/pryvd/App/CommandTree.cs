@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.CommandLine.Help;
-using Pryvd.Agent.Exec;
 using Pryvd.Backup;
 using Pryvd.Cli.Completion;
 using Pryvd.Cli.Compose;

@@ -2,7 +2,6 @@ using System.CommandLine;
 using System.Runtime.Versioning;
 using Pryvd.Agent.Core;
 using Pryvd.Agent.Drivers;
-using Pryvd.Agent.Exec;
 using Pryvd.Cli.Parsing;
 using Pryvd.Model.Components;
 using Pryvd.Operations.Work;

@@ -2,6 +2,7 @@ using Pryv.V1;
 using Pryvd.Agent.Core;
 using Pryvd.Hosting;
 using Pryvd.Model.Components;
+using Pryvd.Model.Projects;
 using Pryvd.Specs.Compose;
 
 namespace Pryvd.Cli.Client;

@@ -166,6 +166,8 @@ internal sealed class OutgoingFolder(Call call, AppliedProject project, Imported
         (Plan, _liveContent) = (plan, live.State.Content);
         if (folder.IsFile)
         {
+            var isUnsent = !plan.Changes.Any() && states.Describe("").Local != states.SentOf("").Fingerprint;
+            Content = isUnsent ? new LocalContent(1) { KeepsSeed = true } : null;
             return;
         }
 

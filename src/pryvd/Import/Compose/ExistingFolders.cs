@@ -61,6 +61,10 @@ internal sealed partial class ExistingFolders(IReadOnlyList<ComponentSpec> versi
             )
         );
 
+    /// <summary>Returns the initial content that a deployed service has for a written file, or null.</summary>
+    public FileSpec? SeedOf(string service, string name) =>
+        Parts.FirstOrDefault(part => part.Name == service)?.Files.FirstOrDefault(file => file.IsWritten && file.Path == name);
+
     public static bool IsPrivate(string name) => ProjectPath.IsBelow(name, SpecRules.PrivateFolders);
 
     /// <summary>

@@ -12,6 +12,9 @@ public sealed record LocalContent(int Files)
     /// <summary>False if a compared folder needs no bundle.</summary>
     internal bool HasBundle { get; init; } = true;
 
+    /// <summary>Whether a compared file keeps its deployed initial content, because the local one was fetched and not edited.</summary>
+    internal bool KeepsSeed { get; init; }
+
     /// <summary>
     /// The reason why the file or folder cannot be sent to the nodes, such as "is larger than 2 GiB". Empty if it can be sent.
     /// </summary>

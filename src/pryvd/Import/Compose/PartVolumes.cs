@@ -265,7 +265,22 @@ internal sealed partial class PartVolumes
         var isPopulated = _environment.IsTakenOver || _folders.Existing.IsPopulated(name);
         if (!_files.Exists(file => file.IsWritten && file.RelativePath == name))
         {
-            _files.Add(_projectFiles.CreateSeedFile(volume, name, isPopulated));
+            var keepsSeed = !isPopulated && _environment.Outgoing.GetValueOrDefault(volume.Source) is { KeepsSeed: true };
+            _files.Add(
+                keepsSeed && _folders.Existing.SeedOf(_service.Name, name) is { } seed
+                    ? new ProjectFiles.File(
+                        name,
+                        seed.IsText ? "text" : "template",
+                        seed.Template,
+                        IsPath: false,
+                        "",
+                        seed.ModeText
+                    )
+                    {
+                        IsWritten = true,
+                    }
+                    : _projectFiles.CreateSeedFile(volume, name, isPopulated)
+            );
         }
 
         if (!isPopulated && !_folders.IsKnown(volume) && _projectFiles.IsLeftBehind(volume))

@@ -57,6 +57,11 @@ internal static class UnappliedKeys
             bind.AddNote("create_host_path", "is not applied: a folder that is missing here starts empty in the cluster");
         }
 
+        foreach (var service in services.Where(service => service.Keys.Flag("attach") == false))
+        {
+            service.Keys.AddNote("attach", "is not applied: 'up' without -d shows the output of every service");
+        }
+
         var hasAddresses = SectionsAt(document, services, "services.*.networks.*").Any(network => IsSet(network, "ipv4_address"));
         var joined = services.SelectMany(ProjectNetworks.NamesOf).Distinct();
         foreach (

@@ -63,7 +63,7 @@ public sealed class ComposeKeyTests
             from map in ComposeSchema.Keys
             from key in map.Value.Split(' ')
             let path = $"{map.Key}.{key}".TrimStart('.')
-            where !WithoutEffect.Contains(path) && !HasEffect(map.Key, key, path)
+            where !WithoutEffect.Contains(path) && !HasOwnKeys(path) && !HasEffect(map.Key, key, path)
             select path;
 
         var names = string.Join(' ', dropped);
@@ -72,7 +72,8 @@ public sealed class ComposeKeyTests
 
     [Theory]
     [InlineData("labels: [saver.include=yes]", "saver.include")]
-    [InlineData("environment: [DEBUG]", "DEBUG has no value")]
+    [InlineData("deploy: { placement: { constraints: [node.role == manager] } }", "'constraints' under x-pryvd")]
+    [InlineData("environment: [DEBUG=1, DEBUG]", "DEBUG has no value")]
     [InlineData("expose: [80], volumes: ['/run/docker.sock:/run/docker.sock']", "does not list these ports")]
     public void A_setting_that_other_programs_would_miss_gets_a_note(string setting, string note) =>
         Assert.Contains(note, Outcome($"services: {{ web: {{ image: web, {setting} }} }}"), StringComparison.Ordinal);
@@ -140,6 +141,9 @@ public sealed class ComposeKeyTests
 
         Assert.Equal(isRefused, project.MissingData.Any(note => note.Advice.Contains("blog keeps", StringComparison.Ordinal)));
     }
+
+    private static bool HasOwnKeys(string path) =>
+        ComposeSchema.Keys.ContainsKey(path) || ComposeSchema.Keys.ContainsKey($"{path}.*");
 
     private static bool HasEffect(string map, string key, string path)
     {

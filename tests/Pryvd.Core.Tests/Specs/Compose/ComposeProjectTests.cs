@@ -203,7 +203,6 @@ public sealed class ComposeProjectTests
     )]
     [InlineData("links: ['other:db']\nprofiles: ['']", "after: { other: running }\n")]
     [InlineData("environment: { P: \"${COMPOSE_PROJECT_NAME}\" }", "environment:\n  P: mywiki\n")]
-    [InlineData("environment: [DEBUG=1, DEBUG]", "")]
     [InlineData("expose: [80]", "")]
     [InlineData("network_mode: host", "network: node\n")]
     [InlineData("network_mode: none", "network: none\n")]
@@ -227,10 +226,7 @@ public sealed class ComposeProjectTests
     [InlineData("restart: 'no'", "run: once\nrestart:\n  retries: 0\n")]
     [InlineData("healthcheck: { disable: false }", "")]
     [InlineData("tty: true\nstdin_open: true", "container:\n  tty: true\n  stdin_open: true\n")]
-    [InlineData(
-        "platform: linux/amd64\npull_policy: always\ndeploy: { mode: replicated, replicas: 1, placement: { constraints: [node.role == manager] } }",
-        ""
-    )]
+    [InlineData("platform: linux/amd64\npull_policy: always\ndeploy: { mode: replicated, replicas: 1 }", "")]
     [InlineData("volumes: [/srv/old/:/data, /cache]", "data: { srv-old: /data, parts/web/cache: /cache }\n")]
     [InlineData("volumes: ['files:/a', 'files:/b']", "data: { files: [/a, /b] }\n")]
     [InlineData("volumes: ['parts:/data', '.:/app']", "data: { data-parts: /data, data: /app }\n")]

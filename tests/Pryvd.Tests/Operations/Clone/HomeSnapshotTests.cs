@@ -1,5 +1,4 @@
 using Pryvd.Agent.Core;
-using Pryvd.Agent.Exec;
 using Pryvd.Operations.Work;
 using Pryvd.Tests.Agent.Drivers;
 

@@ -26,6 +26,9 @@ internal sealed class DataSession(
     IServerStreamWriter<ProgramOutput> to
 )
 {
+    /// <summary>The hidden subcommand that reads or replaces whole folders.</summary>
+    public const string Verb = "data-work";
+
     private const int ConflictExitCode = 5;
     private const int MaxFolders = 256;
     private const int MaxNamedPaths = 10;
@@ -243,16 +246,7 @@ internal sealed class DataSession(
     {
         var pauseMs = (long)StandbySchedule.MaxHold(context.Session.Store.Read().State, isRunning: true).TotalMilliseconds;
         return new CommandRequest(
-            [
-                .. OwnProgram.Command,
-                DataProcess.Verb,
-                action,
-                Paths.Data,
-                $"{assignment.Instance}",
-                $"{pauseMs}",
-                argument,
-                .. order.Folders,
-            ],
+            [.. OwnProgram.Command, Verb, action, Paths.Data, $"{assignment.Instance}", $"{pauseMs}", argument, .. order.Folders],
             new Dictionary<string, string>(OwnProgram.Variables, StringComparer.Ordinal)
             {
                 ["PATH"] = HostCommand.SearchPath,

@@ -1,6 +1,5 @@
 using System.Globalization;
 using Pryvd.Agent.Data;
-using Pryvd.Agent.Exec;
 using Pryvd.Agent.Logs;
 using Pryvd.Agent.Runner;
 using Pryvd.Hosting;

@@ -7,7 +7,7 @@ using Pryvd.Hosting;
 using Pryvd.Model.Components;
 using Pryvd.Snapshots;
 
-namespace Pryvd.Agent.Exec;
+namespace Pryvd.Operations.Work;
 
 /// <summary>
 /// Takes a point-in-time copy of a running instance's data folder. This code runs in a separate process under pryvd's supervisor

@@ -4,13 +4,14 @@ using Microsoft.Win32.SafeHandles;
 using Pryvd.Agent.Core;
 using Pryvd.Agent.Data;
 using Pryvd.Agent.Drivers;
+using Pryvd.Agent.Exec;
 using Pryvd.Agent.Images;
 using Pryvd.Hosting;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
 using Pryvd.Snapshots;
 
-namespace Pryvd.Agent.Exec;
+namespace Pryvd.Operations.Work;
 
 /// <summary>
 /// Reads or replaces whole folders for a <see cref="DataSession"/>. The guard starts it, because the daemon may not set all
@@ -18,8 +19,6 @@ namespace Pryvd.Agent.Exec;
 /// </summary>
 internal sealed class DataProcess(AgentPaths paths, InstanceId instance, TimeSpan pauseLimit, CancellationToken cancel)
 {
-    public const string Verb = "data-work";
-
     private const int BufferBytes = 64 << 10;
 
     private readonly string _home = paths.Home(instance);
@@ -39,7 +38,7 @@ internal sealed class DataProcess(AgentPaths paths, InstanceId instance, TimeSpa
                 || !InstanceId.TryParse(name, out var instance)
             )
             {
-                throw new InvalidDataException($"'pryvd {Verb}' has invalid arguments");
+                throw new InvalidDataException($"'pryvd {DataSession.Verb}' has invalid arguments");
             }
 
             var pauseLimit = TimeSpan.FromMilliseconds(long.Parse(pauseMs, CultureInfo.InvariantCulture));
