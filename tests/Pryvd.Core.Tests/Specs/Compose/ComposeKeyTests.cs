@@ -5,7 +5,7 @@ using Pryvd.Specs.Compose;
 
 namespace Pryvd.Tests.Specs.Compose;
 
-/// <summary>Invariant 27: a deploy applies, refuses or mentions each input of a compose file.</summary>
+/// <summary>A deploy applies, refuses or mentions each input of a compose file.</summary>
 public sealed class ComposeKeyTests
 {
     /// <summary>Has a map at each path of the schema. Entry is the name of each network, volume, secret and config.</summary>

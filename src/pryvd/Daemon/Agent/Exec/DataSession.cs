@@ -5,6 +5,7 @@ using Pryv.V1;
 using Pryvd.Agent.Core;
 using Pryvd.Agent.Data;
 using Pryvd.Agent.Drivers;
+using Pryvd.Agent.HostInfo;
 using Pryvd.Agent.Images;
 using Pryvd.Agent.Runner;
 using Pryvd.Guard.Native;
@@ -12,7 +13,6 @@ using Pryvd.Hosting;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
 using Pryvd.Operations;
-using Pryvd.Operations.Work;
 using Pryvd.Rpc;
 
 namespace Pryvd.Agent.Exec;
