@@ -46,7 +46,7 @@ internal sealed partial class BuildReader(
         var inline = build.Text("dockerfile_inline");
         var dockerfile = inline ?? environment.ReadConfigFile(file ?? DockerfilePath(context, "Dockerfile")) ?? "";
 
-        // Only the platform on which the service runs is built, and the cluster stores no attestations.
+        // UnappliedKeys mentions these.
         Array.ForEach(["platforms", "provenance", "sbom"], key => build.Take(key));
         build.NoteUnusedKeys("build.");
         return new ServiceBuild(ImageOf(service), context, options)

@@ -16,6 +16,8 @@ internal static class UnappliedKeys
     [
         ("services.*", "annotations", Labels),
         ("services.*", "pull_refresh_after", "pryvd does not pull at intervals; deploy with --pull"),
+        ("services.*.build", "platforms", "only the platform of the nodes, or that under 'platform', is built"),
+        ("services.*.build", "provenance sbom", "the cluster stores no attestations"),
         ("services.*.deploy", "placement", Placement),
         ("services.*.configs", "uid gid", Owner),
         ("services.*.secrets", "uid gid", Owner),
@@ -60,6 +62,14 @@ internal static class UnappliedKeys
         foreach (var service in services.Where(service => service.Keys.Flag("attach") == false))
         {
             service.Keys.AddNote("attach", "is not applied: 'up' without -d shows the output of every service");
+        }
+
+        foreach (var logging in SectionsAt(document, services, "services.*.logging"))
+        {
+            if (logging.Text("driver") is not (null or "json-file" or "local" or "journald"))
+            {
+                logging.AddNote("driver", "is not applied: pryvd keeps the output itself, and 'pryvd logs' shows it");
+            }
         }
 
         var hasAddresses = SectionsAt(document, services, "services.*.networks.*").Any(network => IsSet(network, "ipv4_address"));

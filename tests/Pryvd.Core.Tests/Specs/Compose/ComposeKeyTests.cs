@@ -24,7 +24,7 @@ public sealed class ComposeKeyTests
     /// <summary>A key gets each of these values until one makes a difference.</summary>
     private const string Values = """
         ["b", "/b", "2", "2s", "2m", true, false, "host", "raw", "rslave", "service_healthy", "10.0.0.2", ["b"], ["b=c"], { "b": "c" },
-         { "max-size": "2m" }, { "order": "start-first" }, [{ "capabilities": ["gpu"] }], { "device": ":/b" }]
+         { "max-size": "2m" }, { "order": "start-first" }, [{ "capabilities": ["gpu"] }], { "device": ":/b" }, ["entry:b"], "macvlan"]
         """;
 
     private static readonly string[] WithoutEffect =
@@ -48,12 +48,27 @@ public sealed class ComposeKeyTests
         "services.*.develop",
     ];
 
-    /// <summary>Keys that count only together with another setting, which other tests cover.</summary>
+    /// <summary>Keys that count only together with another setting of the same map.</summary>
     private static readonly Dictionary<string, (string Key, string Value)> Companions = new()
     {
         ["services.*.cpu_period"] = ("cpu_quota", "\"50000\""),
-        ["services.*.volumes.image"] = ("type", "\"image\""),
+        ["services.*.restart"] = ("deploy", "{}"),
+        ["services.*.deploy.restart_policy.max_attempts"] = ("condition", "\"on-failure\""),
         ["services.*.env_file.required"] = ("path", "\"missing\""),
+    };
+
+    /// <summary>Keys that need a file of their own, and a text that the outcome must then have.</summary>
+    private static readonly Dictionary<string, (string File, string Expected)> Examples = new()
+    {
+        ["services.*.volumes.image"] = (Web("volumes: [{ type: image, source: b, target: /b, image: { subpath: c } }]"), "are not mounted"),
+        ["services.*.volumes.bind.propagation"] = (Web("volumes: [{ type: bind, source: /mnt, target: /b, bind: { propagation: rslave } }]"), "rslave"),
+        ["services.*.volumes.tmpfs.mode"] = (Web("volumes: [{ type: tmpfs, target: /b, tmpfs: { mode: 0750 } }]"), "mode="),
+        ["services.*.depends_on.*.required"] = (
+            "services: { web: { image: web, depends_on: { db: { condition: service_started, required: false } } }, db: { image: db, profiles: [b] } }",
+            "image: web"
+        ),
+        ["secrets.*.external"] = (Web("secrets: [key]") + "\nsecrets: { key: { external: true } }", "var["),
+        ["configs.*.external"] = (Web("configs: [site]") + "\nconfigs: { site: { external: true } }", "was not imported"),
     };
 
     [Fact]
@@ -63,16 +78,18 @@ public sealed class ComposeKeyTests
             from map in ComposeSchema.Keys
             from key in map.Value.Split(' ')
             let path = $"{map.Key}.{key}".TrimStart('.')
-            where !WithoutEffect.Contains(path) && !HasOwnKeys(path) && !HasEffect(map.Key, key, path)
+            where !WithoutEffect.Contains(path) && !HasOwnKeys(path) && !Examples.ContainsKey(path) && !HasEffect(map.Key, key, path)
             select path;
 
         var names = string.Join(' ', dropped);
         Assert.True(names.Length == 0, $"These keys change nothing and get no note: {names}");
+        Assert.All(Examples.Values, example => Assert.Contains(example.Expected, Outcome(example.File), StringComparison.Ordinal));
     }
 
     [Theory]
     [InlineData("labels: [saver.include=yes]", "saver.include")]
     [InlineData("deploy: { placement: { constraints: [node.role == manager] } }", "'constraints' under x-pryvd")]
+    [InlineData("logging: { driver: syslog }", "'pryvd logs' shows it")]
     [InlineData("environment: [DEBUG=1, DEBUG]", "DEBUG has no value")]
     [InlineData("expose: [80], volumes: ['/run/docker.sock:/run/docker.sock']", "does not list these ports")]
     public void A_setting_that_other_programs_would_miss_gets_a_note(string setting, string note) =>
@@ -141,6 +158,8 @@ public sealed class ComposeKeyTests
 
         Assert.Equal(isRefused, project.MissingData.Any(note => note.Advice.Contains("blog keeps", StringComparison.Ordinal)));
     }
+
+    private static string Web(string setting) => $"services: {{ web: {{ image: web, {setting} }} }}";
 
     private static bool HasOwnKeys(string path) =>
         ComposeSchema.Keys.ContainsKey(path) || ComposeSchema.Keys.ContainsKey($"{path}.*");

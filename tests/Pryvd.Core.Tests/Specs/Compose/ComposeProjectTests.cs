@@ -38,7 +38,7 @@ public sealed class ComposeProjectTests
             volumes: ["./postgres:/var/lib/postgresql/data"]
             healthcheck: { test: "pg_isready -U $${POSTGRES_USER}", interval: 5s }
             stop_grace_period: 1m
-            logging: { driver: syslog }
+            logging: { driver: local }
         volumes: { files: }
         networks: { inside: }
         """;
