@@ -60,8 +60,14 @@ public sealed class ComposeKeyTests
     /// <summary>Keys that need a file of their own, and a text that the outcome must then have.</summary>
     private static readonly Dictionary<string, (string File, string Expected)> Examples = new()
     {
-        ["services.*.volumes.image"] = (Web("volumes: [{ type: image, source: b, target: /b, image: { subpath: c } }]"), "are not mounted"),
-        ["services.*.volumes.bind.propagation"] = (Web("volumes: [{ type: bind, source: /mnt, target: /b, bind: { propagation: rslave } }]"), "rslave"),
+        ["services.*.volumes.image"] = (
+            Web("volumes: [{ type: image, source: b, target: /b, image: { subpath: c } }]"),
+            "are not mounted"
+        ),
+        ["services.*.volumes.bind.propagation"] = (
+            Web("volumes: [{ type: bind, source: /mnt, target: /b, bind: { propagation: rslave } }]"),
+            "rslave"
+        ),
         ["services.*.volumes.tmpfs.mode"] = (Web("volumes: [{ type: tmpfs, target: /b, tmpfs: { mode: 0750 } }]"), "mode="),
         ["services.*.depends_on.*.required"] = (
             "services: { web: { image: web, depends_on: { db: { condition: service_started, required: false } } }, db: { image: db, profiles: [b] } }",
@@ -78,12 +84,18 @@ public sealed class ComposeKeyTests
             from map in ComposeSchema.Keys
             from key in map.Value.Split(' ')
             let path = $"{map.Key}.{key}".TrimStart('.')
-            where !WithoutEffect.Contains(path) && !HasOwnKeys(path) && !Examples.ContainsKey(path) && !HasEffect(map.Key, key, path)
+            where
+                !WithoutEffect.Contains(path)
+                && !HasOwnKeys(path)
+                && !Examples.ContainsKey(path)
+                && !HasEffect(map.Key, key, path)
             select path;
 
         var names = string.Join(' ', dropped);
         Assert.True(names.Length == 0, $"These keys change nothing and get no note: {names}");
-        Assert.All(Examples.Values, example => Assert.Contains(example.Expected, Outcome(example.File), StringComparison.Ordinal));
+        Assert.All(Examples.Values, example =>
+            Assert.Contains(example.Expected, Outcome(example.File), StringComparison.Ordinal)
+        );
     }
 
     [Theory]
