@@ -1,5 +1,4 @@
 using Pryvd.Cli.Client;
-using Pryvd.Cli.Formatting;
 using Pryvd.Model;
 
 namespace Pryvd.Cli.Folders;
