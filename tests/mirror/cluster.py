@@ -274,7 +274,10 @@ def loss_is_refused(notes: Notes) -> None:
     notes.pryvd("var", "set", "pryvd.standby.after=5s", "pryvd.standby.max_round_trip_ms=0")
     [alert] = until("the alert is raised", lambda: notes.alerts("standby_behind"), seconds=120)
     assert "round trip" in json.dumps(alert), alert
-    notes.home.cut_power()
+    # The project returns with its own disk, which would lose the uploads that nothing has flushed.
+    with notes.writing:
+        notes.home.shell(f"sync -f {notes.home.data}")
+        notes.home.cut_power()
     until("the limit is named", lambda: "standby_max_loss" in attempt(*notes.third.command("component", "explain", "notes/0", seconds=5)).stdout)
     overdue = time.monotonic() + 15
     until("the failover delay has passed", lambda: time.monotonic() > overdue)
