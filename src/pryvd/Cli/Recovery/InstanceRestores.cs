@@ -18,6 +18,7 @@ internal sealed class InstanceRestores(Call call, bool mayLeave, Action<string, 
 {
     private const string Pending = "pending";
     private const int MaxParallelJobs = 16;
+    private const int MinCrashes = 5;
 
     /// <summary>The request also waits until the instance is assigned to a new node.</summary>
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromMinutes(3);
@@ -134,7 +135,7 @@ internal sealed class InstanceRestores(Call call, bool mayLeave, Action<string, 
     {
         var crashing = (await Pages.All(call, new ListComponentsRequest()))
             .Components.SelectMany(component => component.Instances)
-            .Where(instance => instance is { State: ComponentFormatter.CrashLoop, Role: not "follower" })
+            .Where(instance => instance.Role != "follower" && KeepsCrashing(instance))
             .Select(LostData.SubjectOf)
             .Where(_outcomes.ContainsKey)
             .ToHashSet();
@@ -145,6 +146,10 @@ internal sealed class InstanceRestores(Call call, bool mayLeave, Action<string, 
             ),
         ];
     }
+
+    /// <summary>An instance in a crash loop is shown as starting during each attempt.</summary>
+    private static bool KeepsCrashing(Instance instance) =>
+        instance is { State: ComponentFormatter.CrashLoop } or { State: "starting", Restarts.Count: >= MinCrashes };
 
     /// <returns>The reason of a failure, or null.</returns>
     private async Task<string?> WaitUntilHealthyAsync(GetRestoreReply restore)
