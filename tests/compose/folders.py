@@ -34,6 +34,7 @@ class Editors:
 
     def __init__(self, pair: Pair, **settings: str) -> None:
         self.pair, self.checkout, self.numbers = pair, ".", itertools.count()
+        self.seen: set[tuple[str, str]] = set()
         self.shared = pair.docker.folder / "files"
         project = install(pair, files="./files", worker=service("worker", "1", "./files"))
         project["name"] = pair.pryvd.project
@@ -58,6 +59,7 @@ class Editors:
 
     def edit(self) -> None:
         name, live, before = random.choice(NAMES), content(self.shared), content(self.local)
+        self.seen |= {(self.checkout, known) for known in before.values()}
         text = None if name in before and random.random() < 0.25 else f"edit{next(self.numbers)}\n"
         put(self.local / name, text)
         command = random.choice(COMMANDS)
@@ -65,7 +67,7 @@ class Editors:
         self.pryvd("compose stop worker" if verb == "start" else ":")
         lab.say(f"{self.checkout}: {name} = {text!r}, {command}")
         result = self.pair.pryvd.shell(f"cd {self.checkout} && compose {command}")
-        is_unseen = text is not None and live.get(name, "").startswith("app") and live[name] != before.get(name)
+        is_unseen = text is not None and live.get(name, "").startswith("app") and (self.checkout, live[name]) not in self.seen
         assert result.returncode == CONFLICT or (result.returncode == 0 and not is_unseen), result
         is_sent = not re.search(f"stay as they are: .*files/{name}", result.stderr)
         if result.returncode == CONFLICT:
