@@ -200,6 +200,7 @@ public sealed class UsageTests
             "context list",
             "data list",
             "dev",
+            "dns status",
             "event list",
             "event watch",
             "guard",
