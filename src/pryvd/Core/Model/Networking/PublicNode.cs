@@ -1,5 +1,4 @@
 using System.Net;
-using System.Net.Sockets;
 using Pryvd.Model.Components;
 
 namespace Pryvd.Model.Networking;
@@ -21,7 +20,7 @@ internal sealed record PublicNode(Node Node, string Ipv4, string Ipv6, bool IsWi
         (Node.PreviousState ?? Node.State) is NodeState.Draining or NodeState.Maintenance or NodeState.Decommissioning;
 
     public static PublicNode Of(Node node) =>
-        new(node, AddressOf(node, Ipv4Tag, AddressFamily.InterNetwork), AddressOf(node, Ipv6Tag, AddressFamily.InterNetworkV6));
+        new(node, AddressOf(node, Ipv4Tag, isIpv6: false), AddressOf(node, Ipv6Tag, isIpv6: true));
 
     /// <summary>
     /// Returns the nodes of the instances that have a public address. Nodes with a tag for it come first. The order does not depend
@@ -46,22 +45,21 @@ internal sealed record PublicNode(Node Node, string Ipv4, string Ipv6, bool IsWi
 
     /// <summary>Returns an error message, or null if the tags for public addresses are valid.</summary>
     public static string? Validate(IReadOnlyDictionary<string, string> tags) =>
-        Validate(tags, Ipv4Tag, AddressFamily.InterNetwork, "203.0.113.5")
-        ?? Validate(tags, Ipv6Tag, AddressFamily.InterNetworkV6, "2001:db8::5");
+        Validate(tags, Ipv4Tag, isIpv6: false, "203.0.113.5") ?? Validate(tags, Ipv6Tag, isIpv6: true, "2001:db8::5");
 
-    private static string? Validate(IReadOnlyDictionary<string, string> tags, string key, AddressFamily family, string example) =>
-        tags.TryGetValue(key, out var text) && text != "none" && Parse(text, family).Length == 0
+    private static string? Validate(IReadOnlyDictionary<string, string> tags, string key, bool isIpv6, string example) =>
+        tags.TryGetValue(key, out var text) && text != "none" && Parse(text, isIpv6).Length == 0
             ? $"The tag {key} needs an address such as {example}, or 'none'."
             : null;
 
-    private static string AddressOf(Node node, string tag, AddressFamily family) =>
-        Parse(node.EffectiveTags.Items.GetValueOrDefault(tag, node.Host), family);
+    private static string AddressOf(Node node, string tag, bool isIpv6) =>
+        Parse(node.EffectiveTags.Items.GetValueOrDefault(tag, node.Host), isIpv6);
 
     /// <summary>The parser would also accept "5" as an IPv4 address, and an interface after an IPv6 address.</summary>
-    private static string Parse(string text, AddressFamily family) =>
+    private static string Parse(string text, bool isIpv6) =>
         IPAddress.TryParse(text, out var address)
-        && address.AddressFamily == family
-        && (family == AddressFamily.InterNetwork ? address.ToString() == text : text.AsSpan().IndexOfAny('%', '[') < 0)
+        && text.Contains(':') == isIpv6
+        && (isIpv6 ? text.AsSpan().IndexOfAny('%', '[') < 0 : address.ToString() == text)
             ? address.ToString()
             : "";
 }
