@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
 using EndToEnd.Faults.Lab;
-using EndToEnd.Harness;
 using Xunit.Abstractions;
 
 namespace EndToEnd.Network;

@@ -1,7 +1,6 @@
 using System.Text.Json.Nodes;
 using Pryvd.Health;
 using Pryvd.Model;
-using Pryvd.Model.Components;
 using Pryvd.Model.Networking;
 using Pryvd.Model.Receivers;
 using Pryvd.Tests.Planning;

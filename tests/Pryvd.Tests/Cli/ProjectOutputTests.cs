@@ -3,7 +3,6 @@ using Pryv.V1;
 using Pryvd.Api;
 using Pryvd.Cli;
 using Pryvd.Cli.Client;
-using Pryvd.Cli.Formatting;
 using Pryvd.Specs;
 using Pryvd.Tests.Identity;
 using Pryvd.Tests.Postgres;

@@ -4,7 +4,6 @@ using System.Text.Json.Nodes;
 using Grpc.Core;
 using Pryv.V1;
 using Pryvd.Cli.Formatting;
-using Pryvd.Cli.Parsing;
 using Pryvd.Model.Components;
 
 namespace Pryvd.Cli.Client;

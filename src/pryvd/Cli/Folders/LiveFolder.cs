@@ -60,7 +60,7 @@ internal sealed class LiveFolder(Call call, string project, string name, Compare
         return folder;
     }
 
-    /// <summary>Runs an order on the project's node, which must have answered <see cref="ReadAsync"/>, and returns its exit code.</summary>
+    /// <summary>Runs an order on the project's node, which must have answered <c>ReadAsync</c>, and returns its exit code.</summary>
     public static async Task<int> RunAsync(Call call, string project, DataOrder order, Stream input, Stream output)
     {
         using var exec = new ExecClient(call) { Input = input, Output = output };

@@ -4,7 +4,6 @@ using System.Text.Json.Nodes;
 using Google.Protobuf;
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
-using Pryv.Consensus;
 using Pryv.Internal.V1;
 using Pryvd.Hosting;
 using Pryvd.Membership;
