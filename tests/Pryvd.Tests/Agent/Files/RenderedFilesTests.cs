@@ -33,6 +33,18 @@ public sealed class RenderedFilesTests : IDisposable
     }
 
     [Fact]
+    public void The_files_of_a_part_outlast_the_cleanup_of_its_parent()
+    {
+        var part = CoreAssignment with { Instance = Make.Core0 with { Part = "db" } };
+        Folder.Put(part, Site, "kept");
+        Folder.Delete(Make.Core0, isLast: false);
+        Assert.Equal("kept", Folder.Read(part, Site));
+
+        Folder.Delete(part.Instance, isLast: true);
+        Assert.False(Directory.Exists(Files));
+    }
+
+    [Fact]
     public void An_unchanged_file_is_left_alone_and_a_changed_one_is_replaced_atomically()
     {
         Folder.Put(CoreAssignment, Site, "one");
@@ -95,7 +107,7 @@ public sealed class RenderedFilesTests : IDisposable
         Folder.Put(CoreAssignment, Site with { Path = "old" }, "x");
         Folder.KeepOnly(CoreAssignment);
         Assert.Equal([$"{Files}/{Site.Path}"], Directory.GetFiles(Files, "*", SearchOption.AllDirectories));
-        Folder.Delete(Make.Core0);
+        Folder.Delete(Make.Core0, isLast: true);
         Assert.False(Directory.Exists(Files));
     }
 

@@ -89,11 +89,21 @@ internal sealed class RenderedFiles(AgentPaths paths)
         }
     }
 
-    public void Delete(InstanceId instance)
+    /// <param name="isLast">Whether no other program of the instance is left. The folders of parts are inside that of their parent.</param>
+    public void Delete(InstanceId instance, bool isLast)
     {
-        if (Directory.Exists(paths.FilesOf(instance)))
+        foreach (
+            var folder in new[] { instance, isLast ? instance.Parent : instance }.Select(paths.FilesOf).Where(Directory.Exists)
+        )
         {
-            DirectoryTree.Delete(paths.FilesOf(instance));
+            if (isLast || instance != instance.Parent)
+            {
+                DirectoryTree.Delete(folder);
+            }
+            else
+            {
+                Directory.GetFiles(folder).ToList().ForEach(File.Delete);
+            }
         }
     }
 

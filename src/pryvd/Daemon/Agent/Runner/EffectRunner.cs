@@ -509,7 +509,7 @@ internal sealed class EffectRunner : IAsyncDisposable
 
     private void CleanUp(AgentEffect.CleanUp cleanUp)
     {
-        _context.Files.Delete(cleanUp.Instance);
+        _context.Files.Delete(cleanUp.Instance, cleanUp.IsLast);
         if (!cleanUp.IsLast)
         {
             return;

@@ -48,11 +48,14 @@ internal static class ExecChunks
     {
         public WriteOptions? WriteOptions { get; set; }
 
-        public Task WriteAsync(ProgramOutput message) =>
+        public Task WriteAsync(ProgramOutput message) => WriteAsync(message, CancellationToken.None);
+
+        public Task WriteAsync(ProgramOutput message, CancellationToken cancellationToken) =>
             to.WriteAsync(
                 message.WhatCase == ProgramOutput.WhatOneofCase.Data
                     ? new StreamPiece { Data = message.Data }
-                    : new StreamPiece { Output = message }
+                    : new StreamPiece { Output = message },
+                cancellationToken
             );
     }
 }
