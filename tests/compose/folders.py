@@ -106,7 +106,7 @@ class Editors:
         put(self.local / name, "regretted\n")
         self.pryvd(f"compose up -d && compose exec -T web cat /data/{name} | grep regretted")
         self.pryvd(f"pryvd component rollback {self.pair.pryvd.project} --yes")
-        put(self.local / name, before)
+        self.revert(name, before)
 
     def fail(self) -> None:
         """The cluster rolls a failed update back by itself."""
@@ -115,7 +115,12 @@ class Editors:
         before = content(self.local).get(name)
         put(self.local / name, "broken\n")
         self.pair.only_pryvd(f"cd {self.checkout} && compose -f compose.yaml -f broken.yaml up -d", code=1, says=f"./files/{name}")
-        put(self.local / name, before)
+        self.revert(name, before)
+
+    def revert(self, name: str, text: str | None) -> None:
+        """Until the next command, the reverted file counts as an unsent edit, which no later pull would replace."""
+        put(self.local / name, text)
+        self.pull()
 
     def restart(self) -> None:
         self.pryvd(f"pryvd restart {random.choice(['web', 'worker'])} --yes")
