@@ -168,6 +168,10 @@ def restore_over_old_disk(shop: Shop) -> None:
     """The machine returns to an image of its disk, which lacks commits that the archive has."""
     machine = home_of(shop)
     image = machine.save_disk()
+    # After a change of the leader, only the count of starts reveals so young an image.
+    machine.cut_power()
+    machine.power_on()
+    shop.settle()
     shop.history.await_commits()
     shop.any.pryvd("backup", "create")
     archive_all(shop)
