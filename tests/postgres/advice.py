@@ -185,6 +185,7 @@ def restore_over_old_disk(shop: Shop) -> None:
 def restore_damaged_page(shop: Shop) -> None:
     # The seconds between an earlier restore and the end of its backup are a gap in the archive.
     archive_all(shop)
+    shop.history.writing.set()
     shop.query("create table prices as select generate_series(1, 1000) as price")
     shop.query("select count(*) from prices")
     shop.query("checkpoint")
