@@ -200,6 +200,9 @@ def restore_damaged_page(shop: Shop) -> None:
 
 def undo_restore(shop: Shop) -> None:
     """A restore from a named backup says what it leaves out, and how it is undone."""
+    # The archive must get commits after the last backup.
+    archive_all(shop)
+    shop.history.writing.set()
     archive_all(shop)
     backup = re.findall(r"^([0-9a-f]{8}) ", shop.any.pryvd("backup", "list", DATABASE), re.MULTILINE)[0]
     result = attempt(*shop.any.command("backup", "restore", DATABASE, "--from", backup, "--yes"))
