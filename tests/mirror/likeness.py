@@ -9,6 +9,7 @@ import subprocess
 import sys
 import threading
 import time
+from collections.abc import Callable
 from pathlib import Path
 
 from model import fail_over
@@ -51,6 +52,46 @@ def test_a_user_has_the_rights_that_the_disk_gives(base: Path, _: int) -> None:
         differing = [both for both in zip(results(plain_folder(pair)), results(pair.home)) if both[0] != both[1]]
         assert not differing, differing
         pair.assert_mirrored()
+
+
+def count_stale_times(path: Path, below: Path, change: Callable[[int], object]) -> int:
+    """Another process asks for the attributes between two changes, and sometimes takes in the answer after the second."""
+    stale, (asked, ask), (answered, answer) = 0, os.pipe(), os.pipe()
+    watch = "import os, sys\nwhile os.read(0, 1):\n    os.stat(sys.argv[1])\n    os.write(1, b'.')"
+    watcher = subprocess.Popen([sys.executable, "-c", watch, path], stdin=asked, stdout=answer)
+    for number in range(0, 1000, 2):
+        change(number)
+        os.write(ask, b".")
+        change(number + 1)
+        os.read(answered, 1)
+        shown, real = path.stat(), below.stat()
+        stale += (shown.st_mtime_ns, shown.st_ctime_ns) != (real.st_mtime_ns, real.st_ctime_ns)
+    for end in (asked, ask, answered, answer):
+        os.close(end)
+    assert watcher.wait(60) == 0
+    return stale
+
+
+def test_a_stat_that_overlaps_a_change_leaves_no_old_times_in_the_cache(base: Path, _: int) -> None:
+    with Pair(base) as pair:
+        pair.sync()
+        (file := pair.home / "file").touch()
+        (folder := pair.home / "folder").mkdir()
+        (below := pair.base / "below").mkdir()
+        run("mount", "--bind", pair.home_disk.path, below)
+        with file.open("r+b") as opened:
+            changes: dict[str, tuple[Path, Callable[[int], object]]] = {
+                "fallocate": (file, lambda _: ctypes.CDLL(None).fallocate(opened.fileno(), 1, ctypes.c_long(0), ctypes.c_long(1))),
+                "setxattr": (file, lambda number: os.setxattr(file, "user.number", b"%d" % number)),
+                "mkdir": (folder, lambda number: (folder / str(number)).mkdir()),
+                "rename": (folder, lambda number: (folder / str(number)).rename(pair.home / str(number))),
+                "rmdir": (pair.home, lambda number: (pair.home / str(number)).rmdir()),
+            }
+            stale = {
+                name: count_stale_times(path, below / path.relative_to(pair.home_disk.path), change) for name, (path, change) in changes.items()
+            }
+        run("umount", below)
+        assert not any(stale.values()), f"old times were shown: {stale}"
 
 
 def test_a_user_leaves_the_blocks_that_are_reserved_for_root(base: Path, _: int) -> None:

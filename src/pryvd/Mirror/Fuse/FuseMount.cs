@@ -112,14 +112,17 @@ internal sealed unsafe class FuseMount
     {
         var length = error == Errno.None ? reply.Length : HeaderBytes;
         MemoryMarshal.Write(reply, new OutHeader(length, -(int)error, unique));
-        fixed (byte* start = reply)
-        {
-            // The request no longer exists if the file system was unmounted meanwhile.
-            if (Posix.write(_device.Number, start, length) < 0 && Posix.LastError is not (Errno.NoEntry or Errno.NoDevice))
-            {
-                MirrorLog.Write($"The kernel rejected a reply: {Posix.LastError}.");
-            }
-        }
+        Send(reply[..length]);
+    }
+
+    public void InvalidateAttributes(ulong node)
+    {
+        const int invalidateInode = 2;
+        const long withoutPages = -1;
+        Span<byte> message = stackalloc byte[HeaderBytes + (3 * sizeof(long))];
+        MemoryMarshal.Write(message, new OutHeader(message.Length, invalidateInode, Unique: 0));
+        MemoryMarshal.AsBytes<long>([(long)node, withoutPages, 0]).CopyTo(message[HeaderBytes..]);
+        Send(message);
     }
 
     /// <summary>Writes to mapped files reach the mirror only at writeback, which the kernel would delay for half a minute.</summary>
@@ -143,6 +146,18 @@ internal sealed unsafe class FuseMount
             }
         });
         isSeparate.Wait();
+    }
+
+    private void Send(ReadOnlySpan<byte> message)
+    {
+        fixed (byte* start = message)
+        {
+            // The request or the file no longer exists if the file system was unmounted meanwhile.
+            if (Posix.write(_device.Number, start, message.Length) < 0 && Posix.LastError is not (Errno.NoEntry or Errno.NoDevice))
+            {
+                MirrorLog.Write($"The kernel rejected a reply: {Posix.LastError}.");
+            }
+        }
     }
 
     private IEnumerable<string> PointsOf(string process)

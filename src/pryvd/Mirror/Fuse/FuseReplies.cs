@@ -6,17 +6,17 @@ namespace Pryvd.Mirror.Fuse;
 /// <summary>Encodes the structures of linux/fuse.h that replies contain.</summary>
 internal static class FuseReplies
 {
-    /// <summary>Nothing writes behind the mount, so the kernel's caches never become stale.</summary>
+    /// <summary>Nothing writes behind the mount, so the kernel learns of each change.</summary>
     private const long CacheSeconds = 86_400;
 
     /// <summary>Writes a fuse_entry_out. Node 0 means that the name does not exist.</summary>
-    public static ByteWriter WriteEntry(this ByteWriter reply, ulong node, in FileStatus status) =>
-        reply.Write(node).Write(0L).Write(CacheSeconds).WriteAttributes(status);
+    public static ByteWriter WriteEntry(this ByteWriter reply, ulong node, in FileStatus status, bool cachesAttributes = true) =>
+        reply.Write(node).Write(0L).Write(CacheSeconds).WriteAttributes(status, cachesAttributes);
 
     /// <summary>Writes a fuse_attr_out.</summary>
-    public static ByteWriter WriteAttributes(this ByteWriter reply, in FileStatus status)
+    public static ByteWriter WriteAttributes(this ByteWriter reply, in FileStatus status, bool isCached = true)
     {
-        reply.Write(CacheSeconds).Write(0L).Write(status.Inode).Write(status.Size).Write(status.Blocks);
+        reply.Write(isCached ? CacheSeconds : 0).Write(0L).Write(status.Inode).Write(status.Size).Write(status.Blocks);
         reply.Write(status.Accessed.Seconds).Write(status.Modified.Seconds).Write(status.Changed.Seconds);
         reply.Write(status.Accessed.Nanoseconds).Write(status.Modified.Nanoseconds).Write(status.Changed.Nanoseconds);
         reply.Write<uint>(status.Mode).Write(status.Links).Write(status.User).Write(status.Group);

@@ -61,7 +61,9 @@ internal sealed class RequestHandler
                 break;
             case Opcode.Lookup:
                 var found = _nodes.Lookup(Node, body.ReadName(), references: 1, out var status);
-                _reply.WriteEntry(found?.Number ?? 0, status);
+
+                // A file that the kernel knows already may be changed while this answer is on its way.
+                _reply.WriteEntry(found?.Number ?? 0, status, cachesAttributes: found?.Lookups is null or 1);
                 Reply();
                 break;
             case Opcode.Forget:
@@ -156,9 +158,11 @@ internal sealed class RequestHandler
         switch (_header.Opcode)
         {
             case Opcode.GetAttr:
+                AttributeCache.AddReader(Node, _header.Thread);
                 _reply.WriteAttributes(file.Stat());
                 break;
             case Opcode.Statx:
+                AttributeCache.AddReader(Node, _header.Thread);
                 _reply.WriteStatus(file.StatWithBirthTime());
                 break;
             case Opcode.ReadLink:
@@ -218,6 +222,23 @@ internal sealed class RequestHandler
     private void Modify(ByteReader body)
     {
         Caller.Assume();
+        try
+        {
+            Change(body);
+            AfterChange(Node);
+        }
+        catch (PosixException failure) when (failure.Error != Errno.NotImplemented)
+        {
+            // The kernel assumes that a failed call has changed nothing, but a fallocate keeps what it has allocated.
+            _mount.InvalidateAttributes(_header.Node);
+            throw;
+        }
+    }
+
+    private void AfterChange(Node node) => AttributeCache.AfterChange(_mount, node, _header.Thread);
+
+    private void Change(ByteReader body)
+    {
         switch (_header.Opcode)
         {
             case Opcode.Create or Opcode.TmpFile:
@@ -255,7 +276,9 @@ internal sealed class RequestHandler
                 break;
             case Opcode.Rename or Opcode.Rename2:
                 var rename = _header.Opcode == Opcode.Rename2 ? body.Read<Rename2In>() : new Rename2In(body.Read<ulong>(), 0, 0);
-                _names.Rename(Node, body.ReadName(), _nodes[rename.NewParent], body.ReadName(), rename.Flags);
+                var newParent = _nodes[rename.NewParent];
+                var (moved, other) = _names.Rename(Node, body.ReadName(), newParent, body.ReadName(), rename.Flags);
+                Array.ForEach([newParent, moved, other ?? moved], AfterChange);
                 break;
             case Opcode.Fallocate:
                 var range = body.Read<FallocateIn>();

@@ -62,7 +62,8 @@ internal sealed class NameOperations(NodeTable nodes, Outbox outbox)
         }
     }
 
-    public void Rename(Node parent, string name, Node newParent, string newName, uint flags)
+    /// <returns>The renamed file, and the one that had the new name.</returns>
+    public (Node Moved, Node? Other) Rename(Node parent, string name, Node newParent, string newName, uint flags)
     {
         if (flags != Exchange && (flags & ~(NoReplace | Whiteout)) != 0)
         {
@@ -101,7 +102,7 @@ internal sealed class NameOperations(NodeTable nodes, Outbox outbox)
 
             if (other == node)
             {
-                return;
+                return (node, other);
             }
 
             var kind = flags == Exchange ? ChangeKind.Exchange : ChangeKind.Rename;
@@ -131,6 +132,7 @@ internal sealed class NameOperations(NodeTable nodes, Outbox outbox)
             Touch(node, exchanged);
             Touch(parent, folder);
             Touch(newParent, newFolder);
+            return (node, other);
         }
     }
 

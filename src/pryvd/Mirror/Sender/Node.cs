@@ -5,6 +5,9 @@ namespace Pryvd.Mirror.Sender;
 /// <summary>A file that the kernel or a catch-up refers to. <see cref="NodeTable.Gate"/> guards its properties.</summary>
 internal sealed class Node(ulong number, FileId id, FileKind kind)
 {
+    /// <summary>The thread that has asked for the attributes since the last change. It needs no lock.</summary>
+    public uint AttributeReader;
+
     private RangeLock? _content;
 
     /// <summary>The node id of the FUSE protocol. It is never reused.</summary>
