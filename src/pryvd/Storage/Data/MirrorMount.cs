@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using Pryvd.Agent.Core;
 using Pryvd.Mirror.Control;
 using Pryvd.Model.Components;
@@ -7,6 +8,8 @@ namespace Pryvd.Agent.Data;
 /// <summary>The file system that a mirror's sender has mounted over a data folder.</summary>
 internal static class MirrorMount
 {
+    private const int MaxAttempts = 3;
+
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
     public static string SocketIn(string folder) => $"{folder}/socket";
@@ -21,14 +24,32 @@ internal static class MirrorMount
             return;
         }
 
-        using var sender = ControlConnection.TryOpen(SocketIn(paths.MirrorSender(instance)));
-        if (sender is null)
+        // A process that exits closes its connections before its listening socket. Only a refused connection proves its end.
+        for (var attempt = 0; attempt < MaxAttempts; attempt++)
         {
-            return;
-        }
+            using var sender = ControlConnection.TryOpen(SocketIn(paths.MirrorSender(instance)));
+            if (sender is null)
+            {
+                return;
+            }
 
-        sender.SetReadTimeout(Timeout);
-        sender.Write(new SenderRequest(Unmount: true), ControlJson.Default.SenderRequest);
-        _ = sender.Read(ControlJson.Default.SenderStatus);
+            RequestUnmount(sender);
+        }
+    }
+
+    /// <summary>Returns when the sender has closed the connection.</summary>
+    private static void RequestUnmount(ControlConnection sender)
+    {
+        try
+        {
+            sender.SetReadTimeout(Timeout);
+            sender.Write(new SenderRequest(Unmount: true), ControlJson.Default.SenderRequest);
+            _ = sender.Read(ControlJson.Default.SenderStatus);
+        }
+        catch (IOException closed)
+            when (closed.InnerException is SocketException { SocketErrorCode: SocketError.ConnectionReset or SocketError.Shutdown })
+        {
+            // The sender was exiting already, and has not read the request.
+        }
     }
 }
