@@ -16,11 +16,8 @@ internal sealed class ReceiverSession(Standby standby, Link link)
 
     private const long MaxUnflushedMs = 5_000;
 
-    /// <summary>A failover must first apply the backlog, so the sender is slowed down beyond this size.</summary>
-    private const long MaxBacklogBytes = 384 << 20;
-
-    private const long ThrottledBytesPerMs = 50_000;
-    private const int MaxThrottleMs = 100;
+    /// <summary>A longer pause could look like a stall to the sender.</summary>
+    private const int MaxThrottleMs = 400;
 
     private readonly Journal _journal = standby.Store.Journal;
     private readonly ByteWriter _message = new();
@@ -152,13 +149,15 @@ internal sealed class ReceiverSession(Standby standby, Link link)
             _spaceCheckedAt = position;
         }
 
-        Change.RequireKnown(changes);
+        var files = Change.RequireKnown(changes);
         _divergence?.Add(changes);
         _journal.Append(position, changes);
+        standby.Backlog.AddFiles(files);
         Acknowledge(flushes || _journal.Received - _journal.Durable >= MaxUnflushedBytes);
-        if (standby.Store.BacklogBytes is > MaxBacklogBytes and var backlog && !standby.IsHeld)
+        if (standby.BacklogMs is > Backlog.MaxMs and var backlogMs && !standby.IsHeld)
         {
-            _throttleMs += (double)changes.Length / ThrottledBytesPerMs * Math.Min(backlog / MaxBacklogBytes, 16);
+            // The changes are taken more slowly than they can be applied, the more so the longer the backlog is.
+            _throttleMs += standby.Backlog.TimeToApplyMs(changes.Length, files) * Math.Min(backlogMs / Backlog.MaxMs, 16);
             _ended.Wait(Math.Min((int)_throttleMs, MaxThrottleMs));
             _throttleMs %= 1;
         }
@@ -178,7 +177,7 @@ internal sealed class ReceiverSession(Standby standby, Link link)
             _journal.TimeMs = _phase == ReceiverPhase.CatchingUp ? _journal.TimeMs : _catchUpTimeMs;
         }
 
-        if (_phase == ReceiverPhase.Applying && (standby.Store.BacklogBytes <= 2 * MaxBacklogBytes || standby.IsHeld))
+        if (_phase == ReceiverPhase.Applying && (standby.BacklogMs <= 2 * Backlog.MaxMs || standby.IsHeld))
         {
             _phase = ReceiverPhase.Ready;
         }

@@ -10,7 +10,6 @@ namespace Pryvd.Mirror.Receiver;
 /// </summary>
 internal sealed class Standby
 {
-    private const long BatchBytes = 96 << 20;
     private const long BatchIntervalMs = 30_000;
 
     /// <summary>Bounds how long overwritten data stays in spare segments.</summary>
@@ -80,6 +79,10 @@ internal sealed class Standby
 
     /// <summary>Whether the sender's catch-up leaves out unreadable blocks. That of release 0.8 ends at the first one.</summary>
     public bool SenderSkipsUnreadable { get; set; }
+
+    public Backlog Backlog { get; } = new();
+
+    public double BacklogMs => Backlog.TimeToApplyMs(Store.BacklogBytes, Backlog.Files);
 
     public bool IsHeld => Volatile.Read(ref _holds) > 0;
 
@@ -281,7 +284,9 @@ internal sealed class Standby
     private Checkpoint Apply()
     {
         _appliedAtMs = Environment.TickCount64;
+        var (bytes, files) = (Store.BacklogBytes, Store.State.IsCatchingUp ? 0 : Backlog.Files);
         var (previous, applied) = (Store.Scrub.Result, Store.Apply());
+        Backlog.OnApplied(bytes, files, Environment.TickCount64 - _appliedAtMs);
 
         var result = Store.Scrub.Result == previous ? null : Store.Scrub.Result;
         if (result?.Unreadable > 0 ? SenderSkipsUnreadable : result?.Differences > 0)
@@ -401,7 +406,7 @@ internal sealed class Standby
             return true;
         }
 
-        var isDue = Store.BacklogBytes >= BatchBytes || (Store.BacklogBytes > 0 && nowMs - _appliedAtMs >= BatchIntervalMs);
+        var isDue = BacklogMs >= Backlog.BatchMs || (Store.BacklogBytes > 0 && nowMs - _appliedAtMs >= BatchIntervalMs);
         if (isDue)
         {
             Apply();

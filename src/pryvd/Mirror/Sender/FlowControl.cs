@@ -9,7 +9,7 @@ internal enum WaitFor
     /// <summary>The queue is not full.</summary>
     Space,
 
-    /// <summary>The queue is not full, and the standby does not lag.</summary>
+    /// <summary>The change fits into the <see cref="SendWindow"/>, and the standby does not lag.</summary>
     Progress,
 
     /// <summary>The standby has received a position.</summary>
@@ -22,12 +22,15 @@ internal enum WaitFor
 /// <summary>Decides which calls wait for the standby. This class has no clock and no I/O; times are in milliseconds.</summary>
 internal sealed class FlowControl(long stream)
 {
-    public const long MaxUnreceivedBytes = 16 << 20;
+    public const long MaxUnreceivedBytes = SendWindow.MaxBytes;
 
     private const long MaxLagMs = 200;
 
     /// <summary>Leaves time for an election within the three seconds that a write may wait.</summary>
     private const long StallTimeoutMs = 1_500;
+
+    /// <summary>A standby that makes progress counts as stalled only if a change has waited for this long.</summary>
+    private const long SlowTimeoutMs = 10_000;
 
     /// <summary>After a stall, the standby must keep up for this long, so that a slow one does not flood the cluster's log.</summary>
     private const long RejoinDelayMs = 2_000;
@@ -35,6 +38,7 @@ internal sealed class FlowControl(long stream)
     private readonly SyncAgreement _agreement = new(stream);
     private readonly PendingTimes _unreceived = new();
     private readonly PendingTimes _unflushed = new();
+    private readonly SendWindow _window = new();
     private long _end;
     private long _confirmedAlone;
     private long _progressMs;
@@ -72,7 +76,7 @@ internal sealed class FlowControl(long stream)
 
     public void OnAppended(long end, long nowMs)
     {
-        _progressMs = Standby?.Received >= _end ? nowMs : _progressMs;
+        _progressMs = Standby?.Received >= _end && _unflushed.AgeMs(nowMs) == 0 ? nowMs : _progressMs;
         _end = end;
         _unreceived.Add(end, nowMs);
     }
@@ -88,7 +92,12 @@ internal sealed class FlowControl(long stream)
 
     public void OnAcknowledged(Acknowledgement acknowledgement, long nowMs)
     {
-        _progressMs = acknowledgement.Received == Standby?.Received ? _progressMs : nowMs;
+        _window.OnReceived(acknowledgement.Received - (Standby ?? acknowledgement).Received, nowMs);
+        if (acknowledgement.Received != Standby?.Received || acknowledgement.Durable != Standby?.Durable)
+        {
+            _progressMs = nowMs;
+        }
+
         Standby = acknowledgement;
         CountAcknowledgement();
     }
@@ -101,13 +110,13 @@ internal sealed class FlowControl(long stream)
     {
         if (!_agreement.MayContinueAlone || IsKeepingUp(nowMs))
         {
-            var hasSpace = position - _safe.Received <= MaxUnreceivedBytes;
+            var unreceived = position - _safe.Received;
             return condition switch
             {
                 WaitFor.Flush => _safe.Durable >= position,
                 WaitFor.Receipt => _safe.Received >= position,
-                WaitFor.Progress => hasSpace && (_safe.Received >= position || _unreceived.AgeMs(nowMs) < MaxLagMs),
-                _ => hasSpace,
+                WaitFor.Progress => unreceived <= 0 || (_window.Allows(unreceived, nowMs) && _unreceived.AgeMs(nowMs) < MaxLagMs),
+                _ => unreceived <= MaxUnreceivedBytes,
             };
         }
 
@@ -158,7 +167,12 @@ internal sealed class FlowControl(long stream)
         }
     }
 
-    private bool IsStalled(long nowMs) => Math.Max(_unreceived.AgeMs(nowMs), _unflushed.AgeMs(nowMs)) >= StallTimeoutMs;
+    /// <summary>A slow standby only slows the writers.</summary>
+    private bool IsStalled(long nowMs)
+    {
+        var isProgressing = Standby?.Phase == ReceiverPhase.Ready && nowMs - _progressMs < StallTimeoutMs;
+        return Math.Max(_unreceived.AgeMs(nowMs), _unflushed.AgeMs(nowMs)) >= (isProgressing ? SlowTimeoutMs : StallTimeoutMs);
+    }
 
     private bool IsKeepingUp(long nowMs) =>
         Standby?.Phase == ReceiverPhase.Ready && !IsDistant && !IsEnding && nowMs >= _rejoinMs && !IsStalled(nowMs);

@@ -71,9 +71,12 @@ internal readonly ref struct Change(ChangeKind kind, string path = "")
     }
 
     /// <summary>Checks the kinds of encoded changes. This runs before each commit, so it does not decode their paths.</summary>
+    /// <returns>How often the path differs from that of the change before, which estimates the number of files.</returns>
     /// <exception cref="InvalidDataException">A change has a kind that this program cannot apply.</exception>
-    public static void RequireKnown(ReadOnlySpan<byte> changes)
+    public static int RequireKnown(ReadOnlySpan<byte> changes)
     {
+        var files = 0;
+        ReadOnlySpan<byte> previous = [];
         for (var reader = new ByteReader(changes); !reader.Rest.IsEmpty; )
         {
             if (!ChangeKinds.Known.Contains(reader.Read<ChangeKind>()))
@@ -81,12 +84,16 @@ internal readonly ref struct Change(ChangeKind kind, string path = "")
                 throw new InvalidDataException("the sender sent a change of an unknown kind");
             }
 
-            reader.ReadBytes();
+            var path = reader.ReadBytes();
+            files += previous.IsEmpty || path.SequenceEqual(previous) ? 0 : 1;
+            previous = path;
             reader.ReadBytes();
             reader.Take(2 * sizeof(long));
             reader.ReadTime();
             reader.ReadBytes();
         }
+
+        return files;
     }
 
     public void Encode(ByteWriter writer) =>

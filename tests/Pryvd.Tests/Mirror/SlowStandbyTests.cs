@@ -1,0 +1,129 @@
+using Pryvd.Mirror.Control;
+using Pryvd.Mirror.Receiver;
+using Pryvd.Mirror.Sender;
+using Pryvd.Mirror.Wire;
+
+namespace Pryvd.Tests.Mirror;
+
+/// <summary>Uploads and a database share a simulated link, in steps of one millisecond.</summary>
+public sealed class SlowStandbyTests
+{
+    private const int WriteBytes = 256 << 10;
+
+    [Theory]
+    [InlineData(20, 2, 600)]
+    [InlineData(100, 2, 150)]
+    [InlineData(100, 8, 300)]
+    [InlineData(1_000, 2, 100)]
+    [InlineData(10_000, 1, 100)]
+    public void Uploads_fill_the_link_while_commits_stay_quick_and_in_sync(int megabits, int uploads, int maxCommitMs)
+    {
+        var link = new SimulatedLink(uploads) { BytesPerMs = megabits * 125 };
+
+        link.Run(milliseconds: 20_000);
+
+        Assert.Null(link.LeftSyncAtMs);
+        Assert.InRange(link.MaxCommitMs, 1, maxCommitMs);
+        Assert.InRange(link.Received, 0.9 * 20_000 * link.BytesPerMs, double.MaxValue);
+    }
+
+    [Fact]
+    public void Many_uploads_that_queue_for_seconds_do_not_end_the_protection()
+    {
+        var link = new SimulatedLink(uploads: 100) { BytesPerMs = 12_500 };
+
+        link.Run(milliseconds: 20_000);
+
+        Assert.InRange(link.MaxCommitMs, 1_500, 3_000);
+        Assert.Null(link.LeftSyncAtMs);
+    }
+
+    [Theory]
+    [InlineData(0, 1_600)]
+    [InlineData(1, 10_100)]
+    public void A_standby_that_stops_or_barely_moves_leaves_sync(int bytesPerMs, int withinMs)
+    {
+        var link = new SimulatedLink(uploads: 2) { BytesPerMs = 12_500 };
+        link.Run(milliseconds: 5_000);
+
+        link.BytesPerMs = bytesPerMs;
+        link.Run(withinMs);
+
+        Assert.InRange(link.LeftSyncAtMs ?? 0, 5_000 + withinMs - 300, 5_000 + withinMs);
+    }
+
+    [Fact]
+    public void The_backlog_follows_the_number_of_files_and_the_speed_of_the_disk()
+    {
+        var backlog = new Backlog();
+        const long bytes = 10 << 20;
+        Assert.InRange(backlog.TimeToApplyMs(bytes, files: 1), 0, Backlog.BatchMs);
+        Assert.InRange(backlog.TimeToApplyMs(bytes, files: 100_000), Backlog.MaxMs, double.MaxValue);
+
+        for (var batch = 0; batch < 10; batch++)
+        {
+            backlog.AddFiles(5_000);
+            backlog.OnApplied(bytes, backlog.Files, elapsedMs: 4_000);
+        }
+
+        Assert.Equal(0, backlog.Files);
+        Assert.InRange(backlog.TimeToApplyMs(2 * bytes, files: 10_000), 7_900, 8_100);
+    }
+
+    private sealed class SimulatedLink(int uploads)
+    {
+        private const int RoundTripMs = 5;
+
+        private readonly FlowControl _flow = new(stream: 1) { Record = new SyncRecord(Epoch: 1, Stream: 1, InSync: true) };
+        private readonly long[] _uploadPositions = new long[uploads];
+        private readonly Queue<long> _acknowledgements = new(new long[RoundTripMs]);
+        private (long Position, long SinceMs) _commit;
+        private long _nowMs;
+        private long _end;
+
+        public long BytesPerMs { get; set; }
+
+        public long Received { get; private set; }
+
+        public long MaxCommitMs { get; private set; }
+
+        public long? LeftSyncAtMs { get; private set; }
+
+        public void Run(int milliseconds)
+        {
+            for (var end = _nowMs + milliseconds; _nowMs < end && LeftSyncAtMs is null; _nowMs++)
+            {
+                var acknowledged = _acknowledgements.Dequeue();
+                _flow.OnAcknowledged(new Acknowledgement(acknowledged, acknowledged, ReceiverPhase.Ready), _nowMs);
+                Commit();
+                for (var upload = 0; upload < uploads; upload++)
+                {
+                    while (_flow.TryConfirm(WaitFor.Progress, _uploadPositions[upload], _nowMs))
+                    {
+                        _uploadPositions[upload] = Append(WriteBytes);
+                    }
+                }
+
+                Received = Math.Min(_end, Received + BytesPerMs);
+                _acknowledgements.Enqueue(Received);
+                LeftSyncAtMs = _flow.NextRequest(_nowMs) is { InSync: false } ? _nowMs : null;
+            }
+        }
+
+        private void Commit()
+        {
+            if (_flow.TryConfirm(WaitFor.Flush, _commit.Position, _nowMs))
+            {
+                MaxCommitMs = Math.Max(MaxCommitMs, _nowMs - _commit.SinceMs);
+                _commit = (Append(8_192), _nowMs);
+                _flow.RequestFlush(_commit.Position, _nowMs);
+            }
+        }
+
+        private long Append(int bytes)
+        {
+            _flow.OnAppended(_end += bytes, _nowMs);
+            return _end;
+        }
+    }
+}
