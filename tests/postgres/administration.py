@@ -1,5 +1,6 @@
 """What administrators and their tools do to the database with SQL."""
 
+import os
 import re
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -163,6 +164,9 @@ def subscribe(shop: Shop) -> None:
     shop.query("""create subscription "In coming" connection 'host=publisher' publication everything with (connect = false, slot_name = none)""")
     await_answer(shop, "the subscription waits for a follower", "select subsynccommit from pg_subscription", "on")
     shop.query('drop subscription "In coming"')
+    # The guard kills the process group of the container's first process. Workers that outlive the postmaster confirm their rows.
+    postmasters = shop.primary.find(r"^\S*postgres .*--config_file=")
+    assert postmasters and all(os.getpgid(pid) == pid for pid in postmasters), "the postmaster would be killed before its workers"
 
 
 def report_unreplicated(shop: Shop) -> None:

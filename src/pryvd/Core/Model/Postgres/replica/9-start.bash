@@ -108,9 +108,13 @@ start() {
     wait $child || { code=$?; note_cause $copier; exit $code; }
 
     mapfile -t required < "$run/options"
+    # The server gets a process group of its own, so that it is killed together with its workers and not before them. A
+    # subscription's worker that outlives it stops waiting for the followers, and confirms its rows to the publisher.
+    set -m
     "${program[@]}" "${options[@]}" "${required[@]}" &
     child=$!
-    # A background process ignores SIGINT until PostgreSQL installs its handler. SIGTERM covers that time.
+    set +m
+    # The entry script may ignore SIGINT until PostgreSQL installs its handler. SIGTERM covers that time.
     trap 'kill -INT $child; kill -TERM $child' INT TERM
     trap 'kill -HUP $child' HUP
     "${as_owner[@]}" bash "$0" watch $child &
