@@ -29,12 +29,20 @@ BUGS = [
 ]
 
 
+def run_test(copy: Path, test: str) -> subprocess.CompletedProcess[str]:
+    environment = os.environ | {"PRYVD": str(copy / "program/pryvd"), "CUTS": "60"}
+    return subprocess.run([HERE / "run.py", test], env=environment, capture_output=True, text=True, check=False)
+
+
 def main(copy: Path) -> None:
     for project in (PROJECT, "src/pryvd/Net"):
         shutil.copytree(ROOT / project, copy / project, ignore=shutil.ignore_patterns("bin", "obj"))
     shutil.copytree(Path(PRYVD).parent, copy / "program")
     for name in ("Directory.Build.props", "Directory.Packages.props", "src/pryvd/Directory.Build.props"):
         shutil.copy(ROOT / name, copy / name)
+    # A test that fails without a bug would seem to find every one.
+    for test in sorted({test for *_, test in BUGS}):
+        assert (unchanged := run_test(copy, test)).returncode == 0, f"{test} fails without a planted bug:\n{unchanged.stdout[-2000:]}"
     missed = 0
     for name, text, replacement, test in BUGS:
         file = copy / PROJECT / name
@@ -44,9 +52,7 @@ def main(copy: Path) -> None:
         run("dotnet", "build", copy / PROJECT, "-c", "Release", "-p:RunAnalyzers=false", "-o", copy / "built")
         file.write_text(original)
         shutil.copy(copy / "built/Pryvd.Mirror.dll", copy / "program")
-        environment = os.environ | {"PRYVD": str(copy / "program/pryvd"), "CUTS": "60"}
-        output = subprocess.run([HERE / "run.py", test], env=environment, capture_output=True, text=True, check=False).stdout
-        errors = [line for line in output.splitlines() if line.startswith("AssertionError")]
+        errors = [line for line in run_test(copy, test).stdout.splitlines() if line.startswith("AssertionError")]
         print(f"{name}: {errors[0][:100] if errors else 'MISSED'}", flush=True)
         missed += not errors
     print(f"{len(BUGS) - missed} passed, {missed} failed, 0 skipped")

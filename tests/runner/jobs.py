@@ -15,6 +15,8 @@ from .suites import SUITES
 
 PACKAGED = 'export PRYVD_PROGRAM="$PWD/out/machines/new/publish/pryvd"'
 PACKAGED_FOR_SCRIPTS = 'export PRYVD="$PWD/out/machines/new/publish/pryvd"'
+# Debian has no MongoDB. Without micromamba, its test counts as skipped.
+WITH_MONGODB = 'tests/cached.sh out/mongodb mongodb micromamba create -q -y -p {} -c conda-forge mongodb; PATH="$PATH:$(realpath out/mongodb)/bin";'
 # This many seeds kill every participant of a standby sync at every step.
 ALL_STANDBY_FAULTS = 28
 MACHINE_CLUSTERS = Limit("clusters of machines", CPUS)
@@ -232,7 +234,8 @@ def all_jobs(is_soak: bool = False) -> Iterator[Job]:
     yield suite_job("docker", Mode.TIMED)
     yield suite_job("observers", Mode.ALONE)
     lengths = "CUTS=0 ROUNDS=20 SEEDS=3" if is_soak else ""
-    yield Job("mirror", f"{PACKAGED_FOR_SCRIPTS}; SEED={schedule.commit_seed()} {lengths} tests/mirror/run.py", after=(PACKAGES.name,))
+    mongodb = WITH_MONGODB if shutil.which("micromamba") else ""
+    yield Job("mirror", f"{PACKAGED_FOR_SCRIPTS}; {mongodb} SEED={schedule.commit_seed()} {lengths} tests/mirror/run.py", after=(PACKAGES.name,))
 
     groups = schedule.list_groups(dotnet.assembly("EndToEnd"))
     if is_soak:

@@ -40,6 +40,9 @@ class RunnerTests(unittest.TestCase):
         self.assertEqual((0, "1 passed, 0 failed, 0 skipped"), self.run_jobs(self.reporting("passed", 0)))
         self.assertEqual(1, self.records.all["a"].retries)
 
+    def test_the_totals_of_a_script_count(self) -> None:
+        self.assertEqual((0, "2 passed, 0 failed, 1 skipped"), self.run_jobs(Job("a", "echo 2 passed, 0 failed, 1 skipped")))
+
     def test_a_job_that_hangs_fails(self) -> None:
         self.assertEqual((1, "0 passed, 1 failed, 0 skipped"), self.run_jobs(Job("a", "exec sleep infinity"), timeout_seconds=1))
 

@@ -3,6 +3,7 @@
 import dataclasses
 import json
 import pathlib
+import re
 import textwrap
 from collections.abc import Iterator
 from xml.etree import ElementTree
@@ -33,12 +34,21 @@ def read_report(path: pathlib.Path) -> Iterator[Result]:
         yield Result(item.attrib["testName"], outcome, hours * 3600 + minutes * 60 + seconds, item.findtext(".//{*}Message", ""))
 
 
+def read_totals(job: str, log: pathlib.Path) -> Iterator[Result]:
+    """Scripts print a line of totals instead of a report. Their failures count through the job's outcome."""
+    text = log.read_text(errors="replace") if log.exists() else ""
+    for passed, skipped in re.findall(r"^(\d+) passed, \d+ failed, (\d+) skipped$", text, re.MULTILINE):
+        yield from [Result(job, Outcome.PASSED)] * int(passed) + [Result(job, Outcome.SKIPPED)] * int(skipped)
+
+
 def results_of(folder: pathlib.Path, job: str, record: Record) -> list[Result]:
     """A job that was skipped, or that failed without a failed test, counts as one test. A crashed test host reports no failure."""
     reports = reports_of(folder, job)
     results = [result for path in reports for result in read_report(path)]
     if reports and not results:
         return [Result(job, Outcome.FAILED, message="The job ran no test.")]
+    if not reports:
+        results += read_totals(job, folder / f"{job}.log")
     if record.outcome != Outcome.PASSED and all(result.outcome != record.outcome for result in results):
         output = (folder / f"{job}.log").read_text(errors="replace") if record.outcome == Outcome.FAILED else ""
         results.append(Result(job, record.outcome, message=output[-MAX_MESSAGE_LENGTH:].strip()))

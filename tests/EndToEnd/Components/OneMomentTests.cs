@@ -17,24 +17,16 @@ public sealed class OneMomentTests(ITestOutputHelper output) : ClusterTest(outpu
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(90);
     private static readonly string Script = Path.Combine(Repository.Root, "tests/EndToEnd/Components/writing_programs.py");
 
-    /// <summary>The path that must exist for each kind of program that the other tests of this class leave out.</summary>
-    private static readonly (string Kind, string Needs)[] Kinds =
-    [
-        ("git", "/usr/bin/git"),
-        ("mariadb", "/usr/sbin/mariadbd"),
-        ("lmdb", "/usr/lib/python3/dist-packages/lmdb"),
-    ];
-
     [ResticFact]
     [Trait("requirement", "S5")]
     public Task S5_a_database_without_hooks_is_backed_up_consistently_while_it_writes() => BackUpDuringWritesAsync("sqlite-wal");
 
     /// <summary>All programs write as fast as the disk allows, which takes up most of the machine.</summary>
-    [ResticFact]
+    [ResticFact(files: ["/usr/bin/git", "/usr/sbin/mariadbd", "/usr/lib/python3/dist-packages/lmdb"])]
     [Trait("Length", "Long")]
     [Trait("requirement", "S5")]
     public Task S5_other_kinds_of_databases_are_backed_up_consistently_while_they_write() =>
-        BackUpDuringWritesAsync([.. Kinds.Where(item => Path.Exists(item.Needs)).Select(item => item.Kind)]);
+        BackUpDuringWritesAsync("git", "mariadb", "lmdb");
 
     [ContainerFact]
     [Trait("Length", "Long")]

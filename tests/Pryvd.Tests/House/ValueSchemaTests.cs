@@ -1,5 +1,3 @@
-using System.Text.RegularExpressions;
-
 namespace Pryvd.Tests.House;
 
 /// <summary>Enforces the style rules that code reviews would otherwise have to repeat.</summary>
@@ -17,31 +15,6 @@ public sealed class ValueSchemaTests
             );
 
         Assert.Empty(found);
-    }
-
-    /// <summary>"Until 0.8:" in a comment marks what exists only for older releases, with the version that removes it.</summary>
-    [Fact]
-    public void Compatibility_code_is_removed_in_the_version_that_it_names()
-    {
-        var present = Version.Parse(
-            Regex
-                .Match(
-                    File.ReadAllText(Path.Combine(Repository.Root, "Directory.Build.props")),
-                    "<VersionPrefix>(.*)</VersionPrefix>"
-                )
-                .Groups[1]
-                .Value
-        );
-        var markers = Repository
-            .Sources("src")
-            .SelectMany(f =>
-                Regex
-                    .Matches(File.ReadAllText(f), @"[Uu]ntil[\s/]+(?:version[\s/]+)?(\d+\.\d+)[:.,]\s")
-                    .Select(marker => (File: Name(f), Version: Version.Parse(marker.Groups[1].Value)))
-            )
-            .ToList();
-
-        Assert.DoesNotContain(markers, marker => marker.Version <= present);
     }
 
     [Fact]

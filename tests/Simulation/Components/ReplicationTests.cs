@@ -75,6 +75,7 @@ public sealed class ReplicationTests(ITestOutputHelper output)
 
             run.Advance(25_000);
             ReplicaTests.RequireRecovered(run);
+            SimulationException.Require(run.Replication.Last > 0, "no write was made");
             return run.Replication.Last;
         }
         catch (Exception failure)

@@ -7,7 +7,8 @@ namespace Pryvd.Tests.Backup;
 internal sealed class ResticFactAttribute : FactAttribute
 {
     /// <param name="mounts">Whether the test also mounts a file system, which requires root.</param>
-    public ResticFactAttribute(bool mounts = false)
+    /// <param name="files">The paths of other programs that the test needs.</param>
+    public ResticFactAttribute(bool mounts = false, string[]? files = null)
     {
         if (Environment.GetEnvironmentVariable("PRYVD_REQUIRE_ALL") == "1")
         {
@@ -17,6 +18,10 @@ internal sealed class ResticFactAttribute : FactAttribute
         if (!IsResticInstalled())
         {
             Skip = "restic is missing; run tests/install-clients.sh";
+        }
+        else if (files?.FirstOrDefault(file => !Path.Exists(file)) is { } missing)
+        {
+            Skip = $"{missing} is missing; run tests/install-clients.sh";
         }
         else if (mounts && Environment.UserName != "root")
         {
