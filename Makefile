@@ -297,6 +297,8 @@ else ifeq ($(firstword $(ARGS)),compose)
 else ifeq ($(firstword $(ARGS)),mirror)
 	$(PREPARE) apps
 	PRYVD=$(OUT)/publish/pryvd tests/Benchmarks/Mirror/compare.py $(wordlist 2,$(words $(ARGS)),$(ARGS))
+else ifeq ($(firstword $(ARGS)),costs)
+	PRYVD=$(OUT)/publish/pryvd tests/Benchmarks/Costs/costs.py $(wordlist 2,$(words $(ARGS)),$(ARGS))
 else ifeq ($(ARGS),patroni)
 	for product in patroni patroni-fast pryvd; do PRYVD=$(OUT)/publish/pryvd tests/postgres/patroni.py $$product || exit; done
 else
