@@ -224,9 +224,10 @@ files:
           set $waited "";
           location = /running { access_log off; return 204; }
       {%- if others.size > 0 %}
-          # Any answer counts, whatever its status.
+          # The daemon creates the file during a drain, and before the machine shuts down. Otherwise any answer counts, whatever its status.
           location = /alive {
             access_log off;
+            if (-f {{ instance.user_lookup }}.withdrawn) { return 503; }
             error_log /dev/null crit;
             auth_request /.pryvd-alive;
             auth_request_set $answered $upstream_header_time;
@@ -245,7 +246,7 @@ files:
             proxy_read_timeout 3s;
           }
       {%- else %}
-          location = /alive { access_log off; return 204; }
+          location = /alive { access_log off; if (-f {{ instance.user_lookup }}.withdrawn) { return 503; } return 204; }
       {%- endif %}
       {%- for instance in instances.certificates %}
           location /.well-known/acme-challenge/ { proxy_pass http://{{ instance.address }}:{{ instance.ports.challenge }}; }

@@ -25,6 +25,12 @@ need ssh openssh-client
 need curl curl
 need podman podman
 need gosu gosu
+need named bind9
+need unbound unbound
+need dig bind9-dnsutils
+need chromium chromium
+need firefox-esr firefox-esr
+need certutil libnss3-tools
 need rclone rclone
 need redis-server redis-server
 need ansible-playbook ansible-core
@@ -32,6 +38,7 @@ need cloud-init cloud-init
 [ -d /usr/lib/postgresql ] || packages="$packages postgresql"
 [ -x /bin/busybox ] || packages="$packages busybox-static"
 /usr/bin/python3 -c 'import grpc' 2>/dev/null || packages="$packages python3-grpcio"
+/usr/bin/python3 -c 'import cryptography' 2>/dev/null || packages="$packages python3-cryptography"
 /usr/bin/python3 -c 'import yaml' 2>/dev/null || packages="$packages python3-yaml"
 /usr/bin/python3 -c 'import psycopg2, redis' 2>/dev/null || packages="$packages python3-psycopg2 python3-redis"
 

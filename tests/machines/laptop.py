@@ -41,6 +41,7 @@ class Laptop:
         shutil.copy(lab.HERE / "notes/compose.yaml", self.home)
         hosts = lab.HOSTS + "".join(f"10.77.0.1 {name}\n" for name in SITES)
         (self.home / "hosts").write_text(hosts)
+        (self.home / "resolv.conf").write_text("nameserver 127.0.0.1\n")
         for machine in site.machines:
             self._prepare(machine, hosts)
 
@@ -64,7 +65,8 @@ class Laptop:
 
     def start(self, *command, **streams):
         """Starts a command in its own process group, with the laptop's network and host names."""
-        inside = ["nsenter", f"--net=/run/netns/{self._switch}", "unshare", "--mount", "sh", "-c", 'mount --bind ~/hosts /etc/hosts && exec "$@"', "sh"]
+        names = "mount --bind ~/hosts /etc/hosts && mount --bind ~/resolv.conf /etc/resolv.conf"
+        inside = ["nsenter", f"--net=/run/netns/{self._switch}", "unshare", "--mount", "sh", "-c", f'{names} && exec "$@"', "sh"]
         streams = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": subprocess.STDOUT} | streams
         process = subprocess.Popen(inside + [str(word) for word in command], cwd=self.folder, env=self.environment, text=True, start_new_session=True, **streams)
         self._processes.append(process)
@@ -113,8 +115,9 @@ class Laptop:
         process.communicate()
         self._close_logins()
 
-    def start_authority(self):
-        """Starts a test authority that refuses one name, and returns the options of 'https enable' that select it."""
+    def start_authority(self, resolver: str = ""):
+        """Starts a test authority that refuses one name, and returns the options of 'https enable' that select it.
+        Without a resolver, it finds every name at the first machine."""
         self.run("openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-keyout", "ca.key", "-out", "ca.pem", "-subj", "/CN=ca", "-addext", f"subjectAltName=IP:{ADDRESS}")
         settings = {"listenAddress": f"{ADDRESS}:14000", "managementListenAddress": "127.0.0.1:15000", "certificate": "ca.pem", "privateKey": "ca.key",
                     "httpPort": 80, "tlsPort": 443, "domainBlocklist": ["refused.example.com"]}
@@ -122,7 +125,7 @@ class Laptop:
         with open(self.home / "authority.log", "w") as log:
             self.start("pebble-challtestsrv", "-defaultIPv4", "10.77.0.1", "-defaultIPv6", "", "-dns01", "127.0.0.1:8053", "-http01", "", "-https01", "",
                        "-tlsalpn01", "", "-management", "127.0.0.1:8055", stdout=subprocess.DEVNULL)
-            self.start("env", "PEBBLE_VA_NOSLEEP=1", "PEBBLE_WFE_NONCEREJECT=0", "PEBBLE_AUTHZREUSE=0", "pebble", "-config", "pebble.json", "-dnsserver", "127.0.0.1:8053", stdout=log)
+            self.start("env", "PEBBLE_VA_NOSLEEP=1", "PEBBLE_WFE_NONCEREJECT=0", "PEBBLE_AUTHZREUSE=0", "pebble", "-config", "pebble.json", "-dnsserver", f"{resolver}:53" if resolver else "127.0.0.1:8053", stdout=log)
         lab.until("the authority answers", lambda: self.run("curl", "-fsk", "-o", "root.pem", "https://127.0.0.1:15000/roots/0") == "")
         return ["--server", f"https://{ADDRESS}:14000/dir", "--server-ca", "ca.pem"]
 

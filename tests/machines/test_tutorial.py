@@ -1,7 +1,6 @@
 """The tutorial with the quick package: the installation, a mirrored failover, and the upgrade to the native package."""
 
 import contextlib
-import re
 
 from on_machines import OnMachines
 from story import manual
@@ -40,26 +39,18 @@ class Tutorial(OnMachines):
         self.stage.wait_until_served()
 
     def mirror_redis(self) -> None:
-        command = re.findall(r"command: redis-server.*", (manual.DOCS / "tutorial.md").read_text())[0]
-        compose = self.stage.project / "compose.yaml"
-        # The published image of Redis is built without protected mode.
-        text = compose.read_text().replace("x-pryvd: { cache: true }", f"{command} --protected-mode no")
-        compose.write_text(text.replace("\nx-pryvd:\n", "\nx-pryvd:\n  standby: continuous\n"))
+        self.stage.mirror_redis()
         self.laptop.pryvd(*manual.FIRST_DEPLOY, "--yes")
 
     def protected_node(self) -> str:
-        def find() -> str:
-            instances = self.laptop.json("component", "show", "shop")["component"]["instances"]
-            return next((item["node"] for item in instances if (item["standby"] or {}).get("in_sync")), "")
-
         self.stage.wait_until_healthy()
         self.stage.wait_for_followers()
-        return until("the standby is in sync", find)
+        return self.stage.protected_instance()["node"]
 
     def pull_the_plug(self, drink: str) -> None:
         self.laptop.pryvd(*manual.SET_DRINK, drink)
         node = self.protected_node()
-        machine = next(machine for machine in self.stage.machines if machine.name == node)
+        machine = self.stage.machine(node)
         self.stage.provider.pull_the_plug(machine)
         self.assertEqual(drink, until("Redis answers", lambda: self.laptop.pryvd(*manual.GET_DRINK)).strip())
         self.stage.provider.power_on(machine)

@@ -39,7 +39,7 @@ OTHER_DISTRIBUTIONS = ("test_systems.Debian13", "test_systems.DebianSid")
 LONG_MACHINE_TESTS = (
     *OTHER_DISTRIBUTIONS, "test_restore.RestoringTheShop", "test_setup.CreatingWithObstacles", "test_setup.UpgradingWithObstacles",
     "test_setup.OperatingFromLaptop", "test_network.Traffic", "test_network.Firewalls", "test_network.Moves", "test_network.Failovers",
-    "test_machines.Rolling", "test_machines.Upgrading",
+    "test_machines.Rolling", "test_machines.Upgrading", "test_visitors.Visitors",
 )
 CI_DEMO_CASES = "user without_fuse lost_write"
 CI_STORY_STEPS = "deploy pulled_plug"

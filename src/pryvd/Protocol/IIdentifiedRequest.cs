@@ -90,6 +90,8 @@ namespace Pryv.V1
 
     public sealed partial class CreateBackupRequest : IIdentifiedRequest;
 
+    public sealed partial class StartDrillRequest : IStartingRequest;
+
     public sealed partial class SwitchOverRequest : IStartingRequest;
 
     public sealed partial class MoveInstanceRequest : IStartingRequest;

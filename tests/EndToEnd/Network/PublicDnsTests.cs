@@ -56,6 +56,7 @@ public sealed class PublicDnsTests(ITestOutputHelper output) : DelegationTest(ou
 
         await RunAsync("node", "drain", "n3");
         Assert.Equal(string.Join(' ', Addresses[..2]), Dig(Host));
+        Assert.Equal(("503", "200"), (StatusOfThird($"http://{Host}/alive"), StatusOfThird($"https://{Host}/")));
         await RunAsync("node", "restore", "n3");
         await AnswersAsync(Host, Addresses);
 
@@ -80,6 +81,9 @@ public sealed class PublicDnsTests(ITestOutputHelper output) : DelegationTest(ou
     }
 
     private static string Script(string name) => Path.ChangeExtension(ExampleTests.Example("https", name), "sh");
+
+    private string StatusOfThird(string url) =>
+        Visit("curl", "-skm5", "--noproxy", "*", "-o/dev/null", "-w%{http_code}", "--connect-to", $"::{Addresses[2]}:", url).Text;
 
     private async Task AddCommandAsync(string name, params string[] command)
     {

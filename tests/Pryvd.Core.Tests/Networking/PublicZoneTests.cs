@@ -54,6 +54,19 @@ public sealed class PublicZoneTests
     }
 
     [Fact]
+    public void A_shutdown_waits_only_if_visitors_get_the_machine_and_can_get_another()
+    {
+        bool MustWait() => ServingNodes.MustWithdrawBeforeShutdown(_world.State, _world.Node("node1").Id);
+        Assert.False(MustWait());
+        Check();
+        Assert.True(MustWait());
+        Check("node1");
+        Assert.False(MustWait());
+        Check("node2", "node3");
+        Assert.False(MustWait());
+    }
+
+    [Fact]
     public void The_zone_names_no_node_and_only_projects_with_a_public_web_port()
     {
         Put("component: shop\nports: { https: { node: 443, public: true } }");

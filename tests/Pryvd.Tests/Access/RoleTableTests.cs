@@ -92,6 +92,7 @@ public sealed class RoleTableTests(TenantCluster cluster) : IClassFixture<Tenant
         Jobs/PlanKeyRotation           | cluster admin |
         Jobs/RollNodes                 | cluster admin | 'requestId':'!'
         Jobs/RotateKeys                | cluster admin | 'requestId':'!'
+        Jobs/StartDrill                | admin         | 'name':'$C','requestId':'!'
         Jobs/SwitchOver                | admin         | 'instance':'$C/0'
         Jobs/WatchJob                  | view          | 'id':$JOB
         Logs/FindLogs                  | deploy        | 'subject':'$C'

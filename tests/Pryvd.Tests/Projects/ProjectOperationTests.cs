@@ -53,7 +53,7 @@ public sealed class ProjectOperationTests
         ["delete"] = Delete,
     };
 
-    /// <summary>The jobs that act on a node, a user or a single instance. Every other kind needs a column.</summary>
+    /// <summary>The jobs that act on a node, a user or a single instance, or only start such jobs. Every other kind needs a column.</summary>
     private static readonly JobKind[] JobsWithoutProject =
     [
         DrainJob.Kind,
@@ -63,6 +63,7 @@ public sealed class ProjectOperationTests
         RehomeJob.Kind,
         FailoverJob.Kind,
         SwitchoverJob.Kind,
+        DrillJob.Kind,
         UserMoveJob.Kind,
         UserRestoreJob.Kind,
         UserRestoreJob.Verification,

@@ -109,7 +109,7 @@ public sealed class ProjectDatabaseTests(ITestOutputHelper output)
         }
     }
 
-    private static void Deploy(ComponentRun run, string yaml)
+    internal static void Deploy(ComponentRun run, string yaml)
     {
         run.RaiseVersion();
         var network = new SetNetwork

@@ -59,6 +59,8 @@ RESTORE_AT = command("guides/restoring.md", "component restore", without="10 min
 REPLACE = command("guides/lost-machine.md", "node add", without="root@n3")
 DRAIN = command("guides/machines.md", "node drain", without="n2")
 UNDRAIN = command("guides/machines.md", "node restore", without="n2")
+ENABLE_DNS = command("guides/domains.md", "dns enable")
+FAILOVER_DRILL = command("guides/failover.md", "--drill")
 DRILL = command("guides/lost-cluster.md", "--drill")
 RESTORE_CLUSTER = command("guides/lost-cluster.md", "cluster restore")
 

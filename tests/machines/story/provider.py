@@ -5,6 +5,7 @@ import os
 import pathlib
 import re
 import subprocess
+import time
 from collections.abc import Callable
 
 import lab
@@ -23,9 +24,10 @@ TREE = "-".join(filter(None, ["bare", os.environ.get("SUITE"), os.environ.get("E
 
 
 class Provider:
-    def __init__(self, site: lab.Lab, ssh_key: str) -> None:
+    def __init__(self, site: lab.Lab, ssh_key: str, resolver: str = "") -> None:
         self._site = site
         self._ssh_key = ssh_key
+        self._resolver = resolver
         # The addresses of HOST_NAME in DNS.
         self.addresses: list[str] = []
 
@@ -39,7 +41,10 @@ class Provider:
         machine = self._site.add(number)
         machine.add_data_disk()
         names = " ".join([HOST_NAME, STAGING_HOST_NAME, *PREVIEW_HOST_NAMES.values()])
-        machine.write("/etc/hosts", lab.HOSTS + "".join(f"{address} {names}\n" for address in self.addresses))
+        if self._resolver:
+            machine.write("/etc/resolv.conf", f"nameserver {self._resolver}\n")
+        else:
+            machine.write("/etc/hosts", lab.HOSTS + "".join(f"{address} {names}\n" for address in self.addresses))
         machine.write("/root/.ssh/authorized_keys", self._ssh_key)
         machine.write("/etc/containers/containers.conf", exceptions.MACHINE_ENGINE)
         machine.write("/etc/containers/registries.conf.d/offline.conf", exceptions.MACHINE_REGISTRIES)
@@ -63,6 +68,23 @@ class Provider:
         """The switch drops all packets between the machines. The host's nft could crash on the rules of a newer one in a machine."""
         for machine in machines:
             self._network("isolate", machine.number, "on")
+
+    def cut_off(self, machine: lab.Machine) -> None:
+        """The machine and the others drop each other's packets. Visitors still reach all of them."""
+        for other in self._site.machines:
+            if other is not machine:
+                self._network("cut", machine.number, other.number)
+                self._network("cut", other.number, machine.number)
+
+    def reconnect(self) -> None:
+        self._network("heal", len(self._site.machines))
+
+    def restart(self, machine: lab.Machine, seconds: float) -> None:
+        """Boots a machine that has shut down. Its address is silent for the time that its firmware takes."""
+        self._network("link", machine.number, "down")
+        machine.wait_off()
+        time.sleep(seconds)
+        self.power_on(machine)
 
     def repair_network(self) -> None:
         for machine in self._site.machines:

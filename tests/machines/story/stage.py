@@ -13,7 +13,7 @@ import time
 
 import lab
 from laptop import ADDRESS, Laptop
-from story import exceptions
+from story import exceptions, manual
 from story.customer import Customer, Order
 from story.provider import TREE, Provider
 
@@ -68,12 +68,13 @@ def set_version(web: pathlib.Path, version: str) -> None:
 
 
 class Stage:
-    def __init__(self, cleanup: contextlib.ExitStack) -> None:
+    def __init__(self, cleanup: contextlib.ExitStack, resolver: str = "") -> None:
+        """With a resolver, the machines and the authority find the shop through DNS instead of /etc/hosts."""
         self.site = cleanup.enter_context(contextlib.closing(lab.Lab(0, tree=TREE, cgroups="v2")))
         self.laptop = cleanup.enter_context(contextlib.closing(Laptop(self.site)))
-        self.provider = Provider(self.site, (self.laptop.home / "key.pub").read_text())
+        self.provider = Provider(self.site, (self.laptop.home / "key.pub").read_text(), resolver)
         self.machines = self.provider.rent(1, 2, 3)
-        self.authority_options = self.laptop.start_authority()
+        self.authority_options = self.laptop.start_authority(resolver)
         customer = Customer(self.provider, f"{self.site.prefix}-sw", self.laptop.home / "root.pem")
         self.customer = cleanup.enter_context(contextlib.closing(customer))
         self.laptop.start("rclone", "serve", "restic", "--addr", f"{ADDRESS}:8080", "--user", "shop", "--pass", "secret", "backups", stdout=subprocess.DEVNULL)
@@ -97,6 +98,25 @@ class Stage:
         compose = self.project / "compose.yaml"
         text = re.sub(r" +x-pryvd: \{ (replicas|cache):.*\n", "", compose.read_text())
         compose.write_text(text.replace("\nx-pryvd:\n", "\nx-pryvd:\n  home: standby\n  standby: 10s\n"))
+
+    def mirror_redis(self) -> None:
+        """Rewrites the project as the tutorial's last step does."""
+        command = re.findall(r"command: redis-server.*", (manual.DOCS / "tutorial.md").read_text())[0]
+        compose = self.project / "compose.yaml"
+        # The published image of Redis is built without protected mode.
+        text = compose.read_text().replace("x-pryvd: { cache: true }", f"{command} --protected-mode no")
+        compose.write_text(text.replace("\nx-pryvd:\n", "\nx-pryvd:\n  standby: continuous\n"))
+
+    def protected_instance(self, project: str = "shop") -> dict:
+        """Waits until the project's standby is in sync."""
+        def find() -> dict | None:
+            instances = self.laptop.json("component", "show", project)["component"]["instances"]
+            return next((item for item in instances if (item["standby"] or {}).get("in_sync")), None)
+
+        return until(f"the standby of {project} is in sync", find)
+
+    def machine(self, name: str) -> lab.Machine:
+        return next(machine for machine in self.site.machines if machine.name == name)
 
     def use_replicas(self) -> None:
         shutil.copy(lab.REPO / "examples/shop/compose.yaml", self.project)

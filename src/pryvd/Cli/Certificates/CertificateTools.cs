@@ -13,18 +13,17 @@ namespace Pryvd.Cli.Certificates;
 /// <summary>Carries out a certificate check with curl, lego and the node's daemon. Each method blocks until it is done.</summary>
 internal sealed class CertificateTools(Call call, CertificateFiles files, string legoFolder) : ICertificateTools
 {
-    /// <summary>Other servers answer this request too, mostly with a redirect. Only the proxy answers 204.</summary>
+    /// <summary>
+    /// Other servers answer these requests too, mostly with a redirect. Only the proxy answers 204. A withdrawn proxy fails
+    /// <c>/alive</c>, but still serves challenges. Proxies of release 0.8 have no <c>/running</c>.
+    /// </summary>
     public bool IsRouted(string host, int retries) =>
-        Run(
-            "curl",
-            "-sm5",
-            "--retry",
-            $"{retries}",
-            "--retry-connrefused",
-            "-o/dev/null",
-            "-w%{http_code}",
-            $"http://{host}/alive"
-        ).Output == "204";
+        StatusOf($"http://{host}/alive", retries) switch
+        {
+            "204" => true,
+            "503" => StatusOf($"http://{host}/running", retries: 0) == "204",
+            _ => false,
+        };
 
     public DateTimeOffset? FindRenewalTime(IssuedCertificate certificate)
     {
@@ -69,6 +68,9 @@ internal sealed class CertificateTools(Call call, CertificateFiles files, string
         };
         VarSet.Send(call, new SetVarsRequest { Scope = ScopeText.Default, Vars = { assignment } }).GetAwaiter().GetResult();
     }
+
+    private string StatusOf(string url, int retries) =>
+        Run("curl", "-sm5", "--retry", $"{retries}", "--retry-connrefused", "-o/dev/null", "-w%{http_code}", url).Output;
 
     private JsonObject? Fetch(string url)
     {

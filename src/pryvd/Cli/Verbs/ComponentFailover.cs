@@ -24,23 +24,40 @@ internal static class ComponentFailover
                 "Fail over although the instance's node still reports. That node counts as dead until the instance has left, "
                 + "so its other instances with automatic failover may leave too",
         };
+        var drill = new Option<bool>("--drill")
+        {
+            Description = "Rehearse: hand the project to its standby, check that it serves there, and hand it back. No write is lost",
+        };
         var cause = NodeOperation.Cause();
         var detach = JobStart.Detach();
         return new Verb(
             "failover",
             "Fail an instance over to its standby after its machine was lost. Writes since the standby's last update are lost",
             "pryvd component failover core/0",
-            "pryvd component failover core/0 --machine-off --yes"
+            "pryvd component failover core/0 --machine-off --yes",
+            "pryvd component failover shop --drill"
         )
         {
             instance,
             yes,
             off,
             force,
+            drill,
             cause,
             detach,
         }.WithAction(globals, async call =>
         {
+            if (call.Value(drill))
+            {
+                if (call.Value(off) || call.Value(force))
+                {
+                    throw CliException.Usage("--drill cannot be combined with --machine-off or --force.");
+                }
+
+                var start = new StartDrillRequest { Name = call.Value(instance), Cause = call.Value(cause) ?? "" };
+                return await FailoverDrill.RunAsync(call, start, call.Value(yes), call.Value(detach));
+            }
+
             var name = await TargetNames.InstanceAsync(call, call.Value(instance));
             await Question.Confirm(call, call.Value(yes), await Loss(call, name));
             var request = new MoveInstanceRequest

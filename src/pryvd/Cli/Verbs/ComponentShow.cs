@@ -123,6 +123,14 @@ internal static class ComponentShow
             ["component"] = ComponentJson.Component(reply.Component),
             ["info"] = JsonViews.Info(reply.Info),
             ["figures"] = metrics.Json(reply.Component.Instances),
+            ["last_drill"] = reply.LastDrill is not { } drill
+                ? null
+                : new JsonObject
+                {
+                    ["time"] = Times.Rfc3339(drill.EndedMs),
+                    ["outcome"] = drill.Outcome,
+                    ["message"] = drill.Message,
+                },
         };
 
     /// <summary>Prints whether the sites serve, and what the loss of a machine would cost.</summary>
@@ -142,6 +150,11 @@ internal static class ComponentShow
             .Select(site => Describe(site, routes.FirstOrDefault(route => route.Host == site.Host)))
             .Concat(reply.MachineLoss)
             .ToList();
+        if (reply.LastDrill is { } drill)
+        {
+            lines.Add($"Last drill, {call.Output.Time(drill.EndedMs)}, {drill.Outcome}: {Sentence.WithPeriod(drill.Message)}");
+        }
+
         var width = call.Terminal.OutIsTerminal ? Math.Min(call.Terminal.Width, MaxTextWidth) : MaxTextWidth;
         foreach (
             var line in lines

@@ -39,6 +39,7 @@ public static class CommandVersions
                 Case.PutComponent => command.PutComponent.Writes.Aggregate(First, (needs, write) =>
                     Math.Max(needs, SpecVersions.RequiredVersion(write.SpecJson, Known))
                 ),
+                Case.PutJob when command.PutJob.Job?.Kind == Model.Jobs.Drills.Kind => FeatureVersions.Drills,
                 _ => First,
             }
         );

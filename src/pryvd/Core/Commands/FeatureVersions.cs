@@ -87,6 +87,7 @@ public static class FeatureVersions
     public const uint BackupCorrections = 9;
     public const uint RefreshedFiles = 9;
     public const uint CompletePurges = 9;
+    internal const uint Drills = 9;
     public const uint EarlierBaseBackups = 9;
     internal const uint OverlappingOperations = 9;
     public const uint PossibleShutdowns = 9;

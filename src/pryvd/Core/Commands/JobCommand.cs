@@ -224,10 +224,14 @@ internal static class JobCommand
                 : 1
         );
 
-    /// <summary>Keeps only the most recent finished jobs. The newest job is always kept, so that its id is not reused.</summary>
+    /// <summary>
+    /// Keeps only the most recent finished jobs, and the last drill of each project. The newest job is always kept, so that its id
+    /// is not reused.
+    /// </summary>
     private static void Prune(StateTransaction transaction, Job newest)
     {
-        var ended = transaction.State.Jobs.Values.Where(job => !job.IsOpen && job != newest).ToList();
+        var drills = Drills.LastResults(transaction.State).Select(job => job.Id).ToHashSet();
+        var ended = transaction.State.Jobs.Values.Where(job => !job.IsOpen && job != newest && !drills.Contains(job.Id)).ToList();
         foreach (var job in ended.Take(ended.Count - Limits.Jobs))
         {
             transaction.Remove(Tables.Jobs, job);

@@ -135,6 +135,11 @@ public sealed partial class LeaderLoop
                 0
             );
         }
+
+        foreach (var (job, cause) in DrillHandovers.Due(_state, TimeMs).ToList())
+        {
+            _steps.Add(Propose(cause, envelope => envelope.PutJob = JobRecords.ToProto(new JobChange(job, []))), 0);
+        }
     }
 
     /// <summary>

@@ -114,6 +114,7 @@ internal static class AccessRules
             ["Jobs/ApproveJob"] = Admin.On<ApproveJobRequest>((may, r) => may.Job(r.Id, operate: true)),
             ["Jobs/MoveInstance"] = Admin.On<MoveInstanceRequest>((may, r) => may.Operate(r.Instance)),
             ["Jobs/SwitchOver"] = Admin.On<SwitchOverRequest>((may, r) => may.Operate(r.Instance)),
+            ["Jobs/StartDrill"] = Admin.On<StartDrillRequest>((may, r) => may.Operate(r.Name)),
             ["Jobs/RollNodes"] = ClusterAdmin,
             ["Jobs/PlanKeyRotation"] = ClusterAdmin,
             ["Jobs/RotateKeys"] = ClusterAdmin,

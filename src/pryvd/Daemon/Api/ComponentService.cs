@@ -170,6 +170,7 @@ internal sealed class ComponentService(
             File = request.WithFile ? SpecYaml.Format(component.Spec) : "",
             AfterDelete = VersionMessages.AfterDelete(view.State, new DeleteComponent { Name = name }),
             MachineLoss = { loss.Describe(component.Spec) },
+            LastDrill = JobMessages.LastDrillOf(view.State, component.Spec.ProjectName),
         };
     }
 

@@ -25,4 +25,14 @@ internal static class JobMessages
             Values = { job.Values },
             Node = job.Work is { } work ? state.Nodes.Find(work.Node)?.Name ?? "" : "",
         };
+
+    public static Pryv.V1.DrillResult? LastDrillOf(ClusterState state, string project) =>
+        Drills.LastResults(state).FirstOrDefault(job => Drills.ProjectOf(job) == project) is { } drill
+            ? new()
+            {
+                EndedMs = drill.ChangedMs,
+                Outcome = drill.State == JobState.Done ? "passed" : drill.State.Word(),
+                Message = drill.Message,
+            }
+            : null;
 }

@@ -36,6 +36,7 @@ internal sealed class JobService(NodeHost host, LeaderCalls leader, Reads reads,
         Register(RotateKeysRequests.Start);
         leader.Register<MoveInstanceRequest, WriteReply>(MoveRequest.Start.Method, StartMoveAsync);
         Register(SwitchoverRequest.Start);
+        Register(DrillRequest.Start);
         leader.Register<ApproveJobRequest, WriteReply>(ApproveMethod, (request, actor, cancel) =>
             ChangeAsync(request.Id, actor, "job approve", Approved, cancel)
         );
@@ -49,6 +50,9 @@ internal sealed class JobService(NodeHost host, LeaderCalls leader, Reads reads,
 
     public override Task<WriteReply> SwitchOver(SwitchOverRequest request, ServerCallContext context) =>
         StartAsync(SwitchoverRequest.Start, request, context);
+
+    public override Task<WriteReply> StartDrill(StartDrillRequest request, ServerCallContext context) =>
+        StartAsync(DrillRequest.Start, request, context);
 
     public override Task<WriteReply> RotateKeys(RotateKeysRequest request, ServerCallContext context) =>
         StartAsync(RotateKeysRequests.Start, request, context);

@@ -2,6 +2,7 @@ using System.Net.Sockets;
 using Grpc.Core;
 using Pryv.V1;
 using Pryvd.Commands;
+using Pryvd.Hosting;
 using Pryvd.Model;
 using Pryvd.Model.Networking;
 
@@ -99,17 +100,9 @@ internal static class PublicAddresses
     {
         foreach (var host in node.Addresses.Append(node.Node.Host).Distinct())
         {
-            using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
-            using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-            timeout.CancelAfter(ConnectTimeout);
-            try
+            if (await TcpProbe.ConnectAsync(host, DnsPort, ConnectTimeout, cancel) == SocketError.Success)
             {
-                await socket.ConnectAsync(host, DnsPort, timeout.Token);
                 return true;
-            }
-            catch (Exception failure) when (failure is SocketException or OperationCanceledException)
-            {
-                cancel.ThrowIfCancellationRequested();
             }
         }
 

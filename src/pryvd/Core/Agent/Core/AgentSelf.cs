@@ -37,6 +37,9 @@ public sealed record AgentSelf(
     /// <summary>Path of the socket on which proxies look up which instance stores a user's data.</summary>
     public string UserLookup => $"{Socket}.users";
 
+    /// <summary>Path of the file that makes the proxy's <c>/alive</c> fail. Its template derives the same path.</summary>
+    internal string WithdrawalMarker => $"{UserLookup}.withdrawn";
+
     /// <summary>Name of the user that the daemon runs as.</summary>
     public string User { get; init; } = "root";
 

@@ -81,6 +81,9 @@ public sealed record JobWork
     /// </summary>
     public const string CopyOutput = "copy-output";
 
+    /// <summary>Requests the URLs in <see cref="Command"/>, which are separated by spaces, from this node's proxy.</summary>
+    internal const string Visit = "visit";
+
     private const string RunPrefix = "_job-";
 
     /// <summary>

@@ -3,8 +3,9 @@ using Pryvd.Model.Components;
 namespace Pryvd.Model.Networking;
 
 /// <summary>
-/// Answers which machines can serve visitors. A proxy can if its <c>/alive</c> answers over the private network, and its node is not
-/// withdrawn. The name servers check this themselves. The leader records its own result in a variable.
+/// Answers which machines can serve visitors. A proxy can if its <c>/alive</c> answers, which it does not while its node is withdrawn.
+/// The name servers check this themselves. The leader records its own result in a variable. Both also leave out withdrawn nodes,
+/// because an operator's own proxy may not know of withdrawals.
 /// </summary>
 internal static class ServingNodes
 {
@@ -58,11 +59,16 @@ internal static class ServingNodes
     /// <summary>Returns why planned work must leave the node on for now, or null.</summary>
     /// <param name="waited">The time since the node began to drain.</param>
     public static string? FindWithdrawalWait(ClusterState state, Node node, TimeSpan waited) =>
-        waited < WithdrawalTime
-        && TextOf(state, Key) is not null
-        && Proxies(state).Exists(proxy => proxy.IsWithdrawn && proxy.Node.Id == node.Id)
+        waited < WithdrawalTime && TextOf(state, Key) is not null && IsWithdrawn(state, node.Id)
             ? $"waiting until visitors no longer get the address of {node.Name}"
             : null;
+
+    public static bool IsWithdrawn(ClusterState state, NodeId node) =>
+        Proxies(state).Exists(proxy => proxy.IsWithdrawn && proxy.Node.Id == node);
+
+    /// <summary>Whether visitors are being sent to the node, and could be sent to another one.</summary>
+    public static bool MustWithdrawBeforeShutdown(ClusterState state, NodeId node) =>
+        Recorded(state) is { Count: > 1 } serving && serving.Exists(proxy => proxy.Node.Id == node);
 
     private static List<PublicNode> Recorded(ClusterState state)
     {

@@ -24,6 +24,7 @@ public static class JobRules
         RehomeJob.Kind,
         FailoverJob.Kind,
         SwitchoverJob.Kind,
+        DrillJob.Kind,
         UserMoveJob.Kind,
         UserEraseJob.Kind,
         BackupJob.Kind,
@@ -61,6 +62,11 @@ public static class JobRules
         )
         {
             return new JobChange(cancelled, []);
+        }
+
+        if (job.State == JobState.Running && DrillHandovers.Interrupt(input.State, job) is { } interrupted)
+        {
+            return new JobChange(interrupted, []);
         }
 
         if (

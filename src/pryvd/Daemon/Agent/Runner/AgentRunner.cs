@@ -60,6 +60,7 @@ internal sealed class AgentRunner(
     private readonly TaskCompletionSource _shutdownComplete = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly ConcurrentQueue<Action<AgentCore>> _queries = new();
     private readonly RemovalDetector _removal = new(context.Session);
+    private readonly Traffic.ProxyWithdrawal _withdrawal = new(context);
     private EffectRunner? _effectRunner;
     private long _lastReport;
     private bool _holdsLeases;
@@ -94,6 +95,7 @@ internal sealed class AgentRunner(
             Repeat(new PeriodicTask("the tag plugins", PluginInterval, RunPluginsAsync)),
             Repeat(context.Probes.Periodic(context)),
             Repeat(new Traffic.ProxyGate(context, Networking.NetworkTools.For(context.Driver, context.Self.Paths.Data)).Periodic),
+            Repeat(_withdrawal.Periodic),
             Repeat(new RecoveryPriority(context, Networking.NetworkTools.For(context.Driver, context.Self.Paths.Data)).Periodic),
             Repeat(new FailoverPreparer(context).Periodic),
             RunWithRestart("rendering the files of instances", effectRunner.ConfigureAsync),
@@ -145,6 +147,7 @@ internal sealed class AgentRunner(
     /// <param name="extendTimeout">Called with the maximum time that the shutdown may take.</param>
     public async Task ShutDownMachineAsync(Action<TimeSpan> extendTimeout)
     {
+        await _withdrawal.BeforeShutdownAsync(extendTimeout);
         await _inbox.Writer.WriteAsync(new AgentEvent.MachineShutdown());
         await Task.WhenAny(_shutdownStarted.Task, context.Session.Ended);
         if (_shutdownStarted.Task.IsCompletedSuccessfully)

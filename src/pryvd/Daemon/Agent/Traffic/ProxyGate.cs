@@ -42,22 +42,8 @@ internal sealed class ProxyGate(AgentContext context, NetworkTools tools)
             """;
 
     /// <summary>A refusal proves that the machine is reachable.</summary>
-    private static async Task<bool> IsReachableAsync(string host, int port, CancellationToken cancel)
-    {
-        using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
-        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        timeout.CancelAfter(ConnectTimeout);
-        try
-        {
-            await socket.ConnectAsync(host, port, timeout.Token);
-            return true;
-        }
-        catch (Exception failure) when (failure is SocketException or OperationCanceledException)
-        {
-            cancel.ThrowIfCancellationRequested();
-            return failure is SocketException { SocketErrorCode: SocketError.ConnectionRefused };
-        }
-    }
+    private static async Task<bool> IsReachableAsync(string host, int port, CancellationToken cancel) =>
+        await TcpProbe.ConnectAsync(host, port, ConnectTimeout, cancel) is SocketError.Success or SocketError.ConnectionRefused;
 
     private async Task RunAsync(CancellationToken cancel)
     {

@@ -41,7 +41,7 @@ export class Cluster {
   reasons;
   // The current resource usage of nodes and instances, by subject.
   present;
-  // The open component with the states of its services, and how well its data is protected.
+  // The open component with the states of its services, how well its data is protected, and its last drill.
   safety;
   // The times of the open component's snapshots that can be restored.
   history;
@@ -268,7 +268,8 @@ async function explain(ids, signal) {
 
 // Only the leader knows the age of a standby, so the read is stale only if there is no leader.
 async function readSafety({ name, isStale }, signal) {
-  return (await get('Components/GetComponent', { name, parts: true, 'mode.stale': isStale }, signal)).component;
+  const { component, lastDrill } = await get('Components/GetComponent', { name, parts: true, 'mode.stale': isStale }, signal);
+  return { ...component, lastDrill };
 }
 
 async function readHistory(name, signal) {

@@ -176,6 +176,11 @@ const LIVE = {
     const hasFollower = isAllReplicated && instances.some(instance => instance.role === 'follower');
     return [h('h3', {}, 'Data'), facts(safetyOf(answer.safety, snapshots, { isDown, hasFollower }))];
   },
+  drill(cluster, _, name) {
+    const { answer } = cluster.safety;
+    const drill = answer?.name === name && answer.lastDrill;
+    return drill ? [h('h3', {}, 'Last drill'), table([[clock(drill.endedMs), `${drill.outcome}: ${drill.message}`]])] : [];
+  },
   failovers(cluster, _, name) {
     cluster.failovers.seek('');
     const own = (cluster.failovers.answer ?? []).filter(report => projectOf(cluster, { id: nameOf(report) })?.name === name).slice(0, MAX_HISTORY);
@@ -212,6 +217,7 @@ const FACTS = {
     ...actions('component', component, cluster),
     live('services'),
     live('safety'),
+    live('drill'),
     live('failovers'),
     ...instances(component.instances, cluster, linkTo, instance => instance.node || 'no node'),
     h('details', {}, h('summary', {}, 'Specification'), h('pre', {}, ...linesOf(component.specJson))),

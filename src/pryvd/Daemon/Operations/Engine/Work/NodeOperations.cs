@@ -25,6 +25,7 @@ internal static class NodeOperations
             new HomeMove(context).Kind,
             new StandbyPromoter(context.StandbyManager).Kind,
             new InstanceHook(context).Kind,
+            new SiteVisit(context).Kind,
             .. backups.Kinds,
             .. new RestoreWork(context, backupRunner).Kinds,
             .. new CloneWork(context).Kinds,

@@ -1,0 +1,13 @@
+name: picky
+x-pryvd:
+  standby: continuous
+  routes: { picky.prod.example.com: web }
+services:
+  web:
+    image: python:3.11-alpine
+    command: [python3, /picky.py]
+    expose: [8001]
+    volumes: ["./picky.py:/picky.py:ro", "data:/data", "/srv/picky:/machine:ro"]
+    restart: always
+volumes:
+  data:
