@@ -218,11 +218,14 @@ files:
         }
       {%- endif %}
 
+        # A proxy that checks this one learns whether the cluster still counts on it.
+        map $arg_proxy $is_dropped { default yes; "" "";{% for proxy in others %} "{{ proxy.id }}" "";{% endfor %} }
+
         server {
           listen 80 default_server;
           {% if instance.ipv6 %}listen [::]:80 default_server;{% endif %}
           set $waited "";
-          location = /running { access_log off; return 204; }
+          location = /running { access_log off; add_header Pryvd-Dropped $is_dropped; return 204; }
       {%- if others.size > 0 %}
           # The daemon creates the file during a drain, and before the machine shuts down. Otherwise any answer counts, whatever its status.
           location = /alive {
@@ -231,14 +234,37 @@ files:
             error_log /dev/null crit;
             auth_request /.pryvd-alive;
             auth_request_set $answered $upstream_header_time;
+            auth_request_set $was_dropped $upstream_http_pryvd_dropped;
+            recursive_error_pages on;
             error_page 401 403 500 = @alive;
             try_files /none @alive;
           }
-          location @alive { access_log off; if ($answered ~ "\d$") { return 204; } return 503; }
+          location @alive {
+            access_log off;
+            if ($was_dropped) { rewrite ^ /.pryvd-daemon last; }
+            if ($answered ~ "\d$") { return 204; }
+            return 503;
+          }
+          # If the cluster has given this node up, its services miss every failover until its daemon is back. The daemon answers 403.
+          location = /.pryvd-daemon {
+            internal;
+            access_log off;
+            error_log /dev/null crit;
+            proxy_pass http://unix:{{ instance.user_lookup }}:/alive;
+            proxy_method GET;
+            proxy_pass_request_headers off;
+            proxy_pass_request_body off;
+            proxy_set_header Content-Length "";
+            proxy_read_timeout 500ms;
+            proxy_intercept_errors on;
+            error_page 403 = /running;
+            error_page 502 504 = @outdated;
+          }
+          location @outdated { access_log off; return 503; }
           location = /.pryvd-alive {
             internal;
             error_log /dev/null crit;
-            proxy_pass http://signs_of_life/running;
+            proxy_pass http://signs_of_life/running?proxy={{ instance.id }};
             proxy_pass_request_headers off;
             proxy_pass_request_body off;
             proxy_set_header Content-Length "";

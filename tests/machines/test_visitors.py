@@ -84,7 +84,7 @@ class DelegatedShop(Scenario):
         self.laptop.pryvd(*manual.FIRST_DEPLOY, "--yes")
         self.laptop.pryvd("var", "set", f"https.hosts={WILDCARD}")
         internet.delegate(self.laptop, self.laptop.json(*manual.ENABLE_DNS, "--yes")["records"])
-        self.laptop.pryvd("component", "trigger", "certificates")
+        until("the certificate is requested again", lambda: self.laptop.pryvd("component", "trigger", "certificates"))
         self.stage.wait_until_served()
 
     def settle(self) -> None:
@@ -224,16 +224,20 @@ class Visitors(DelegatedShop):
         return self.fail_over("a partition", self.stage.provider.cut_off, lambda _: self.stage.provider.reconnect())
 
     def fail_over(self, fault: str, begin: Callable[[lab.Machine], object], end: Callable[[lab.Machine], object]) -> list[str]:
-        """Gives the machine of the shop a fault that leaves its proxy running. That machine also has the primary."""
+        """The fault leaves the machine's proxy running, and a copy of 'web' that cannot reach the new primary."""
         def has_left() -> bool:
             instances = other.json("component", "show", "shop")["component"]["instances"]
             return all(item["node"] != home.name and item["state"] == "healthy" for item in instances if item["id"] == "shop/0" or item["role"] == "primary")
 
+        copies = [node for name, (node, _) in self.places().items() if name.startswith("shop.web/")]
+        if self.stage.protected_instance()["node"] not in copies:
+            self.laptop.pryvd("component", "move", "shop", "--to", copies[0])
         home = self.stage.machine(self.stage.protected_instance()["node"])
         other = next(machine for machine in self.stage.machines if machine is not home)
         if self.stage.replicas("primary")[0]["node"] != home.name:
             self.laptop.pryvd("component", "switchover", "shop/db", "--to", home.name)
-            self.settle()
+        self.settle()
+        self.assertIn(home.name, [node for name, (node, _) in self.places().items() if name.startswith("shop.web/")])
         with curling(self.laptop) as visits:
             began = time.time()
             begin(home)
