@@ -613,11 +613,12 @@ def outdated_proxy(notes: Notes) -> None:
         for _ in range(4):
             assert visit(notes.home) == [visitor, "0", "yes"]
             assert visit(notes.home, "--data-binary", "@upload") == [visitor, str(5 << 20), "yes"]
-        assert alive_status() == "204"
+        assert alive_status() == "503" and is_alive(notes.third)
         notes.home.shell("""nft 'table inet cut { chain input { type filter hook input priority -300; iifname != "lo" drop; }; }'""")
         assert alive_status() == "503"
         notes.home.shell("nft delete table inet cut")
     notes.settle()
+    assert alive_status() == "204"
     notes.deploy()
 
 

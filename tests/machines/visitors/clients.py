@@ -33,8 +33,11 @@ setInterval(() => {
 
 PAGE_HANDLER = f'''    def do_GET(self) -> None:
         if self.path.startswith("/page"):
-            query("select 1")
-            queue.ping()
+            try:
+                query("select 1")
+                queue.ping()
+            except (psycopg2.Error, redis.RedisError):
+                return self.send_error(500)
             page = {PAGE.encode()!r}
             self.send_response(200)
             self.send_header("Content-Type", "text/html")
