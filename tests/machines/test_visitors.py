@@ -209,14 +209,13 @@ class Visitors(DelegatedShop):
     def hung_daemon(self) -> list[str]:
         """systemd's watchdog would end the hang after 30 s."""
         def hang(machine: lab.Machine) -> None:
-            machine.write("/etc/systemd/system/pryvd.service.d/hang.conf", "[Service]\nWatchdogSignal=SIGSTOP\nTimeoutAbortSec=infinity\n")
-            machine.run("systemctl", "daemon-reload")
+            machine.run("systemctl", "service-watchdogs", "no")
             machine.run("systemctl", "kill", "--kill-whom=main", "--signal=STOP", "pryvd")
 
         def end(machine: lab.Machine) -> None:
-            machine.run("rm", "/etc/systemd/system/pryvd.service.d/hang.conf")
-            machine.run("systemctl", "daemon-reload")
+            self.assertIn("T", machine.run("ps", "-o", "stat=", machine.pid()).stdout)
             machine.run("systemctl", "kill", "--kill-whom=main", "--signal=KILL", "pryvd")
+            machine.run("systemctl", "service-watchdogs", "yes")
 
         return self.fail_over("a hung daemon", hang, end)
 

@@ -189,7 +189,7 @@ internal static class DrillJob
         if (job.Get(Error).Length > 0)
         {
             var downtime = Seconds(job.Get(DowntimeMs) + job.Get(ReturnDowntimeMs));
-            return new StepResult(StepOutcome.Fail, $"{Sentence.WithPeriod(job.Get(Error))} {name} was down for {downtime}. {back}");
+            return new StepResult(StepOutcome.Fail, $"{Sentence.WithPeriod(job.Get(Error))} {name} was down for at least {downtime}. {back}");
         }
 
         return StepResult.Done(
