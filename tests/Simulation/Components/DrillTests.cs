@@ -30,7 +30,15 @@ public sealed class DrillTests
     {
         _run.Database = new SimDatabase(_run, Database.Component);
         ProjectDatabaseTests.Deploy(_run, Project);
-        _run.Put(new ComponentSpec { Name = Other.Component, Count = 1, Command = ["run"], Home = HomePolicy.Wait });
+        _run.Put(
+            new ComponentSpec
+            {
+                Name = Other.Component,
+                Count = 1,
+                Command = ["run"],
+                Home = HomePolicy.Wait,
+            }
+        );
         _run.Advance(30_000);
         _homes = Places;
     }
@@ -150,7 +158,9 @@ public sealed class DrillTests
 
     private long Put(Job job)
     {
-        var reply = _run.Commit(new CommandEnvelope { Cause = "test", PutJob = JobRecords.ToProto(new JobChange(job, [])) }).Reply;
+        var reply = _run.Commit(
+            new CommandEnvelope { Cause = "test", PutJob = JobRecords.ToProto(new JobChange(job, [])) }
+        ).Reply;
         Assert.Equal(("ok", ""), (reply.Code, reply.Message));
         return reply.Versions[0];
     }

@@ -26,7 +26,8 @@ internal static class ComponentFailover
         };
         var drill = new Option<bool>("--drill")
         {
-            Description = "Rehearse: hand the project to its standby, check that it serves there, and hand it back. No write is lost",
+            Description =
+                "Rehearse: hand the project to its standby, check that it serves there, and hand it back. No write is lost",
         };
         var cause = NodeOperation.Cause();
         var detach = JobStart.Detach();

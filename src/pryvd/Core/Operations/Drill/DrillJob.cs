@@ -96,7 +96,10 @@ internal static class DrillJob
 
         var places = Places(job, leg => NodeOf(input.State, leg));
         var earlier = job.Get(Error).Length > 0 ? $" Before that, {job.Get(Error)}" : "";
-        return result with { Message = $"the drill left {places}. Handing back failed: {Sentence.WithPeriod(result.Message)}{earlier}" };
+        return result with
+        {
+            Message = $"the drill left {places}. Handing back failed: {Sentence.WithPeriod(result.Message)}{earlier}",
+        };
     }
 
     private static StepResult HandBackAfterCancel(Job job, StepInput input)
@@ -107,7 +110,12 @@ internal static class DrillJob
         }
 
         var result = HandBack(job, input);
-        return result.Outcome == StepOutcome.Done ? result with { Message = $"the drill left {Places(job, leg => leg.Home)}" } : result;
+        return result.Outcome == StepOutcome.Done
+            ? result with
+            {
+                Message = $"the drill left {Places(job, leg => leg.Home)}",
+            }
+            : result;
     }
 
     /// <summary>Waits until the handovers are complete and all instances serve, and measures the downtime meanwhile.</summary>
@@ -122,7 +130,8 @@ internal static class DrillJob
         };
         var wait = handover switch
         {
-            { Running: { } running } => $"job {running.Id} ({running.Kind} of {MoveJob.InstanceOf(running).First}){Detail(running)}",
+            { Running: { } running } =>
+                $"job {running.Id} ({running.Kind} of {MoveJob.InstanceOf(running).First}){Detail(running)}",
             { Wait.Length: > 0 } => handover.Wait,
             _ when down is not null => $"waiting until {down.Instance.First} is healthy",
             _ => null,
@@ -170,7 +179,13 @@ internal static class DrillJob
             return StepResult.Done();
         }
 
-        var work = job.Work ?? new JobWork { Node = proxy!.Node, Action = JobWork.Visit, Command = string.Join(' ', urls) };
+        var work = job.Work
+            ?? new JobWork
+            {
+                Node = proxy!.Node,
+                Action = JobWork.Visit,
+                Command = string.Join(' ', urls),
+            };
         return WorkStep.Do(job, input, work, "the request through the proxy", VisitTimeout);
     }
 
@@ -189,7 +204,10 @@ internal static class DrillJob
         if (job.Get(Error).Length > 0)
         {
             var downtime = Seconds(job.Get(DowntimeMs) + job.Get(ReturnDowntimeMs));
-            return new StepResult(StepOutcome.Fail, $"{Sentence.WithPeriod(job.Get(Error))} {name} was down for at least {downtime}. {back}");
+            return new StepResult(
+                StepOutcome.Fail,
+                $"{Sentence.WithPeriod(job.Get(Error))} {name} was down for at least {downtime}. {back}"
+            );
         }
 
         return StepResult.Done(

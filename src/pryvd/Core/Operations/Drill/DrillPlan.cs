@@ -114,7 +114,9 @@ internal static class DrillPlan
         }
 
         var destination = input.DestinationOf(assignment, assignment.Standby);
-        return destination.Node is null ? Destination.None($"{assignment.Instance} cannot move: {destination.Error}") : destination;
+        return destination.Node is null
+            ? Destination.None($"{assignment.Instance} cannot move: {destination.Error}")
+            : destination;
     }
 
     private static Assignment? FindFollower(Assignment primary, StepInput input) =>

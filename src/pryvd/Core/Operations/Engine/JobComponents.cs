@@ -13,5 +13,7 @@ internal static class JobComponents
     public static string? OfBackup(string subject) => StoredBackup.ComponentOf(subject);
 
     public static string? OfSubject(string subject) =>
-        subject.Split('/') is ["component" or "instance" or "user" or "restore-test" or Drills.Kind, var component, ..] ? component : null;
+        subject.Split('/') is ["component" or "instance" or "user" or "restore-test" or Drills.Kind, var component, ..]
+            ? component
+            : null;
 }

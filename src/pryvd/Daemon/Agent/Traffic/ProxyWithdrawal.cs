@@ -12,8 +12,7 @@ internal sealed class ProxyWithdrawal(AgentContext context)
 {
     private bool _isShuttingDown;
 
-    public PeriodicTask Periodic =>
-        new("withdrawing the proxy during planned work", TimeSpan.FromSeconds(1), _ =>
+    public PeriodicTask Periodic => new("withdrawing the proxy during planned work", TimeSpan.FromSeconds(1), _ =>
         {
             Update();
             return Task.CompletedTask;

@@ -65,7 +65,9 @@ internal sealed class SiteVisit(AgentContext context)
     private async ValueTask<Stream> ConnectAsync(CancellationToken cancel)
     {
         var state = context.Session.Store.Read().State;
-        var proxy = state.Running.Assignments.On(context.Self.Node).FirstOrDefault(item => item.Instance.Component == ServingNodes.Proxy);
+        var proxy = state
+            .Running.Assignments.On(context.Self.Node)
+            .FirstOrDefault(item => item.Instance.Component == ServingNodes.Proxy);
         if (proxy is null || !proxy.Ports.TryGetValue("https", out var port))
         {
             throw new IOException("this node has no proxy with a port named https");
