@@ -74,12 +74,35 @@ public sealed class DrillTests
         Start("shop");
         Until(() =>
         {
-            CrashProjectOn(standby);
+            Crash(Main, standby);
             return !Drill.IsOpen;
         });
 
         RequireReturn(JobState.Failed);
         Assert.StartsWith($"shop/0 did not become healthy on n{standby.Number}: ", Drill.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Data_that_was_frozen_for_a_failed_handover_is_thawed_after_the_return()
+    {
+        var wiki = new InstanceId("wiki", 0);
+        var hooks = new SortedDictionary<string, HookSpec>
+        {
+            [HookNames.Freeze] = new(["freeze"], 1_000),
+            [HookNames.Thaw] = new(["thaw"], 1_000),
+        };
+        _run.Put(new ComponentSpec { Name = wiki.Component, Count = 1, Command = ["run"], Home = HomePolicy.Standby, Hooks = hooks });
+        _run.Advance(30_000);
+        var (home, standby) = (Find(wiki).Node, _run.Nodes.Single(node => node.Id == Find(wiki).Standby));
+
+        Start("wiki");
+        Until(() =>
+        {
+            Crash(wiki, standby);
+            return !Drill.IsOpen || State.Jobs.Values.Last().Work?.Command == HookNames.Thaw;
+        });
+
+        Assert.Equal((home, HookNames.Thaw), (Find(wiki).Node, State.Jobs.Values.Last().Work?.Command));
     }
 
     [Theory]
@@ -139,9 +162,9 @@ public sealed class DrillTests
         Assert.Equal(Limits.Jobs + 2, State.Jobs.Count);
     }
 
-    private static void CrashProjectOn(SimNode node)
+    private static void Crash(InstanceId instance, SimNode node)
     {
-        foreach (var process in node.Alive.Where(process => process.Instance.Parent == Main).ToList())
+        foreach (var process in node.Alive.Where(process => process.Instance.Parent == instance).ToList())
         {
             node.Crash(process.Instance, process.Run);
         }

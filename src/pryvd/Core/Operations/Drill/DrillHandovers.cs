@@ -53,7 +53,7 @@ internal static class DrillHandovers
             return null;
         }
 
-        // A move would wait for minutes for an instance that does not become healthy. Its node thaws the data by itself.
+        // A move would wait for minutes for an instance that does not become healthy.
         return job.Kind == MoveJob.Kind.Name && job.Step == "start"
             ? job with
             {
@@ -159,9 +159,10 @@ internal static class DrillHandovers
             return new HandoverState { Wait = $"waiting until the copy of {leg.Instance} on {leg.Home} has caught up" };
         }
 
-        // An instance that is down has nothing to lose from the budget's point of view.
+        // The budget need not protect an instance that is down. A move that has not ended well has left the data frozen.
         var next = Start(state, drill, assignment, leg.Home);
-        return next with { Due = next.Due?.With(IsReturn, true).With(Job.Force, !isServing) };
+        var isFrozen = last?.Get(FreezeSteps.Frozen) == true;
+        return next with { Due = next.Due?.With(IsReturn, true).With(Job.Force, !isServing).With(FreezeSteps.Frozen, isFrozen) };
     }
 
     private static HandoverState Start(ClusterState state, Job drill, Assignment assignment, string to)

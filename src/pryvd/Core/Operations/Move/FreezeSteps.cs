@@ -10,7 +10,7 @@ namespace Pryvd.Operations;
 /// </summary>
 internal static class FreezeSteps
 {
-    private static readonly JobField<bool> Frozen = JobField.Flag("frozen");
+    public static readonly JobField<bool> Frozen = JobField.Flag("frozen");
     private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(1);
 
     /// <summary>Runs the 'freeze' hook. The hook is skipped if the instance is not running.</summary>
