@@ -1,4 +1,3 @@
-using EndToEnd.Components;
 using EndToEnd.Faults.Lab;
 using EndToEnd.Harness;
 using Xunit.Abstractions;

@@ -91,7 +91,16 @@ public sealed class DrillTests
             [HookNames.Freeze] = new(["freeze"], 1_000),
             [HookNames.Thaw] = new(["thaw"], 1_000),
         };
-        _run.Put(new ComponentSpec { Name = wiki.Component, Count = 1, Command = ["run"], Home = HomePolicy.Standby, Hooks = hooks });
+        _run.Put(
+            new ComponentSpec
+            {
+                Name = wiki.Component,
+                Count = 1,
+                Command = ["run"],
+                Home = HomePolicy.Standby,
+                Hooks = hooks,
+            }
+        );
         _run.Advance(30_000);
         var (home, standby) = (Find(wiki).Node, _run.Nodes.Single(node => node.Id == Find(wiki).Standby));
 
