@@ -234,7 +234,9 @@ internal static class DrillJob
         JobMessages.Names([.. DrillPlan.LegsOf(job).Select(leg => $"{leg.Instance} on {nodeOf(leg)}")]);
 
     private static string Nodes(Job job, Func<DrillLeg, string> nodeOf) =>
-        JobMessages.Names([.. DrillPlan.LegsOf(job).Select(nodeOf).Distinct().Order(StringComparer.Ordinal)]);
+        DrillPlan.LegsOf(job).Select(nodeOf).Distinct().ToList() is [var only]
+            ? only
+            : JobMessages.Names([.. DrillPlan.LegsOf(job).Select(leg => $"{nodeOf(leg)} ({leg.Instance})")]);
 
     private static string Seconds(long ms) => JobMessages.Time(TimeSpan.FromSeconds(Math.Round(ms / 1_000.0, 1)));
 }
