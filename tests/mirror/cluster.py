@@ -361,6 +361,45 @@ def move(notes: Notes) -> None:
     notes.pryvd("component", "move", "notes/0", "--to", notes.standby.name)
 
 
+@contextlib.contextmanager
+def unread_file(notes: Notes) -> Iterator[None]:
+    """Asserts that the two machines stay a pair, and that neither gets its data anew or compares all of it."""
+    def inodes() -> dict[str, str]:
+        return {machine.name: machine.shell(f"find {machine.data}/pryvd/homes/notes -name kept -printf %i || true") for machine in notes.machines}
+
+    def comparisons() -> list[int]:
+        return [machine.shell(f"cat {machine.data}/pryvd/mirrors/notes*/log || true").count("Comparing all") for machine in notes.machines]
+
+    notes.pryvd("exec", "notes/web", "--", "sh", "-c", "mkdir -p /rows/old; echo >/rows/old/kept; sync /rows/old/kept")
+    until("the standby has the file", lambda: inodes()[notes.standby.name])
+    pair, before, compared = {notes.home, notes.standby}, inodes(), comparisons()
+    yield
+    notes.settle()
+    assert {notes.home, notes.standby} == pair
+    assert all(before[machine.name] in inodes()[machine.name] for machine in pair), (before, inodes())
+    assert all(now <= earlier for now, earlier in zip(comparisons(), compared)), (compared, comparisons())
+
+
+def roles_are_swapped(notes: Notes) -> None:
+    with unread_file(notes):
+        for _ in range(2):
+            home = notes.home
+            move(notes)
+            notes.settle()
+            assert notes.standby is home
+
+
+def machines_are_awaited(notes: Notes) -> None:
+    """Each machine is away for longer than a dead standby is waited for."""
+    with unread_file(notes):
+        for machine in (notes.standby, notes.home):
+            shut_down(machine)
+            overdue = time.monotonic() + 25
+            until("the usual delay has passed", lambda: time.monotonic() > overdue)
+            machine.power_on()
+            notes.settle()
+
+
 def wait_for_history(notes: Notes) -> str:
     """Returns a time whose snapshot has all writes. The caller keeps the client from writing."""
     written, names = time.time() * 1000, f"ls {notes.standby.data}/pryvd/homes/notes | sed -n 's/.*history-\\([0-9]*\\)-[0-9]*$/\\1/p'"
@@ -666,7 +705,7 @@ def purge(notes: Notes) -> None:
 FAULTS = [machine_dies, power_cut_damages_containers, standby_dies, all_machines_die, daemon_hangs, all_daemons_hang, sender_crashes, sender_hangs, receiver_crashes, receiver_hangs]
 FAULTS += [random_reboots, standby_disk_is_reset_while_both_are_off, loss_is_refused, mirror_is_unmounted]
 FAULTS += [failover_is_reported, machine_reboots, all_machines_reboot, standby_returns_with_old_disk, home_returns_with_old_disk, failover_in_namespace]
-OPERATIONS = [line_is_added_during_a_sync, replace_daemons, history, history_after_failover, history_after_move, backup, backup_during_failover, scrub, rollback_with_data]
+OPERATIONS = [roles_are_swapped, machines_are_awaited, line_is_added_during_a_sync, replace_daemons, history, history_after_failover, history_after_move, backup, backup_during_failover, scrub, rollback_with_data]
 HALF_DEAD = [*map(half_dead_step, half_dead.FAULTS), standby_disk_hangs, forced_failover, busy_machine, network_outage, cut_off_proxy, outdated_proxy]
 STEPS = {step.__name__: step for step in [upgrade, upgrade_mirror, *FAULTS, port_is_closed, standby_is_full, *OPERATIONS, without_fuse, *HALF_DEAD]}
 

@@ -1,5 +1,8 @@
 #!/usr/bin/env python3
-"""Plants one bug at a time in a copy of the mirror, and fails unless a test finds it. Needs a managed build of pryvd."""
+"""Plants one bug at a time in a copy of the mirror, and fails unless a test finds it. Needs a managed build of pryvd.
+
+Usage: planted.py [PART OF A TEST'S NAME...]
+"""
 
 import os
 import shutil
@@ -24,6 +27,13 @@ BUGS = [
     ("Sender/NameDiff.cs", "item.HasMoved ||", "changed is null ||", "reads_only_the_changes"),
     ("Receiver/Journal.cs", "(timeMs & 1) == 1", "timeMs == long.MaxValue", "flipped_bit"),
     ("Sender/FlowControl.cs", "_safe = (0, -1)", "_safe = (0, 0)", "predecessors_record"),
+    ("Sender/ContentOperations.cs", "buffered, offset, offset + data.Length);", "buffered, 0, 0);", "random_changes_and_returns"),
+    ("Sender/ChangeLog.cs", "_file?.Append(records);", "", "only_the_home_has"),
+    ("Sender/NameOperations.cs", "AnnounceName(intent, node, newParent, newName);", "", "only_a_former_home_has"),
+    ("Sender/ChangeLog.cs", "_root.FlushDisk();", "", "a_reboot_of_either_side"),
+    ("Changes/ChangeHistory.cs", "place.Intents <= last.Intents", "place.Intents >= 0", "may_be_incomplete"),
+    ("Changes/ChangeSet.cs", "status.BornNs >= BornFrom ||", "", "the_home_has_lost"),
+    ("Sender/ChangeLog.cs", "hasGaps && IsChangedInGap(status)", "hasGaps && start < 0", "behind_the_mount_are_found"),
     ("Receiver/BatchApplier.cs", "work.FlushDisk();", "", "survive_a_cut"),
     ("Receiver/StandbyStore.cs", "Applied = applied, IsCatchingUp = true", "Applied = start", "cut_during_a_catch_up"),
 ]
@@ -44,7 +54,8 @@ def main(copy: Path) -> None:
     for test in sorted({test for *_, test in BUGS}):
         assert (unchanged := run_test(copy, test)).returncode == 0, f"{test} fails without a planted bug:\n{unchanged.stdout[-2000:]}"
     missed = 0
-    for name, text, replacement, test in BUGS:
+    bugs = [bug for bug in BUGS if any(part in bug[3] for part in sys.argv[1:] or [""])]
+    for name, text, replacement, test in bugs:
         file = copy / PROJECT / name
         original = file.read_text()
         assert text in original, f"{name} no longer contains '{text}'"
@@ -55,7 +66,7 @@ def main(copy: Path) -> None:
         errors = [line for line in run_test(copy, test).stdout.splitlines() if line.startswith("AssertionError")]
         print(f"{name}: {errors[0][:100] if errors else 'MISSED'}", flush=True)
         missed += not errors
-    print(f"{len(BUGS) - missed} passed, {missed} failed, 0 skipped")
+    print(f"{len(bugs) - missed} passed, {missed} failed, 0 skipped")
     sys.exit(missed > 0)
 
 

@@ -14,6 +14,7 @@ import likeness
 import model
 import power_cuts
 import programs
+import returns
 import rules
 import versions
 from pair import enter
@@ -23,7 +24,7 @@ def main() -> None:
     base, first = enter(), int(os.environ.get("SEED") or 1)
     tests = {
         f"{module.__name__}.{name}": test
-        for module in (rules, damage, likeness, versions, model, power_cuts, programs)
+        for module in (rules, damage, likeness, versions, model, returns, power_cuts, programs)
         for name, test in vars(module).items()
         if name.startswith("test_")
     }

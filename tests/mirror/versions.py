@@ -64,7 +64,7 @@ def test_a_receiver_acknowledges_no_change_of_an_unknown_kind(base: Path, _: int
         name = "m" + fingerprint.split("=")[1].replace(":", "").lower()[:32]
         context = create_context(pair, ssl.PROTOCOL_TLS_CLIENT)
         with context.wrap_socket(socket.create_connection(("127.0.0.1", PORT), 60), server_hostname=name) as link:
-            stream, position, kinds = struct.unpack("<qqQ", receive(link)[1])
+            stream, position, kinds = struct.unpack_from("<qqQ", receive(link)[1])
             assert kinds & RELEASED_KINDS == RELEASED_KINDS
             send(link, OFFER, struct.pack("<Q", kinds | 1 << UNKNOWN))
             until("the standby names the cause", lambda: "too old" in (pair.open()["Status"]["Error"] or ""), seconds=20)

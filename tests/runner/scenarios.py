@@ -39,7 +39,7 @@ SCENARIOS = [
     suite("crowd", "PROJECTS=40"),
     Scenario("protection", PROTECTION, f"{PROTECTION} daemon_hangs machine_is_lost"),
     Scenario("protection-Speed", PROTECTION, checks_time_limits=True),
-    Scenario("mirror-cluster", MIRROR, f"{MIRROR} standby_dies sender_crashes backup all_machines_reboot"),
+    Scenario("mirror-cluster", MIRROR, f"{MIRROR} standby_dies roles_are_swapped sender_crashes backup all_machines_reboot"),
     Scenario("mirror-contract", "tests/mirror/contract.py", "tests/mirror/contract.py keeps_points_that_can_be_opened_and_restored takes_over"),
     with_steps("mirror-visitors", MIRROR, "failover_is_reported outdated_proxy"),
     Scenario("mirror-half-dead", f"HOMES_DISK=1 {MIRROR} {HALF_DEAD}", f"HOMES_DISK=1 {MIRROR} disk_hangs engine_dies", checks_time_limits=True),

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using Pryvd.Mirror.Fuse;
@@ -17,14 +18,19 @@ internal static class MirrorProgram
     /// <summary>Begins an optional last argument, by which the daemon recognizes the processes of an earlier installation.</summary>
     public const string BuildPrefix = "--build=";
 
+    /// <summary>Begin the sender's optional arguments for its <see cref="ChangeLogOptions"/>.</summary>
+    public const string ChangesPrefix = "--changes=",
+        AfterPrefix = "--after=",
+        PeriodPrefix = "--period-ms=";
+
     public static int Run(string[] arguments)
     {
         try
         {
-            switch (Array.FindAll(arguments, argument => !argument.StartsWith(BuildPrefix, StringComparison.Ordinal)))
+            switch (Array.FindAll(arguments, argument => !argument.StartsWith("--", StringComparison.Ordinal)))
             {
                 case [Send, var folder, var socket, .. var histories]:
-                    SenderProcess.Run(folder, socket, histories);
+                    SenderProcess.Run(folder, socket, histories, ChangeLogOptionsIn(arguments));
                     return 0;
                 case [Receive, var listen, var socket] when IPEndPoint.TryParse(listen, out var address):
                     ReceiverProcess.Run(address, socket);
@@ -44,5 +50,15 @@ internal static class MirrorProgram
             MirrorLog.Write($"The mirror could not start: {failure.Message}");
             return 1;
         }
+    }
+
+    private static ChangeLogOptions ChangeLogOptionsIn(string[] arguments)
+    {
+        return new(Find(ChangesPrefix), Number(AfterPrefix) ?? 0, Number(PeriodPrefix) ?? ChangeLogOptions.DefaultPeriodMs);
+
+        string? Find(string prefix) =>
+            Array.Find(arguments, argument => argument.StartsWith(prefix, StringComparison.Ordinal))?[prefix.Length..];
+
+        long? Number(string prefix) => long.TryParse(Find(prefix), CultureInfo.InvariantCulture, out var number) ? number : null;
     }
 }

@@ -5,6 +5,7 @@ using Pryvd.Commands;
 using Pryvd.Health;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Jobs;
 using Pryvd.Planning;
 
 namespace Pryvd.Tests.Planning;
@@ -101,6 +102,14 @@ internal sealed class PlanWorld
             Reporting.Remove(name);
         }
     }
+
+    public void ShutDown(string name)
+    {
+        SetState(name, NodeState.Dead);
+        Put(Node(name) with { MayHaveShutDown = true });
+    }
+
+    public void PutJob(Job job) => State = State with { Jobs = State.Jobs.SetItem(job.Id, job) };
 
     public void SetCondition(string name, NodeCondition condition) =>
         Put(Node(name) with { Condition = condition, Changed = Next() });

@@ -93,6 +93,7 @@ public static class FeatureVersions
     public const uint PossibleShutdowns = 9;
     internal const uint PublicDns = 9;
     public const uint ReplicationWarnings = 9;
+    internal const uint RoleSwaps = 9;
     public const uint StandbyChecks = 9;
     public const uint YieldingJobs = 9;
 }

@@ -20,7 +20,8 @@ internal static class StandbyPlanner
     public static void Plan(PlanBuilder builder)
     {
         var input = builder.Input;
-        foreach (var item in builder.Instances.Where(item => item.Assignment?.History.PreviousStandby is not null))
+        var returned = builder.Instances.Where(item => TryReturn(builder, item)).ToList();
+        foreach (var item in builder.Instances.Where(item => item.Assignment?.History.PreviousStandby is not null).Except(returned))
         {
             PlanHandover(builder, item, item.Assignment!);
         }
@@ -30,10 +31,14 @@ internal static class StandbyPlanner
             builder.Watch();
         }
 
-        var due = builder.Instances.Where(item => IsDue(input, item)).Take(MaxPerPlan).ToList();
+        var due = builder.Instances.Where(item => IsDue(input, item)).Except(returned).Take(MaxPerPlan).ToList();
         if (due.Count == 0)
         {
-            MoveBlockedStandby(builder);
+            if (returned.Count == 0)
+            {
+                MoveBlockedStandby(builder);
+            }
+
             return;
         }
 
@@ -57,6 +62,25 @@ internal static class StandbyPlanner
                 );
             }
         }
+    }
+
+    /// <summary>Abandons a standby that is still being filled for a node that has returned with most of the data.</summary>
+    private static bool TryReturn(PlanBuilder builder, ClassifiedInstance item)
+    {
+        if (
+            item is not { Bucket: not (Bucket.Remove or Bucket.Lost), Assignment: { } assignment }
+            || ReturningCopies.FindReturned(builder.Input, assignment) is not { } node
+            || Standbys.IntervalMs(builder.Input.State.Settings, assignment.Spec) == 0
+            || Candidates(builder, assignment).FirstOrDefault(slot => slot.Node.Id == node) is not { } slot
+            || WhyUnsuitable(builder.Input, assignment, node) is not null
+            || builder.Input.View.Find(node) is null or { LacksStandbySpace: true }
+        )
+        {
+            return false;
+        }
+
+        builder.AssignStandby(item, slot, $"node {slot.Node.Name} is back, and has most of the instance's data");
+        return true;
     }
 
     /// <summary>
@@ -161,15 +185,27 @@ internal static class StandbyPlanner
             return "the instance gets a standby when its data folder has been created";
         }
 
+        if (ReturningCopies.FindAwaited(builder.Input, assignment) is { } awaited)
+        {
+            return $"node {awaited.Name} has most of the instance's data, and becomes its standby if it is back within 10 minutes";
+        }
+
         return Best(builder, assignment, []) is null
             ? "no other node can store the instance's standby copy"
             : "a standby of the instance will be created shortly";
     }
 
     private static bool IsAboutToBeReplaced(PlanInput input, Assignment? assignment) =>
-        assignment is { History.Sync.IsMirrored: true, Standby: { } node }
-        && input.State.Nodes.Find(node) is { State: NodeState.Dead }
-        && input.View.SilenceOf(node, input.Now) < Standbys.ReplacementDelay(input.State, assignment);
+        assignment is { History.Sync.IsMirrored: true }
+        && (
+            assignment.Standby is { } standby
+                ? input.State.Nodes.Find(standby) is { State: NodeState.Dead } node && !IsOverdue(input, assignment, node)
+                : ReturningCopies.FindAwaited(input, assignment) is not null
+        );
+
+    private static bool IsOverdue(PlanInput input, Assignment assignment, Node dead) =>
+        input.View.SilenceOf(dead.Id, input.Now) >= Standbys.ReplacementDelay(input.State, assignment)
+        && !ReturningCopies.IsExpectedBack(input, assignment, dead);
 
     private static bool IsDue(PlanInput input, ClassifiedInstance item)
     {
@@ -193,7 +229,7 @@ internal static class StandbyPlanner
 
         var isWanted = Standbys.IntervalMs(input.State.Settings, assignment.Spec) > 0;
         return assignment.Standby is null
-            ? isWanted
+            ? isWanted && ReturningCopies.FindAwaited(input, assignment) is null
             : !CopyPolicy.IsHomeUnavailable(input.State, assignment)
                 && (!isWanted || WhyUnsuitable(input, assignment, assignment.Standby.Value) is not null);
     }
@@ -209,10 +245,8 @@ internal static class StandbyPlanner
         input.State.Nodes.Find(standbyNode) switch
         {
             null or { IsRemoved: true } => "was removed from the cluster",
-            { State: NodeState.Draining or NodeState.Decommissioning } node => $"is {node.State.Word()}",
-            { State: NodeState.Dead }
-                when input.View.SilenceOf(standbyNode, input.Now) >= Standbys.ReplacementDelay(input.State, assignment) =>
-                "is dead",
+            { State: NodeState.Draining or NodeState.Decommissioning } node when !ReturningCopies.IsExpectedBack(input, assignment, node) => $"is {node.State.Word()}",
+            { State: NodeState.Dead } node when IsOverdue(input, assignment, node) => "is dead",
             { } node when MachineFaults.Find(node)?.Subject == MachineFaults.Disk => "has a failed disk",
             _ when assignment.History.PreviousStandby is null && input.StandbyOf(assignment) is { IsFull: true } =>
                 "has a full disk",
@@ -228,24 +262,26 @@ internal static class StandbyPlanner
 
     /// <summary>
     /// Returns the best standby node. The criteria, in order, are: a different failure domain from the instance's node (widest
-    /// domain first), enough capacity to run the instance, the fewest standbys, and the most free capacity.
+    /// domain first), enough capacity to run the instance, a copy of the data, the fewest standbys, and the most free capacity.
     /// </summary>
     private static NodeSlot? Best(PlanBuilder builder, Assignment assignment, Dictionary<NodeId, int> standbyCounts) =>
-        builder
-            .Pool.All.Where(slot =>
-                slot.Node.Id != assignment.Node
-                && slot.Node.Id != assignment.Standby
-                && slot.Ineligibility is null
-                && Obstacle.FindInTags(slot, DataResidency.SpecOf(builder.Input.State, assignment.Instance, assignment.Spec))
-                    is null
-            )
+        Candidates(builder, assignment)
             .OrderBy(slot => MachineFaults.Find(slot.Node) is not null)
             .ThenBy(slot => builder.Input.View.Find(slot.Node.Id) is { LacksStandbySpace: true })
             .ThenBy(slot => DomainSortKey(builder, assignment, slot), StringComparer.Ordinal)
             .ThenBy(slot => FindFailoverObstacle(builder.Input, assignment, slot) is not null)
+            .ThenBy(slot => slot.Node.Id != CopyPolicy.FindFormerHome(builder.Input.State, assignment)?.Id)
             .ThenBy(slot => standbyCounts.GetValueOrDefault(slot.Node.Id))
             .ThenBy(slot => slot, Comparer<NodeSlot>.Create(NodeRanking.CompareFreeCapacity))
             .FirstOrDefault();
+
+    private static IEnumerable<NodeSlot> Candidates(PlanBuilder builder, Assignment assignment) =>
+        builder.Pool.All.Where(slot =>
+            slot.Node.Id != assignment.Node
+            && slot.Node.Id != assignment.Standby
+            && slot.Ineligibility is null
+            && Obstacle.FindInTags(slot, DataResidency.SpecOf(builder.Input.State, assignment.Instance, assignment.Spec)) is null
+        );
 
     /// <summary>
     /// Returns a sort key that prefers nodes outside the instance's failure domains. The key has one letter per level, widest

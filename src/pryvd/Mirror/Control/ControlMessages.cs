@@ -119,7 +119,14 @@ internal sealed record ReceiverRequest(
     ScrubRequest? Scrub = null,
     long Point = 0,
     string? Target = null
-);
+)
+{
+    /// <summary>The file in which a sender on this machine has recorded the tree's changes, or will do so after a promotion.</summary>
+    public string? ChangeLog { get; init; }
+
+    /// <summary>Set if the tree of a new standby is a former home, which has every write before this time.</summary>
+    public long? CompleteAtMs { get; init; }
+}
 
 /// <param name="IsComplete">Whether the standby can be promoted.</param>
 /// <param name="Stream">The sender whose changes the standby has, or 0.</param>

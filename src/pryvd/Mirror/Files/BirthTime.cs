@@ -26,17 +26,22 @@ internal static class BirthTime
         return value;
     }
 
+    public static Timestamp? Decode(byte[]? value) =>
+        value is { Length: ValueBytes }
+            ? new Timestamp(
+                BinaryPrimitives.ReadInt64LittleEndian(value),
+                BinaryPrimitives.ReadUInt32LittleEndian(value.AsSpan(sizeof(long)))
+            )
+            : null;
+
     /// <summary>Returns the file's status with the time at which its original was created.</summary>
     public static FileStatus StatWithBirthTime(this Descriptor file)
     {
         var status = file.Stat();
-        if (file.GetAttribute(AttributeName) is { Length: ValueBytes } value)
+        if (Decode(file.GetAttribute(AttributeName)) is { } born)
         {
             status.Mask |= FileStatus.HasCreated;
-            status.Created = new Timestamp(
-                BinaryPrimitives.ReadInt64LittleEndian(value),
-                BinaryPrimitives.ReadUInt32LittleEndian(value.AsSpan(sizeof(long)))
-            );
+            status.Created = born;
         }
 
         return status;

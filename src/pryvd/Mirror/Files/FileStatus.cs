@@ -10,7 +10,10 @@ internal enum FileType : uint
     Symlink = 0xA000,
 }
 
-internal readonly record struct Timestamp(long Seconds, uint Nanoseconds);
+internal readonly record struct Timestamp(long Seconds, uint Nanoseconds)
+{
+    public long TotalNanoseconds => (Seconds * 1_000_000_000) + Nanoseconds;
+}
 
 internal readonly record struct FileId(ulong Device, ulong Inode);
 
@@ -85,6 +88,9 @@ internal struct FileStatus
     public readonly FileType Type => (FileType)(Mode & TypeMask);
 
     public readonly uint Permissions => Mode & PermissionMask;
+
+    /// <summary>When the file was created on this disk, or 0 if the disk stores no such time.</summary>
+    public readonly long BornNs => (Mask & HasCreated) == 0 ? 0 : Created.TotalNanoseconds;
 
     public readonly FileId Id => new(Disk, Inode);
 

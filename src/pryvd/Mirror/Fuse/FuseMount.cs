@@ -37,6 +37,9 @@ internal sealed unsafe class FuseMount
     /// <summary>The device number that programs see, with the major number in the lower half.</summary>
     public ulong Device { get; }
 
+    /// <summary>Whether the folder's path leads to this mount.</summary>
+    public bool IsInPlace => !_unmounted.IsSet && Descriptor.FindCachedId(_folder)?.Device == Device;
+
     private string DeviceName => $"{(uint)Device}:{Device >> 32}";
 
     /// <summary>Unmounts the file system of a sender that has died. A working mount stays.</summary>
@@ -78,8 +81,7 @@ internal sealed unsafe class FuseMount
     {
         lock (_unmounted)
         {
-            var isMounted = !_unmounted.IsSet && Descriptor.FindCachedId(_folder)?.Device == Device;
-            if (isMounted && Posix.umount2(Posix.Text(_folder), flags: 0) != 0 && Posix.LastError == Errno.Busy)
+            if (IsInPlace && Posix.umount2(Posix.Text(_folder), flags: 0) != 0 && Posix.LastError == Errno.Busy)
             {
                 return false;
             }

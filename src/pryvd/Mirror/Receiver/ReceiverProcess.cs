@@ -166,7 +166,7 @@ internal sealed class ReceiverProcess(IPEndPoint address, TcpListener listener)
             case ReceiverAction.Open:
                 return slot.Open(request) with { Listen = $"{address}", Port = ((IPEndPoint)listener.LocalEndpoint).Port };
             case ReceiverAction.Promote:
-                return slot.Close(promotes: true);
+                return slot.Promote(request);
             case ReceiverAction.UseFormer:
                 CloseDeleted();
                 return slot.UseFormer(request);

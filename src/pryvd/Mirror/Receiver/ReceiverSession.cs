@@ -1,3 +1,4 @@
+using Pryvd.Mirror.Changes;
 using Pryvd.Mirror.Control;
 using Pryvd.Mirror.Files;
 using Pryvd.Mirror.Wire;
@@ -48,7 +49,8 @@ internal sealed class ReceiverSession(Standby standby, Link link)
 
     public void Run()
     {
-        link.Send(Link.Begin(MessageKind.Welcome).Write(ResumableStream).Write(_journal.Received).Write(ChangeKinds.Known.Bits));
+        var welcome = Link.Begin(MessageKind.Welcome).Write(ResumableStream).Write(_journal.Received);
+        link.Send(welcome.Write(ChangeKinds.Known.Bits).Write(standby.Common.PlaceFor(standby.StandbyId)));
         var pinger = Threads.Start("ping", Ping);
         try
         {
@@ -84,15 +86,21 @@ internal sealed class ReceiverSession(Standby standby, Link link)
                 break;
             case MessageKind.Resume when _phase is null && ResumableStream != 0:
                 (_phase, standby.IsUnverified) = (ReceiverPhase.Applying, false);
+                NoteIntents(body);
                 Acknowledge(flushes: true);
                 break;
             case MessageKind.ListFiles when _phase is null && !_holdsTree:
-                ListFiles();
+                ListFiles(StreamPlace.Decode(ref body));
                 break;
             case MessageKind.BeginCatchUp when _phase is null && _holdsTree:
                 (_catchUp, _phase) = ((body.Read<long>(), body.Read<long>()), ReceiverPhase.CatchingUp);
                 var isNewSender = standby.Store.State.IsComplete && ResumableStream != 0 && ResumableStream != _catchUp.Stream;
                 _divergence = isNewSender ? new DivergenceCheck(standby.Store.Tree, _journal.TimeMs) : null;
+                if (!standby.Store.State.IsComplete)
+                {
+                    standby.Use(standby.Common.DeleteLog);
+                }
+
                 standby.Use(() => standby.Store.BeginCatchUp(_catchUp.Start));
                 if (!body.Read<bool>())
                 {
@@ -114,11 +122,15 @@ internal sealed class ReceiverSession(Standby standby, Link link)
             case MessageKind.EndCatchUp when _phase == ReceiverPhase.CatchingUp:
                 standby.Use(EndCatchUp);
                 (_phase, _journal.TimeMs, _divergence) = (ReceiverPhase.Applying, _catchUpTimeMs, null);
+                NoteIntents(body);
                 ReleaseTree();
                 Acknowledge(flushes: false);
                 break;
             case MessageKind.Changes when _phase is not null:
-                Append(position: body.Read<long>(), flushes: body.Read<bool>(), body.ReadBytes());
+                var (position, flushes) = (body.Read<long>(), body.Read<bool>());
+                var changes = body.ReadBytes();
+                NoteIntents(body);
+                Append(position, flushes, changes);
                 break;
             case MessageKind.Pong when _phase is not null:
                 _pong ??= (body.Read<long>(), body.Read<long>());
@@ -137,8 +149,19 @@ internal sealed class ReceiverSession(Standby standby, Link link)
             standby.Store.PinDiverged(standby.NowMs, path);
         }
 
+        standby.Common.DeleteLog();
+        standby.Common.Intents = StreamPlace.UnknownIntents;
         standby.Store.EndCatchUp(_catchUp.Stream, _catchUp.Start, standby.StandbyId);
         standby.IsUnverified = false;
+    }
+
+    /// <summary>An unfinished catch-up is discarded, so the number of the previous stream must stay until it ends.</summary>
+    private void NoteIntents(ByteReader rest)
+    {
+        if (_phase != ReceiverPhase.CatchingUp)
+        {
+            standby.Common.Intents = rest.Rest.IsEmpty ? StreamPlace.UnknownIntents : rest.Read<long>();
+        }
     }
 
     private void Append(long position, bool flushes, ReadOnlySpan<byte> changes)
@@ -203,7 +226,8 @@ internal sealed class ReceiverSession(Standby standby, Link link)
         }
     }
 
-    private void ListFiles()
+    /// <param name="origin">The state at which the sender's tree was promoted.</param>
+    private void ListFiles(StreamPlace? origin)
     {
         // The list must include the journal, which cannot be applied while a reader holds the tree.
         for (HoldTree(); standby.Store.BacklogBytes > 0; HoldTree())
@@ -216,26 +240,38 @@ internal sealed class ReceiverSession(Standby standby, Link link)
         }
 
         var tree = standby.Store.Tree;
-        var root = new ListedFile("", new FileKind(FileType.Folder), tree.Stat().Inode, Size: 0, Metadata.ForCopyOf(tree).Hash());
+        var changes = origin is null ? null : standby.Common.ChangesSince(origin.Value);
+        var root = Describe("", new FileKind(FileType.Folder), tree);
         var files = tree.Walk()
             .Select(entry =>
             {
+                // The sender does not know this disk's times.
+                if (entry.Status.Type == FileType.Regular && changes?.IsWhollyChanged(entry.Status) == true)
+                {
+                    changes.Add(entry.Status.Inode, 0, long.MaxValue);
+                }
+
                 using var file = entry.Parent.Open(entry.Name, Posix.PathOnly);
-                return new ListedFile(
-                    entry.Path,
-                    entry.Parent.KindOf(entry.Name, entry.Status),
-                    entry.Status.Inode,
-                    entry.Status.Size,
-                    Metadata.ForCopyOf(file).Hash()
-                );
+                return Describe(entry.Path, entry.Parent.KindOf(entry.Name, entry.Status), file);
             });
         foreach (var group in files.Prepend(root).Chunk(FilesPerMessage))
         {
-            link.Send(Link.Begin(MessageKind.Files, _message).WriteList(group, file => file.Encode(_message)));
+            link.Send(ListedFile.EncodeAll(Link.Begin(MessageKind.Files, _message), group));
+        }
+
+        foreach (var part in changes?.Encode(new ByteWriter()).Written.ToArray().Chunk(BlockHashes.BlockBytes) ?? [])
+        {
+            link.Send(Link.Begin(MessageKind.OwnChanges, _message).WriteRaw(part));
         }
 
         _catchUpTimeMs = standby.NowMs;
         link.Send(Link.Begin(MessageKind.Files, _message));
+    }
+
+    private static ListedFile Describe(string path, FileKind kind, Descriptor file)
+    {
+        var (status, metadata) = (file.Stat(), Metadata.ForCopyOf(file));
+        return new ListedFile(path, kind, status.Inode, status.Size, metadata.Hash()) { Times = (metadata.BornNs, status.Modified) };
     }
 
     private void SendHashes(string path, long offset)

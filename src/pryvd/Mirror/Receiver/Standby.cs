@@ -44,6 +44,7 @@ internal sealed class Standby
     public Standby(string tree, string standbyId, LinkKey key)
     {
         (Store, StandbyId, Key) = (new StandbyStore(tree), standbyId, key);
+        Common = new CommonState(Store);
         try
         {
             Store.Recover();
@@ -59,6 +60,8 @@ internal sealed class Standby
     }
 
     public StandbyStore Store { get; }
+
+    public CommonState Common { get; }
 
     public string StandbyId { get; }
 
@@ -244,7 +247,9 @@ internal sealed class Standby
         }
 
         var status = Status;
+        var place = Common.Place;
         Store.ReleaseTree();
+        Common.StoreOrigin(place);
         return status;
     }
 

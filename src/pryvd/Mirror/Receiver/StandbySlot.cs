@@ -24,6 +24,12 @@ internal sealed class StandbySlot(string tree)
             }
 
             Standby ??= new Standby(tree, request.StandbyId ?? "", LinkKey.Generate());
+            Standby.Common.LogPath = request.ChangeLog;
+            if (request.CompleteAtMs is { } timeMs)
+            {
+                Standby.Use(() => Standby.Store.MarkComplete(timeMs, Standby.StandbyId));
+            }
+
             Standby.ClockOffsetMs = request.ClockOffsetMs;
             Standby.Scrub = request.Scrub ?? Standby.Scrub;
             if (request.Keep is { } kept)
@@ -79,7 +85,16 @@ internal sealed class StandbySlot(string tree)
         }
     }
 
-    public ReceiverReply Close(bool promotes)
+    public ReceiverReply Promote(ReceiverRequest request)
+    {
+        lock (_replacing)
+        {
+            OpenExisting().Common.LogPath = request.ChangeLog;
+            return Close(promotes: true);
+        }
+    }
+
+    private ReceiverReply Close(bool promotes)
     {
         lock (_replacing)
         {

@@ -131,6 +131,16 @@ internal sealed class StandbyStore : IDisposable
         return State.Applied.Position == end.Position ? end : throw new InvalidDataException("the journal is damaged");
     }
 
+    /// <summary>Makes the files that a new standby has found in its tree promotable, so that its catch-up keeps them until it ends.</summary>
+    public void MarkComplete(long timeMs, string standbyId)
+    {
+        if (State == StandbyState.Empty)
+        {
+            Store(State with { Applied = State.Applied with { TimeMs = timeMs }, CompleteFrom = 0, StandbyId = standbyId });
+            Journal.Reset(State.Applied);
+        }
+    }
+
     /// <summary>Starts a catch-up on a tree that has all earlier changes.</summary>
     public void BeginCatchUp(long position)
     {

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Runtime.InteropServices;
+using Pryvd.Mirror.Changes;
 using Pryvd.Mirror.Control;
 using Pryvd.Mirror.Files;
 using Pryvd.Mirror.Wire;
@@ -37,13 +38,18 @@ internal sealed class CatchUp(
     /// <summary>The offsets of the current file's unreadable blocks. The standby keeps what it has there.</summary>
     private readonly List<long> _unreadable = [];
 
-    /// <param name="position">The standby's position in this stream, or null if it has other data.</param>
-    public void Run(long? position)
+    /// <summary>Receives the changes of a former home since this tree's promotion. They are complete when the list is.</summary>
+    public required ByteWriter StandbyChanges { get; init; }
+
+    /// <param name="place">The state of the standby's data, if it knows one.</param>
+    public void Run(StreamPlace place)
     {
-        link.Send(Link.Begin(MessageKind.ListFiles));
-        nodes.WithAllNames(() => SendDifferences(new NameDiff(ReceiveList()), position), cancel);
+        var request = Link.Begin(MessageKind.ListFiles);
+        link.Send(nodes.Log.FindOrigin() is { } origin ? request.Write(origin) : request);
+        nodes.Log.FlushEarlierWrites();
+        nodes.WithAllNames(() => SendDifferences(new NameDiff(ReceiveList()), place), cancel);
         WaitUntilReceived(outbox.End);
-        link.Send(Link.Begin(MessageKind.EndCatchUp));
+        link.Send(Link.Begin(MessageKind.EndCatchUp).Write(nodes.Log.Intents));
         outbox.Progress = null;
     }
 
@@ -51,7 +57,10 @@ internal sealed class CatchUp(
     {
         for (long offset = 0; offset < file.StandbyBytes; offset += BlockHashes.RangeBytes)
         {
-            yield return offset;
+            if (file.Ranges?.Contains(offset) != false)
+            {
+                yield return offset;
+            }
         }
     }
 
@@ -60,21 +69,49 @@ internal sealed class CatchUp(
         var files = new List<ListedFile>();
         while (replies.Take(cancel) is { Length: > 0 } reply)
         {
-            files.AddRange(new ByteReader(reply).ReadList(ListedFile.Decode));
+            files.AddRange(ListedFile.DecodeAll(new ByteReader(reply)));
         }
 
         return files;
     }
 
-    private void SendDifferences(NameDiff diff, long? position)
+    private ContentFilter? CreateFilter(StreamPlace place)
+    {
+        if (StandbyChanges.Length == 0)
+        {
+            return nodes.Log.Since(place) is { } changes ? new ContentFilter(changes, standby: null) : null;
+        }
+
+        var reader = new ByteReader(StandbyChanges.Written);
+        return nodes.Log.SinceOrigin() is { } own ? new ContentFilter(own, ChangeSet.Decode(ref reader)) : null;
+    }
+
+    private IEnumerable<FileToCompare> Narrow(List<FileToCompare> files, ContentFilter filter, long start)
+    {
+        foreach (var compared in files)
+        {
+            cancel.ThrowIfCancellationRequested();
+            using var file = nodes.TryOpen(compared.Node);
+            if (file is not null && filter.Narrow(compared, file, start) is { } narrowed)
+            {
+                yield return narrowed;
+            }
+        }
+    }
+
+    private void SendDifferences(NameDiff diff, StreamPlace place)
     {
         long start;
+        ContentFilter? filter;
+        HashSet<FileId>? changed;
         lock (nodes.Gate)
         {
-            diff.Compare(nodes.Root, position is { } known ? outbox.ChangedSince(known) : null);
+            (filter, changed) = (CreateFilter(place), place.Stream == outbox.Stream ? outbox.ChangedSince(place.Position) : null);
+            diff.Compare(nodes.Root, changed, filter);
             start = outbox.Restart(diff.AddChanges);
         }
 
+        MirrorLog.Write($"The standby needs a catch-up. Comparing {(filter is null && changed is null ? "all" : "the changed")} files.");
         link.Send(
             Link.Begin(MessageKind.BeginCatchUp)
                 .Write(outbox.Stream)
@@ -83,8 +120,10 @@ internal sealed class CatchUp(
         );
         outbox.StartSending(start);
         outbox.Progress = new CatchUpProgress(Files: 0, diff.Files.Count, Bytes: 0);
-        using var hashes = RequestHashes(diff.Files).GetEnumerator();
-        foreach (var file in diff.Files)
+        var files = filter is null ? diff.Files : [.. Narrow(diff.Files, filter, start)];
+        outbox.Progress = outbox.Progress with { Files = diff.Files.Count - files.Count };
+        using var hashes = RequestHashes(files).GetEnumerator();
+        foreach (var file in files)
         {
             SendFile(file, hashes);
             outbox.Progress = outbox.Progress with { Files = outbox.Progress.Files + 1 };
@@ -118,11 +157,10 @@ internal sealed class CatchUp(
     {
         using var file = nodes.TryOpen(compared.Node);
         var size = file is null ? 0 : SendMetadata(compared, file);
-        long next = _dataEnd = 0;
+        _dataEnd = 0;
         foreach (var offset in RangesOf(compared))
         {
             hashes.MoveNext();
-            next = offset + BlockHashes.RangeBytes;
             if (offset < size)
             {
                 SendRange(compared.Node, file!, offset, MemoryMarshal.Cast<byte, UInt128>(hashes.Current));
@@ -130,6 +168,7 @@ internal sealed class CatchUp(
         }
 
         // Beyond the end of the standby's file, holes are equal already. Data that is appended from now on is streamed.
+        var next = (compared.StandbyBytes + BlockHashes.RangeBytes - 1) & -BlockHashes.RangeBytes;
         while (next < size && file!.NextData(next) is var offset && offset < size)
         {
             SendRange(compared.Node, file, offset, []);

@@ -35,6 +35,7 @@ internal sealed class ContentOperations(NodeTable nodes, NameOperations names, O
     {
         isDirect = IsDirect(isDirect, offset, data.Length);
         using var buffered = nodes.OpenForChange(node, offset, offset + data.Length);
+        using var intent = Announce(node, buffered, offset, offset + data.Length);
         using var file = isDirect ? nodes.OpenDirect(node) : buffered.Share();
         using var range = EnterForWrite(node, file, isDirect ? offset : 0, isDirect ? offset + data.Length : long.MaxValue);
         var count = file.WriteSome(data, offset);
@@ -45,6 +46,7 @@ internal sealed class ContentOperations(NodeTable nodes, NameOperations names, O
     public void Resize(Node node, long size)
     {
         using var file = nodes.OpenForChange(node, size, long.MaxValue);
+        using var intent = Announce(node, file, size, long.MaxValue);
         using (node.Content.Enter())
         {
             file.Resize(size);
@@ -64,6 +66,7 @@ internal sealed class ContentOperations(NodeTable nodes, NameOperations names, O
         }
 
         using var file = nodes.OpenForChange(node, offset, offset + length);
+        using var intent = Announce(node, file, offset, offset + length);
         using (node.Content.Enter())
         {
             var size = file.Stat().Size;
@@ -93,6 +96,7 @@ internal sealed class ContentOperations(NodeTable nodes, NameOperations names, O
     public FileStatus ChangeMetadata(Node node, Action<Descriptor> change)
     {
         using var file = nodes.OpenForChange(node);
+        using var intent = Announce(node, file, 0, 0);
         using (node.Content.Enter())
         {
             try
@@ -105,6 +109,21 @@ internal sealed class ContentOperations(NodeTable nodes, NameOperations names, O
                 (node.HasDefaultAcl, node.LacksCapabilities) = (null, false);
                 RecordMetadata(node, file);
             }
+        }
+    }
+
+    private ChangeLog.Intent Announce(Node node, Descriptor file, long start, long end)
+    {
+        var intent = nodes.Log.Begin();
+        try
+        {
+            intent.Change(node, file, start, end);
+            return intent;
+        }
+        catch
+        {
+            intent.Dispose();
+            throw;
         }
     }
 

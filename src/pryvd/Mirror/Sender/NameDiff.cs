@@ -1,3 +1,4 @@
+using Pryvd.Mirror.Changes;
 using Pryvd.Mirror.Files;
 using Pryvd.Mirror.Wire;
 
@@ -7,6 +8,12 @@ namespace Pryvd.Mirror.Sender;
 /// <param name="Counterpart">The standby's file, or null if the catch-up has created an empty one.</param>
 internal readonly record struct FileToCompare(Node Node, ListedFile? Counterpart)
 {
+    /// <summary>Whether a rename or a link may have brought another file to this path, on either side.</summary>
+    public bool IsReplaced { get; init; }
+
+    /// <summary>The only parts that may differ, or null for all.</summary>
+    public ChangedRanges? Ranges { get; init; }
+
     public long StandbyBytes => Node.Kind.IsRegular ? Counterpart?.Size ?? 0 : 0;
 }
 
@@ -26,16 +33,17 @@ internal sealed class NameDiff(List<ListedFile> listed)
     public List<FileToCompare> Files { get; } = [];
 
     /// <param name="changed">The files that changed since the standby's state, or null if any file may differ.</param>
-    public void Compare(Node root, HashSet<FileId>? changed)
+    public void Compare(Node root, HashSet<FileId>? changed, ContentFilter? filter)
     {
-        var pending = new Stack<(Node Node, string Path, bool HasMoved)>([(root, "", changed is null)]);
+        var pending = new Stack<(Node Node, string Path, bool HasMoved, bool IsReplaced)>([(root, "", changed is null, false)]);
         while (pending.TryPop(out var item))
         {
             var mayDiffer = item.HasMoved || changed!.Contains(item.Node.Id);
-            Match(item.Node, item.Path, mayDiffer);
+            var isReplaced = item.IsReplaced || filter?.IsReplaced(item.Path) == true;
+            Match(item.Node, item.Path, mayDiffer, isReplaced);
             foreach (var (name, entry) in item.Node.Entries ?? Enumerable.Empty<KeyValuePair<string, Node>>())
             {
-                pending.Push((entry, TreePath.Join(item.Path, name), mayDiffer));
+                pending.Push((entry, TreePath.Join(item.Path, name), mayDiffer, isReplaced));
             }
         }
     }
@@ -57,7 +65,7 @@ internal sealed class NameDiff(List<ListedFile> listed)
         }
     }
 
-    private void Match(Node node, string path, bool mayDiffer)
+    private void Match(Node node, string path, bool mayDiffer, bool isReplaced)
     {
         var found = _surplus.GetValueOrDefault(path);
         var isFurtherName = _linked.TryGetValue(node, out var first);
@@ -85,7 +93,7 @@ internal sealed class NameDiff(List<ListedFile> listed)
 
         if (mayDiffer || !matches || node.Kind.IsFolder)
         {
-            Files.Add(new FileToCompare(node, counterpart));
+            Files.Add(new FileToCompare(node, counterpart) { IsReplaced = isReplaced });
         }
     }
 }

@@ -19,12 +19,14 @@ internal sealed class NameOperations(NodeTable nodes, Outbox outbox)
         lock (nodes.Gate)
         {
             RequireUnreserved(parent, name ?? "");
+            using var intent = nodes.Log.Begin();
             using var folder = nodes.OpenForChange(parent);
             var inheritsAcl = parent.HasDefaultAcl ??= folder.GetAttribute(ExtendedAttributes.DefaultAcl) is not null;
             using var file = CreateFile(folder, name, kind, (inheritsAcl ? mode : mode & ~umask) & FileStatus.PermissionMask);
             status = file.Stat();
             var node = AddCreated(parent, name, kind, file, status);
             Touch(parent, folder);
+            intent.Create(node);
             return node;
         }
     }
@@ -37,6 +39,8 @@ internal sealed class NameOperations(NodeTable nodes, Outbox outbox)
             RequireUnreserved(parent, name);
             var path = nodes.PathOf(node) ?? throw new PosixException(Errno.NoEntry, "link");
             using var folder = nodes.OpenForChange(parent);
+            using var intent = nodes.Log.Begin();
+            intent.Name(node, file, PathOf(parent, name));
             folder.Link(name, file);
             outbox.Append(new Change(ChangeKind.Link, path) { NewPath = PathOf(parent, name) }, node);
             nodes.Attach(parent, name, node);
@@ -54,6 +58,7 @@ internal sealed class NameOperations(NodeTable nodes, Outbox outbox)
             var node = Find(parent, name) ?? throw new PosixException(Errno.NoEntry, "unlink");
             using var folder = nodes.OpenForChange(parent);
             using var staysOpen = nodes.OpenForRemoval(node);
+            using var intent = nodes.Log.Begin();
             folder.Remove(name, isFolder);
             outbox.Append(new Change(ChangeKind.Remove, PathOf(parent, name)), changed: null);
             nodes.Detach(parent, name);
@@ -89,6 +94,13 @@ internal sealed class NameOperations(NodeTable nodes, Outbox outbox)
             // XFS changes the modification time of a folder that is exchanged.
             using var exchanged = flags == Exchange && node.Kind.IsFolder ? nodes.OpenForChange(node) : null;
             using var otherExchanged = flags == Exchange && other is { Kind.IsFolder: true } ? nodes.OpenForChange(other) : null;
+            using var intent = nodes.Log.Begin();
+            AnnounceName(intent, node, newParent, newName);
+            if (flags == Exchange && other is not null)
+            {
+                AnnounceName(intent, other, parent, name);
+            }
+
             try
             {
                 folder.Rename(name, newFolder, newName, flags & ~NoReplace);
@@ -217,12 +229,18 @@ internal sealed class NameOperations(NodeTable nodes, Outbox outbox)
     /// <summary>Enters a new file into the table and the stream, with one reference.</summary>
     private Node AddCreated(Node parent, string? name, FileKind kind, Descriptor file, in FileStatus status)
     {
-        var node = nodes.AddCreated(status.Id, kind, file);
+        var node = nodes.AddCreated(status, kind, file);
         node.IsUnnamed = name is null;
         nodes.Attach(node.IsUnnamed ? nodes.Root : parent, name ?? $"{TreePath.UnnamedPrefix}{node.Number}", node);
         var metadata = parent.HasDefaultAcl == false ? Metadata.WithoutAttributes(status) : Metadata.From(file);
         outbox.Append(Change.Create(nodes.PathOf(node)!, kind, metadata.WithBirthTime(status)), node);
         return node;
+    }
+
+    private void AnnounceName(ChangeLog.Intent intent, Node node, Node parent, string name)
+    {
+        using var file = nodes.Open(node);
+        intent.Name(node, file, PathOf(parent, name));
     }
 
     private void RequireUnreserved(Node parent, string name)

@@ -3,7 +3,7 @@ using Pryvd.Mirror.Files;
 namespace Pryvd.Mirror.Sender;
 
 /// <summary>A file that the kernel or a catch-up refers to. <see cref="NodeTable.Gate"/> guards its properties.</summary>
-internal sealed class Node(ulong number, FileId id, FileKind kind)
+internal sealed class Node(ulong number, FileId id, FileKind kind, long bornNs)
 {
     /// <summary>The thread that has asked for the attributes since the last change. It needs no lock.</summary>
     public uint AttributeReader;
@@ -16,6 +16,12 @@ internal sealed class Node(ulong number, FileId id, FileKind kind)
     public FileId Id => id;
 
     public FileKind Kind => kind;
+
+    /// <inheritdoc cref="FileStatus.BornNs"/>
+    public long BornNs => bornNs;
+
+    /// <summary>Whether the file's time of change showed a change while no sender ran, before this sender overwrote that time.</summary>
+    public bool WasChangedBehindMount { get; set; }
 
     /// <summary>Held from a change of the file until that change is queued. Taken before the lock of the table.</summary>
     public RangeLock Content => LazyInitializer.EnsureInitialized(ref _content, () => new RangeLock());

@@ -24,7 +24,7 @@ internal sealed class NodeTable
 
     public NodeTable(Descriptor root)
     {
-        Root = Add(root.Stat().Id, new FileKind(FileType.Folder));
+        Root = Add(root.Stat(), new FileKind(FileType.Folder));
         Root.File = root;
     }
 
@@ -32,6 +32,8 @@ internal sealed class NodeTable
     public Lock Gate { get; } = new();
 
     public Node Root { get; }
+
+    public required ChangeLog Log { get; init; }
 
     /// <summary>Set after a promotion, for as long as files must be saved before they change.</summary>
     public BaseWriter? Base { get; set; }
@@ -144,7 +146,7 @@ internal sealed class NodeTable
 
             if (!parent.Entries!.TryGetValue(name, out var node))
             {
-                node = _byId.GetValueOrDefault(status.Id) ?? Add(status.Id, folder!.KindOf(name, status));
+                node = _byId.GetValueOrDefault(status.Id) ?? Add(status, folder!.KindOf(name, status));
                 parent.Entries[name] = node;
                 node.Names.Add((parent, name));
             }
@@ -155,9 +157,9 @@ internal sealed class NodeTable
     }
 
     /// <summary>Adds a file that was just created, with one reference for the kernel.</summary>
-    public Node AddCreated(FileId id, FileKind kind, Descriptor file)
+    public Node AddCreated(in FileStatus status, FileKind kind, Descriptor file)
     {
-        var node = Add(id, kind);
+        var node = Add(status, kind);
         (node.Lookups, node.HasAllNames, node.HasAllEntries) = (1, true, _pins > 0);
         node.LacksCapabilities = true;
         Base?.OnCreated(node);
@@ -292,10 +294,10 @@ internal sealed class NodeTable
         }
     }
 
-    private Node Add(FileId id, FileKind kind)
+    private Node Add(in FileStatus status, FileKind kind)
     {
-        var node = new Node(++_lastNumber, id, kind);
-        _byNumber[node.Number] = _byId[id] = node;
+        var node = new Node(++_lastNumber, status.Id, kind, status.BornNs);
+        _byNumber[node.Number] = _byId[status.Id] = node;
         return node;
     }
 

@@ -59,6 +59,13 @@ internal sealed class Outbox(long stream)
     /// <summary>The position that the connected standby has received.</summary>
     public long Received => Locked(() => _flow.Standby?.Received ?? 0);
 
+    /// <summary>The position that a complete standby has flushed, or null if there has been none.</summary>
+    public long? Confirmed
+    {
+        get => Locked(() => field);
+        private set;
+    }
+
     public ReceiverPhase? Phase => Locked(() => _flow.Standby?.Phase);
 
     /// <summary>Only one flush is under way at a time, so that the next one covers all calls that have arrived meanwhile.</summary>
@@ -269,6 +276,7 @@ internal sealed class Outbox(long stream)
             if (acknowledgement.Phase != ReceiverPhase.CatchingUp)
             {
                 _changed.Prune(acknowledgement.Durable);
+                Confirmed = acknowledgement.Durable;
             }
         });
 

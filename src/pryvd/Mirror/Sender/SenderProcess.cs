@@ -1,8 +1,10 @@
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
+using Pryvd.Mirror.Changes;
 using Pryvd.Mirror.Control;
 using Pryvd.Mirror.Files;
 using Pryvd.Mirror.Fuse;
+using Pryvd.Mirror.Wire;
 
 namespace Pryvd.Mirror.Sender;
 
@@ -12,6 +14,7 @@ internal sealed class SenderProcess
     private const int BusyIntervalMs = 100;
     private const int IdleIntervalMs = 1_000;
     private const int QuietMs = 500;
+    private const int LastFlushTimeoutMs = 5_000;
 
     /// <summary>A daemon asks for the status every two seconds.</summary>
     private const int DaemonTimeoutMs = 5_000;
@@ -24,24 +27,31 @@ internal sealed class SenderProcess
     private readonly StandbyConnector _connector;
     private readonly FuseServer _server;
     private readonly NodeTable _nodes;
+    private readonly Lock _finishing = new();
     private long _requestedAtMs;
 
-    private SenderProcess(string folder, string[] histories)
+    /// <summary>The last time of the file system at which the folder could be reached only through the mount.</summary>
+    private long _mountedUntil = ChangeLogFile.Now;
+
+    private bool _isFinished;
+
+    private SenderProcess(string folder, string[] histories, ChangeLogOptions options)
     {
         FuseMount.RemoveDead(folder);
         var root = Descriptor.OpenPath(folder, Posix.Folder);
-        var nodes = _nodes = new NodeTable(root) { Base = histories is [] ? null : BaseWriter.TryCreate(root, histories) };
+        var log = new ChangeLog(root, _outbox, options);
+        var nodes = _nodes = new NodeTable(root) { Log = log, Base = histories is [] ? null : BaseWriter.TryCreate(root, histories) };
         _mount = new FuseMount(folder, root.StatDisk());
         _server = new FuseServer(_mount, nodes, _outbox);
         _connector = new StandbyConnector(nodes, _outbox);
     }
 
     /// <param name="histories">After a promotion, the folders for <see cref="BaseWriter.TryCreate"/>.</param>
-    public static void Run(string folder, string socketPath, string[] histories)
+    public static void Run(string folder, string socketPath, string[] histories, ChangeLogOptions options)
     {
         var control = new ControlServer(socketPath);
         PrepareThreads();
-        var sender = new SenderProcess(folder, histories);
+        var sender = new SenderProcess(folder, histories, options);
         using var termination = PosixSignalRegistration.Create(PosixSignal.SIGTERM, signal =>
         {
             // Exiting now would fail the last writes of a service that has got the same signal, and leave a dead mount.
@@ -51,6 +61,7 @@ internal sealed class SenderProcess
         sender._server.Start();
         sender._mount.StartWriteback();
         Threads.Start("connect", sender._connector.Run);
+        Threads.Start("changes", sender._nodes.Log.Run);
         control.Start(sender.Serve);
         IdleMemory.Start(() => sender._outbox.End, sender._outbox.DropSpares);
         if (sender._nodes.Base is not null)
@@ -58,7 +69,12 @@ internal sealed class SenderProcess
             Threads.Start("base", () => sender._nodes.Base.Run(sender._nodes));
         }
 
-        while (!sender._server.Unmounted.Wait(sender._outbox.Tick(Caller.IsKilled) ? BusyIntervalMs : IdleIntervalMs)) { }
+        while (!sender._server.Unmounted.Wait(sender._outbox.Tick(Caller.IsKilled) ? BusyIntervalMs : IdleIntervalMs))
+        {
+            sender.NoteMount();
+        }
+
+        sender.Finish();
     }
 
     /// <summary>Threads that start later inherit these settings.</summary>
@@ -91,6 +107,7 @@ internal sealed class SenderProcess
         for (long seen = -1; !_server.Unmounted.Wait(QuietMs); )
         {
             var end = _outbox.End;
+            NoteMount();
             var hasDaemon = Environment.TickCount64 - Volatile.Read(ref _requestedAtMs) < DaemonTimeoutMs;
             if (end == seen && !_mount.IsBoundElsewhere() && (_outbox.LeaveSync() || !hasDaemon) && _mount.TryUnmount())
             {
@@ -101,6 +118,34 @@ internal sealed class SenderProcess
         }
     }
 
+    private void NoteMount()
+    {
+        var now = ChangeLogFile.Now;
+        if (_mount.IsInPlace)
+        {
+            Volatile.Write(ref _mountedUntil, now);
+        }
+    }
+
+    /// <summary>Flushes the end of the stream on both disks, so that either copy can continue from it without a comparison.</summary>
+    private void Finish()
+    {
+        using var finishing = _finishing.EnterScope();
+        if (_isFinished)
+        {
+            return;
+        }
+
+        _isFinished = true;
+        _nodes.Log.StopChanges();
+        var position = _outbox.RequestFlush();
+        _nodes.Log.Close(position, Volatile.Read(ref _mountedUntil));
+        SpinWait.SpinUntil(
+            () => _outbox.Phase is null or ReceiverPhase.CatchingUp || _outbox.Confirmed >= position,
+            LastFlushTimeoutMs
+        );
+    }
+
     private void Serve(ControlConnection connection)
     {
         while (connection.Read(ControlJson.Default.SenderRequest) is { } request)
@@ -108,7 +153,9 @@ internal sealed class SenderProcess
             Volatile.Write(ref _requestedAtMs, Environment.TickCount64);
             if (request.Unmount)
             {
+                NoteMount();
                 _mount.Unmount();
+                Finish();
                 Environment.Exit(0);
             }
 

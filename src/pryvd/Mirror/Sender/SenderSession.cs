@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Pryvd.Mirror.Changes;
 using Pryvd.Mirror.Wire;
 
 namespace Pryvd.Mirror.Sender;
@@ -18,6 +19,7 @@ internal sealed class SenderSession(NodeTable nodes, Outbox outbox, Link link, T
     /// <summary>Held from taking a message until it is sent, which keeps the changes in order.</summary>
     private readonly Lock _sending = new();
     private readonly ByteWriter _message = new();
+    private readonly ByteWriter _standbyChanges = new();
     private long _pingTime;
     private string? _failure;
 
@@ -67,7 +69,9 @@ internal sealed class SenderSession(NodeTable nodes, Outbox outbox, Link link, T
             switch (link.Receive(out var body))
             {
                 case MessageKind.Welcome when _threads.Count == 0:
-                    Start(stream: body.Read<long>(), position: body.Read<long>(), ChangeKinds.Decode(ref body));
+                    var (stream, position, kinds) = (body.Read<long>(), body.Read<long>(), ChangeKinds.Decode(ref body));
+                    var place = StreamPlace.Decode(ref body) ?? new StreamPlace(stream, position, StreamPlace.UnknownIntents);
+                    Start(place, mayResume: stream == outbox.Stream, kinds);
                     break;
                 case MessageKind.Refusal:
                     ReportRefusal(body.ReadText());
@@ -91,6 +95,9 @@ internal sealed class SenderSession(NodeTable nodes, Outbox outbox, Link link, T
                 case MessageKind.Files or MessageKind.Hashes:
                     _replies.Add(body.Rest.ToArray());
                     break;
+                case MessageKind.OwnChanges:
+                    _standbyChanges.WriteRaw(body.Rest);
+                    break;
                 case MessageKind.Block:
                     _blocks.Add(body.Rest.ToArray());
                     break;
@@ -110,7 +117,7 @@ internal sealed class SenderSession(NodeTable nodes, Outbox outbox, Link link, T
         }
     }
 
-    private void Start(long stream, long position, ChangeKinds receiver)
+    private void Start(StreamPlace place, bool mayResume, ChangeKinds receiver)
     {
         link.Send(Link.Begin(MessageKind.Offer).Write(ChangeKinds.Known.Bits));
         if (ChangeKinds.Known.FindMismatch(receiver) is { } mismatch)
@@ -122,23 +129,23 @@ internal sealed class SenderSession(NodeTable nodes, Outbox outbox, Link link, T
         }
 
         MeasureDistance();
-        if (stream == outbox.Stream && outbox.CanResume(position))
+        if (mayResume && outbox.CanResume(place.Position))
         {
-            link.Send(Link.Begin(MessageKind.Resume));
-            outbox.StartSending(position);
+            link.Send(Link.Begin(MessageKind.Resume).Write(nodes.Log.Intents));
+            outbox.StartSending(place.Position);
         }
         else
         {
-            _threads.Add(Threads.Start("catch-up", () => Guard(() => RunCatchUp(stream == outbox.Stream ? position : null))));
+            _threads.Add(Threads.Start("catch-up", () => Guard(() => RunCatchUp(place))));
         }
 
         _threads.Add(Threads.Start("send", () => Guard(Send)));
     }
 
-    private void RunCatchUp(long? position)
+    private void RunCatchUp(StreamPlace place)
     {
-        MirrorLog.Write($"The standby needs a catch-up. Comparing {(position is null ? "all" : "the changed")} files.");
-        new CatchUp(nodes, outbox, link, _replies, new BlockRepair(link, _blocks, _ended.Token), _ended.Token).Run(position);
+        var repair = new BlockRepair(link, _blocks, _ended.Token);
+        new CatchUp(nodes, outbox, link, _replies, repair, _ended.Token) { StandbyChanges = _standbyChanges }.Run(place);
         MirrorLog.Write("The catch-up is complete.");
     }
 
@@ -190,7 +197,7 @@ internal sealed class SenderSession(NodeTable nodes, Outbox outbox, Link link, T
             var taken = outbox.TakeChanges(_message, isInline);
             if (taken is Outgoing.Message or Outgoing.Part)
             {
-                link.Send(_message);
+                link.Send(_message.Write(nodes.Log.Intents));
             }
 
             return taken;

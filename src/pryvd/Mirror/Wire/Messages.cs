@@ -5,7 +5,10 @@ namespace Pryvd.Mirror.Wire;
 /// <summary>The messages on a link. A later release may append fields, and both ends skip kinds that they do not know.</summary>
 internal enum MessageKind : byte
 {
-    /// <summary>From the receiver: the id of the stream that it has, its position in that stream, and its <see cref="ChangeKinds"/>.</summary>
+    /// <summary>
+    /// From the receiver: the id of the stream that it can resume, its position, its <see cref="ChangeKinds"/>, and the
+    /// <see cref="Changes.StreamPlace"/> of its data.
+    /// </summary>
     Welcome = 1,
 
     /// <summary>From the receiver: an <see cref="Wire.Acknowledgement"/>.</summary>
@@ -14,7 +17,7 @@ internal enum MessageKind : byte
     /// <summary>From the receiver: its time.</summary>
     Ping = 3,
 
-    /// <summary>From the receiver: <see cref="ListedFile"/>s. An empty message ends the list.</summary>
+    /// <summary>From the receiver: <see cref="ListedFile"/>s, and then their times. An empty message ends the list.</summary>
     Files = 4,
 
     /// <summary>From the receiver: the <see cref="BlockHashes"/> of one range.</summary>
@@ -29,10 +32,13 @@ internal enum MessageKind : byte
     /// <summary>From the receiver: the content of one block, or nothing if it cannot read it.</summary>
     Block = 8,
 
-    /// <summary>From the sender: the stream continues at the position of the welcome.</summary>
+    /// <summary>From a former home, before the end of its list: the next bytes of its <see cref="Changes.ChangeSet"/>.</summary>
+    OwnChanges = 9,
+
+    /// <summary>From the sender: the stream continues at the position of the welcome. The number of intents follows.</summary>
     Resume = 16,
 
-    /// <summary>From the sender: asks for all files, to prepare a catch-up.</summary>
+    /// <summary>From the sender: asks for all files, to prepare a catch-up. A promoted tree adds its origin.</summary>
     ListFiles = 17,
 
     /// <summary>From the sender: the stream's id, its next position, and whether hashes will be requested.</summary>
@@ -41,10 +47,10 @@ internal enum MessageKind : byte
     /// <summary>From the sender: a path from the list of files, and an offset.</summary>
     HashRange = 19,
 
-    /// <summary>From the sender: the changes so far make both folders equal.</summary>
+    /// <summary>From the sender: the changes so far make both folders equal. The number of intents follows.</summary>
     EndCatchUp = 20,
 
-    /// <summary>From the sender: a position, whether a flush waits, and whole <see cref="Change"/>s.</summary>
+    /// <summary>From the sender: a position, whether a flush waits, whole <see cref="Change"/>s, and the number of intents.</summary>
     Changes = 21,
 
     /// <summary>From the sender: the time of a ping, and a position that covers all changes before that ping.</summary>
@@ -86,8 +92,29 @@ internal readonly record struct Acknowledgement(long Received, long Durable, Rec
 /// <summary>One name in the standby's folder at the start of a catch-up.</summary>
 internal sealed record ListedFile(string Path, FileKind Kind, ulong Inode, long Size, UInt128 MetadataHash)
 {
-    public static ListedFile Decode(ref ByteReader reader) =>
+    /// <summary>The time of birth in nanoseconds, and that of the last modification. Null from release 0.8.</summary>
+    public (long Born, Timestamp Modified)? Times { get; set; }
+
+    public static List<ListedFile> DecodeAll(ByteReader reader)
+    {
+        var files = reader.ReadList(Decode);
+        foreach (var file in reader.Rest.IsEmpty ? [] : files)
+        {
+            file.Times = (reader.Read<long>(), reader.ReadTime());
+        }
+
+        return files;
+    }
+
+    public static ByteWriter EncodeAll(ByteWriter writer, ListedFile[] files)
+    {
+        writer.WriteList(files, file => file.Encode(writer));
+        Array.ForEach(files, file => writer.Write(file.Times!.Value.Born).WriteTime(file.Times.Value.Modified));
+        return writer;
+    }
+
+    private static ListedFile Decode(ref ByteReader reader) =>
         new(reader.ReadText(), reader.ReadKind(), reader.Read<ulong>(), reader.Read<long>(), reader.Read<UInt128>());
 
-    public void Encode(ByteWriter writer) => writer.WriteText(Path).WriteKind(Kind).Write(Inode).Write(Size).Write(MetadataHash);
+    private void Encode(ByteWriter writer) => writer.WriteText(Path).WriteKind(Kind).Write(Inode).Write(Size).Write(MetadataHash);
 }

@@ -16,6 +16,10 @@ internal sealed record Metadata(
     /// <summary>For a file whose real metadata follows in a later change.</summary>
     public static readonly Metadata Placeholder = new(FolderCalls.PrivateFolder, 0, 0, default, []);
 
+    /// <summary>The <see cref="BirthTime"/>, or 0 if it is not among the attributes.</summary>
+    public long BornNs =>
+        BirthTime.Decode(Attributes.Find(attribute => attribute.Name == BirthTime.AttributeName).Value)?.TotalNanoseconds ?? 0;
+
     public static Metadata WithoutAttributes(in FileStatus status) =>
         new(status.Permissions, status.User, status.Group, status.Modified, []);
 

@@ -10,7 +10,8 @@ internal static class MirrorMount
 {
     private const int MaxAttempts = 3;
 
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
+    /// <summary>The sender flushes its disk before it exits.</summary>
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
     public static string SocketIn(string folder) => $"{folder}/socket";
 

@@ -86,19 +86,30 @@ public static partial class CopyPolicy
 
     /// <summary>
     /// Returns a copy that a new mirrored standby may overwrite, so that only the differences are sent. This is the data folder
-    /// that a lossless failover left behind, once the instance has been healthy without it.
+    /// that a swap of roles left behind, or that of a lossless failover once the instance has been healthy without it.
     /// </summary>
     public static DataCopy? FindMirrorSeed(ClusterState state, Assignment assignment, IEnumerable<DataCopy> copies) =>
-        copies.FirstOrDefault(copy =>
+        copies.OrderByDescending(copy => copy.Job).FirstOrDefault(copy =>
             copy is { Role: CopyRole.Retired, Reason: CopyReason.Moved, MountPoint: "" }
             && copy.Instance == assignment.Instance
-            && (!copy.AwaitsHealth || HasBeenHealthy(state, copy))
-            && !OpenJobsOn(state, assignment.Instance).Any(job => job.Id != assignment.HomeJob)
+            && !OpenJobsOn(state, assignment.Instance).Any(open => open.Id != assignment.HomeJob)
             && !IsBeingCloned(state, assignment.Instance)
-            && state.Jobs.GetValueOrDefault(copy.Job) is { } failover
-            && failover.Get(Jobs.Job.Lossless)
-            && !failover.Get(Jobs.Job.Unverified)
+            && state.Jobs.GetValueOrDefault(copy.Job) is { } job
+            && LeavesMirrorSeed(job)
+            && (job.Get(Jobs.Job.SwapsRoles) || !copy.AwaitsHealth || HasBeenHealthy(state, copy))
         );
+
+    /// <summary>Whether the job's former home has no write that exists nowhere else, and no operator has asked to keep it.</summary>
+    internal static bool LeavesMirrorSeed(Jobs.Job job) =>
+        job.Get(Jobs.Job.SwapsRoles)
+            ? job.Get(Jobs.Job.Keep) is null
+            : job.Get(Jobs.Job.Lossless) && !job.Get(Jobs.Job.Unverified);
+
+    /// <summary>Returns the node that the instance has last left, if its data there can become the standby.</summary>
+    internal static Node? FindFormerHome(ClusterState state, Assignment assignment) =>
+        state.Jobs.GetValueOrDefault(assignment.HomeJob) is { } job && LeavesMirrorSeed(job)
+            ? state.Nodes.FindActive(job.Get(Jobs.Job.From))
+            : null;
 
     /// <summary>
     /// Returns true if the instance has standbys, replicas or backups. These may hold newer data than a node that was restored

@@ -32,6 +32,9 @@ public sealed record Job
     /// <summary>Set if a failover has promoted a mirrored standby that was in sync.</summary>
     public static readonly JobField<bool> Lossless = JobField.Flag("lossless");
 
+    /// <summary>Set if a move promotes a mirrored standby instead of copying the data.</summary>
+    internal static readonly JobField<bool> SwapsRoles = JobField.Flag("swaps_roles");
+
     /// <summary>Set if no other machine could confirm the position of that standby, which had restarted.</summary>
     internal static readonly JobField<bool> Unverified = JobField.Flag("unverified");
 

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Copies;
 using Pryvd.Model.Jobs;
 
 namespace Pryvd.Operations;
@@ -15,6 +16,9 @@ public static class MoveJob
 {
     /// <summary>The task argument that requests the final copy pass, which runs after the instance has stopped.</summary>
     public const string FinalPass = "last";
+
+    /// <summary>The result of the copy if the target will promote its standby.</summary>
+    internal const string NeedsNoCopy = "swap";
 
     /// <summary>The bandwidth limit in bytes per second, or absent for no limit.</summary>
     public static readonly JobField<long?> Limit = JobField.OptionalInteger("limit");
@@ -219,6 +223,11 @@ public static class MoveJob
                 "the copy",
                 TimeSpan.MaxValue
             );
+            if (result.Outcome == StepOutcome.Done && input.ResultOf(job.Work!)!.Detail == NeedsNoCopy)
+            {
+                result = result with { Job = result.Job!.With(Job.SwapsRoles, true) };
+            }
+
             return result.Outcome switch
             {
                 StepOutcome.Halt => StepResult.RollBack(result.Message),
@@ -284,9 +293,18 @@ public static class MoveJob
                     };
             }
 
+            var swapsRoles = job.Get(Job.SwapsRoles);
+            if (swapsRoles && job.Work is null && !(assignment.History.Sync.InSync && assignment.Standby == target.Id))
+            {
+                return StepResult.RollBack(
+                    $"the standby on {target.Name} fell behind during the move. Move {assignment.Instance} again when it is in sync"
+                );
+            }
+
             if (job.Work is not { } work)
             {
                 return StepResult.Wait(
+                    swapsRoles ? $"stopping {assignment.Instance} and promoting its standby" :
                     $"stopping {assignment.Instance} and copying the remaining changes{DowntimeText(job)}"
                 ) with
                 {
@@ -313,7 +331,7 @@ public static class MoveJob
                 },
                 { State: WorkState.Done } when input.HasStopped(assignment) => Reassign(job, input, assignment, target),
                 { State: WorkState.Failed or WorkState.Lost } failed => StepResult.RollBack(
-                    $"the final copy on {target.Name} failed: {failed.Detail}"
+                    $"the {(swapsRoles ? "promotion of the standby" : "final copy")} on {target.Name} failed: {failed.Detail}"
                 ),
                 _ when isUnresponsive => RollBackUnresponsive(job),
                 _ => StepResult.Wait(job.Message),
@@ -377,7 +395,11 @@ public static class MoveJob
         }
 
         var oldDataText = "";
-        if (assignment.Spec.KeepsData)
+        if (CopyPolicy.LeavesMirrorSeed(job))
+        {
+            oldDataText = $"; the old data on {job.Get(From)} becomes the standby if that node is available";
+        }
+        else if (assignment.Spec.KeepsData)
         {
             oldDataText =
                 job.Get(Keep) == 0 && assignment.Wanted

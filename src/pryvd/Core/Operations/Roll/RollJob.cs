@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Pryvd.Health;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Copies;
 using Pryvd.Model.Jobs;
 using Pryvd.Model.Networking;
 
@@ -43,6 +44,9 @@ public static class RollJob
 
     /// <summary>How long to watch a node for failures after its update.</summary>
     private static readonly TimeSpan SettleTime = TimeSpan.FromSeconds(3);
+
+    /// <summary>How long a mirrored standby may catch up after its machine's reboot, before the next node goes without it.</summary>
+    private static readonly TimeSpan StandbyTimeout = TimeSpan.FromMinutes(2);
 
     private static readonly TimeSpan StepTimeout = TimeSpan.FromMinutes(15);
 
@@ -110,11 +114,24 @@ public static class RollJob
         return new WatchedNode(node, AllowedSilence: job.Work?.Action == JobWork.Reboot ? StepTimeout : TimeSpan.Zero);
     }
 
+    /// <summary>Whether a running roll has taken the node out of service, and will return it.</summary>
+    internal static bool IsUpdating(ClusterState state, Node node) =>
+        state.Jobs.Values.Any(job => job is { Kind: Name, State: JobState.Running } && job.Get(Node) == node.Name);
+
     /// <summary>Whether a roll is draining the node, and was told that the component need not stay healthy.</summary>
     internal static bool Ignores(ClusterState state, Node node, string component) =>
         state.Jobs.Values.Any(job =>
             job is { Kind: Name, State: JobState.Running } && job.Get(Node) == node.Name && job.Get(Ignored).Contains(component)
         );
+
+    /// <summary>Returns an instance on the node that could soon move to its standby without a copy.</summary>
+    private static Assignment? FindCatchingUp(ClusterState state, Node node) =>
+        state
+            .Running.Assignments.On(node.Id)
+            .FirstOrDefault(assignment =>
+                assignment.History.Sync is { IsMirrored: true, InSync: false }
+                && (assignment.Standby is not null || CopyPolicy.FindFormerHome(state, assignment) is not null)
+            );
 
     /// <summary>Returns the serving instances on the node whose components the roll must keep up.</summary>
     private static IEnumerable<Assignment> ServingOn(Job job, StepInput input, Node node) =>
@@ -206,6 +223,11 @@ public static class RollJob
         )
         {
             return StepResult.Wait($"{node.Name} is next");
+        }
+
+        if (reboots && input.Waited < StandbyTimeout && FindCatchingUp(input.State, node) is { } behind)
+        {
+            return StepResult.Wait($"waiting until the standby of {behind.Instance} is in sync");
         }
 
         return StepResult.Done() with

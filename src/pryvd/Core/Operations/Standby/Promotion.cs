@@ -11,6 +11,9 @@ internal sealed record Promotion(long TimeMs, long Stream = 0, bool IsUnverified
 {
     private const string UnverifiedWord = "unverified";
 
+    /// <summary>The standby's position in the stream. Only its own node knows it.</summary>
+    public long Position { get; init; }
+
     /// <summary>Compares a mirrored standby's position with the one that it is known to have reached.</summary>
     /// <param name="known">The last position that another machine knows, or null if none does.</param>
     public static Promotion Check(long timeMs, long stream, long position, long? known) =>

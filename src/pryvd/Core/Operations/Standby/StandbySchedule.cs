@@ -60,7 +60,9 @@ public static class StandbySchedule
     {
         if (assignment.History.Sync.IsMirrored)
         {
-            return JobRules.OpenJobOn(state, assignment.Instance) is not { Work.Action: JobWork.Take };
+            var job = JobRules.OpenJobOn(state, assignment.Instance);
+            var isPromoted = job is { Work.Action: JobWork.Take } || (job?.Get(Job.SwapsRoles) == true && MoveJob.IsFinalPass(job));
+            return !isPromoted;
         }
 
         var isStarting =

@@ -64,7 +64,8 @@ internal sealed class MirrorReceiver(ClusterSession session, AgentPaths paths, I
         InstanceId instance,
         CancellationToken cancel,
         KeptPoints? kept = null,
-        ScrubRequest? scrub = null
+        ScrubRequest? scrub = null,
+        long? completeAtMs = null
     )
     {
         using var gate = await _locks.EnterAsync(instance, "", cancel);
@@ -86,7 +87,11 @@ internal sealed class MirrorReceiver(ClusterSession session, AgentPaths paths, I
             clockOffsetMs,
             kept,
             scrub
-        );
+        )
+        {
+            ChangeLog = MirrorChangeLog.PathFor(paths.Home(instance)),
+            CompleteAtMs = completeAtMs,
+        };
         var reply = await receiver.CallAsync(request, cancel);
         if (reply.Listen != ListenAddress)
         {
@@ -126,7 +131,11 @@ internal sealed class MirrorReceiver(ClusterSession session, AgentPaths paths, I
         using var gate = await _locks.EnterAsync(instance, "", cancel);
         using var receiver = await ConnectAsync(cancel);
         var folder = new StandbyFolder(paths.Standby(instance));
-        var reply = await receiver.CallAsync(new ReceiverRequest(ReceiverAction.Promote, folder.Mirrored), cancel);
+        var request = new ReceiverRequest(ReceiverAction.Promote, folder.Mirrored)
+        {
+            ChangeLog = MirrorChangeLog.PathFor(paths.Home(instance)),
+        };
+        var reply = await receiver.CallAsync(request, cancel);
         var status = reply.Status!;
         var sync = session.Store.Read().State.Running.Assignments.Find(instance)?.History.Sync;
         Record(folder, status, isInSync: sync is { InSync: true, Stream: var stream } && stream == status.Stream, confirmedMs: 0);

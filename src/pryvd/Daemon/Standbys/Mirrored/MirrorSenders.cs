@@ -217,6 +217,7 @@ internal sealed class MirrorSenders(
 
         await RemoveDeadMountAsync(instance, entry, cancel);
         FormerMirror.DiscardAwaiting(home);
+        MirrorChangeLog.Delete(home);
         await RecordNoMirrorAsync(instance, cancel);
     }
 
@@ -240,9 +241,13 @@ internal sealed class MirrorSenders(
                 throw new IOException($"{home} is a link, or has a file system mounted in it");
             }
 
-            (
-                await _launcher.StartAsync(paths.MirrorSender(instance), MirrorProgram.Send, home, cancel, HistoriesOf(home))
-            ).Dispose();
+            string[] arguments =
+            [
+                .. HistoriesOf(home),
+                MirrorProgram.ChangesPrefix + MirrorChangeLog.PathFor(home),
+                $"{MirrorProgram.AfterPrefix}{Find(instance)?.History.Sync.Stream}",
+            ];
+            (await _launcher.StartAsync(paths.MirrorSender(instance), MirrorProgram.Send, home, cancel, arguments)).Dispose();
             FormerMirror.DiscardAwaiting(home);
             if (!MountTable.Read().IsMirror(home))
             {
@@ -333,6 +338,8 @@ internal sealed class MirrorSenders(
         {
             await WaitAsync(deadline, "its mirror was unmounted, and has not exited yet", cancel);
         }
+
+        MirrorChangeLog.Delete(paths.Home(instance));
     }
 
     private async Task KillProcessesAsync(InstanceId instance, Entry entry, CancellationToken cancel)

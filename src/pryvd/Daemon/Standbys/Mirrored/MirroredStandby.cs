@@ -11,6 +11,7 @@ using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
 using Pryvd.Rpc;
+using Job = Pryvd.Model.Jobs.Job;
 
 namespace Pryvd.Operations.Work;
 
@@ -52,7 +53,7 @@ internal sealed class MirroredStandby(StandbyContext context, InstanceId instanc
     public async Task<RoundResult> CatchUpAsync(ClusterState state, Assignment assignment, Round round, CancellationToken cancel)
     {
         var isLast = round.Kind == RoundKind.Last;
-        if (!Directory.Exists(_folder.Mirrored) && !await Task.Run(() => TryCreate(state, assignment, round), cancel))
+        if (!Directory.Exists(_folder.Mirrored) && !await Task.Run(() => TryCreateAsync(state, assignment, round, cancel), cancel))
         {
             return isLast ? RoundResult.Failed("its first copy has not begun") : RoundResult.Skipped;
         }
@@ -175,7 +176,7 @@ internal sealed class MirroredStandby(StandbyContext context, InstanceId instanc
             status is { IsUnverified: true, Stream: not 0 }
             && CommandVersions.FindNodeBehind(context.State, FeatureVersions.StandbyChecks) is null;
         var known = needsWitness ? await context.Witnesses.AskAsync(instance, status.Stream, cancel) : status.Position;
-        return Promotion.Check(timeMs, status.IsComplete ? status.Stream : 0, status.Position, known);
+        return Promotion.Check(timeMs, status.IsComplete ? status.Stream : 0, status.Position, known) with { Position = status.Position };
     }
 
     /// <summary>A sender would notice that the standby has lost writes, but its machine may be gone.</summary>
@@ -294,14 +295,16 @@ internal sealed class MirroredStandby(StandbyContext context, InstanceId instanc
         new MirrorDamage(context, instance).Record(await context.Receiver.OpenAsync(instance, cancel, kept));
     }
 
-    /// <summary>Creates the standby's folder. The data folder that a lossless failover left here becomes its start.</summary>
+    /// <summary>Creates the standby's folder. The data folder that a move or a lossless failover left here becomes its start.</summary>
     /// <returns>False if that folder is about to become available, or if the copy would slow down a failover.</returns>
-    private bool TryCreate(ClusterState state, Assignment assignment, Round round)
+    private async Task<bool> TryCreateAsync(ClusterState state, Assignment assignment, Round round, CancellationToken cancel)
     {
         var paths = context.Paths;
+        var swap = state.Jobs.GetValueOrDefault(assignment.HomeJob) is { } job && job.Get(Job.SwapsRoles) ? job : null;
+        var awaitsHealth = swap is null && !state.Running.IsServing(assignment);
         var mayGetSeed =
             Directory.Exists(paths.Home(instance))
-            || (Directory.Exists(paths.MovedAway(instance, assignment.HomeJob)) && !state.Running.IsServing(assignment));
+            || (Directory.Exists(paths.MovedAway(instance, assignment.HomeJob)) && awaitsHealth);
         var isStarting = FailoverPriority.FindRecovering(state, context.NowMs).Contains(instance);
         if ((mayGetSeed || isStarting) && round.MayDelayFirstCopy)
         {
@@ -316,6 +319,12 @@ internal sealed class MirroredStandby(StandbyContext context, InstanceId instanc
         if (seed is not null && !Subvolumes.IsSubvolume($"{paths.Homes}/{seed.Folder}"))
         {
             CopyStore.Rename($"{paths.Homes}/{seed.Folder}", _folder.Mirrored);
+
+            // A standby that is being replaced has newer data, and must stay until this one has caught up.
+            if (seed.Job == swap?.Id && assignment.History.PreviousStandby is null)
+            {
+                await context.Receiver.OpenAsync(instance, cancel, completeAtMs: swap.StartedMs);
+            }
         }
 
         return true;

@@ -26,6 +26,7 @@ internal sealed record StreamKind(string Name, Func<StreamRequest, CancellationT
     [
         HomeStream.Snapshot,
         HomeStream.Size,
+        RoleSwap.Request,
         UserStreams.Export,
         UserStreams.Verify,
         UserStreams.Replica,

@@ -31,13 +31,26 @@ internal sealed class HomeMove(AgentContext context)
             throw new WorkException(mounted);
         }
 
-        var folder = CopiedHome.CreateStaging(self.Paths, instance, job.Id);
-        using var progress = new CopyProgress(self.Paths.LogsOf(JobWork.RunOf(job.Id)), TimeProvider.System);
         var home = new HomeSource(context.Session, source, what => new Pryv.Internal.V1.StreamOpening
         {
             What = what,
             Job = job.Id,
         });
+        var (swap, isFinal) = (new RoleSwap(context, job, home), request.Work.Command == MoveJob.FinalPass);
+        if (isFinal && job.Get(Job.SwapsRoles))
+        {
+            await swap.PromoteAsync(assignment, cancel);
+            return "";
+        }
+
+        if (!isFinal && !Directory.Exists(self.Paths.Copied(instance, job.Id)) && await swap.TryPrepareAsync(assignment, cancel))
+        {
+            await PrepareAsync(assignment, cancel);
+            return MoveJob.NeedsNoCopy;
+        }
+
+        var folder = CopiedHome.CreateStaging(self.Paths, instance, job.Id);
+        using var progress = new CopyProgress(self.Paths.LogsOf(JobWork.RunOf(job.Id)), TimeProvider.System);
         var manifest = CopiedHome.CreateManifestPath(self.Paths, instance, job.Id);
         var rounds = new SnapshotRounds(context.Driver, home, folder, manifest, progress)
         {
@@ -45,7 +58,7 @@ internal sealed class HomeMove(AgentContext context)
                 ? TimeSpan.FromMilliseconds(limitMs)
                 : TimeSpan.MaxValue,
         };
-        if (request.Work.Command == MoveJob.FinalPass)
+        if (isFinal)
         {
             await rounds.CopyFinalAsync(cancel);
             await Task.Run(() => OwnershipMapper.Remap(folder, assignment), cancel);

@@ -49,7 +49,7 @@ internal static class HomeStream
         return await Task.Run(() => SendSnapshot(request, home), cancel);
     }
 
-    private static string HomeOf(StreamRequest request)
+    public static string HomeOf(StreamRequest request)
     {
         var self = request.Context.Self;
         var instance = MoveJob.MovedInstance(request.State, request.Job, self.Node, request.Caller)
@@ -75,7 +75,7 @@ internal static class HomeStream
         return home;
     }
 
-    private static async Task UntilStoppedAsync(StreamRequest request, CancellationToken cancel)
+    public static async Task UntilStoppedAsync(StreamRequest request, CancellationToken cancel)
     {
         var instance = MoveJob.InstanceOf(request.Job);
         var grace = request.State.Running.Assignments.Find(instance)?.Spec.MaxStopMs ?? 0;
