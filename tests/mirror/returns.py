@@ -1,14 +1,15 @@
 """A machine that returns exchanges only what has changed, and misses no change. Each catch-up is followed by a full comparison."""
 
+import contextlib
 import os
 import random
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
 from model import operate, overflow_queue, start_operations
-from pair import KEEP_METADATA, KEEP_NOTHING, Pair, assert_equal, describe, run, until
+from pair import KEEP_METADATA, KEEP_NOTHING, Pair, assert_equal, describe, loopback_bytes, run, until
 
 Sequence = Callable[[Path], None]
 MIB = 1 << 20
@@ -157,6 +158,59 @@ def test_a_former_home_reads_only_what_either_side_has_changed(base: Path, seed:
         pair.change_roles()
         overwrite(pair.home / "database", 40 * MIB, b"only on the new home")
         assert pair.catch_up() < 24
+
+
+def interrupt_catch_up(pair: Machines, after_bytes: int) -> None:
+    sent = loopback_bytes()
+    pair.connect()
+    until("a part is sent", lambda: loopback_bytes() > sent + after_bytes)
+    pair.leave_standby()
+    until("the link has ended", lambda: not pair.open()["Status"]["IsConnected"])
+
+
+@contextlib.contextmanager
+def slow_link() -> Iterator[None]:
+    """Keeps a catch-up from ending before the test acts. The tests have a network namespace of their own."""
+    run("tc", "qdisc", "add", "dev", "lo", "root", "tbf", "rate", "100mbit", "burst", "256k", "latency", "50ms")
+    try:
+        yield
+    finally:
+        run("tc", "qdisc", "del", "dev", "lo", "root")
+
+
+def test_an_interrupted_catch_up_continues_and_keeps_the_previous_state(base: Path, seed: int) -> None:
+    dice = random.Random(seed)
+    with Machines(base) as pair:
+        operate(seed, 500, pair.home / "shared")
+        fill(pair, seed)
+        previous = describe(pair.home)
+        pair.leave_standby()
+        overwrite(pair.home / "database", 0, dice.randbytes(60 * MIB))
+        (pair.home / "video").write_bytes(dice.randbytes(60 * MIB))
+        sent = loopback_bytes()
+        with slow_link():
+            for _ in range(4):
+                interrupt_catch_up(pair, 20 * MIB)
+                operate(dice.getrandbits(30), 100, pair.home / "shared")
+                overwrite(pair.home / dice.choice(["database", "video"]), dice.randrange(59 * MIB), b"meanwhile")
+                with pair.held():
+                    assert_equal("the previous state has changed", previous, describe(pair.tree))
+        pair.assert_mirrored()
+        assert loopback_bytes() - sent < 150 * MIB
+
+        # Neither a queue that has overflowed nor a promotion may use the kept part.
+        for promotes in (False, True):
+            previous = describe(pair.home)
+            pair.leave_standby()
+            (pair.home / "video").write_bytes(dice.randbytes(70 * MIB))
+            with slow_link():
+                interrupt_catch_up(pair, 10 * MIB)
+            if promotes:
+                assert pair.promote()["IsComplete"]
+                assert_equal("the promoted state differs", previous, describe(pair.tree))
+            else:
+                (pair.home / "video").write_bytes(dice.randbytes(70 * MIB))
+                pair.assert_mirrored()
 
 
 def make_twins(folder: Path, *names: str) -> None:

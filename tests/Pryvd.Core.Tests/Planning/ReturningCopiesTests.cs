@@ -125,7 +125,13 @@ public sealed class ReturningCopiesTests
             PreviousStandby = previous is null ? null : _world.Node(previous).Id,
             Sync = new StandbySync(Epoch: 1, Stream: 7, InSync: false),
         };
-        _world.Change(Db, assignment => assignment with { Standby = node is null ? null : _world.Node(node).Id, History = history });
+        _world.Change(Db, assignment =>
+            assignment with
+            {
+                Standby = node is null ? null : _world.Node(node).Id,
+                History = history,
+            }
+        );
         _world.Standbys[Db] = new StandbyCopy(isComplete ? 5_000 : 0, 0, "") { Term = history.StandbyTerm };
     }
 

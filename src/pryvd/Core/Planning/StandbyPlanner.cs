@@ -21,7 +21,9 @@ internal static class StandbyPlanner
     {
         var input = builder.Input;
         var returned = builder.Instances.Where(item => TryReturn(builder, item)).ToList();
-        foreach (var item in builder.Instances.Where(item => item.Assignment?.History.PreviousStandby is not null).Except(returned))
+        foreach (
+            var item in builder.Instances.Where(item => item.Assignment?.History.PreviousStandby is not null).Except(returned)
+        )
         {
             PlanHandover(builder, item, item.Assignment!);
         }
@@ -245,7 +247,8 @@ internal static class StandbyPlanner
         input.State.Nodes.Find(standbyNode) switch
         {
             null or { IsRemoved: true } => "was removed from the cluster",
-            { State: NodeState.Draining or NodeState.Decommissioning } node when !ReturningCopies.IsExpectedBack(input, assignment, node) => $"is {node.State.Word()}",
+            { State: NodeState.Draining or NodeState.Decommissioning } node
+                when !ReturningCopies.IsExpectedBack(input, assignment, node) => $"is {node.State.Word()}",
             { State: NodeState.Dead } node when IsOverdue(input, assignment, node) => "is dead",
             { } node when MachineFaults.Find(node)?.Subject == MachineFaults.Disk => "has a failed disk",
             _ when assignment.History.PreviousStandby is null && input.StandbyOf(assignment) is { IsFull: true } =>

@@ -45,7 +45,8 @@ internal sealed class ChangeLogFile(string path, Descriptor tree)
 
     /// <summary>Replaces the file durably. If that fails, the file is deleted.</summary>
     /// <param name="history">The result of <see cref="Encode"/>.</param>
-    public void Write(ByteWriter history) => DeleteOnFailure(() =>
+    public void Write(ByteWriter history) =>
+        DeleteOnFailure(() =>
         {
             var content = new ByteWriter().WriteBytes(history.Written).Write(XxHash3.HashToUInt64(history.Written));
             using var folder = OpenFolder();
@@ -60,7 +61,8 @@ internal sealed class ChangeLogFile(string path, Descriptor tree)
         });
 
     /// <summary>Adds records durably. If that fails, the file is deleted.</summary>
-    public void Append(List<IntentRecord> records) => DeleteOnFailure(() =>
+    public void Append(List<IntentRecord> records) =>
+        DeleteOnFailure(() =>
         {
             var bytes = new ByteWriter();
             foreach (var record in records)

@@ -155,7 +155,10 @@ internal sealed unsafe class FuseMount
         fixed (byte* start = message)
         {
             // The request or the file no longer exists if the file system was unmounted meanwhile.
-            if (Posix.write(_device.Number, start, message.Length) < 0 && Posix.LastError is not (Errno.NoEntry or Errno.NoDevice))
+            if (
+                Posix.write(_device.Number, start, message.Length) < 0
+                && Posix.LastError is not (Errno.NoEntry or Errno.NoDevice)
+            )
             {
                 MirrorLog.Write($"The kernel rejected a reply: {Posix.LastError}.");
             }

@@ -13,7 +13,7 @@ internal sealed class CommonState(StandbyStore store)
 
     /// <summary>The state of the tree and the journal. Its stream is 0 if they may differ from that state.</summary>
     public StreamPlace Place =>
-        new(store.State is { IsComplete: true, StandbyId.Length: > 0 } state ? state.Stream : 0, store.Journal.Received, Intents);
+        new(store.State is { IsComplete: true, StandbyId.Length: > 0 } state ? state.Stream : 0, store.Position, Intents);
 
     private ChangeLogFile? Log => LogPath is null ? null : new ChangeLogFile(LogPath, store.Tree);
 

@@ -49,8 +49,14 @@ internal sealed class ReceiverSession(Standby standby, Link link)
 
     public void Run()
     {
-        var welcome = Link.Begin(MessageKind.Welcome).Write(ResumableStream).Write(_journal.Received);
-        link.Send(welcome.Write(ChangeKinds.Known.Bits).Write(standby.Common.PlaceFor(standby.StandbyId)));
+        var welcome = Link.Begin(MessageKind.Welcome).Write(ResumableStream).Write(standby.Store.Position);
+        welcome.Write(ChangeKinds.Known.Bits).Write(standby.Common.PlaceFor(standby.StandbyId));
+        if (standby.Store.Unfinished is { } unfinished)
+        {
+            welcome.Write(unfinished.Stream).Write(unfinished.Start).Write(_journal.Received);
+        }
+
+        link.Send(welcome);
         var pinger = Threads.Start("ping", Ping);
         try
         {
@@ -64,6 +70,11 @@ internal sealed class ReceiverSession(Standby standby, Link link)
             _ended.Set();
             link.Abort();
             pinger.Join();
+            if (_phase == ReceiverPhase.CatchingUp && standby.Store.State.IsCatchingUp)
+            {
+                standby.Store.Unfinished = new UnfinishedCatchUp(_catchUp.Stream, _catchUp.Start, _catchUpTimeMs, _divergence);
+            }
+
             ReleaseTree();
         }
     }
@@ -76,6 +87,10 @@ internal sealed class ReceiverSession(Standby standby, Link link)
         if (kind is MessageKind.Resume or MessageKind.ListFiles)
         {
             (standby.Mismatch, standby.SenderSkipsUnreadable) = (null, _hasOffer);
+            if (_phase is null && standby.Store.State.IsCatchingUp)
+            {
+                standby.Use(standby.Store.DiscardCatchUp);
+            }
         }
 
         switch (kind)
@@ -108,6 +123,12 @@ internal sealed class ReceiverSession(Standby standby, Link link)
                 }
 
                 Acknowledge(flushes: false);
+                break;
+            case MessageKind.ContinueCatchUp when _phase is null && standby.Store.Unfinished is { } unfinished:
+                HoldTree();
+                (_catchUp, _phase) = ((unfinished.Stream, unfinished.Start), ReceiverPhase.CatchingUp);
+                (_catchUpTimeMs, _divergence, standby.Store.Unfinished) = (unfinished.TimeMs, unfinished.Divergence, null);
+                Acknowledge(flushes: true);
                 break;
             case MessageKind.HashRange when _holdsTree:
                 SendHashes(body.ReadText(), body.Read<long>());
@@ -271,7 +292,10 @@ internal sealed class ReceiverSession(Standby standby, Link link)
     private static ListedFile Describe(string path, FileKind kind, Descriptor file)
     {
         var (status, metadata) = (file.Stat(), Metadata.ForCopyOf(file));
-        return new ListedFile(path, kind, status.Inode, status.Size, metadata.Hash()) { Times = (metadata.BornNs, status.Modified) };
+        return new ListedFile(path, kind, status.Inode, status.Size, metadata.Hash())
+        {
+            Times = (metadata.BornNs, status.Modified),
+        };
     }
 
     private void SendHashes(string path, long offset)

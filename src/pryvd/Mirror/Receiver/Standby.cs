@@ -98,7 +98,7 @@ internal sealed class Standby
                 state.IsComplete,
                 state.Stream,
                 state.StandbyId,
-                Store.Journal.Received,
+                Store.Position,
                 Store.Unstored.HasSkipped ? state.Applied.TimeMs : Store.Journal.TimeMs,
                 NowMs
             )
@@ -131,7 +131,7 @@ internal sealed class Standby
             {
                 RequireUsable();
                 RequireSpace();
-                if (Store.State.IsCatchingUp)
+                if (Store.State.IsCatchingUp && Store.Unfinished is null)
                 {
                     Use(Store.DiscardCatchUp);
                 }
@@ -335,7 +335,8 @@ internal sealed class Standby
     private void RecoverIfIdle()
     {
         var startedMs = Environment.TickCount64;
-        var isDue = _failure is null ? Store.State.IsCatchingUp : startedMs >= _retryAtMs;
+        var mayContinue = Store.Unfinished is { IsExpired: false } && !IsShortOfSpace(reserves: 1);
+        var isDue = _failure is null ? Store.State.IsCatchingUp && !mayContinue : startedMs >= _retryAtMs;
         if (!isDue || !_connection.TryEnter())
         {
             return;

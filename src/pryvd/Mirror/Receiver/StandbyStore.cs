@@ -64,6 +64,12 @@ internal sealed class StandbyStore : IDisposable
     /// <summary>The point that the history keeps until the daemon has taken it over, or null.</summary>
     public DivergedPoint? Diverged { get; private set; }
 
+    /// <summary>The catch-up in the journal, while it has no connection.</summary>
+    public UnfinishedCatchUp? Unfinished { get; set; }
+
+    /// <summary>The position that a promotion would reach.</summary>
+    public long Position => State.IsCatchingUp ? State.Applied.Position : Journal.Received;
+
     /// <summary>The size of the changes that wait to be applied.</summary>
     public long BacklogBytes => State.IsCatchingUp ? 0 : Journal.Received - State.Applied.Position;
 
@@ -163,6 +169,7 @@ internal sealed class StandbyStore : IDisposable
 
     public void DiscardCatchUp()
     {
+        Unfinished = null;
         if (State.IsCatchingUp)
         {
             Journal.Reset(State.Applied);

@@ -41,21 +41,42 @@ internal sealed class CatchUp(
     /// <summary>Receives the changes of a former home since this tree's promotion. They are complete when the list is.</summary>
     public required ByteWriter StandbyChanges { get; init; }
 
+    /// <summary>Set while the names are equal and files remain to be compared.</summary>
+    public CatchUpPlan? Plan { get; set; }
+
     /// <param name="place">The state of the standby's data, if it knows one.</param>
     public void Run(StreamPlace place)
     {
         var request = Link.Begin(MessageKind.ListFiles);
         link.Send(nodes.Log.FindOrigin() is { } origin ? request.Write(origin) : request);
         nodes.Log.FlushEarlierWrites();
-        nodes.WithAllNames(() => SendDifferences(new NameDiff(ReceiveList()), place), cancel);
+        nodes.WithAllNames(() => SendNames(new NameDiff(ReceiveList()), place), cancel);
+        Finish();
+    }
+
+    /// <summary>Compares the remaining files of the plan.</summary>
+    public void Finish()
+    {
+        var files = Plan!.Remaining();
+        outbox.Progress = new CatchUpProgress(Plan.TotalFiles - files.Count, Plan.TotalFiles, Bytes: 0);
+        using var hashes = RequestHashes(files).GetEnumerator();
+        foreach (var file in files)
+        {
+            SendFile(file, hashes);
+            Plan.FinishFile();
+            outbox.Progress = outbox.Progress with { Files = outbox.Progress.Files + 1 };
+        }
+
         WaitUntilReceived(outbox.End);
         link.Send(Link.Begin(MessageKind.EndCatchUp).Write(nodes.Log.Intents));
         outbox.Progress = null;
+        Plan.Dispose();
+        Plan = null;
     }
 
     private static IEnumerable<long> RangesOf(FileToCompare file)
     {
-        for (long offset = 0; offset < file.StandbyBytes; offset += BlockHashes.RangeBytes)
+        for (var offset = file.From; offset < file.StandbyBytes; offset += BlockHashes.RangeBytes)
         {
             if (file.Ranges?.Contains(offset) != false)
             {
@@ -99,7 +120,7 @@ internal sealed class CatchUp(
         }
     }
 
-    private void SendDifferences(NameDiff diff, StreamPlace place)
+    private void SendNames(NameDiff diff, StreamPlace place)
     {
         long start;
         ContentFilter? filter;
@@ -111,7 +132,9 @@ internal sealed class CatchUp(
             start = outbox.Restart(diff.AddChanges);
         }
 
-        MirrorLog.Write($"The standby needs a catch-up. Comparing {(filter is null && changed is null ? "all" : "the changed")} files.");
+        MirrorLog.Write(
+            $"The standby needs a catch-up. Comparing {(filter is null && changed is null ? "all" : "the changed")} files."
+        );
         link.Send(
             Link.Begin(MessageKind.BeginCatchUp)
                 .Write(outbox.Stream)
@@ -120,14 +143,12 @@ internal sealed class CatchUp(
         );
         outbox.StartSending(start);
         outbox.Progress = new CatchUpProgress(Files: 0, diff.Files.Count, Bytes: 0);
-        var files = filter is null ? diff.Files : [.. Narrow(diff.Files, filter, start)];
-        outbox.Progress = outbox.Progress with { Files = diff.Files.Count - files.Count };
-        using var hashes = RequestHashes(files).GetEnumerator();
-        foreach (var file in files)
-        {
-            SendFile(file, hashes);
-            outbox.Progress = outbox.Progress with { Files = outbox.Progress.Files + 1 };
-        }
+        Plan = new CatchUpPlan(
+            nodes,
+            start,
+            filter is null ? diff.Files : [.. Narrow(diff.Files, filter, start)],
+            diff.Files.Count
+        );
     }
 
     /// <summary>Yields the standby's hashes for each range of each file.</summary>
@@ -168,7 +189,7 @@ internal sealed class CatchUp(
         }
 
         // Beyond the end of the standby's file, holes are equal already. Data that is appended from now on is streamed.
-        var next = (compared.StandbyBytes + BlockHashes.RangeBytes - 1) & -BlockHashes.RangeBytes;
+        var next = Math.Max(compared.From, (compared.StandbyBytes + BlockHashes.RangeBytes - 1) & -BlockHashes.RangeBytes);
         while (next < size && file!.NextData(next) is var offset && offset < size)
         {
             SendRange(compared.Node, file, offset, []);
@@ -265,6 +286,12 @@ internal sealed class CatchUp(
                     _dataEnd = offset + start + block.Length;
                 }
             }
+        }
+
+        // Unreadable blocks are repaired at the end of their file, so another connection must find them again.
+        if (_unreadable.Count == 0)
+        {
+            Plan!.Offset = offset + BlockHashes.RangeBytes;
         }
     }
 

@@ -14,6 +14,9 @@ internal readonly record struct FileToCompare(Node Node, ListedFile? Counterpart
     /// <summary>The only parts that may differ, or null for all.</summary>
     public ChangedRanges? Ranges { get; init; }
 
+    /// <summary>The offset before which an earlier connection has sent the differences.</summary>
+    public long From { get; init; }
+
     public long StandbyBytes => Node.Kind.IsRegular ? Counterpart?.Size ?? 0 : 0;
 }
 

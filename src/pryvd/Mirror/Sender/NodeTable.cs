@@ -209,11 +209,7 @@ internal sealed class NodeTable
     /// <summary>Reads the whole tree while it is in use, and runs an action during which the table has every name.</summary>
     public void WithAllNames(Action action, CancellationToken cancel)
     {
-        lock (Gate)
-        {
-            _pins++;
-        }
-
+        Pin();
         try
         {
             for (var pending = UnreadFolders(); pending.Count > 0; pending = UnreadFolders())
@@ -275,7 +271,16 @@ internal sealed class NodeTable
         folder.HasAllEntries = true;
     }
 
-    private void Unpin()
+    /// <summary>Keeps every known name in the table until <see cref="Unpin"/>.</summary>
+    public void Pin()
+    {
+        lock (Gate)
+        {
+            _pins++;
+        }
+    }
+
+    public void Unpin()
     {
         lock (Gate)
         {

@@ -40,7 +40,11 @@ internal sealed class SenderProcess
         FuseMount.RemoveDead(folder);
         var root = Descriptor.OpenPath(folder, Posix.Folder);
         var log = new ChangeLog(root, _outbox, options);
-        var nodes = _nodes = new NodeTable(root) { Log = log, Base = histories is [] ? null : BaseWriter.TryCreate(root, histories) };
+        var nodes = _nodes = new NodeTable(root)
+        {
+            Log = log,
+            Base = histories is [] ? null : BaseWriter.TryCreate(root, histories),
+        };
         _mount = new FuseMount(folder, root.StatDisk());
         _server = new FuseServer(_mount, nodes, _outbox);
         _connector = new StandbyConnector(nodes, _outbox);

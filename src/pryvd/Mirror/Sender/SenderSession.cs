@@ -26,6 +26,9 @@ internal sealed class SenderSession(NodeTable nodes, Outbox outbox, Link link, T
     /// <summary>Receives the reason why the standby takes no changes, although it is connected.</summary>
     public required Action<string> ReportRefusal { get; init; }
 
+    /// <summary>The catch-up that the previous connection has left unfinished. After <see cref="Run"/>, that of this one.</summary>
+    public CatchUpPlan? Plan { get; set; }
+
     /// <returns>The reason why the connection ended.</returns>
     public string Run()
     {
@@ -71,7 +74,7 @@ internal sealed class SenderSession(NodeTable nodes, Outbox outbox, Link link, T
                 case MessageKind.Welcome when _threads.Count == 0:
                     var (stream, position, kinds) = (body.Read<long>(), body.Read<long>(), ChangeKinds.Decode(ref body));
                     var place = StreamPlace.Decode(ref body) ?? new StreamPlace(stream, position, StreamPlace.UnknownIntents);
-                    Start(place, mayResume: stream == outbox.Stream, kinds);
+                    Start(place, mayResume: stream == outbox.Stream, kinds, body);
                     break;
                 case MessageKind.Refusal:
                     ReportRefusal(body.ReadText());
@@ -117,7 +120,8 @@ internal sealed class SenderSession(NodeTable nodes, Outbox outbox, Link link, T
         }
     }
 
-    private void Start(StreamPlace place, bool mayResume, ChangeKinds receiver)
+    /// <param name="unfinished">The stream, start and position of a catch-up that the standby has kept, or nothing.</param>
+    private void Start(StreamPlace place, bool mayResume, ChangeKinds receiver, ByteReader unfinished)
     {
         link.Send(Link.Begin(MessageKind.Offer).Write(ChangeKinds.Known.Bits));
         if (ChangeKinds.Known.FindMismatch(receiver) is { } mismatch)
@@ -129,23 +133,52 @@ internal sealed class SenderSession(NodeTable nodes, Outbox outbox, Link link, T
         }
 
         MeasureDistance();
-        if (mayResume && outbox.CanResume(place.Position))
+        if (
+            !unfinished.Rest.IsEmpty
+            && (unfinished.Read<long>(), unfinished.Read<long>()) == (outbox.Stream, Plan?.Start)
+            && unfinished.Read<long>() is var position
+            && outbox.CanResume(position)
+        )
+        {
+            link.Send(Link.Begin(MessageKind.ContinueCatchUp));
+            outbox.StartSending(position);
+            MirrorLog.Write("The catch-up continues.");
+            StartCatchUp(catchUp => catchUp.Finish());
+        }
+        else if (mayResume && outbox.CanResume(place.Position))
         {
             link.Send(Link.Begin(MessageKind.Resume).Write(nodes.Log.Intents));
             outbox.StartSending(place.Position);
         }
         else
         {
-            _threads.Add(Threads.Start("catch-up", () => Guard(() => RunCatchUp(place))));
+            Plan?.Dispose();
+            Plan = null;
+            StartCatchUp(catchUp => catchUp.Run(place));
         }
 
         _threads.Add(Threads.Start("send", () => Guard(Send)));
     }
 
-    private void RunCatchUp(StreamPlace place)
+    private void StartCatchUp(Action<CatchUp> run) => _threads.Add(Threads.Start("catch-up", () => Guard(() => RunCatchUp(run))));
+
+    private void RunCatchUp(Action<CatchUp> run)
     {
         var repair = new BlockRepair(link, _blocks, _ended.Token);
-        new CatchUp(nodes, outbox, link, _replies, repair, _ended.Token) { StandbyChanges = _standbyChanges }.Run(place);
+        var catchUp = new CatchUp(nodes, outbox, link, _replies, repair, _ended.Token)
+        {
+            StandbyChanges = _standbyChanges,
+            Plan = Plan,
+        };
+        try
+        {
+            run(catchUp);
+        }
+        finally
+        {
+            Plan = catchUp.Plan;
+        }
+
         MirrorLog.Write("The catch-up is complete.");
     }
 

@@ -1,4 +1,5 @@
 using Pryvd.Mirror.Control;
+using Pryvd.Mirror.Receiver;
 using Pryvd.Mirror.Wire;
 
 namespace Pryvd.Mirror.Sender;
@@ -12,6 +13,8 @@ internal sealed class StandbyConnector(NodeTable nodes, Outbox outbox)
     private readonly Lock _gate = new();
     private readonly AutoResetEvent _retargeted = new(false);
     private SenderSession? _session;
+    private CatchUpPlan? _plan;
+    private long _planExpiresAtMs;
 
     public StandbyTarget? Target { get; private set; }
 
@@ -35,6 +38,12 @@ internal sealed class StandbyConnector(NodeTable nodes, Outbox outbox)
     {
         for (var delayMs = MinRetryDelayMs; ; delayMs = Math.Min(2 * delayMs, MaxRetryDelayMs))
         {
+            if (Target is null || Environment.TickCount64 > _planExpiresAtMs)
+            {
+                _plan?.Dispose();
+                _plan = null;
+            }
+
             if (Target is not { } target)
             {
                 _retargeted.WaitOne();
@@ -58,6 +67,7 @@ internal sealed class StandbyConnector(NodeTable nodes, Outbox outbox)
             using var session = new SenderSession(nodes, outbox, link, TimeSpan.FromMilliseconds(target.MaxRoundTripMs))
             {
                 ReportRefusal = reason => Error = reason,
+                Plan = _plan,
             };
             lock (_gate)
             {
@@ -70,6 +80,7 @@ internal sealed class StandbyConnector(NodeTable nodes, Outbox outbox)
             }
 
             var reason = session.Run();
+            (_plan, _planExpiresAtMs) = (session.Plan, Environment.TickCount64 + UnfinishedCatchUp.TimeoutMs);
             lock (_gate)
             {
                 _session = null;

@@ -7,7 +7,7 @@ internal enum MessageKind : byte
 {
     /// <summary>
     /// From the receiver: the id of the stream that it can resume, its position, its <see cref="ChangeKinds"/>, and the
-    /// <see cref="Changes.StreamPlace"/> of its data.
+    /// <see cref="Changes.StreamPlace"/> of its data. The stream, start and position of an unfinished catch-up may follow.
     /// </summary>
     Welcome = 1,
 
@@ -64,6 +64,9 @@ internal enum MessageKind : byte
 
     /// <summary>From the sender: the path of a file with unreadable blocks, and whether they were repaired.</summary>
     Unreadable = 25,
+
+    /// <summary>From the sender: the unfinished catch-up of the welcome continues.</summary>
+    ContinueCatchUp = 26,
 }
 
 internal enum ReceiverPhase : byte

@@ -221,7 +221,9 @@ internal static class CopyStore
     }
 
     private static IEnumerable<string> StaleRecords(string folder) =>
-        new[] { RetentionRecord.Kind, CopyChecksum.Kind, MarkerKeeper.Kind }.SelectMany(kind => RecordFile.Stale(folder, kind)).Concat(MirrorChangeLog.Stale(folder));
+        new[] { RetentionRecord.Kind, CopyChecksum.Kind, MarkerKeeper.Kind }
+            .SelectMany(kind => RecordFile.Stale(folder, kind))
+            .Concat(MirrorChangeLog.Stale(folder));
 
     private static void WriteTerms(string folder, string finalPath, RetentionTerms terms)
     {

@@ -48,7 +48,9 @@ internal static class MirrorMount
             _ = sender.Read(ControlJson.Default.SenderStatus);
         }
         catch (IOException closed)
-            when (closed.InnerException is SocketException { SocketErrorCode: SocketError.ConnectionReset or SocketError.Shutdown })
+            when (closed.InnerException
+                    is SocketException { SocketErrorCode: SocketError.ConnectionReset or SocketError.Shutdown }
+            )
         {
             // The sender was exiting already, and has not read the request.
         }

@@ -89,15 +89,17 @@ public static partial class CopyPolicy
     /// that a swap of roles left behind, or that of a lossless failover once the instance has been healthy without it.
     /// </summary>
     public static DataCopy? FindMirrorSeed(ClusterState state, Assignment assignment, IEnumerable<DataCopy> copies) =>
-        copies.OrderByDescending(copy => copy.Job).FirstOrDefault(copy =>
-            copy is { Role: CopyRole.Retired, Reason: CopyReason.Moved, MountPoint: "" }
-            && copy.Instance == assignment.Instance
-            && !OpenJobsOn(state, assignment.Instance).Any(open => open.Id != assignment.HomeJob)
-            && !IsBeingCloned(state, assignment.Instance)
-            && state.Jobs.GetValueOrDefault(copy.Job) is { } job
-            && LeavesMirrorSeed(job)
-            && (job.Get(Jobs.Job.SwapsRoles) || !copy.AwaitsHealth || HasBeenHealthy(state, copy))
-        );
+        copies
+            .OrderByDescending(copy => copy.Job)
+            .FirstOrDefault(copy =>
+                copy is { Role: CopyRole.Retired, Reason: CopyReason.Moved, MountPoint: "" }
+                && copy.Instance == assignment.Instance
+                && !OpenJobsOn(state, assignment.Instance).Any(open => open.Id != assignment.HomeJob)
+                && !IsBeingCloned(state, assignment.Instance)
+                && state.Jobs.GetValueOrDefault(copy.Job) is { } job
+                && LeavesMirrorSeed(job)
+                && (job.Get(Jobs.Job.SwapsRoles) || !copy.AwaitsHealth || HasBeenHealthy(state, copy))
+            );
 
     /// <summary>Whether the job's former home has no write that exists nowhere else, and no operator has asked to keep it.</summary>
     internal static bool LeavesMirrorSeed(Jobs.Job job) =>

@@ -304,8 +304,9 @@ public static class MoveJob
             if (job.Work is not { } work)
             {
                 return StepResult.Wait(
-                    swapsRoles ? $"stopping {assignment.Instance} and promoting its standby" :
-                    $"stopping {assignment.Instance} and copying the remaining changes{DowntimeText(job)}"
+                    swapsRoles
+                        ? $"stopping {assignment.Instance} and promoting its standby"
+                        : $"stopping {assignment.Instance} and copying the remaining changes{DowntimeText(job)}"
                 ) with
                 {
                     Job = job with

@@ -61,7 +61,8 @@ public static class StandbySchedule
         if (assignment.History.Sync.IsMirrored)
         {
             var job = JobRules.OpenJobOn(state, assignment.Instance);
-            var isPromoted = job is { Work.Action: JobWork.Take } || (job?.Get(Job.SwapsRoles) == true && MoveJob.IsFinalPass(job));
+            var isPromoted =
+                job is { Work.Action: JobWork.Take } || (job?.Get(Job.SwapsRoles) == true && MoveJob.IsFinalPass(job));
             return !isPromoted;
         }
 

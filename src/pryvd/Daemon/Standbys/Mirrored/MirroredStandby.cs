@@ -53,7 +53,9 @@ internal sealed class MirroredStandby(StandbyContext context, InstanceId instanc
     public async Task<RoundResult> CatchUpAsync(ClusterState state, Assignment assignment, Round round, CancellationToken cancel)
     {
         var isLast = round.Kind == RoundKind.Last;
-        if (!Directory.Exists(_folder.Mirrored) && !await Task.Run(() => TryCreateAsync(state, assignment, round, cancel), cancel))
+        if (
+            !Directory.Exists(_folder.Mirrored) && !await Task.Run(() => TryCreateAsync(state, assignment, round, cancel), cancel)
+        )
         {
             return isLast ? RoundResult.Failed("its first copy has not begun") : RoundResult.Skipped;
         }
@@ -176,7 +178,10 @@ internal sealed class MirroredStandby(StandbyContext context, InstanceId instanc
             status is { IsUnverified: true, Stream: not 0 }
             && CommandVersions.FindNodeBehind(context.State, FeatureVersions.StandbyChecks) is null;
         var known = needsWitness ? await context.Witnesses.AskAsync(instance, status.Stream, cancel) : status.Position;
-        return Promotion.Check(timeMs, status.IsComplete ? status.Stream : 0, status.Position, known) with { Position = status.Position };
+        return Promotion.Check(timeMs, status.IsComplete ? status.Stream : 0, status.Position, known) with
+        {
+            Position = status.Position,
+        };
     }
 
     /// <summary>A sender would notice that the standby has lost writes, but its machine may be gone.</summary>

@@ -48,7 +48,11 @@ internal sealed class RoleSwap(AgentContext context, Job job, HomeSource home)
         }
 
         var promoted = await context.StandbyManager.PromoteAsync(assignment, job.Id, cancel);
-        if (end.Split(' ') is not [var stream, var text] || stream != $"{promoted.Stream}" || !(long.TryParse(text, out var position) && promoted.Position >= position))
+        if (
+            end.Split(' ') is not [var stream, var text]
+            || stream != $"{promoted.Stream}"
+            || !(long.TryParse(text, out var position) && promoted.Position >= position)
+        )
         {
             throw new WorkException("the standby has not received the last writes. Move the instance again when it is in sync");
         }
