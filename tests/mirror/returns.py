@@ -179,7 +179,7 @@ def slow_link() -> Iterator[None]:
 
 
 def test_an_interrupted_catch_up_continues_and_keeps_the_previous_state(base: Path, seed: int) -> None:
-    dice = random.Random(seed)
+    dice = random.Random(seed + 1)
     with Machines(base) as pair:
         operate(seed, 500, pair.home / "shared")
         fill(pair, seed)

@@ -4,7 +4,7 @@ namespace Pryvd.Mirror.Changes;
 
 /// <summary>A state of the data that two copies may have in common.</summary>
 /// <param name="Intents">
-/// How many records the sender's <see cref="ChangeLog"/> had flushed when it sent the last change. A log with fewer comes from an
+/// How many records the sender's change log had flushed when it sent the last change. A log with fewer comes from an
 /// older image of its disk.
 /// </param>
 internal readonly record struct StreamPlace(long Stream, long Position, long Intents)
