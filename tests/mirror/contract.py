@@ -84,8 +84,12 @@ def keeps_points_that_can_be_opened_and_restored(service: Service) -> None:
     before = service.copies(role="history")
     old = service.put("row")
     point = until("a point has the file", lambda: [one for one in service.copies(role="history") if one not in before and service.read(one, "row") == old], interval=2)[0]
+    moment = time.time()
+    until("the next second begins", lambda: time.time() > int(moment) + 2)
     service.put("row")
     service.settle()
+    service.any.pryvd("cp", f"{service.name}/0:row", f"{service.name}-at", "--at", time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(moment + 1)))
+    assert Path(f"{service.name}-at").read_text() == old
     service.any.pryvd("data", "restore", point, "--yes")
     service.files["row"] = old
 

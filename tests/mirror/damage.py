@@ -179,7 +179,7 @@ def test_a_file_from_below_the_mount_keeps_the_history(base: Path, _: int) -> No
         until("the standby is compared", lambda: pair.open()["Status"]["Stream"])
         pair.receiver.log.write_text("")
         pair.assert_mirrored()
-        assert pair.export(point) == tree
+        assert pair.read_point(point) == tree
 
 
 def test_files_that_the_standby_cannot_store_do_not_block_a_promotion(base: Path, _: int) -> None:
@@ -252,10 +252,8 @@ class Trial:
         self.pair.sync()
         if diverged := self.pair.open()["Diverged"]:
             name, content = diverged["Path"], self.flushed[diverged["Path"]]
-            with self.pair.held() as call:
-                (kept := self.pair.standby_disk.path / "kept").mkdir()
-                call("Export", Point=diverged["Point"], Target=str(kept))
-            assert content in (read(kept / name), read(self.pair.home / name)), "both versions are wrong"
+            with self.pair.view(diverged["Point"]) as kept:
+                assert content in (read(kept / name), read(self.pair.home / name)), "both versions are wrong"
             del self.flushed[name]
 
 

@@ -1,6 +1,5 @@
 """Compares the mount with a plain folder, and the standby and its history with the mount."""
 
-import os
 import random
 import subprocess
 import sys
@@ -86,7 +85,7 @@ def check_random_operations(base: Path, seed: int, *kinds: str) -> None:
             until("the point is deleted", lambda: pair.open()["Points"] == list(points))
 
         for point, expected in points.items():
-            assert_equal(f"point {point} differs", expected, pair.export(point))
+            assert_equal(f"point {point} differs", expected, pair.read_point(point))
         pair.unmount()
         assert pair.promote()["IsComplete"]
         assert_equal("the promoted standby differs from the disk", describe(pair.home), describe(pair.tree))
@@ -153,55 +152,3 @@ def fail_over(pair: Pair) -> None:
     pair.sync()
     pair.unmount()
     pair.swap_roles()
-
-
-def test_the_history_survives_failovers_while_programs_change_the_promoted_tree(base: Path, seed: int) -> None:
-    dice = random.Random(seed)
-    with Pair(base) as pair:
-        histories: list[dict[int, Tree]] = []
-        # The sender copies the root folder first, so the programs below overtake it.
-        (pair.home / "photos").write_bytes(dice.randbytes(150 << 20))
-        for _ in range(3):
-            (large := pair.home / "large").mkdir(exist_ok=True)
-            for name in ("overwritten", "truncated", "deleted", "replaced"):
-                (large / name).write_bytes(dice.randbytes(3_500_000))
-            histories.append({})
-            for _ in range(3):
-                pair.sync()
-                histories[-1].update([pair.add_point()])
-                operate(dice.getrandbits(30), 500, pair.home / "shared")
-            links = count_links(pair.home)
-            fail_over(pair)
-            assert count_links(pair.home) == links, "the history has left names of live files"
-            programs = [start_operations(dice.getrandbits(30), 500, pair.home / "shared") for _ in range(2)]
-            with open((large := pair.home / "large") / "overwritten", "r+b") as file:
-                os.pwrite(file.fileno(), b"new" * 100, (2 << 20) - 100)
-            os.truncate(large / "truncated", 1_500_000)
-            (large / "deleted").unlink()
-            (large / "truncated").rename(large / "replaced")
-            assert [program.wait(300) for program in programs] == [0, 0]
-            until("the base is saved", Path(f"{pair.formers[-1]}.mirror/base/index").exists)
-
-        for tree, points in zip(pair.formers, histories):
-            kept = {"UpTo": max(points), "Points": dice.sample(list(points), 2)}
-            for point in kept["Points"]:
-                assert_equal(f"point {point} differs", points[point], pair.export_former(tree, point, Keep=kept))
-        assert int(run("du", "-smc", pair.formers[0].parent, pair.formers[2].parent).split()[-2]) < 250, "the photos are stored twice"
-
-
-def test_a_history_whose_base_was_interrupted_is_deleted_and_never_read(base: Path, seed: int) -> None:
-    with Pair(base) as pair:
-        (pair.home / "photos").write_bytes(random.Random(seed).randbytes(250 << 20))
-        pair.sync()
-        point, expected = pair.add_point()
-        fail_over(pair)
-        pair.sender.kill()
-        pair.remove_mount()
-        (pair.home / "photos").write_text("changed")
-        pair.sender.start(more=[f"{pair.formers[0]}.mirror"])
-        try:
-            found = pair.export_former(pair.formers[0], point)
-        except AssertionError as refusal:
-            assert "could not be saved" in str(refusal) and not os.path.exists(f"{pair.formers[0]}.mirror/history/{point}")
-        else:
-            assert_equal("the point differs", expected, found)

@@ -177,13 +177,17 @@ class Pair:
         run("sync", "-f", self.home)
         self.record: dict[str, Any] = {"Epoch": 0, "Stream": 0, "InSync": False}
         self.standby_id, self.has_leader, self.is_open = 1, True, True
-        self.formers: list[Path] = []
         self.clock_offset_ms, self.port = 0, PORT
         self.configuring = threading.RLock()
         self.sender = Process(self.base / "sender", "send", self.home)
         self.receiver = Process(self.base / "receiver", "receive", f"127.0.0.1:{PORT}")
         self.daemon = threading.Thread(target=self.record_requests, daemon=True)
         self.daemon.start()
+
+    @property
+    def former(self) -> Path:
+        """The name of a promoted tree, beside which its history is kept."""
+        return self.home_disk.path / "promoted"
 
     def __enter__(self) -> "Pair":
         return self
@@ -196,6 +200,8 @@ class Pair:
                 print(f"{end.log}:\n{end.log.read_text()[-3000:]}")
         self.daemon.join()
         self.remove_mount()
+        if "views" in os.listdir(self.receiver.socket.parent):
+            run(MIRROR, "mirror-process", "unmount", self.receiver.socket.parent / "views")
         for disk in (self.home_disk, self.standby_disk):
             disk.unmount()
         run("rm", "-rf", "--one-file-system", self.base)
@@ -248,15 +254,22 @@ class Pair:
         with self.held() as call:
             return call("AddPoint")["Point"], describe(self.tree)
 
-    def export(self, point: int) -> Tree:
-        with self.held() as call, tempfile.TemporaryDirectory(dir=self.standby_disk.path) as target:
-            call("Export", Point=point, Target=target)
-            return describe(Path(target))
+    @contextlib.contextmanager
+    def view(self, point: int = 0, **more: object) -> Iterator[Path]:
+        """Point 0 is the present state. A point from before a failover is read from the former standby."""
+        request = {"Action": "View", "Tree": str(self.tree), "Point": point}
+        if os.path.exists(f"{self.former}.mirror/history/{point}"):
+            request |= {"Action": "UseFormer", "Tree": str(self.former), "Data": str(self.home)}
+        with self.receiver.connect() as call:
+            folder = Path(call(**request, **more)["Folder"])
+            try:
+                yield folder
+            finally:
+                call(Action="CheckView")
 
-    def export_former(self, tree: Path, point: int, **more: object) -> Tree:
-        with tempfile.TemporaryDirectory(dir=tree.parent) as target:
-            self.receiver.call(Action="UseFormer", Tree=str(tree), Point=point, Target=target, **more)
-            return describe(Path(target))
+    def read_point(self, point: int) -> Tree:
+        with self.view(point) as folder:
+            return describe(folder)
 
     def scrub(self) -> int:
         """Returns the number of differences."""
@@ -281,15 +294,15 @@ class Pair:
         self.swap_roles()
 
     def swap_roles(self) -> None:
-        """Makes the standby the home. The previous home is the start of the next standby."""
+        """Makes the standby the home. The previous home is the start of the next standby, and keeps its history."""
         assert self.record["InSync"] and self.promote()["Stream"] == self.record["Stream"]
-        former = Path(tempfile.mkdtemp(dir=self.standby_disk.path)) / "tree"
-        earlier = [f"{tree}.mirror" for tree in self.formers if tree.parents[1] == former.parents[1]]
-        os.rename(f"{self.tree}.mirror", f"{former}.mirror")
-        self.formers.append(former)
+        if os.path.exists(f"{self.former}.mirror"):
+            os.renames(f"{self.former}.mirror/history", f"{self.home}.mirror/history")
+            run("rm", "-rf", f"{self.former}.mirror")
         self.home_disk, self.standby_disk, self.home, self.tree = self.standby_disk, self.home_disk, self.tree, self.home
+        os.rename(f"{self.home}.mirror", f"{self.former}.mirror")
         self.sender.command[3] = str(self.home)
-        self.sender.start(more=[f"{former}.mirror", *earlier])
+        self.sender.start(more=[f"{self.former}.mirror"])
         self.disconnect()
         self.has_leader = True
 

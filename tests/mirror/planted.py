@@ -24,6 +24,8 @@ BUGS = [
     ("Receiver/BatchApplier.cs", "space?.ApplyAfterWrites(file);", "", "random_operations"),
     ("Receiver/Batch.cs", "file.Extents.Put(new Extent(change.Offset, file.Size));", "", "random_operations"),
     ("Receiver/BatchPreparer.cs", "undo?.SaveFolder(file);", "", "random_operations"),
+    ("Views/PointReader.cs", "_records.Refresh();\n        return", "return", "a_view_stays"),
+    ("Sender/NodeTable.cs", "Undo?.BeforeChange(node, folder, name);", "", "survives_failovers"),
     ("Sender/NameDiff.cs", "item.HasMoved ||", "changed is null ||", "reads_only_the_changes"),
     ("Receiver/Journal.cs", "(timeMs & 1) == 1", "timeMs == long.MaxValue", "flipped_bit"),
     ("Sender/FlowControl.cs", "_safe = (0, -1)", "_safe = (0, 0)", "predecessors_record"),

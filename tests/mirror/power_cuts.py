@@ -80,7 +80,7 @@ def test_a_batch_and_the_history_survive_a_cut(base: Path, seed: int) -> None:
             present = pair.open()["Points"]
             assert set(kept) <= set(present)
             for point in present:
-                assert_equal("the history differs", dict(points)[point], pair.export(point))
+                assert_equal("the history differs", dict(points)[point], pair.read_point(point))
             assert pair.promote()["Stream"] == pair.record["Stream"]
             assert_equal("the standby differs", expected, describe(pair.tree))
 

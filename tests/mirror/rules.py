@@ -323,7 +323,7 @@ def test_a_difference_that_no_write_explains_pins_the_standbys_state(base: Path,
         until("the other points are deleted", lambda: pair.open()["Points"] == [diverged["Point"]])
         restart_receiver(pair)
         assert pair.open()["Diverged"] == diverged
-        tree = pair.export(diverged["Point"])
+        tree = pair.read_point(diverged["Point"])
         with pair.held() as call:
             call("Unpin")
         return tree

@@ -17,6 +17,7 @@ import programs
 import returns
 import rules
 import versions
+import views
 from pair import enter
 
 
@@ -24,7 +25,7 @@ def main() -> None:
     base, first = enter(), int(os.environ.get("SEED") or 1)
     tests = {
         f"{module.__name__}.{name}": test
-        for module in (rules, damage, likeness, versions, model, returns, power_cuts, programs)
+        for module in (rules, damage, likeness, versions, views, model, returns, power_cuts, programs)
         for name, test in vars(module).items()
         if name.startswith("test_")
     }

@@ -184,7 +184,7 @@ def ci_jobs() -> Iterator[Job]:
     yield from slow_jobs(dict.fromkeys(SLOW_PROJECTS, schedule.select_changed))
     groups = schedule.select(schedule.list_groups(dotnet.assembly("EndToEnd")), int(os.environ.get("TEST_SECONDS", CI_DAEMON_SECONDS)))
     yield from daemon_jobs(groups, Limit("groups with real daemons", 3))
-    yield Job("mirror", f"{PACKAGED_FOR_SCRIPTS}; CUTS=6 tests/mirror/run.py rules. damage. likeness. versions. model. returns. power_cuts. sqlite", after=(PACKAGES.name,))
+    yield Job("mirror", f"{PACKAGED_FOR_SCRIPTS}; CUTS=6 tests/mirror/run.py rules. damage. likeness. versions. views. model. returns. power_cuts. sqlite", after=(PACKAGES.name,))
     yield demo_job(CI_DEMO_CASES)
     yield machine_job("test_packages", Mode.SHARED)
     yield machine_job("test_power", Mode.SHARED, MACHINES)

@@ -9,6 +9,7 @@ MIRROR = "tests/mirror/cluster.py"
 PROTECTION = "tests/protection/run.py"
 ON_DOCKER = 'PATH="$PWD/out/docker:$PATH" ENGINE=docker'
 UPGRADED_PROJECT = f'export RELEASED="$PWD/out/machines/released/pryvd" ARGS=upgraded\n{SUITES["compose"].script()}'
+RELEASED_HISTORY = 'RELEASED="$PWD/out/machines/released/pryvd" tests/mirror/released.py'
 HALF_DEAD = "disk_hangs disk_fails disk_is_full engine_dies engine_hangs guard_hangs other_guard_hangs network_outage"
 
 
@@ -41,9 +42,11 @@ SCENARIOS = [
     Scenario("protection-Speed", PROTECTION, checks_time_limits=True),
     Scenario("mirror-cluster", MIRROR, f"{MIRROR} standby_dies roles_are_swapped sender_crashes backup all_machines_reboot"),
     Scenario("mirror-contract", "tests/mirror/contract.py", "tests/mirror/contract.py keeps_points_that_can_be_opened_and_restored takes_over"),
+    Scenario("mirror-restores", "tests/mirror/restores.py", "tests/mirror/restores.py undoes_a_restore_that_does_not_start fails_over_to_the_old_data"),
     with_steps("mirror-visitors", MIRROR, "failover_is_reported outdated_proxy"),
     Scenario("mirror-half-dead", f"HOMES_DISK=1 {MIRROR} {HALF_DEAD}", f"HOMES_DISK=1 {MIRROR} disk_hangs engine_dies", checks_time_limits=True),
     with_steps("mirror-upgrade", f'RELEASED="$PWD/out/machines/released/pryvd" {MIRROR}', "upgrade_mirror machine_dies"),
+    Scenario("mirror-released", RELEASED_HISTORY, RELEASED_HISTORY),
     Scenario("postgres", POSTGRES, POSTGRES),
     with_steps("postgres-user", f"{ON_DOCKER} {POSTGRES}", "create_with_own_user cut_primary"),
     with_steps("postgres-alone", f"{POSTGRES} --nodes 1", "create_plain add_archive restart_with_archive restore_to_second",

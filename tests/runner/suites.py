@@ -57,7 +57,7 @@ SUITES = {
     "https": Suite(classes("HttpsTests", "DoorTests", "CertificateBackoffTests"), setup="sh tests/install-https.sh"),
     "many": Suite(classes("ManyInstancesTests"), setup="export MANY=${MANY:-1000}"),
     "messages": Suite(classes("MessageTests", "AlertCatalogTests")),
-    "mirror": Suite(setup="tests/mirror/run.py; tests/mirror/contract.py; tests/mirror/cluster.py"),
+    "mirror": Suite(setup="tests/mirror/run.py; tests/mirror/contract.py; tests/mirror/restores.py; tests/mirror/cluster.py"),
     "net": Suite("Category=Net"),
     "network": Suite(classes("EndToEnd.Network.")),
     "observers": Suite("Category=Observers30"),

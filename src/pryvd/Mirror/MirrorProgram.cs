@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using Pryvd.Mirror.Fuse;
 using Pryvd.Mirror.Receiver;
 using Pryvd.Mirror.Sender;
+using Pryvd.Mirror.Views;
 
 namespace Pryvd.Mirror;
 
@@ -30,7 +31,7 @@ internal static class MirrorProgram
             switch (Array.FindAll(arguments, argument => !argument.StartsWith("--", StringComparison.Ordinal)))
             {
                 case [Send, var folder, var socket, .. var histories]:
-                    SenderProcess.Run(folder, socket, histories, ChangeLogOptionsIn(arguments));
+                    SenderProcess.Run(folder, socket, histories.FirstOrDefault(), ChangeLogOptionsIn(arguments));
                     return 0;
                 case [Receive, var listen, var socket] when IPEndPoint.TryParse(listen, out var address):
                     ReceiverProcess.Run(address, socket);
@@ -38,9 +39,14 @@ internal static class MirrorProgram
                 case [Unmount, var folder]:
                     FuseMount.RemoveDead(folder);
                     return 0;
+                case [PatchProgram.Measure or PatchProgram.Write, var work, var tree, var from, var to, var marker]
+                    when long.TryParse(from, out var later) && long.TryParse(to, out var point):
+                    return RunBriefly(() => PatchProgram.Compare(arguments[0], work, tree, later, point, marker));
+                case [PatchProgram.Apply, var folder, var patch]:
+                    return RunBriefly(() => PatchProgram.ApplyTo(folder, patch));
                 default:
                     MirrorLog.Write(
-                        $"Usage: pryvd {Verb} {Send} FOLDER SOCKET [HISTORY...] | {Receive} ADDRESS:PORT SOCKET | {Unmount} FOLDER"
+                        $"Usage: pryvd {Verb} {Send} FOLDER SOCKET [HISTORY] | {Receive} ADDRESS:PORT SOCKET | {Unmount} FOLDER"
                     );
                     return 2;
             }
@@ -60,5 +66,20 @@ internal static class MirrorProgram
             Array.Find(arguments, argument => argument.StartsWith(prefix, StringComparison.Ordinal))?[prefix.Length..];
 
         long? Number(string prefix) => long.TryParse(Find(prefix), CultureInfo.InvariantCulture, out var number) ? number : null;
+    }
+
+    /// <summary>The daemon quotes the last line of such a process.</summary>
+    private static int RunBriefly(Action work)
+    {
+        try
+        {
+            work();
+            return 0;
+        }
+        catch (Exception failure) when (failure is IOException or InvalidDataException)
+        {
+            Console.Error.WriteLine(failure.Message);
+            return 1;
+        }
     }
 }

@@ -174,8 +174,6 @@ def main() -> None:
     until("MariaDB answers on the standby's node", answers, 600)
     report(f"failover: down for {time.monotonic() - stopped:.1f} s")
     assert run(total) == committed, "commits are lost"
-    until("the history is saved", lambda: glob.glob("n?/homes/data/.history/*/mirrored.mirror/base/index"), 3600)
-    report("the history from before the failover is saved")
     compare("after the failover")
 
 

@@ -3,6 +3,7 @@ using Grpc.Core;
 using Pryv.V1;
 using Pryvd.Cli.Folders;
 using Pryvd.Cli.Formatting;
+using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
 using Pryvd.Model.Projects;
@@ -130,13 +131,13 @@ internal sealed class FileTransfer(Call call, string service, string user)
         return [.. processes.Select(process => $"{project}/{process.Name}"), .. elsewhere];
     }
 
-    /// <param name="copy">The id of an older copy or a backup, or null for the running service.</param>
+    /// <param name="older">Names an older copy or a backup. Null for the running service.</param>
     /// <returns>The local path of the copy.</returns>
-    public async Task<string> DownloadAsync(string source, string destination, string? copy)
+    public async Task<string> DownloadAsync(string source, string destination, TakeFilesRequest? older)
     {
         var (folder, name) = SplitRemote(source);
         var target = TargetOf(destination, name);
-        if (copy is null)
+        if (older is null)
         {
             await ConnectAsync(
                 output =>
@@ -152,13 +153,7 @@ internal sealed class FileTransfer(Call call, string service, string user)
             return target;
         }
 
-        var request = new TakeFilesRequest
-        {
-            Instance = service,
-            Copy = copy,
-            Path = source,
-        };
-        await TakeAsync(request, (header, input) =>
+        await TakeAsync(older, (header, input) =>
             header.PlainFile
                 ? Archive.WriteAsync(
                     input,
@@ -176,6 +171,12 @@ internal sealed class FileTransfer(Call call, string service, string user)
         using var stream = call.Daemon.Data.TakeFiles(request, call.StreamOptions(call.ExplicitTimeout));
         await stream.ResponseStream.MoveNext(call.Stop);
         var header = stream.ResponseStream.Current.Header;
+        if (header.Copy.Length > 0)
+        {
+            var id = Visible.Sanitize(header.Copy[..Math.Min(8, header.Copy.Length)]);
+            Report.Note(call.Terminal, $"Reading copy {id} from {ClusterTimeText.Format(header.CopyMs)}.");
+        }
+
         await ConnectAsync(
             async output =>
             {

@@ -20,6 +20,7 @@ internal static class CpVerb
             Description = "Read from this older copy or backup, whose id 'pryvd data list' shows",
             HelpName = "COPY",
         };
+        var at = PastTime.Option("Read from the newest copy or backup up to this time, such as '10 minutes ago'");
         var user = new Option<string?>("--user", "-u")
         {
             Description = "The owner of new files [default: the owner of their folder, or the service's user]",
@@ -30,18 +31,20 @@ internal static class CpVerb
             "Copy files and folders to or from a service, or out of a backup",
             "pryvd cp shop/web:/app/uploads ./uploads",
             "pryvd cp logo.png shop/web:/app/uploads",
-            "pryvd cp shop/web:/app/uploads/logo.png . --from 3f9c02ab",
+            "pryvd cp shop/web:/app/uploads/logo.png . --at '10 minutes ago'",
             "pryvd cp shop/web:/app/uploads/2027 shop/web:/app/uploads --from 3f9c02ab"
         )
         {
             source,
             destination,
             from,
+            at,
             user,
         };
         return verb.WithAction(globals, async call =>
         {
-            var (first, second, copy) = (Parse(call.Value(source)), Parse(call.Value(destination)), call.Value(from));
+            var (first, second) = (Parse(call.Value(source)), Parse(call.Value(destination)));
+            var copy = OlderCopy(call, call.Value(from), call.Value(at));
             if ((first.Service is null) == (second.Service is null) && (copy is null || first.Service is null))
             {
                 throw CliException.Usage(
@@ -52,10 +55,21 @@ internal static class CpVerb
 
             if (copy is not null && first.Service is null)
             {
-                throw CliException.Usage("Copies and backups cannot be changed.", "omit --from to write to the current data");
+                throw CliException.Usage(
+                    "Copies and backups cannot be changed.",
+                    $"omit {(copy.HasAtMs ? "--at" : "--from")} to write to the current data"
+                );
             }
 
             var service = await ServiceNameResolver.ResolveAsync(call, call.Qualify(second.Service ?? first.Service!));
+            if (copy is not null)
+            {
+                copy.Path = first.Path;
+                copy.Instance = second.Service is null
+                    ? service
+                    : await ServiceNameResolver.ResolveAsync(call, call.Qualify(first.Service!));
+            }
+
             var transfer = new FileTransfer(call, service, call.Value(user) ?? "");
             try
             {
@@ -63,15 +77,7 @@ internal static class CpVerb
                 {
                     (null, _) => await transfer.UploadAsync(first.Path, second.Path),
                     (_, null) => await transfer.DownloadAsync(first.Path, second.Path, copy),
-                    _ => await transfer.RestoreAsync(
-                        new TakeFilesRequest
-                        {
-                            Instance = await ServiceNameResolver.ResolveAsync(call, call.Qualify(first.Service)),
-                            Copy = copy,
-                            Path = first.Path,
-                        },
-                        second.Path
-                    ),
+                    _ => await transfer.RestoreAsync(copy!, second.Path),
                 };
                 Print(call, transfer.Archive, second.Service is null ? written : $"{service}:{written}");
             }
@@ -102,6 +108,18 @@ internal static class CpVerb
 
         return isLocal ? (null, text) : (text[..colon], colon + 1 < text.Length ? text[(colon + 1)..] : ".");
     }
+
+    private static TakeFilesRequest? OlderCopy(Call call, string? id, string? time) =>
+        (id, time) switch
+        {
+            (null, null) => null,
+            (_, null) => new TakeFilesRequest { Copy = id },
+            (null, _) => new TakeFilesRequest
+            {
+                AtMs = PastTime.Parse(time, call.Terminal.Clock.GetUtcNow(), call.Terminal.Zone).ToUnixTimeMilliseconds(),
+            },
+            _ => throw CliException.Usage("--from and --at both choose a copy.", "omit one of them"),
+        };
 
     private static void Print(Call call, FileArchive archive, string written) =>
         call.Output.Print(

@@ -90,6 +90,7 @@ public static class FeatureVersions
     internal const uint Drills = 9;
     public const uint EarlierBaseBackups = 9;
     internal const uint OverlappingOperations = 9;
+    public const uint PatchRestores = 9;
     public const uint PossibleShutdowns = 9;
     internal const uint PublicDns = 9;
     public const uint ReplicationWarnings = 9;

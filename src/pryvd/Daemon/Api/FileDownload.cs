@@ -27,6 +27,11 @@ internal sealed class FileDownload(
 {
     private const int MaxPathLength = 4_096;
 
+    /// <summary>A copy on a node that is this close to the requested time is used without asking the repository for a newer backup.</summary>
+    private const long MaxGapMs = 120_000;
+
+    private RestoreCandidate? _chosen;
+
     private ClusterState State => session.Store.Read().State;
 
     /// <exception cref="RpcException">There is no such service, copy or path, or the transfer has failed.</exception>
@@ -38,9 +43,19 @@ internal sealed class FileDownload(
             ?? throw (selection.IsUnknown ? Errors.NotFound(selection.Error) : Errors.Invalid(selection.Error));
         var program = PartAssignments.For(State.Running.Assignments.Find(id.Parent)!).First(item => item.Instance == id);
         var (path, owner, copyId) = (PathOf(program, request.Path), id.Parent.First, Clip.To(request.Copy, Names.MaxName));
-        AuditLog.SetSubject(context, $"instance/{id}: {request.Path} from {copyId}");
+        var source = request.HasAtMs ? ClusterTimeText.Format(Math.Clamp(request.AtMs, 0, session.Time.MaxNowMs)) : copyId;
+        AuditLog.SetSubject(context, $"instance/{id}: {request.Path} from {source}");
 
         var onNodes = await ClusterCopies.ListAsync(session, owner.Component, measure: false, context.CancellationToken);
+        if (request.HasAtMs)
+        {
+            _chosen = await ChooseAsync(onNodes.Copies, owner, request.AtMs)
+                ?? throw Errors.NotFound(
+                    $"{owner} has no copy from {source} or before; 'pryvd data list {owner}' shows its copies and backups."
+                );
+            copyId = _chosen.Id;
+        }
+
         if (onNodes.Copies.FirstOrDefault(item => item.Id == copyId && item.Instance?.First == owner) is { } copy)
         {
             await SendCopyAsync(copy, path);
@@ -74,6 +89,31 @@ internal sealed class FileDownload(
         return isContainer
             ? HomePath.ForContainer(program, path)
             : string.Join('/', HomePath.Split($"{AgentPaths.SubfolderOf(program)}/{path}"));
+    }
+
+    private async Task<RestoreCandidate?> ChooseAsync(IEnumerable<DataCopy> copies, InstanceId owner, long atMs)
+    {
+        var own = copies.Where(copy => copy.Instance?.First == owner && CopyFilesStream.CanRead(copy) && CopyPolicy.IsGood(copy));
+        var candidates = own.Where(copy => copy is { IsDamaged: false, TimeMs: > 0 })
+            .Select(copy => new RestoreCandidate(copy.Id, copy.TimeMs)
+            {
+                LatestTimeMs = Math.Max(copy.TimeMs, copy.LatestTimeMs),
+            })
+            .ToList();
+        var query = new RestoreQuery(session.Time.NowMs, atMs);
+        var onNode = CopyPolicy.ChooseForRestore(candidates, query).Copy;
+        if (atMs - onNode?.TimeMs <= MaxGapMs || BackupSettings.From(State.Vars).To.Length == 0)
+        {
+            return onNode;
+        }
+
+        var cluster = BackupLocations.NameOf(State.Cluster!);
+        var stored = (await backups.ListAsync(context)).Where(backup =>
+            backup.Subject == $"{owner}" && backup.Cluster == cluster
+        );
+        return CopyPolicy
+            .ChooseForRestore([.. candidates, .. stored.Select(backup => RestoreCandidate.From(backup, cluster))], query)
+            .Copy;
     }
 
     private async Task SendCopyAsync(DataCopy copy, string path)
@@ -146,6 +186,7 @@ internal sealed class FileDownload(
 
     private async Task SendAsync(FilesHeader header, Func<Stream, CancellationToken, Task> produce)
     {
+        (header.Copy, header.CopyMs) = (_chosen?.Id ?? "", _chosen?.TimeMs ?? 0);
         await client.WriteAsync(new FilesChunk { Header = header }, context.CancellationToken);
         var pipe = new Pipe();
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);

@@ -24,7 +24,8 @@ internal interface IStandby
     Task<HistoryPoint?> KeepPointAsync(CancellationToken cancel);
 
     /// <summary>Opens the present state, which must be complete.</summary>
-    Task<OpenCopy> OpenAsync(CancellationToken cancel);
+    /// <param name="needsDisk">Whether the folder must be on the disk, so that a copy can share its blocks. The standby waits meanwhile.</param>
+    Task<OpenCopy> OpenAsync(bool needsDisk, CancellationToken cancel);
 
     /// <summary>Opens a point that this kind of standby has kept, even if the standby has ended since.</summary>
     Task<OpenCopy> OpenPointAsync(DataCopy point, CancellationToken cancel);

@@ -10,10 +10,13 @@ internal sealed class OpenCopy(string folder, IDisposable? usage = null) : IDisp
 
     public string Folder => folder;
 
+    /// <summary>The same for all states whose files have the same inodes.</summary>
+    public string Name { get; init; } = Path.GetFileName(folder);
+
     /// <summary>Set for the present state of a standby.</summary>
     public StandbyVersion? Version { get; init; }
 
-    /// <summary>False if an earlier reader keeps the standby at an older state.</summary>
+    /// <summary>False if a catch-up or a move keeps the standby at an older state.</summary>
     public bool IsUpToDate { get; init; } = true;
 
     /// <summary>Whether the standby receives no writes while this is open. A long read should use a snapshot then.</summary>
@@ -83,4 +86,8 @@ internal sealed class OpenCopy(string folder, IDisposable? usage = null) : IDisp
 /// <summary>Identifies a state of a standby.</summary>
 /// <param name="TimeMs">The state has every write before this cluster time.</param>
 /// <param name="ContentId">The same for states with the same files.</param>
-internal sealed record StandbyVersion(long TimeMs, string ContentId);
+internal sealed record StandbyVersion(long TimeMs, string ContentId)
+{
+    public static StandbyVersion Of(Mirror.Control.StandbyStatus status) =>
+        new(status.TimeMs, $"{status.Stream} {status.Position}");
+}

@@ -108,16 +108,31 @@ internal sealed class StandbyManager(
         return _history.FindSince(instance, sinceMs);
     }
 
+    /// <summary>Keeps a mirrored standby's present state as the data that a restore replaces.</summary>
+    /// <returns>The folder of the point, or null if none could be kept.</returns>
+    public async Task<string?> KeepReplacedPointAsync(InstanceId instance, CancellationToken cancel)
+    {
+        using var standbyLock = await LockAsync(instance, cancel);
+        var isMirrored = FolderOf(instance).Complete is { IsMirrored: true };
+        if (!isMirrored || await KindsOf(instance).Mirrored.KeepPointAsync(cancel) is not { } point)
+        {
+            return null;
+        }
+
+        CopyStore.SetTerms(point.Folder, new RetentionTerms(CopyReason.Replaced, ExpiresMs: null));
+        return point.Folder;
+    }
+
     /// <summary>Opens any copy on this node. The rounds of a synced standby must be held back by a job meanwhile.</summary>
-    public async Task<OpenCopy> OpenAsync(DataCopy copy, CancellationToken cancel)
+    public async Task<OpenCopy> OpenAsync(DataCopy copy, CancellationToken cancel, bool needsDisk = false)
     {
         var path = $"{context.Paths.Homes}/{copy.DataFolder}";
         if (copy is { Role: CopyRole.Standby, Tree: StandbyFolder.MirroredName })
         {
-            return await KindsOf(copy.Instance!.Value).Mirrored.OpenAsync(cancel);
+            return await KindsOf(copy.Instance!.Value).Mirrored.OpenAsync(needsDisk, cancel);
         }
 
-        if (copy.Role != CopyRole.History)
+        if (copy.Role != CopyRole.History && !StandbyFolder.IsPoint(copy.Tree))
         {
             return new OpenCopy(path);
         }
@@ -127,13 +142,13 @@ internal sealed class StandbyManager(
     }
 
     /// <summary>Opens the present state of a standby. Returns null if it is incomplete, or if a failover has reserved it.</summary>
-    public async Task<OpenCopy?> OpenStandbyAsync(InstanceId instance, CancellationToken cancel)
+    public async Task<OpenCopy?> OpenStandbyAsync(InstanceId instance, CancellationToken cancel, bool needsDisk = true)
     {
         var standbyLock = await LockAsync(instance, cancel);
         OpenCopy? open = null;
         try
         {
-            open = FolderOf(instance).Complete is { Job: 0 } ? await StoredKindOf(instance).OpenAsync(cancel) : null;
+            open = FolderOf(instance).Complete is { Job: 0 } ? await StoredKindOf(instance).OpenAsync(needsDisk, cancel) : null;
             return open is { DelaysRounds: true } ? open.Holding(standbyLock) : open;
         }
         finally
@@ -310,7 +325,7 @@ internal sealed class StandbyManager(
     )
     {
         using var start = FolderOf(assignment.Instance).Complete is { IsMirrored: true }
-            ? await kinds.Mirrored.OpenAsync(cancel)
+            ? await kinds.Mirrored.OpenAsync(needsDisk: true, cancel)
             : null;
         return await kinds.Synced.CatchUpAsync(state, assignment, round, cancel);
     }

@@ -145,6 +145,10 @@ internal static class StandbyStream
         }
 
         var home = self.Paths.Home(instance);
+        if (new PendingPatch(home).Exists)
+        {
+            throw Errors.Conflict($"The data of {instance} is being restored.");
+        }
 
         // Refuse if this node has lost the instance's data. Syncing would overwrite the standby copy, which may be the only copy
         // of the latest writes.

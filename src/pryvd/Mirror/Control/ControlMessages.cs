@@ -55,8 +55,11 @@ internal enum ReceiverAction
     /// <summary>Adds the held tree to the history.</summary>
     AddPoint,
 
-    /// <summary>Writes a point of the held tree's history into an empty folder.</summary>
-    Export,
+    /// <summary>Shows a point, or else the present state, in a read-only folder until the control connection ends.</summary>
+    View,
+
+    /// <summary>Fails if the connection's view has failed.</summary>
+    CheckView,
 
     /// <summary>Deletes the applied changes from the held tree's journal.</summary>
     Purge,
@@ -64,7 +67,7 @@ internal enum ReceiverAction
     /// <summary>Closes the standby and applies its journal.</summary>
     Promote,
 
-    /// <summary>Thins or exports the history of a standby that has ended.</summary>
+    /// <summary>Thins the history of a standby that has ended, or opens a view of it.</summary>
     UseFormer,
     Exit,
 
@@ -75,6 +78,9 @@ internal enum ReceiverAction
 /// <summary>The points of the history that are still wanted, out of those up to a given one.</summary>
 internal sealed record KeptPoints(long UpTo, List<long> Points)
 {
+    /// <summary>Those of the points that give way last.</summary>
+    public List<long>? Pinned { get; init; }
+
     public bool Excludes(long point) => point <= UpTo && !Points.Contains(point);
 }
 
@@ -110,6 +116,8 @@ internal enum DamageKind
 /// <param name="Path">The first affected file, with one character for each byte of its name. Empty for the journal.</param>
 internal sealed record Damage(DamageKind Kind, string Path = "");
 
+/// <param name="Marker">The path of a file that a view shows in its root, in place of the one with that name.</param>
+/// <param name="Data">The folder that a promoted tree has become.</param>
 internal sealed record ReceiverRequest(
     ReceiverAction Action,
     string Tree = "",
@@ -118,7 +126,8 @@ internal sealed record ReceiverRequest(
     KeptPoints? Keep = null,
     ScrubRequest? Scrub = null,
     long Point = 0,
-    string? Target = null
+    string? Marker = null,
+    string? Data = null
 )
 {
     /// <summary>The file in which a sender on this machine has recorded the tree's changes, or will do so after a promotion.</summary>
@@ -178,6 +187,9 @@ internal sealed record ReceiverReply
     public long Point { get; init; }
 
     public List<long>? Points { get; init; }
+
+    /// <summary>The folder of a view. Null if the standby is incomplete.</summary>
+    public string? Folder { get; init; }
 
     /// <summary>The id with which the standby is open.</summary>
     public string? StandbyId { get; init; }

@@ -22,6 +22,15 @@ internal sealed unsafe class Descriptor(int number) : IDisposable
     public static Descriptor OpenPath(string path, int flags) =>
         new((int)Check(openat(CurrentFolder, Text(path), flags | CloseOnExec, FolderCalls.PrivateFile), $"opening {path}"));
 
+    /// <summary>Opens a folder of the disk, also if a mirror is mounted over it.</summary>
+    public static Descriptor OpenBelowMount(string path)
+    {
+        const int withoutInnerMounts = 1;
+        var number = OpenTree(Text(Path.GetDirectoryName(path)!), withoutInnerMounts | CloseOnExec);
+        using var parent = new Descriptor((int)Check(number, $"opening {path}"));
+        return parent.Open(Path.GetFileName(path), Folder);
+    }
+
     /// <summary>Adds a user, who must dispose the result.</summary>
     public Descriptor Share()
     {
@@ -123,6 +132,14 @@ internal sealed unsafe class Descriptor(int number) : IDisposable
         return found < 0 && LastError == Errno.NoAddress ? long.MaxValue : Check(found, "seek");
     }
 
+    /// <summary>Returns the first offset from the given one that is in a hole or beyond the end.</summary>
+    public long NextHole(long offset)
+    {
+        const int seekHole = 4;
+        var found = lseek(number, offset, seekHole);
+        return found < 0 && LastError == Errno.NoAddress ? offset : Check(found, "seek");
+    }
+
     /// <summary>Asks the kernel to start reading a range.</summary>
     public void Prefetch(long offset, long length) => _ = posix_fadvise(number, offset, length, advice: 3);
 
@@ -143,6 +160,18 @@ internal sealed unsafe class Descriptor(int number) : IDisposable
     {
         const int exclusiveWithoutWaiting = 6;
         return flock(number, exclusiveWithoutWaiting) == 0;
+    }
+
+    public bool IsLockedByOther()
+    {
+        const int sharedWithoutWaiting = 5;
+        if (flock(number, sharedWithoutWaiting) != 0)
+        {
+            return true;
+        }
+
+        Unlock();
+        return false;
     }
 
     public void WaitForLock()

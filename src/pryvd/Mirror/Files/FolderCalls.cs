@@ -13,6 +13,13 @@ internal static unsafe class FolderCalls
     public static Descriptor Open(this Descriptor folder, string name, int flags, uint mode = PrivateFile) =>
         new((int)Check(openat(folder.Number, Name(name), flags | NoFollow | NoAccessTime | CloseOnExec, mode), "open"));
 
+    /// <summary>Returns null if the entry does not exist.</summary>
+    public static Descriptor? TryOpen(this Descriptor folder, string name, int flags)
+    {
+        var number = openat(folder.Number, Name(name), flags | NoFollow | NoAccessTime | CloseOnExec, 0);
+        return number < 0 && LastError == Errno.NoEntry ? null : new((int)Check(number, "open"));
+    }
+
     /// <summary>Opens an entry of any type. A device or pipe is only referred to, because opening it would have effects.</summary>
     public static Descriptor Open(this Descriptor folder, string name, FileType type, int access = ReadOnly) =>
         folder.Open(
@@ -120,10 +127,6 @@ internal static unsafe class FolderCalls
         Check(linkat(CurrentFolder, file.ProcPath, folder.Number, Name(name), followProcPath), "link");
     }
 
-    /// <summary>Gives an entry the same name in another folder.</summary>
-    public static bool TryLink(this Descriptor folder, string name, Descriptor other) =>
-        linkat(folder.Number, Name(name), other.Number, Name(name), 0) == 0;
-
     public static void Rename(this Descriptor folder, string name, Descriptor newFolder, string newName, uint flags = 0) =>
         Check(renameat2(folder.Number, Name(name), newFolder.Number, Name(newName), flags), "rename");
 
@@ -133,7 +136,7 @@ internal static unsafe class FolderCalls
         Check(unlinkat(folder.Number, Name(name), isFolder ? removeFolder : 0), "unlink");
     }
 
-    /// <summary>Deletes one of the mirror's own folders, which are at most a few levels deep.</summary>
+    /// <summary>Deletes an entry with everything below it, if it exists.</summary>
     public static void RemoveAll(this Descriptor folder, string name)
     {
         if (folder.Find(name) is not { } status)
@@ -152,17 +155,19 @@ internal static unsafe class FolderCalls
 
     public static List<string> Names(this Descriptor folder) => folder.Entries().ConvertAll(entry => entry.Name);
 
-    public static List<(string Name, ulong Inode)> Entries(this Descriptor folder)
+    public static List<(string Name, ulong Inode, bool MayBeFolder)> Entries(this Descriptor folder)
     {
+        const byte unknownType = 0;
+        const byte folderType = 4;
         using var listing = folder.Reopen(Folder);
         Span<byte> buffer = stackalloc byte[16 << 10];
-        var found = new List<(string Name, ulong Inode)>();
+        var found = new List<(string Name, ulong Inode, bool MayBeFolder)>();
         for (var entries = listing.ReadEntries(buffer); !entries.IsEmpty; entries = listing.ReadEntries(buffer))
         {
             while (!entries.IsEmpty)
             {
                 var entry = FolderEntry.Take(ref entries);
-                found.Add((Encoding.Latin1.GetString(entry.Name), entry.Inode));
+                found.Add((Encoding.Latin1.GetString(entry.Name), entry.Inode, entry.Type is unknownType or folderType));
             }
         }
 

@@ -45,6 +45,15 @@ internal static unsafe class Posix
     /// <summary>glibc has a wrapper for getdents64 only since 2.30.</summary>
     public static nint ReadEntries(int folder, byte* buffer, nint size) => syscall(IsArm ? 61 : 217, folder, buffer, size);
 
+    /// <summary>glibc has a wrapper for open_tree only since 2.36.</summary>
+    public static nint OpenTree(byte[] path, int flags)
+    {
+        fixed (byte* start = path)
+        {
+            return syscall(428, CurrentFolder, start, flags);
+        }
+    }
+
     [DllImport(Library, SetLastError = true)]
     public static extern int openat(int folder, byte[] name, int flags, uint mode);
 

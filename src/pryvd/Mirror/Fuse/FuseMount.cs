@@ -11,27 +11,31 @@ internal sealed unsafe class FuseMount
     public const int HeaderBytes = 16;
 
     private const int Detach = 2;
+    private const long NoSuidDevExec = 0b1110;
     private static readonly TimeSpan WritebackInterval = TimeSpan.FromSeconds(1);
 
     private readonly Descriptor _device = Descriptor.OpenPath("/dev/fuse", Posix.ReadWrite);
     private readonly ManualResetEventSlim _unmounted = new();
     private readonly string _folder;
 
-    /// <param name="disk">The file system below, whose restrictions the mount keeps.</param>
-    public FuseMount(string folder, DiskStatus disk)
+    private FuseMount(string folder, long flags, string access)
     {
-        const long noSuidDevExec = 0b1110;
         const long noAccessTimes = 1_024;
         _folder = folder;
-        var options =
-            $"fd={_device.Number},rootmode=40000,user_id={Posix.geteuid()},group_id={Posix.getegid()},allow_other,default_permissions,max_read={MaxTransferBytes}";
-        var flags = (nuint)((disk.Flags & noSuidDevExec) | noAccessTimes);
-        Posix.Check(
-            Posix.mount(Posix.Text("pryvd"), Posix.Text(folder), Posix.Text(TypeName), flags, Posix.Text(options)),
-            "mount"
+        var options = Posix.Text(
+            $"fd={_device.Number},rootmode=40000,user_id={Posix.geteuid()},group_id={Posix.getegid()},{access},max_read={MaxTransferBytes}"
         );
+        if (
+            Posix.mount(Posix.Text("pryvd"), Posix.Text(folder), Posix.Text(TypeName), (nuint)(flags | noAccessTimes), options)
+            != 0
+        )
+        {
+            var failure = new PosixException(Posix.LastError, "mount");
+            CloseDevice();
+            throw failure;
+        }
+
         Device = Descriptor.FindCachedId(folder)?.Device ?? 0;
-        LiftDirtyLimit();
     }
 
     /// <summary>The device number that programs see, with the major number in the lower half.</summary>
@@ -41,6 +45,21 @@ internal sealed unsafe class FuseMount
     public bool IsInPlace => !_unmounted.IsSet && Descriptor.FindCachedId(_folder)?.Device == Device;
 
     private string DeviceName => $"{(uint)Device}:{Device >> 32}";
+
+    /// <param name="disk">The file system below, whose restrictions the mount keeps.</param>
+    public static FuseMount Over(string folder, DiskStatus disk)
+    {
+        var mount = new FuseMount(folder, disk.Flags & NoSuidDevExec, "allow_other,default_permissions");
+        mount.LiftDirtyLimit();
+        return mount;
+    }
+
+    /// <summary>Returns a read-only mount that no other user can enter.</summary>
+    public static FuseMount ForViews(string folder)
+    {
+        const long readOnly = 1;
+        return new FuseMount(folder, readOnly | NoSuidDevExec, "default_permissions");
+    }
 
     /// <summary>Unmounts the file system of a sender that has died. A working mount stays.</summary>
     public static void RemoveDead(string folder)
@@ -126,6 +145,9 @@ internal sealed unsafe class FuseMount
         MemoryMarshal.AsBytes<long>([(long)node, withoutPages, 0]).CopyTo(message[HeaderBytes..]);
         Send(message);
     }
+
+    /// <summary>No thread may use the mount any more.</summary>
+    public void CloseDevice() => _device.Dispose();
 
     /// <summary>Writes to mapped files reach the mirror only at writeback, which the kernel would delay for half a minute.</summary>
     public void StartWriteback()

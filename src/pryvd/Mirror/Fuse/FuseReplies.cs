@@ -9,6 +9,45 @@ internal static class FuseReplies
     /// <summary>Nothing writes behind the mount, so the kernel learns of each change.</summary>
     private const long CacheSeconds = 86_400;
 
+    /// <summary>Writes a fuse_init_out.</summary>
+    public static void WriteInit(this ByteWriter reply, InitIn kernel, InitFlags features, ushort maxBackgroundRequests)
+    {
+        var maxPages = (uint)(FuseMount.MaxTransferBytes / Environment.SystemPageSize);
+        reply.Write(
+            new InitOut(
+                Major: 7,
+                Minor: 37,
+                kernel.MaxReadAhead,
+                features,
+                MaxBackground: maxBackgroundRequests,
+                CongestionThreshold: maxBackgroundRequests,
+                FuseMount.MaxTransferBytes,
+                TimeGranularity: 1,
+                maxPages
+            )
+        );
+        reply.Extend(32).Clear();
+    }
+
+    /// <summary>Writes the value of an extended attribute, or a list of their names.</summary>
+    /// <param name="maxBytes">0 asks only for the length.</param>
+    public static Errno WriteValue(this ByteWriter reply, int maxBytes, byte[]? value)
+    {
+        if (value is null)
+        {
+            return Errno.NoData;
+        }
+
+        if (maxBytes == 0)
+        {
+            reply.Write<long>(value.Length);
+            return Errno.None;
+        }
+
+        reply.WriteRaw(value);
+        return value.Length <= maxBytes ? Errno.None : Errno.Range;
+    }
+
     /// <summary>Writes a fuse_entry_out. Node 0 means that the name does not exist.</summary>
     public static ByteWriter WriteEntry(this ByteWriter reply, ulong node, in FileStatus status, bool cachesAttributes = true) =>
         reply.Write(node).Write(0L).Write(CacheSeconds).WriteAttributes(status, cachesAttributes);
@@ -47,19 +86,34 @@ internal static class FuseReplies
     /// <summary>Writes a fuse_dirent for as many entries as fit.</summary>
     public static void WriteFolderEntries(this ByteWriter reply, ReadOnlySpan<byte> entries, int maxBytes)
     {
-        const int headerBytes = 24;
-        while (!entries.IsEmpty)
+        for (var end = reply.Length + maxBytes; !entries.IsEmpty; )
         {
             var entry = FolderEntry.Take(ref entries);
-            var padding = -entry.Name.Length & 7;
-            maxBytes -= headerBytes + entry.Name.Length + padding;
-            if (maxBytes < 0)
+            if (!reply.TryWriteFolderEntry(entry.Inode, entry.NextOffset, entry.Type, entry.Name, end))
             {
                 return;
             }
-
-            reply.Write(entry.Inode).Write(entry.NextOffset).Write(entry.Name.Length).Write<uint>(entry.Type);
-            reply.WriteRaw(entry.Name).Extend(padding).Clear();
         }
+    }
+
+    /// <summary>Writes a fuse_dirent, unless the reply would become longer than <paramref name="end"/>.</summary>
+    public static bool TryWriteFolderEntry(
+        this ByteWriter reply,
+        ulong inode,
+        long next,
+        uint type,
+        ReadOnlySpan<byte> name,
+        int end
+    )
+    {
+        const int headerBytes = 24;
+        var padding = -name.Length & 7;
+        if (reply.Length + headerBytes + name.Length + padding > end)
+        {
+            return false;
+        }
+
+        reply.Write(inode).Write(next).Write(name.Length).Write(type).WriteRaw(name).Extend(padding).Clear();
+        return true;
     }
 }

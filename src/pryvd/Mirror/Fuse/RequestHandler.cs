@@ -134,21 +134,7 @@ internal sealed class RequestHandler
         }
 
         _server.Features = kernel.Flags & Enum.GetValues<InitFlags>().Aggregate((all, flag) => all | flag);
-        var maxPages = (uint)(FuseMount.MaxTransferBytes / Environment.SystemPageSize);
-        _reply.Write(
-            new InitOut(
-                Major: 7,
-                Minor: 37,
-                kernel.MaxReadAhead,
-                _server.Features,
-                MaxBackground: FuseServer.MaxBackgroundRequests,
-                CongestionThreshold: FuseServer.MaxBackgroundRequests,
-                FuseMount.MaxTransferBytes,
-                TimeGranularity: 1,
-                maxPages
-            )
-        );
-        _reply.Extend(32).Clear();
+        _reply.WriteInit(kernel, _server.Features, FuseServer.MaxBackgroundRequests);
         Reply();
     }
 
@@ -159,11 +145,11 @@ internal sealed class RequestHandler
         {
             case Opcode.GetAttr:
                 AttributeCache.AddReader(Node, _header.Thread);
-                _reply.WriteAttributes(file.Stat());
+                _reply.WriteAttributes(Node.WithoutTrash(file.Stat()));
                 break;
             case Opcode.Statx:
                 AttributeCache.AddReader(Node, _header.Thread);
-                _reply.WriteStatus(file.StatWithBirthTime());
+                _reply.WriteStatus(Node.WithoutTrash(file.StatWithBirthTime()));
                 break;
             case Opcode.ReadLink:
                 _reply.WriteRaw(Encoding.Latin1.GetBytes(Node.Kind.Target));
@@ -185,9 +171,9 @@ internal sealed class RequestHandler
 
                 break;
             case Opcode.GetXattr:
-                return WriteValue(body.Read<GetXattrIn>().Size, file.GetAttribute(body.ReadName()));
+                return _reply.WriteValue(body.Read<GetXattrIn>().Size, file.GetAttribute(body.ReadName()));
             case Opcode.ListXattr:
-                return WriteValue(body.Read<GetXattrIn>().Size, ListAttributes(file));
+                return _reply.WriteValue(body.Read<GetXattrIn>().Size, ListAttributes(file));
         }
 
         return Errno.None;
@@ -199,24 +185,6 @@ internal sealed class RequestHandler
             .Where(name => name != BirthTime.AttributeName)
             .Where(name => !name.StartsWith("trusted.", StringComparison.Ordinal) || Caller.Has(Capability.Administer));
         return [.. visible.SelectMany(Posix.Name)];
-    }
-
-    /// <param name="maxBytes">0 asks only for the length.</param>
-    private Errno WriteValue(int maxBytes, byte[]? value)
-    {
-        if (value is null)
-        {
-            return Errno.NoData;
-        }
-
-        if (maxBytes == 0)
-        {
-            _reply.Write<long>(value.Length);
-            return Errno.None;
-        }
-
-        _reply.WriteRaw(value);
-        return value.Length <= maxBytes ? Errno.None : Errno.Range;
     }
 
     private void Modify(ByteReader body)
@@ -315,7 +283,7 @@ internal sealed class RequestHandler
             _content.Resize(Node, request.Size);
         }
 
-        _reply.WriteAttributes(_content.ChangeMetadata(Node, Apply));
+        _reply.WriteAttributes(Node.WithoutTrash(_content.ChangeMetadata(Node, Apply)));
 
         bool Has(SetAttrFlags flags) => (request.Valid & flags) != 0;
 

@@ -19,8 +19,9 @@ internal sealed class BatchApplier(
     Action<Checkpoint> commit
 )
 {
+    public const string StagingName = "staging";
+
     private const int MaxSegments = 8;
-    private const string StagingName = "staging";
     private const string PlanName = "plan";
 
     /// <summary>The plan gets this name once the old names are detached. That step must not remove the new ones.</summary>
@@ -103,10 +104,7 @@ internal sealed class BatchApplier(
     /// <summary>Deleted files keep their inodes for as long as the history has them.</summary>
     private void MakeRoom(int newFiles)
     {
-        while (DiskSpace.IsShort(tree, reserves: 2, inodes: newFiles) && history.Points is [var oldest, ..])
-        {
-            history.Remove(oldest, CancellationToken.None);
-        }
+        while (history.TryGiveWay(inodes: newFiles)) { }
 
         if (DiskSpace.IsShort(tree, reserves: 0, inodes: newFiles))
         {

@@ -28,13 +28,14 @@ internal static class CheckedFile
     public static T? Read<T>(Descriptor folder, string name, ItemReader<T> decode)
         where T : class
     {
-        if (folder.Find(name) is not { } status)
-        {
-            return null;
-        }
+        using var file = folder.TryOpen(name, Posix.ReadOnly);
+        return file is null ? null : Decode(file, name, decode);
+    }
 
-        using var file = folder.Open(name, Posix.ReadOnly);
-        var bytes = new byte[status.Size];
+    /// <exception cref="InvalidDataException">The file is damaged.</exception>
+    public static T Decode<T>(Descriptor file, string name, ItemReader<T> decode)
+    {
+        var bytes = new byte[file.Stat().Size];
         file.ReadExactly(bytes, 0);
         var reader = new ByteReader(bytes);
         var format = reader.Read<int>();

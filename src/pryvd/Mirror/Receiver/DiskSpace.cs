@@ -10,7 +10,7 @@ internal static class DiskSpace
 
     /// <param name="bytes">The bytes that are about to be written.</param>
     /// <param name="inodes">The files that are about to be created.</param>
-    public static bool IsShort(Descriptor folder, int reserves, long bytes = 0, long inodes = 0)
+    public static bool IsShort(Descriptor folder, double reserves, long bytes = 0, long inodes = 0)
     {
         var disk = folder.StatDisk();
         var neededBytes = reserves * Math.Min(MaxReserveBytes, disk.Blocks * disk.FragmentSize / 20);

@@ -1,55 +1,78 @@
 using Pryvd.Mirror.Control;
 using Pryvd.Mirror.Files;
+using Pryvd.Mirror.Views;
 
 namespace Pryvd.Mirror.Receiver;
 
 /// <summary>
-/// Serves the history of a standby that has ended. Its tree was moved along with it, or has become the data folder and was
-/// replaced by a <see cref="HistoryBase"/>.
+/// Serves the history of a standby that has ended. Its tree was moved along with it, has become a data folder, or was replaced by
+/// a <see cref="HistoryBase"/>.
 /// </summary>
 internal static class FormerStandby
 {
-    public static void Handle(ReceiverRequest request)
+    public static void Thin(string tree, KeptPoints kept)
     {
-        if (Directory.Exists(request.Tree))
-        {
-            using var store = new StandbyStore(request.Tree);
-            store.Recover();
-            Handle(request, store.History, store.Tree, saved: null);
-            return;
-        }
-
-        using var work = Descriptor.OpenPath(request.Tree + StandbyStore.WorkSuffix, Posix.Folder);
-        using var history = new History(work.OpenFolder(History.FolderName));
-        using var folder = work.Has(HistoryBase.FolderName)
-            ? work.OpenFolder(HistoryBase.FolderName)
-            : throw new IOException("the history can be read once the instance has started on this node");
-
-        // The sender has this lock until the base is complete.
-        folder.WaitForLock();
-        if (!folder.Has(HistoryBase.IndexName))
+        using var store = TryRecover(tree);
+        using var history = History.OpenIn(tree + StandbyStore.WorkSuffix);
+        using var saved = OpenBase(tree);
+        if (saved?.Has(HistoryBase.IndexName) == false)
         {
             history.Clear();
         }
 
-        var saved = request.Target is null
-            ? null
-            : HistoryBase.Load(folder) ?? throw new IOException("the history from before the failover could not be saved");
-        Handle(request, history, tree: null, saved);
+        // A sender may be filling the newest record.
+        var points = store is null && saved is null ? history.Points.SkipLast(1) : history.Points;
+        points.Where(kept.Excludes).ToList().ForEach(point => history.Remove(point, CancellationToken.None));
     }
 
-    private static void Handle(ReceiverRequest request, History history, Descriptor? tree, HistoryBase? saved)
+    public static PointReader OpenPoint(ReceiverRequest request)
     {
-        if (request.Keep is { } kept)
+        var work = request.Tree + StandbyStore.WorkSuffix;
+        using var store = TryRecover(request.Tree);
+        if (store is not null)
         {
-            history.Points.FindAll(kept.Excludes).ForEach(point => history.Remove(point, CancellationToken.None));
+            return new PointReader(work, request.Point, store.Tree, saved: null, request.Marker);
         }
 
-        if (request.Target is { } path)
+        using var folder = OpenBase(request.Tree);
+        if (folder is not null)
         {
-            using var target = Descriptor.OpenPath(path, Posix.Folder);
-            using var export = new HistoryExport(tree, saved, target, CancellationToken.None);
-            export.Run(history, request.Point);
+            var saved = HistoryBase.Load(folder)
+                ?? throw new IOException("the history from before the failover could not be saved");
+            return new PointReader(work, request.Point, tree: null, saved, request.Marker);
         }
+
+        using var history = History.OpenIn(work);
+        using var tree = Descriptor.OpenBelowMount(request.Data ?? throw new IOException("the history has lost its data folder"));
+        return history.BelongsTo(tree)
+            ? new PointReader(work, request.Point, tree, saved: null, request.Marker)
+            : throw new IOException("the data folder of that history was replaced");
+    }
+
+    /// <summary>Finishes an interrupted batch. Returns null if the tree was promoted.</summary>
+    private static StandbyStore? TryRecover(string tree)
+    {
+        var store = Directory.Exists(tree) ? new StandbyStore(tree) : null;
+        try
+        {
+            store?.Recover();
+            return store;
+        }
+        catch
+        {
+            store?.Dispose();
+            throw;
+        }
+    }
+
+    private static Descriptor? OpenBase(string tree)
+    {
+        using var work = Descriptor.OpenPath(tree + StandbyStore.WorkSuffix, Posix.Folder);
+        var folder = work.TryOpen(HistoryBase.FolderName, Posix.Folder);
+
+        // A sender of release 0.8 has this lock until the base is complete.
+        folder?.WaitForLock();
+        folder?.Unlock();
+        return folder;
     }
 }

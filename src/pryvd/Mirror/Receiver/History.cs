@@ -18,8 +18,15 @@ internal sealed class History(Descriptor folder) : IDisposable
     /// <summary>Marks the files in a trash that had further names. Release 0.8 reads such a name as a number too.</summary>
     private const string LinkedPrefix = "0";
 
+    /// <summary>A pinned point gives way just before the standby would refuse changes, which is at one reserve.</summary>
+    private const double PinnedReserves = 1.25;
+
     private readonly Descriptor _folder = folder;
     private string? _damage;
+
+    public Descriptor Folder => _folder;
+
+    public PointPins Pins { get; } = new();
 
     /// <summary>The ids of the points, oldest first.</summary>
     public List<long> Points =>
@@ -31,6 +38,16 @@ internal sealed class History(Descriptor folder) : IDisposable
                 .Order(),
         ];
 
+    /// <param name="work">The folder beside a tree.</param>
+    public static History OpenIn(string work) => new(Descriptor.OpenPath($"{work}/{FolderName}", Posix.Folder));
+
+    /// <summary>Returns the paths below the history's folder that a deleted file may have.</summary>
+    public static string[] TrashedPaths(long point, ulong inode)
+    {
+        var (trash, name) = ($"{NameOf(point)}/{UndoRecord.TrashName}", UndoRecord.TrashedName(inode));
+        return [$"{trash}/{name}", $"{trash}/{LinkedPrefix}{name}"];
+    }
+
     public static string IdentityOf(Descriptor file)
     {
         var status = file.Stat();
@@ -41,11 +58,25 @@ internal sealed class History(Descriptor folder) : IDisposable
     public bool BelongsTo(Descriptor tree) =>
         CheckedFile.Read(_folder, TreeName, (ref reader) => reader.ReadText()) == IdentityOf(tree);
 
-    /// <summary>Deletes the points of any other tree.</summary>
+    /// <summary>Whether the history has been neither moved nor deleted.</summary>
+    public bool IsIn(string work) => Descriptor.FindCachedId($"{work}/{FolderName}") == _folder.Stat().Id;
+
+    /// <summary>Whether a sender is adding to the newest record, or was interrupted at that.</summary>
+    public bool HasLog() => Points is [.., var newest] && _folder.Has($"{NameOf(newest)}/{UndoLog.FileName}");
+
+    /// <summary>Whether the newest record may lack changes, which makes all points useless.</summary>
+    public bool IsInterrupted()
+    {
+        using var record = Points is [.., var newest] ? _folder.TryOpen(NameOf(newest), Posix.Folder) : null;
+        using var log = record is null ? null : UndoLog.TryOpen(record);
+        return log?.IsInterrupted() == true;
+    }
+
+    /// <summary>Deletes the points of any other tree, and those that lack changes of this one.</summary>
     public void AttachTo(Descriptor tree)
     {
         _folder.RemoveAll(DeletedName);
-        if (!BelongsTo(tree))
+        if (!BelongsTo(tree) || HasLog())
         {
             Clear();
             CheckedFile.Write(_folder, TreeName, new ByteWriter().WriteText(IdentityOf(tree)));
@@ -71,12 +102,7 @@ internal sealed class History(Descriptor folder) : IDisposable
         return folder.EnsureFolder(UndoRecord.TrashName);
     }
 
-    public bool HasInTrash(ulong inode) =>
-        Points.Exists(point =>
-        {
-            using var trash = OpenTrash(point);
-            return trash.Has(UndoRecord.TrashedName(inode)) || trash.Has(LinkedPrefix + UndoRecord.TrashedName(inode));
-        });
+    public bool HasInTrash(ulong inode) => Points.SelectMany(point => TrashedPaths(point, inode)).Any(_folder.Has);
 
     public void MoveToTrash(Descriptor staging, List<string> names)
     {
@@ -98,7 +124,7 @@ internal sealed class History(Descriptor folder) : IDisposable
 
     /// <summary>
     /// Removes the history's names of files that are still in the tree, because a service would count them as hard links. Points
-    /// find those files in the tree or in its base.
+    /// find those files in the tree.
     /// </summary>
     public void UnlinkLiveFiles()
     {
@@ -153,6 +179,24 @@ internal sealed class History(Descriptor folder) : IDisposable
         Delete(point);
     }
 
+    /// <summary>Deletes the oldest point if the disk is short of space.</summary>
+    /// <param name="bytes">The bytes that are about to be written.</param>
+    /// <param name="inodes">The files that are about to be created.</param>
+    public bool TryGiveWay(long bytes = 0, long inodes = 0)
+    {
+        if (
+            Points is not [var oldest, ..]
+            || !DiskSpace.IsShort(_folder, Pins.Contains(oldest) ? PinnedReserves : 2, bytes, inodes)
+        )
+        {
+            return false;
+        }
+
+        Pins.FailReaders(point => point == oldest, "the standby's disk has no space for the changes since the reading began");
+        Delete(oldest);
+        return true;
+    }
+
     public void Clear() => Points.ForEach(Delete);
 
     /// <summary>Deletes all points, because keeping them would block a batch.</summary>
@@ -183,6 +227,7 @@ internal sealed class History(Descriptor folder) : IDisposable
         _folder.RemoveAll(DeletedName);
         _folder.Rename(NameOf(point), _folder, DeletedName);
         _folder.Flush();
+        Pins.FailReaders(other => other == point, "that point of the history was deleted");
         _folder.RemoveAll(DeletedName);
     }
 }

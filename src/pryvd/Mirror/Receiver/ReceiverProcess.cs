@@ -1,13 +1,16 @@
 using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
+using System.Runtime.InteropServices;
 using Pryvd.Mirror.Control;
+using Pryvd.Mirror.Fuse;
+using Pryvd.Mirror.Views;
 using Pryvd.Mirror.Wire;
 
 namespace Pryvd.Mirror.Receiver;
 
 /// <summary>Receives the streams for all standbys of a node on one port. It exits when the last one has been deleted.</summary>
-internal sealed class ReceiverProcess(IPEndPoint address, TcpListener listener)
+internal sealed class ReceiverProcess(IPEndPoint address, TcpListener listener, ViewMount views)
 {
     /// <summary>Further connections replace the oldest that is not authenticated yet.</summary>
     private const int MaxHandshakes = 64;
@@ -26,11 +29,24 @@ internal sealed class ReceiverProcess(IPEndPoint address, TcpListener listener)
     public static void Run(IPEndPoint address, string socketPath)
     {
         var control = new ControlServer(socketPath);
-        var receiver = new ReceiverProcess(address, Listen(address));
+        var viewFolder = Path.Join(Path.GetDirectoryName(Path.GetFullPath(socketPath)), ViewMount.FolderName);
+        var views = new ViewMount(viewFolder);
+        if (Directory.EnumerateFileSystemEntries(Path.GetDirectoryName(viewFolder)!).Contains(viewFolder))
+        {
+            FuseMount.RemoveDead(viewFolder);
+        }
+
+        var receiver = new ReceiverProcess(address, Listen(address), views);
+        using var termination = PosixSignalRegistration.Create(PosixSignal.SIGTERM, _ => views.Unmount());
         control.Start(receiver.ServeDaemon);
         Threads.Start("accept", receiver.Accept);
         IdleMemory.Start(() => receiver.Standbys.Aggregate(0L, (sum, standby) => sum + standby.Store.Journal.Received), () => 0);
-        while (!receiver._exit.Wait(CleanupIntervalMs) && receiver.IsNeeded()) { }
+        while (!receiver._exit.Wait(CleanupIntervalMs) && receiver.IsNeeded())
+        {
+            views.UnmountIfIdle();
+        }
+
+        views.Unmount();
     }
 
     /// <summary>Behind NAT, the node's address is not a local one. Several nodes on one machine cannot share the port.</summary>
@@ -122,10 +138,9 @@ internal sealed class ReceiverProcess(IPEndPoint address, TcpListener listener)
         }
     }
 
-    /// <summary>A hold ends with its connection, so a daemon that dies holds nothing.</summary>
     private void ServeDaemon(ControlConnection connection)
     {
-        Standby? held = null;
+        using var daemon = new DaemonConnection(views);
         Interlocked.Increment(ref _daemons);
         try
         {
@@ -134,7 +149,7 @@ internal sealed class ReceiverProcess(IPEndPoint address, TcpListener listener)
                 ReceiverReply reply;
                 try
                 {
-                    reply = Handle(request, ref held);
+                    reply = Handle(request, daemon);
                 }
                 catch (Exception failure) when (Link.IsFailure(failure))
                 {
@@ -150,13 +165,12 @@ internal sealed class ReceiverProcess(IPEndPoint address, TcpListener listener)
         }
         finally
         {
-            held?.Release();
             Volatile.Write(ref _usedAtMs, Environment.TickCount64);
             Interlocked.Decrement(ref _daemons);
         }
     }
 
-    private ReceiverReply Handle(ReceiverRequest request, ref Standby? held)
+    private ReceiverReply Handle(ReceiverRequest request, DaemonConnection daemon)
     {
         var slot = _slots.GetOrAdd(request.Tree, tree => new StandbySlot(tree));
         switch (request.Action)
@@ -169,14 +183,19 @@ internal sealed class ReceiverProcess(IPEndPoint address, TcpListener listener)
                 return slot.Promote(request);
             case ReceiverAction.UseFormer:
                 CloseDeleted();
-                return slot.UseFormer(request);
-            case ReceiverAction.Hold when held is null:
+                return slot.UseFormer(request, daemon);
+            case ReceiverAction.View:
+                return slot.OpenView(request, daemon);
+            case ReceiverAction.CheckView:
+                daemon.CheckView();
+                return new ReceiverReply();
+            case ReceiverAction.Hold when daemon.Held is null:
                 var standby = slot.OpenExisting();
                 var status = standby.Hold();
-                held = standby;
+                daemon.Held = standby;
                 return new ReceiverReply { Status = status };
             default:
-                return slot.UseHeld(held ?? throw new IOException("the standby is not held"), request);
+                return slot.UseHeld(daemon.Held ?? throw new IOException("the standby is not held"), request);
         }
     }
 }

@@ -5,8 +5,8 @@ using Pryvd.Mirror.Wire;
 namespace Pryvd.Mirror.Receiver;
 
 /// <summary>
-/// Runs one standby: it admits one sender at a time, applies the journal in the background, and holds the tree still for
-/// readers. It shares no lock with other standbys.
+/// Runs one standby: it admits one sender at a time, applies the journal in the background, and holds the tree still on
+/// request. It shares no lock with other standbys.
 /// </summary>
 internal sealed class Standby
 {
@@ -193,15 +193,7 @@ internal sealed class Standby
     public void Release() => Interlocked.Decrement(ref _holds);
 
     /// <summary>Deletes the other points of the history in the background.</summary>
-    public void Keep(KeptPoints points) => _kept = points;
-
-    /// <summary>The caller holds the tree.</summary>
-    public void Export(long point, string path)
-    {
-        using var target = Descriptor.OpenPath(path, Posix.Folder);
-        using var export = new HistoryExport(Store.Tree, saved: null, target, _closed.Token);
-        export.Run(Store.History, point);
-    }
+    public void Keep(KeptPoints points) => (Store.History.Pins.Requested, _kept) = (points.Pinned ?? [], points);
 
     /// <summary>Refuses further changes while those in the journal can still be applied, and the node has space of its own.</summary>
     public void RequireSpace()
@@ -217,6 +209,7 @@ internal sealed class Standby
     public StandbyStatus Close(bool promotes)
     {
         _closed.Cancel();
+        Store.History.Pins.FailReaders(_ => true, "the standby was closed");
         Store.Scrub.IsStopped = true;
         _link?.Abort();
         _maintenance.Join();
@@ -406,9 +399,8 @@ internal sealed class Standby
     private bool RunNextTask()
     {
         var (nowMs, isShort) = (Environment.TickCount64, IsShortOfSpace(reserves: 2));
-        if (isShort && Store.History.Points is [var oldest, ..])
+        if (isShort && Store.History.TryGiveWay(Store.BacklogBytes))
         {
-            Store.History.Remove(oldest, _closed.Token);
             return true;
         }
 
@@ -424,12 +416,19 @@ internal sealed class Standby
             _sparesDeletedAtMs = nowMs;
         }
 
+        if (Store.History.Pins.TakeUnneeded() is { } read && Store.History.Points.Contains(read))
+        {
+            Store.History.Remove(read, _closed.Token);
+            return true;
+        }
+
         if (_kept is not { } kept)
         {
             return isDue;
         }
 
-        if (Store.History.Points.FindAll(point => kept.Excludes(point) && point != Store.Diverged?.Point) is [var unwanted, ..])
+        var excluded = Store.History.Points.FindAll(point => kept.Excludes(point) && !Store.History.Pins.Contains(point));
+        if (excluded.FindAll(point => point != Store.Diverged?.Point) is [var unwanted, ..])
         {
             Store.History.Remove(unwanted, _closed.Token);
             return true;

@@ -1,4 +1,5 @@
 using Pryvd.Mirror.Control;
+using Pryvd.Mirror.Views;
 using Pryvd.Mirror.Wire;
 
 namespace Pryvd.Mirror.Receiver;
@@ -65,13 +66,57 @@ internal sealed class StandbySlot(string tree)
         }
     }
 
-    public ReceiverReply UseFormer(ReceiverRequest request)
+    public ReceiverReply UseFormer(ReceiverRequest request, DaemonConnection connection)
     {
         lock (_former)
         {
-            FormerStandby.Handle(request);
-            return new ReceiverReply();
+            if (request.Keep is { } kept)
+            {
+                FormerStandby.Thin(request.Tree, kept);
+            }
+
+            var folder = request.Point == 0 ? null : connection.OpenView(() => FormerStandby.OpenPoint(request), standby: null);
+            return new ReceiverReply { Folder = folder };
         }
+    }
+
+    /// <summary>A view of the present state needs a hold, which ends as soon as that state is a point.</summary>
+    public ReceiverReply OpenView(ReceiverRequest request, DaemonConnection connection)
+    {
+        var standby = OpenExisting();
+        _inUse.EnterReadLock();
+        try
+        {
+            if (Standby != standby)
+            {
+                throw new IOException("the standby was closed");
+            }
+
+            if (request.Point != 0)
+            {
+                return new ReceiverReply { Folder = connection.OpenView(() => Read(request.Point), standby) };
+            }
+
+            var status = standby.Hold();
+            try
+            {
+                long point = 0;
+                standby.Use(() => point = status.IsComplete ? standby.Store.History.Add(standby.NowMs) : 0);
+                var folder = point == 0 ? null : connection.OpenView(() => Read(point), standby, isTemporary: true);
+                return new ReceiverReply { Folder = folder, Status = status };
+            }
+            finally
+            {
+                standby.Release();
+            }
+        }
+        finally
+        {
+            _inUse.ExitReadLock();
+        }
+
+        PointReader Read(long point) =>
+            new(tree + StandbyStore.WorkSuffix, point, standby.Store.Tree, saved: null, request.Marker);
     }
 
     public void CloseIfDeleted()
@@ -125,9 +170,6 @@ internal sealed class StandbySlot(string tree)
             {
                 case ReceiverAction.AddPoint:
                     standby.Use(() => point = standby.Store.History.Add(standby.NowMs));
-                    break;
-                case ReceiverAction.Export:
-                    standby.Export(request.Point, request.Target ?? "");
                     break;
                 case ReceiverAction.Unpin:
                     standby.Use(standby.Store.UnpinDiverged);

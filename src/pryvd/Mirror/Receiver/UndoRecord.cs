@@ -5,15 +5,6 @@ using Pryvd.Mirror.Wire;
 
 namespace Pryvd.Mirror.Receiver;
 
-/// <summary>The old state of one file, as far as it was changed.</summary>
-internal sealed record SavedFile(long Size, Metadata Metadata)
-{
-    public ExtentMap Extents => field ??= new();
-
-    /// <summary>The inodes that the names of a folder led to. 0 stands for a name that did not exist.</summary>
-    public Dictionary<string, ulong> Entries => field ??= new(StringComparer.Ordinal);
-}
-
 /// <summary>
 /// Everything that changed in the tree between one point of the history and the next, as it was at the first. Files are
 /// identified by inode. Deleted files move to the record's trash, so their inodes are not reused.
@@ -21,39 +12,49 @@ internal sealed record SavedFile(long Size, Metadata Metadata)
 internal sealed class UndoRecord : IDisposable
 {
     public const string TrashName = "trash";
+    public const string BlocksName = "blocks";
 
-    private const string IndexName = "index";
-    private const int BufferBytes = 256 << 10;
+    /// <summary>A reader verifies a whole part, so parts are small.</summary>
+    private const int PartBytes = 256 << 10;
     private const int PrefetchRanges = 32;
 
-    private readonly Descriptor _folder;
-    private readonly HashSet<ulong> _createdLater = [];
-
-    /// <summary>The end and the checksum of each part of <see cref="Blocks"/> that was appended.</summary>
-    private readonly List<(long End, ulong Checksum)> _parts = [];
-
-    private readonly XxHash3 _checksum = new();
+    private readonly Descriptor _blocks;
     private readonly ByteWriter _unwritten = new();
-    private long _written;
+    private bool _hasUnflushed;
 
     public UndoRecord(Descriptor history, string name)
     {
         using var folder = history.OpenFolder(name);
-        CheckedFile.Read(folder, IndexName, Decode);
-        Blocks = folder.Open("blocks", Posix.ReadWrite | Posix.Create);
-        (_folder, _written) = (folder.Share(), _parts.LastOrDefault().End);
+        CheckedFile.Read(folder, UndoIndex.FileName, Index.Decode);
+        _blocks = folder.Open(BlocksName, Posix.ReadWrite | Posix.Create);
+        Folder = folder.Share();
     }
 
-    public Descriptor Blocks { get; }
+    public Descriptor Folder { get; }
 
-    public Dictionary<ulong, SavedFile> Files { get; } = [];
+    public UndoIndex Index { get; } = new();
+
+    private long Written => Index.Parts.LastOrDefault().End;
 
     public static string TrashedName(ulong inode) => inode.ToString(CultureInfo.InvariantCulture);
 
     /// <summary>Whether the file may have existed at this point.</summary>
-    public bool Includes(ulong inode) => !_createdLater.Contains(inode);
+    public bool Includes(ulong inode) => !Index.CreatedLater.Contains(inode);
 
-    public void Exclude(ulong inode) => _createdLater.Add(inode);
+    public void Exclude(ulong inode) => Index.CreatedLater.Add(inode);
+
+    /// <summary>The first saved state of a file is the one that counts.</summary>
+    /// <returns>Null if the file was created after this point.</returns>
+    public SavedFile? Save(ulong inode, long size, Metadata metadata)
+    {
+        if (!Includes(inode))
+        {
+            return null;
+        }
+
+        Index.Files.TryAdd(inode, new SavedFile(size, metadata));
+        return Index.Files[inode];
+    }
 
     public void SaveFolder(BatchFile folder)
     {
@@ -76,22 +77,24 @@ internal sealed class UndoRecord : IDisposable
         foreach (var group in ranges.Chunk(PrefetchRanges))
         {
             Array.ForEach(group, range => content.Prefetch(range.Start, range.Length));
-            foreach (var range in group)
-            {
-                saved.Extents.Put(range);
-                foreach (var data in ExtentWriter.DataIn(content, range, source: 0))
-                {
-                    saved.Extents.Put(Append(content, data));
-                }
-            }
+            Array.ForEach(group, range => SaveRange(saved, content, range));
         }
+    }
+
+    /// <summary>Saves a range that was not saved before.</summary>
+    /// <returns>The extents that were put into the file's map, in that order.</returns>
+    public List<Extent> SaveRange(SavedFile saved, Descriptor content, Extent range)
+    {
+        List<Extent> extents = [range, .. ExtentWriter.DataIn(content, range, source: 0).Select(data => Append(content, data))];
+        extents.ForEach(saved.Extents.Put);
+        return extents;
     }
 
     /// <summary>Extends this record to the end of the next one, so that the next one can be deleted.</summary>
     public void Absorb(UndoRecord next, CancellationToken cancel)
     {
         next.Verify(cancel);
-        foreach (var (inode, later) in next.Files.Where(file => Includes(file.Key)))
+        foreach (var (inode, later) in next.Index.Files.Where(file => Includes(file.Key)))
         {
             var saved = Save(inode, later.Size, later.Metadata)!;
             foreach (var (name, target) in later.Entries)
@@ -102,13 +105,13 @@ internal sealed class UndoRecord : IDisposable
             foreach (var gap in later.Extents.All.SelectMany(extent => saved.Extents.GapsIn(extent.Clip(0, saved.Size))))
             {
                 cancel.ThrowIfCancellationRequested();
-                saved.Extents.Put(gap.Source == Extent.Hole ? gap : Append(next.Blocks, gap));
+                saved.Extents.Put(gap.Source == Extent.Hole ? gap : Append(next._blocks, gap));
             }
         }
 
-        _createdLater.UnionWith(next._createdLater);
-        using var trash = _folder.EnsureFolder(TrashName);
-        using var nextTrash = next._folder.EnsureFolder(TrashName);
+        Index.CreatedLater.UnionWith(next.Index.CreatedLater);
+        using var trash = Folder.EnsureFolder(TrashName);
+        using var nextTrash = next.Folder.EnsureFolder(TrashName);
         foreach (var name in nextTrash.Names().Where(name => Includes(ulong.Parse(name, CultureInfo.InvariantCulture))))
         {
             nextTrash.Rename(name, trash, name);
@@ -118,56 +121,43 @@ internal sealed class UndoRecord : IDisposable
         Store();
     }
 
-    /// <exception cref="InvalidDataException">The saved blocks have changed on the disk.</exception>
-    public void Verify(CancellationToken cancel)
+    /// <summary>Writes the saved ranges that are still in memory as a part.</summary>
+    public void WriteBlocks()
     {
-        var (offset, buffer) = (0L, new byte[Math.Min(BufferBytes, _written)]);
-        foreach (var (end, expected) in _parts)
+        if (_unwritten.Length == 0)
         {
-            var checksum = new XxHash3();
-            while (
-                offset < end
-                && Blocks.Read(buffer.AsSpan(0, (int)Math.Min(buffer.Length, end - offset)), offset) is > 0 and var count
-            )
-            {
-                cancel.ThrowIfCancellationRequested();
-                checksum.Append(buffer.AsSpan(0, count));
-                offset += count;
-            }
-
-            if (checksum.GetCurrentHashAsUInt64() != expected)
-            {
-                throw new InvalidDataException("the standby's history is damaged");
-            }
+            return;
         }
+
+        var (start, end) = (Written, Written + _unwritten.Length);
+        _blocks.Write(_unwritten.Written, start);
+        if (start / ExtentWriter.MaxDirtyBytes != end / ExtentWriter.MaxDirtyBytes)
+        {
+            _blocks.WriteBack();
+        }
+
+        Index.Parts.Add((end, XxHash3.HashToUInt64(_unwritten.Written)));
+        _unwritten.Clear();
+        _hasUnflushed = true;
     }
 
     public void Store()
     {
         WriteBlocks();
-        if (_written > _parts.LastOrDefault().End)
+        if (_hasUnflushed)
         {
-            _parts.Add((_written, _checksum.GetCurrentHashAsUInt64()));
-            _checksum.Reset();
-            Blocks.FlushData();
-            Blocks.DropCache(0, 0);
+            _blocks.FlushData();
+            _blocks.DropCache(0, 0);
+            _hasUnflushed = false;
         }
 
-        var writer = new ByteWriter();
-        writer.WriteList(_parts, part => writer.Write(part.End).Write(part.Checksum));
-        writer.WriteList(_createdLater, inode => writer.Write(inode));
-        writer.WriteList(Files, file =>
-        {
-            file.Value.Metadata.Encode(writer.Write(file.Key).Write(file.Value.Size)).WriteExtents(file.Value.Extents.All);
-            writer.WriteList(file.Value.Entries, entry => writer.WriteText(entry.Key).Write(entry.Value));
-        });
-        CheckedFile.Write(_folder, IndexName, writer);
+        CheckedFile.Write(Folder, UndoIndex.FileName, Index.Encode());
     }
 
     public void Dispose()
     {
-        Blocks.Dispose();
-        _folder.Dispose();
+        _blocks.Dispose();
+        Folder.Dispose();
     }
 
     /// <summary>Returns the ranges of sorted extents as holes, with neighbours joined.</summary>
@@ -188,56 +178,26 @@ internal sealed class UndoRecord : IDisposable
         yield return range;
     }
 
-    private UndoRecord Decode(ref ByteReader reader)
+    /// <exception cref="InvalidDataException">The saved blocks have changed on the disk.</exception>
+    private void Verify(CancellationToken cancel)
     {
-        _parts.AddRange(reader.ReadList((ref item) => (item.Read<long>(), item.Read<ulong>())));
-        _createdLater.UnionWith(reader.ReadList((ref item) => item.Read<ulong>()));
-        for (var count = reader.Read<int>(); count > 0; count--)
+        var buffer = new byte[Math.Min(PartBytes, Written)];
+        for (var part = 0; part < Index.Parts.Count; part++)
         {
-            var saved = Files[reader.Read<ulong>()] = new SavedFile(reader.Read<long>(), Metadata.Decode(ref reader));
-            reader.ReadExtents().ForEach(saved.Extents.Put);
-            reader
-                .ReadList((ref item) => (Name: item.ReadText(), Inode: item.Read<ulong>()))
-                .ForEach(entry => saved.Entries[entry.Name] = entry.Inode);
+            cancel.ThrowIfCancellationRequested();
+            Index.VerifyPart(_blocks, part, buffer);
         }
-
-        return this;
-    }
-
-    /// <summary>The first saved state of a file is the one that counts.</summary>
-    private SavedFile? Save(ulong inode, long size, Metadata metadata)
-    {
-        if (!Includes(inode))
-        {
-            return null;
-        }
-
-        Files.TryAdd(inode, new SavedFile(size, metadata));
-        return Files[inode];
     }
 
     private Extent Append(Descriptor source, Extent extent)
     {
-        var stored = extent with { SourceOffset = _written + _unwritten.Length };
+        var stored = extent with { SourceOffset = Written + _unwritten.Length };
         source.ReadExactly(_unwritten.Extend((int)extent.Length), extent.SourceOffset);
-        if (_unwritten.Length >= BufferBytes)
+        if (_unwritten.Length >= PartBytes)
         {
             WriteBlocks();
         }
 
         return stored;
-    }
-
-    private void WriteBlocks()
-    {
-        _checksum.Append(_unwritten.Written);
-        Blocks.Write(_unwritten.Written, _written);
-        if (_written / ExtentWriter.MaxDirtyBytes != (_written + _unwritten.Length) / ExtentWriter.MaxDirtyBytes)
-        {
-            Blocks.WriteBack();
-        }
-
-        _written += _unwritten.Length;
-        _unwritten.Clear();
     }
 }

@@ -20,7 +20,7 @@ internal sealed class NameOperations(NodeTable nodes, Outbox outbox)
         {
             RequireUnreserved(parent, name ?? "");
             using var intent = nodes.Log.Begin();
-            using var folder = nodes.OpenForChange(parent);
+            using var folder = name is null ? nodes.OpenForChange(parent) : nodes.OpenForChange(parent, name);
             var inheritsAcl = parent.HasDefaultAcl ??= folder.GetAttribute(ExtendedAttributes.DefaultAcl) is not null;
             using var file = CreateFile(folder, name, kind, (inheritsAcl ? mode : mode & ~umask) & FileStatus.PermissionMask);
             status = file.Stat();
@@ -38,7 +38,7 @@ internal sealed class NameOperations(NodeTable nodes, Outbox outbox)
         {
             RequireUnreserved(parent, name);
             var path = nodes.PathOf(node) ?? throw new PosixException(Errno.NoEntry, "link");
-            using var folder = nodes.OpenForChange(parent);
+            using var folder = nodes.OpenForChange(parent, name);
             using var intent = nodes.Log.Begin();
             intent.Name(node, file, PathOf(parent, name));
             folder.Link(name, file);
@@ -56,10 +56,16 @@ internal sealed class NameOperations(NodeTable nodes, Outbox outbox)
         lock (nodes.Gate)
         {
             var node = Find(parent, name) ?? throw new PosixException(Errno.NoEntry, "unlink");
-            using var folder = nodes.OpenForChange(parent);
-            using var staysOpen = nodes.OpenForRemoval(node);
+            using var folder = nodes.OpenForChange(parent, name);
+            using var staysOpen = nodes.Open(node);
             using var intent = nodes.Log.Begin();
-            folder.Remove(name, isFolder);
+            nodes.RemoveName(node, folder, name, isGone =>
+            {
+                if (!isGone)
+                {
+                    folder.Remove(name, isFolder);
+                }
+            });
             outbox.Append(new Change(ChangeKind.Remove, PathOf(parent, name)), changed: null);
             nodes.Detach(parent, name);
             nodes.DropIfUnused(node);
@@ -87,9 +93,9 @@ internal sealed class NameOperations(NodeTable nodes, Outbox outbox)
                 throw new PosixException(Errno.Exists, "rename");
             }
 
-            using var folder = nodes.OpenForChange(parent);
-            using var newFolder = nodes.OpenForChange(newParent);
-            using var staysOpen = other is null ? null : nodes.OpenForRemoval(other);
+            using var folder = nodes.OpenForChange(parent, name);
+            using var newFolder = nodes.OpenForChange(newParent, newName);
+            using var staysOpen = other is null ? null : nodes.Open(other);
 
             // XFS changes the modification time of a folder that is exchanged.
             using var exchanged = flags == Exchange && node.Kind.IsFolder ? nodes.OpenForChange(node) : null;
@@ -103,7 +109,14 @@ internal sealed class NameOperations(NodeTable nodes, Outbox outbox)
 
             try
             {
-                folder.Rename(name, newFolder, newName, flags & ~NoReplace);
+                if (other is null || other == node || flags == Exchange)
+                {
+                    folder.Rename(name, newFolder, newName, flags & ~NoReplace);
+                }
+                else
+                {
+                    nodes.RemoveName(other, newFolder, newName, _ => folder.Rename(name, newFolder, newName, flags));
+                }
             }
             catch (PosixException)
             {

@@ -55,4 +55,10 @@ internal sealed class Node(ulong number, FileId id, FileKind kind, long bornNs)
 
     /// <summary>The position in the stream after the file's last change.</summary>
     public long ChangedAt { get; set; }
+
+    /// <summary>Whether the file was deleted, and has a name only in the trash of the history.</summary>
+    public bool IsTrashed { get; set; }
+
+    /// <summary>Programs tell by the number of links that an open file was deleted.</summary>
+    public FileStatus WithoutTrash(FileStatus status) => IsTrashed ? status with { Links = 0 } : status;
 }

@@ -35,8 +35,8 @@ internal sealed class NodeTable
 
     public required ChangeLog Log { get; init; }
 
-    /// <summary>Set after a promotion, for as long as files must be saved before they change.</summary>
-    public BaseWriter? Base { get; set; }
+    /// <summary>Set after a promotion, if the tree has a history.</summary>
+    public UndoWriter? Undo { get; set; }
 
     public Node this[ulong number] =>
         _byNumber.TryGetValue(number, out var node) ? node : throw new PosixException(Errno.Stale, "lookup");
@@ -69,20 +69,39 @@ internal sealed class NodeTable
 
     public List<Node> All() => [.. _byNumber.Values];
 
-    /// <summary>Opens a file whose metadata, entries or content in the given range are about to change.</summary>
+    /// <summary>Opens a file whose metadata or content in the given range is about to change.</summary>
     public Descriptor OpenForChange(Node node, long start = 0, long end = 0)
     {
         var file = Open(node);
-        Base?.BeforeChange(node, file, start, end);
+        Undo?.BeforeChange(node, file, start, end);
         return file;
     }
 
-    /// <summary>Opens a file that is about to lose a name.</summary>
-    public Descriptor OpenForRemoval(Node node)
+    /// <summary>Opens a folder in which a name is about to change.</summary>
+    public Descriptor OpenForChange(Node node, string name)
     {
-        var file = Open(node);
-        Base?.BeforeRemove(node, file);
-        return file;
+        var folder = Open(node);
+        Undo?.BeforeChange(node, folder, name);
+        return folder;
+    }
+
+    /// <summary>Runs a call that takes a name from a file. If that is its last name, the history may keep the file.</summary>
+    /// <param name="remove">Is told whether the name is gone already.</param>
+    public void RemoveName(Node node, Descriptor folder, string name, Action<bool> remove)
+    {
+        using var file = node.Kind.IsFolder ? OpenForChange(node) : Open(node);
+        node.IsTrashed = Undo?.TryTrash(node, file, folder, name) == true;
+        try
+        {
+            remove(node.IsTrashed && node.Kind.IsFolder);
+            node.HasAllNames |= node.IsTrashed;
+        }
+        catch (PosixException) when (node.IsTrashed)
+        {
+            Undo!.Untrash(node, folder, name);
+            node.IsTrashed = false;
+            throw;
+        }
     }
 
     public Descriptor Open(Node node) => TryOpen(node) ?? throw new PosixException(Errno.Stale, "open");
@@ -162,7 +181,7 @@ internal sealed class NodeTable
         var node = Add(status, kind);
         (node.Lookups, node.HasAllNames, node.HasAllEntries) = (1, true, _pins > 0);
         node.LacksCapabilities = true;
-        Base?.OnCreated(node);
+        Undo?.OnCreated(node);
         Cache(node, file.Share());
         return node;
     }

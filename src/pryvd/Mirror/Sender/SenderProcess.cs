@@ -35,44 +35,38 @@ internal sealed class SenderProcess
 
     private bool _isFinished;
 
-    private SenderProcess(string folder, string[] histories, ChangeLogOptions options)
+    private SenderProcess(string folder, ChangeLogOptions options)
     {
         FuseMount.RemoveDead(folder);
         var root = Descriptor.OpenPath(folder, Posix.Folder);
         var log = new ChangeLog(root, _outbox, options);
-        var nodes = _nodes = new NodeTable(root)
-        {
-            Log = log,
-            Base = histories is [] ? null : BaseWriter.TryCreate(root, histories),
-        };
-        _mount = new FuseMount(folder, root.StatDisk());
+        var nodes = _nodes = new NodeTable(root) { Log = log };
+        _mount = FuseMount.Over(folder, root.StatDisk());
         _server = new FuseServer(_mount, nodes, _outbox);
         _connector = new StandbyConnector(nodes, _outbox);
     }
 
-    /// <param name="histories">After a promotion, the folders for <see cref="BaseWriter.TryCreate"/>.</param>
-    public static void Run(string folder, string socketPath, string[] histories, ChangeLogOptions options)
+    /// <param name="history">After a promotion, the work folder that the tree had as a standby.</param>
+    public static void Run(string folder, string socketPath, string? history, ChangeLogOptions options)
     {
         var control = new ControlServer(socketPath);
         PrepareThreads();
-        var sender = new SenderProcess(folder, histories, options);
+        var sender = new SenderProcess(folder, options);
         using var termination = PosixSignalRegistration.Create(PosixSignal.SIGTERM, signal =>
         {
             // Exiting now would fail the last writes of a service that has got the same signal, and leave a dead mount.
             signal.Cancel = true;
             Threads.Start("unmount", sender.UnmountWhenUnused);
         });
-        sender._server.Start();
+
+        // The writeback thread keeps a copy of each earlier descriptor, which would keep the history's lock and its space.
         sender._mount.StartWriteback();
+        sender._nodes.Undo = history is null ? null : UndoWriter.TryStart(sender._nodes.Root.File!, history);
+        sender._server.Start();
         Threads.Start("connect", sender._connector.Run);
         Threads.Start("changes", sender._nodes.Log.Run);
         control.Start(sender.Serve);
         IdleMemory.Start(() => sender._outbox.End, sender._outbox.DropSpares);
-        if (sender._nodes.Base is not null)
-        {
-            Threads.Start("base", () => sender._nodes.Base.Run(sender._nodes));
-        }
-
         while (!sender._server.Unmounted.Wait(sender._outbox.Tick(Caller.IsKilled) ? BusyIntervalMs : IdleIntervalMs))
         {
             sender.NoteMount();
@@ -142,6 +136,7 @@ internal sealed class SenderProcess
 
         _isFinished = true;
         _nodes.Log.StopChanges();
+        _nodes.Undo?.Stop();
         var position = _outbox.RequestFlush();
         _nodes.Log.Close(position, Volatile.Read(ref _mountedUntil));
         SpinWait.SpinUntil(

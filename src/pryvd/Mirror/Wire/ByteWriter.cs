@@ -32,6 +32,9 @@ internal sealed class ByteWriter(int capacity = 128)
         return _buffer.AsSpan(Length - count, count);
     }
 
+    /// <summary>Gives back space that the caller has not filled.</summary>
+    public void Shorten(int count) => Length -= count;
+
     public ByteWriter Write<T>(T value)
         where T : unmanaged
     {

@@ -26,7 +26,8 @@ internal static class CopyStore
         {
             MirrorMount.Remove(from);
             MountTable.RequireNoMount(from);
-            Directory.Move(from, to);
+            new PendingPatch(from).Abandon();
+            FormerMirror.Follow(from, to, () => Directory.Move(from, to));
             File.Delete(RetentionRecord.PathOf(from));
             CopyChecksum.Delete(from);
             CopyChecksum.Delete(to);
@@ -221,7 +222,7 @@ internal static class CopyStore
     }
 
     private static IEnumerable<string> StaleRecords(string folder) =>
-        new[] { RetentionRecord.Kind, CopyChecksum.Kind, MarkerKeeper.Kind }
+        new[] { RetentionRecord.Kind, CopyChecksum.Kind, MarkerKeeper.Kind, PatchPlan.Kind }
             .SelectMany(kind => RecordFile.Stale(folder, kind))
             .Concat(MirrorChangeLog.Stale(folder));
 

@@ -1,7 +1,11 @@
 using System.Globalization;
+using System.Text;
 using Pryvd.Agent.Core;
 using Pryvd.Hosting;
 using Pryvd.Mirror.Receiver;
+using Pryvd.Mirror.Views;
+using Pryvd.Model;
+using Pryvd.Model.Copies;
 
 namespace Pryvd.Agent.Data;
 
@@ -11,17 +15,47 @@ internal sealed record FormerMirror(string Path)
 {
     public const string ParentName = ".history";
 
-    /// <summary>The tree, which is missing if it has become the data folder.</summary>
-    public string Tree => $"{Path}/{StandbyFolder.MirroredName}";
+    /// <summary>Release 0.8 would take a history that a sender continues for one of its own, so such a tree has another name.</summary>
+    private const string PromotedName = "promoted";
+
+    /// <summary>The tree, which is missing if it was promoted.</summary>
+    public string Tree =>
+        Directory.Exists($"{Path}/{PromotedName}{StandbyStore.WorkSuffix}")
+            ? $"{Path}/{PromotedName}"
+            : $"{Path}/{StandbyFolder.MirroredName}";
 
     public string Work => Tree + StandbyStore.WorkSuffix;
 
     public string Home => System.IO.Path.GetFullPath($"{Path}/../../{System.IO.Path.GetFileName(Path).Split('-')[0]}");
 
-    /// <summary>Whether the history depends on the data folder, which nothing has written to since its promotion.</summary>
-    public bool AwaitsBase => !Directory.Exists(Tree) && !Directory.Exists($"{Work}/{HistoryBase.FolderName}");
+    /// <summary>The folder that the promoted tree has become. Null if the history has a tree or a base of its own.</summary>
+    public string? Data
+    {
+        get
+        {
+            if (Directory.Exists(Tree) || Directory.Exists($"{Work}/{HistoryBase.FolderName}"))
+            {
+                return null;
+            }
 
-    public bool HasBase => File.Exists($"{Work}/{HistoryBase.FolderName}/{HistoryBase.IndexName}");
+            return File.Exists(DataFile) ? System.IO.Path.GetFullPath($"{Path}/../../{File.ReadAllText(DataFile)}") : Home;
+        }
+    }
+
+    /// <summary>Whether a sender of release 0.8 has begun a copy of the promoted tree, and not finished it.</summary>
+    public bool HasUnfinishedBase =>
+        Directory.Exists($"{Work}/{HistoryBase.FolderName}")
+        && !File.Exists($"{Work}/{HistoryBase.FolderName}/{HistoryBase.IndexName}");
+
+    public List<long> Points => PointsOf(Tree);
+
+    /// <summary>Whether a sender has ended without storing the old state of its changes.</summary>
+    public bool IsInterrupted => Test(history => history.IsInterrupted());
+
+    /// <summary>Whether a sender saves the old state of its changes here.</summary>
+    public bool IsContinued => Test(history => history.HasLog() && !history.IsInterrupted());
+
+    private string DataFile => $"{Path}/data";
 
     /// <param name="folder">The folder of a component in <c>homes</c>.</param>
     public static List<FormerMirror> In(string folder) =>
@@ -54,24 +88,61 @@ internal sealed record FormerMirror(string Path)
             var home = standby.Path[..^AgentPaths.StandbySuffix.Length];
             var parent = $"{System.IO.Path.GetDirectoryName(home)}/{ParentName}";
             var former = new FormerMirror($"{parent}/{System.IO.Path.GetFileName(home)}-{points.Max()}");
-            DiscardAwaiting(home);
             Directory.CreateDirectory(parent, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
             DurableFile.CreateFolder(former.Path);
-            CopyStore.Rename(standby.Mirrored + StandbyStore.WorkSuffix, former.Work);
-            if (!isPromoted)
+            if (isPromoted)
             {
+                former.SetData(standby.Mirrored);
+                CopyStore.Rename(
+                    standby.Mirrored + StandbyStore.WorkSuffix,
+                    $"{former.Path}/{PromotedName}{StandbyStore.WorkSuffix}"
+                );
+            }
+            else
+            {
+                CopyStore.Rename(standby.Mirrored + StandbyStore.WorkSuffix, former.Work);
                 CopyStore.Rename(standby.Mirrored, former.Tree);
             }
         }
     }
 
-    /// <summary>Must be called before anything but a sender that saves the base writes to the data folder.</summary>
-    public static void DiscardAwaiting(string home)
+    /// <summary>Returns the history of the tree in a data folder, or null.</summary>
+    public static FormerMirror? Of(string home) =>
+        For(home).Find(former => former.Data == System.IO.Path.GetFullPath(home) && former.Points.Count > 0);
+
+    /// <summary>
+    /// Renames a folder that may be the tree of a history. The history stays valid in a data folder, in a retired copy and in a
+    /// standby. Any other folder may be changed without undo records.
+    /// </summary>
+    public static void Follow(string from, string to, Action rename)
     {
-        lock (CopyStore.RenameLock)
+        (from, to) = (System.IO.Path.GetFullPath(from), System.IO.Path.GetFullPath(to));
+        var parent = System.IO.Path.GetDirectoryName(from)!;
+        var former = In(parent).Concat(In($"{parent}/..")).FirstOrDefault(one => one.Data == from);
+        if (former is null)
         {
-            For(home).FindAll(former => former.AwaitsBase).ForEach(former => former.Discard());
+            rename();
+            return;
         }
+
+        var name = System.IO.Path.GetRelativePath($"{former.Path}/../../..", to);
+        if (
+            CopyCatalog.Classify(new NodeId(""), name).Role is CopyRole.Home or CopyRole.Retired
+            && to.StartsWith(former.Home, StringComparison.Ordinal)
+        )
+        {
+            rename();
+            former.SetData(to);
+            return;
+        }
+
+        if (to == new StandbyFolder(former.Home + AgentPaths.StandbySuffix).Mirrored && !former.IsInterrupted)
+        {
+            former.MoveInto(to + StandbyStore.WorkSuffix);
+        }
+
+        former.Discard();
+        rename();
     }
 
     public void Discard()
@@ -84,6 +155,31 @@ internal sealed record FormerMirror(string Path)
                 Directory.Delete(parent);
             }
         }
+    }
+
+    private void SetData(string folder) =>
+        DurableFile.Write(
+            DataFile,
+            Encoding.UTF8.GetBytes(System.IO.Path.GetRelativePath($"{Path}/../..", folder)),
+            UnixFileMode.UserRead | UnixFileMode.UserWrite
+        );
+
+    private void MoveInto(string work)
+    {
+        DurableFile.CreateFolder(work);
+        CopyStore.Delete($"{work}/{History.FolderName}");
+        if (File.Exists($"{Work}/{OwnerChange.FileName}"))
+        {
+            File.Move($"{Work}/{OwnerChange.FileName}", $"{work}/{OwnerChange.FileName}", overwrite: true);
+        }
+
+        CopyStore.Rename($"{Work}/{History.FolderName}", $"{work}/{History.FolderName}");
+    }
+
+    private bool Test(Func<History, bool> test)
+    {
+        using var history = Points.Count > 0 ? History.OpenIn(Work) : null;
+        return history is not null && test(history);
     }
 
     private static string[] Subfolders(string folder) => Directory.Exists(folder) ? Directory.GetDirectories(folder) : [];

@@ -1,5 +1,6 @@
 using Pryvd.Agent.Core;
 using Pryvd.Hosting;
+using Pryvd.Mirror.Views;
 using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Data;
@@ -20,7 +21,7 @@ internal static class OwnershipMapper
     /// user has on this node. Other files are left unchanged.
     /// </summary>
     /// <param name="home">A copy of the instance's data folder that is not in use yet.</param>
-    /// <param name="record">A file that receives the changes, for <see cref="Repeat"/>.</param>
+    /// <param name="record">A file that receives the changes, which the views of a history repeat.</param>
     /// <exception cref="IOException">The Unix user does not exist, or chown failed.</exception>
     public static void Remap(string home, Assignment assignment, string? record = null)
     {
@@ -37,24 +38,11 @@ internal static class OwnershipMapper
             {
                 if (record is not null)
                 {
-                    var line = $"{previous.Owner} {previous.Group} {account.User} {account.Group} {AgentPaths.SubfolderOf(part)}";
-                    File.AppendAllLines(record, [line]);
+                    var subfolder = AgentPaths.SubfolderOf(part);
+                    new OwnerChange(previous.Owner, previous.Group, account.User, account.Group, subfolder).AppendTo(record);
                 }
 
                 DirectoryTree.ChownRecursive(folder, previous, account.User, account.Group);
-            }
-        }
-    }
-
-    /// <summary>Makes the recorded changes in a folder that has files from both before and after them.</summary>
-    public static void Repeat(string record, string home)
-    {
-        foreach (var fields in (File.Exists(record) ? File.ReadAllLines(record) : []).Select(line => line.Split(' ', 5)))
-        {
-            if (fields is [_, _, _, _, var subfolder] && FileStat.FromPath(home + subfolder) is { IsFolder: true } found)
-            {
-                var ids = Array.ConvertAll(fields[..4], uint.Parse);
-                DirectoryTree.ChownRecursive(home + subfolder, found with { Owner = ids[0], Group = ids[1] }, ids[2], ids[3]);
             }
         }
     }

@@ -22,6 +22,9 @@ internal sealed partial record StandbyFolder(string Path)
     /// <summary>The name of the tree that a mirror updates in place.</summary>
     public const string MirroredName = "mirrored";
 
+    /// <summary>Begins the name of a folder that stands for a point of the mirror's history.</summary>
+    private const string PointPrefix = "point-";
+
     private const int MaxStateFileBytes = 4_096;
 
     /// <summary>Written to the standby's state file in place of a folder name if there is no such folder.</summary>
@@ -51,7 +54,7 @@ internal sealed partial record StandbyFolder(string Path)
 
     private CompleteCopy? Noted =>
         File.Exists(StateFile) && RegularFile.Read(StateFile, MaxStateFileBytes) is { } json
-            ? JsonSerializer.Deserialize(json, StateFormat.Default.CompleteCopy)
+            ? JsonSerializer.Deserialize(json, StateFormat.Default.CompleteCopy)?.AfterReading()
             : null;
 
     /// <summary>
@@ -59,6 +62,10 @@ internal sealed partial record StandbyFolder(string Path)
     /// </summary>
     public DateTimeOffset? ExpiresAt =>
         File.Exists(ExpiryFile) ? DateTimeOffset.Parse(File.ReadAllText(ExpiryFile), CultureInfo.InvariantCulture) : null;
+
+    public static string NameOfPoint(long point) => $"{PointPrefix}{point}";
+
+    public static bool IsPoint(string tree) => tree.StartsWith(PointPrefix, StringComparison.Ordinal);
 
     /// <summary>After a failover to this node, only the copy from before the last update is left.</summary>
     public StandbyCopy ReadStatus()
@@ -263,6 +270,8 @@ internal sealed partial record StandbyFolder(string Path)
                     }
                 );
             }
+
+            DeleteUnusedPoints();
         }
     }
 
@@ -283,6 +292,7 @@ internal sealed partial record StandbyFolder(string Path)
             if (Noted is { Kept: not null } recorded)
             {
                 Write(recorded with { Kept = null });
+                DeleteUnusedPoints();
             }
         }
     }
@@ -409,6 +419,12 @@ internal sealed partial record StandbyFolder(string Path)
     /// <summary>Each standby has a lock of its own, because the lock is held during a flush.</summary>
     private Lock Gate => _gates.GetOrAdd(Path, _ => new Lock());
 
+    private void DeleteUnusedPoints()
+    {
+        var kept = Kept is { } preUpdate ? TreeOf(preUpdate.Tree) : null;
+        Directory.GetDirectories(Path, $"{PointPrefix}*").Where(folder => folder != kept).ToList().ForEach(CopyStore.Delete);
+    }
+
     private void DeleteSpares(string except)
     {
         foreach (var spare in _trees.Where(name => name != except && name != Complete?.Tree && name != Kept?.Tree))
@@ -423,7 +439,7 @@ internal sealed partial record StandbyFolder(string Path)
     private void Write(CompleteCopy complete) =>
         DurableFile.Write(
             StateFile,
-            JsonSerializer.SerializeToUtf8Bytes(complete, StateFormat.Default.CompleteCopy),
+            JsonSerializer.SerializeToUtf8Bytes(complete.BeforeWriting(), StateFormat.Default.CompleteCopy),
             UnixFileMode.UserRead | UnixFileMode.UserWrite
         );
 
@@ -454,8 +470,17 @@ internal sealed record CompleteCopy(string Tree, long MomentMs, int HeldMs, long
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public long? ConfirmedMs { get; init; }
 
+    /// <summary>How a <see cref="Kept"/> point is stored. Release 0.8 would take its placeholder for the data.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public PreUpdateCopy? KeptPoint { get; init; }
+
     [JsonIgnore]
     public bool IsMirrored => Tree == StandbyFolder.MirroredName;
+
+    public CompleteCopy BeforeWriting() =>
+        Kept is { } kept && StandbyFolder.IsPoint(kept.Tree) ? this with { Kept = null, KeptPoint = kept } : this;
+
+    public CompleteCopy AfterReading() => this with { Kept = Kept ?? KeptPoint, KeptPoint = null };
 }
 
 /// <summary>A snapshot of the standby copy from before an update, kept for a rollback.</summary>

@@ -84,6 +84,11 @@ public static partial class CopyPolicy
                 }
             }
 
+            foreach (var point in oldestFirst.Where(copy => copy.Reason == CopyReason.Replaced))
+            {
+                expiries[point] = point.TimeMs + Math.Max(historyMs, DefaultRetentionMs);
+            }
+
             // Data that differs again and again keeps only its oldest such point and the two newest.
             var diverged = oldestFirst.FindAll(copy => copy.Reason == CopyReason.Diverged);
             foreach (var point in diverged.Take(1).Union(diverged.TakeLast(2)))
@@ -126,12 +131,12 @@ public static partial class CopyPolicy
         var deletable = expiries
             .Keys.GroupBy(copy => copy.Instance)
             .SelectMany(history => DeletableHistory([.. history.OrderBy(copy => copy.TimeMs)], copies, context))
-            .OrderBy(copy => copy.Reason == CopyReason.Diverged)
+            .OrderBy(copy => copy.Reason is CopyReason.Diverged or CopyReason.Replaced)
             .ThenBy(copy => copy.TimeMs)
             .ToList();
         var obsolete = deletable.Where(copy =>
             HasHistoryExpired(expiries[copy], context)
-            || (HistoryMs(state) == 0 && copy.Reason != CopyReason.Diverged)
+            || (HistoryMs(state) == 0 && copy.Reason is not (CopyReason.Diverged or CopyReason.Replaced))
             || DataResidency.Excludes(state, copy.Instance!.Value, copy.Node)
         );
         return isDiskShort ? obsolete.Union(deletable.Take(1 + (deletable.Count / ShortageDivisor))) : obsolete;

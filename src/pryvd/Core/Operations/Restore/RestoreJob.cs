@@ -37,6 +37,11 @@ public static class RestoreJob
     /// <summary>The <see cref="JobWork.Put"/> mode that adds the downloaded folders to the data of a new clone.</summary>
     public const string Merged = "merged";
 
+    /// <summary>
+    /// If the previous data is a point of the history, the result of <see cref="JobWork.Put"/> begins with this and that copy's id.
+    /// </summary>
+    public const string PreviousCopyPrefix = "previous=";
+
     internal const string FetchStep = "fetch";
     internal const string StopStep = "stop";
 
@@ -51,6 +56,9 @@ public static class RestoreJob
 
     /// <summary>A notice for the operator about the restored data.</summary>
     private static readonly JobField<string> Notice = JobField.Text("notice");
+
+    /// <summary>The id of the copy with the previous data. Empty if the previous data folder was set aside.</summary>
+    private static readonly JobField<string> PreviousCopy = JobField.Text("previous");
 
     /// <summary>The hooks that have already run on the restored data.</summary>
     private static readonly JobField<IReadOnlyList<string>> HooksRun = JobField.List("ran");
@@ -347,7 +355,7 @@ public static class RestoreJob
             {
                 ({ State: WorkState.Done } result, Restored) => StepResult.Done() with
                 {
-                    Job = done.With(Notice, result.Detail).With(Swapped, true),
+                    Job = WithPutResult(done, result.Detail).With(Swapped, true),
                     Instances = replaced,
                 },
                 ({ State: WorkState.Done } result, _) when job.Get(TriesEarlier) => StepResult.Done() with
@@ -380,6 +388,17 @@ public static class RestoreJob
                 _ => StepResult.Wait(job.Message),
             };
         });
+
+    private static Job WithPutResult(Job job, string detail)
+    {
+        if (!detail.StartsWith(PreviousCopyPrefix, StringComparison.Ordinal))
+        {
+            return job.With(Notice, detail);
+        }
+
+        var words = detail[PreviousCopyPrefix.Length..].Split(' ', 2);
+        return job.With(PreviousCopy, words[0]).With(Notice, words.ElementAtOrDefault(1) ?? "");
+    }
 
     private static string FirstFailureOf(Job job, WorkResult putBack) =>
         Clip.AtWord($"{job.Get(Failure)}. {putBack.Detail}".TrimEnd(' ', '.'), Job.MaxMessage);
@@ -420,9 +439,13 @@ public static class RestoreJob
         {
             var notice = job.Get(Notice).Length > 0 ? $". {job.Get(Notice)}" : "";
             notice += job.Get(FailedBases) > 0 ? $". At first, {job.Get(FirstFailure)}" : "";
+            var place =
+                job.Get(PreviousCopy).Length > 0
+                    ? $"as copy {job.Get(PreviousCopy)}, which 'pryvd data restore {job.Get(PreviousCopy)}' restores"
+                    : $"in homes/{assignment.Instance}.moved-{job.Id} on {NodeOf(input, assignment)}";
             var (status, oldDataText) = (
                 input.State.Running.StatusOf(assignment),
-                $"the previous data is kept for a day in homes/{assignment.Instance}.moved-{job.Id} on {NodeOf(input, assignment)}{notice}"
+                $"the previous data is kept for a day {place}{notice}"
             );
             if (input.State.Running.Components[assignment.Instance.Component].Stopped)
             {

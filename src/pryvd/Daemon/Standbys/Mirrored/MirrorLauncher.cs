@@ -35,6 +35,19 @@ internal sealed class MirrorLauncher(AgentPaths paths, IDriver driver)
 
     public static string LogIn(string folder) => $"{folder}/log";
 
+    /// <summary>Returns the command for a process that ends by itself.</summary>
+    public static BoundedCommand CommandFor(params string[] arguments)
+    {
+        var environment = new Dictionary<string, string>(OwnProgram.Variables, StringComparer.Ordinal)
+        {
+            ["DOTNET_EnableDiagnostics"] = "0",
+        };
+        return new BoundedCommand([.. MirrorExecutable.Command, MirrorProgram.Verb, .. arguments], environment, "/")
+        {
+            Timeout = TimeSpan.FromDays(1),
+        };
+    }
+
     /// <summary>Starts a process with its socket and its log in the given folder, and connects to it.</summary>
     /// <exception cref="IOException">The process did not start.</exception>
     public async Task<ControlConnection> StartAsync(

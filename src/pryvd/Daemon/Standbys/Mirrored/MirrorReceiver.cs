@@ -32,8 +32,6 @@ internal sealed class MirrorReceiver(ClusterSession session, AgentPaths paths, I
     private (int Pid, long? StartTicks) _process;
     private bool _wasStopped;
 
-    public HistoryExports Exports { get; } = new();
-
     /// <summary>A frozen receiver would leave all standbys behind, and block their promotion. The next call starts a new one.</summary>
     public PeriodicTask Watchdog => new("supervising the mirror's receiver", WatchdogInterval, _ =>
         {
@@ -119,6 +117,15 @@ internal sealed class MirrorReceiver(ClusterSession session, AgentPaths paths, I
             receiver.Dispose();
             throw;
         }
+    }
+
+    /// <summary>Opens a view of a point, or for point 0 of the standby's present state.</summary>
+    public async Task<OpenCopy> ViewAsync(InstanceId instance, long point, string? marker, CancellationToken cancel)
+    {
+        var request = FormerMirror.For(paths.Home(instance)).Find(one => one.Points.Contains(point)) is { } former
+            ? new ReceiverRequest(ReceiverAction.UseFormer, former.Tree, Point: point, Marker: marker, Data: former.Data)
+            : new ReceiverRequest(ReceiverAction.View, RequireUnpromoted(instance).Mirrored, Point: point, Marker: marker);
+        return await StandbyView.OpenAsync(await ConnectAsync(cancel), request, cancel);
     }
 
     /// <summary>Disconnects the sender for good, applies the journal, and reserves the newest copy for a failover.</summary>

@@ -51,8 +51,10 @@ internal sealed class MirrorSenders(
             !IsWanted(instance)
             && Find(instance) is not { History.Sync.IsMirrored: true }
             && !Directory.Exists(paths.MirrorSender(instance))
+            && !new PendingPatch(paths.Home(instance)).Exists
         )
         {
+            FormerMirror.Of(paths.Home(instance))?.Discard();
             return null;
         }
 
@@ -61,6 +63,7 @@ internal sealed class MirrorSenders(
         try
         {
             await ReconcileAsync(instance, entry, mayMount: true, cancel);
+            await FinishPatchAsync(instance, cancel);
             return entry.BeginStart();
         }
         finally
@@ -96,6 +99,11 @@ internal sealed class MirrorSenders(
     {
         using var sender = Connect(assignment.Instance)
             ?? throw Rpc.Errors.Conflict($"The mirror of {assignment.Instance} is not running on {session.NodeName}.");
+        if (new PendingPatch(paths.Home(assignment.Instance)).Exists)
+        {
+            throw Rpc.Errors.Conflict($"The data of {assignment.Instance} is being restored.");
+        }
+
         return await sender.CallAsync(SyncRelay.RequestFor(assignment) with { Target = target }, cancel);
     }
 
@@ -107,15 +115,6 @@ internal sealed class MirrorSenders(
 
     private bool IsWanted(InstanceId instance) =>
         Find(instance) is { } assignment && Standbys.WantsMirror(State, assignment.Spec);
-
-    /// <summary>Returns the history that a promoted data folder must save, and then the earlier ones that share its chunks.</summary>
-    private static string[] HistoriesOf(string home)
-    {
-        var all = FormerMirror.For(home);
-        return all.Find(former => former.AwaitsBase) is { } awaiting
-            ? [awaiting.Work, .. all.Where(former => former.HasBase).Select(former => former.Work)]
-            : [];
-    }
 
     private async Task SuperviseAsync(CancellationToken cancel)
     {
@@ -165,6 +164,10 @@ internal sealed class MirrorSenders(
                 && Find(instance) is { History.Sync.IsMirrored: true }
                 && JobRules.OpenJobOn(State, instance) is null;
             await ReconcileAsync(instance, entry, mayMount, cancel);
+            if (mayMount)
+            {
+                await FinishPatchAsync(instance, cancel);
+            }
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or DriverException)
         {
@@ -216,9 +219,35 @@ internal sealed class MirrorSenders(
         }
 
         await RemoveDeadMountAsync(instance, entry, cancel);
-        FormerMirror.DiscardAwaiting(home);
+        FormerMirror.Of(home)?.Discard();
         MirrorChangeLog.Delete(home);
         await RecordNoMirrorAsync(instance, cancel);
+    }
+
+    /// <summary>Applies the changes of a restore that has begun. The mirror is in place by now, if the instance has one.</summary>
+    private async Task FinishPatchAsync(InstanceId instance, CancellationToken cancel)
+    {
+        var patch = new PendingPatch(paths.Home(instance));
+        if (
+            !patch.Exists
+            || Find(instance) is not { } assignment
+            || HomeFolders.FindDataError(assignment, patch.Home) is not null
+        )
+        {
+            return;
+        }
+
+        var command = MirrorLauncher.CommandFor(Mirror.Views.PatchProgram.Apply, patch.Home, patch.Path);
+        if (
+            await (command with { Driver = driver, MaxOutput = 1_000, IncludesStderr = true }).RunAsync(cancel) is
+            { ExitCode: not 0 } end
+        )
+        {
+            throw new IOException($"the restore of its data is not finished: {end.LastLine}");
+        }
+
+        await Task.Run(() => OwnershipMapper.Remap(patch.Home, assignment), cancel);
+        await Task.Run(patch.End, cancel);
     }
 
     private async Task<bool> TryMountAsync(InstanceId instance, Entry entry, CancellationToken cancel)
@@ -241,14 +270,19 @@ internal sealed class MirrorSenders(
                 throw new IOException($"{home} is a link, or has a file system mounted in it");
             }
 
+            string[] history = FormerMirror.Of(home) is { } former ? [former.Work] : [];
             string[] arguments =
             [
-                .. HistoriesOf(home),
+                .. history,
                 MirrorProgram.ChangesPrefix + MirrorChangeLog.PathFor(home),
                 $"{MirrorProgram.AfterPrefix}{Find(instance)?.History.Sync.Stream}",
             ];
             (await _launcher.StartAsync(paths.MirrorSender(instance), MirrorProgram.Send, home, cancel, arguments)).Dispose();
-            FormerMirror.DiscardAwaiting(home);
+            if (FormerMirror.Of(home) is { IsContinued: false, IsInterrupted: false } refused)
+            {
+                refused.Discard();
+            }
+
             if (!MountTable.Read().IsMirror(home))
             {
                 await Task.Run(() => MirrorMount.Remove(home), cancel);

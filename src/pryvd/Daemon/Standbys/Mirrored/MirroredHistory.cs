@@ -3,6 +3,7 @@ using Pryvd.Agent.Data;
 using Pryvd.Agent.Mirroring;
 using Pryvd.Hosting;
 using Pryvd.Mirror.Control;
+using Pryvd.Mirror.Views;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
 
@@ -26,27 +27,40 @@ internal static class MirroredHistory
         marker.Write(placeholder);
     }
 
-    public static string OwnersRecordOf(string tree) => $"{tree}{Mirror.Receiver.StandbyStore.WorkSuffix}/owners";
+    public static string OwnersRecordOf(string tree) => $"{tree}{Mirror.Receiver.StandbyStore.WorkSuffix}/{OwnerChange.FileName}";
 
-    /// <summary>Returns those of the points that have a placeholder.</summary>
-    public static KeptPoints FindKept(string home, List<long> points) =>
-        new(points.DefaultIfEmpty().Max(), [.. points.Intersect(PlaceholdersOf(home).Select(placeholder => placeholder.Point))]);
-
-    /// <summary>Deletes unused exports, placeholders without a point, and former standbys without a placeholder.</summary>
-    public static void CleanUp(AgentPaths paths, HistoryExports exports, IReadOnlyList<DataCopy> copies)
+    /// <summary>Returns the history whose tree has the instance's present data, or null unless that history has the point.</summary>
+    /// <param name="isHome">Whether the instance is on this node. Otherwise its standby is.</param>
+    public static (string Work, string Tree)? FindCurrent(AgentPaths paths, InstanceId instance, bool isHome, long point)
     {
-        foreach (var standby in copies.Where(copy => copy.Role == CopyRole.Standby))
+        if (isHome)
         {
-            var folder = new StandbyFolder($"{paths.Homes}/{standby.Folder}");
-            exports.DeleteUnused(folder.Work, folder.Path + CopyStore.TrashSuffix);
+            var home = paths.Home(instance);
+            return FormerMirror.Of(home) is { } former && former.Points.Contains(point) ? (former.Work, home) : null;
         }
 
+        var standby = new StandbyFolder(paths.Standby(instance));
+        return standby.Complete is { IsMirrored: true, Job: 0 } && FormerMirror.PointsOf(standby.Mirrored).Contains(point)
+            ? (standby.Mirrored + Mirror.Receiver.StandbyStore.WorkSuffix, standby.Mirrored)
+            : null;
+    }
+
+    /// <summary>Returns those of the points that have a placeholder.</summary>
+    public static KeptPoints FindKept(string home, List<long> points)
+    {
+        List<long> pinned = PreUpdatePointOf(home) is { } point ? [point] : [];
+        var wanted = PlaceholdersOf(home).Select(placeholder => placeholder.Point).Concat(pinned);
+        return new KeptPoints(points.DefaultIfEmpty().Max(), [.. points.Intersect(wanted)]) { Pinned = pinned };
+    }
+
+    /// <summary>Deletes placeholders without a point, and former standbys that are not wanted or cannot be read.</summary>
+    public static void CleanUp(AgentPaths paths, IReadOnlyList<DataCopy> copies, long nowMs)
+    {
         foreach (var former in FormerMirrors(paths))
         {
-            exports.DeleteUnused(former.Path, former.Home + AgentPaths.StandbySuffix + CopyStore.TrashSuffix);
             lock (CopyStore.RenameLock)
             {
-                if (FindKept(former.Home, FormerMirror.PointsOf(former.Tree)).Points is [])
+                if (Directory.Exists(former.Path) && !IsWorthKeeping(former, nowMs))
                 {
                     former.Discard();
                 }
@@ -55,7 +69,7 @@ internal static class MirroredHistory
 
         foreach (
             var instance in copies
-                .Where(copy => copy is { Role: CopyRole.History, Digest: "" })
+                .Where(copy => copy is { Role: CopyRole.History, Digest: "" } || StandbyFolder.IsPoint(copy.Tree))
                 .Select(copy => copy.Instance!.Value)
                 .Distinct()
         )
@@ -68,49 +82,60 @@ internal static class MirroredHistory
     public static PeriodicTask ThinFormer(AgentPaths paths, MirrorReceiver receiver) =>
         new("thinning the history of former standbys", ThinInterval, async cancel =>
         {
-            foreach (var former in FormerMirrors(paths).Where(former => !former.AwaitsBase))
+            foreach (var former in FormerMirrors(paths))
             {
-                var points = FormerMirror.PointsOf(former.Tree);
+                // The newest point of a promoted tree stays, because a sender fills its record.
+                var points = former.Points;
                 var kept = FindKept(former.Home, points);
-                var isReadable = former.HasBase || Directory.Exists(former.Tree);
-                if (kept.Points.Count > 0 && (kept.Points.Count < points.Count || !isReadable))
+                var hasExpired = points.Order().SkipLast(former.Data is null ? 0 : 1).Any(kept.Excludes);
+                if (kept.Points.Count > 0 && (hasExpired || former.HasUnfinishedBase))
                 {
                     await receiver.CallAsync(new ReceiverRequest(ReceiverAction.UseFormer, former.Tree, Keep: kept), cancel);
                 }
             }
         });
 
-    /// <summary>Writes a point to a new folder as plain files.</summary>
-    public static async Task ExportAsync(StandbyHold hold, long point, string folder, CancellationToken cancel)
+    private static bool IsWorthKeeping(FormerMirror former, long nowMs)
     {
-        await Task.Run(() => CreateEmpty(folder, sizeOf: hold.Tree), cancel);
-        await hold.ExportAsync(point, folder, cancel);
-    }
-
-    public static async Task ExportAsync(
-        MirrorReceiver receiver,
-        FormerMirror former,
-        long point,
-        string folder,
-        CancellationToken cancel
-    )
-    {
-        await Task.Run(() => CreateEmpty(folder, sizeOf: Directory.Exists(former.Tree) ? former.Tree : former.Work), cancel);
-        await receiver.CallAsync(
-            new ReceiverRequest(ReceiverAction.UseFormer, former.Tree, Point: point, Target: folder),
-            cancel
-        );
-    }
-
-    private static void CreateEmpty(string folder, string sizeOf)
-    {
-        CopyStore.Delete(folder);
-        if (!CopySpaceCheck.HasSpaceForCopy(sizeOf))
+        // The mount over a data folder may hang, so only its parent is read.
+        var hasTree =
+            former.Data is not { } data
+            || (
+                Directory.Exists(Path.GetDirectoryName(data))
+                && Directory.GetDirectories(Path.GetDirectoryName(data)!).Contains(data)
+            );
+        if (!hasTree || FindKept(former.Home, former.Points).Points is [])
         {
-            throw new IOException("the node with the history has no space for a temporary copy of the data");
+            return false;
         }
 
-        DurableFile.CreateFolder(folder);
+        if (former.IsInterrupted)
+        {
+            new DamageRecord(
+                "the history from before the last failover was deleted, because the machine or the mirror's process has crashed "
+                    + "since. The live data, the standby and backups are not affected",
+                nowMs
+            ).Write(new StandbyFolder(former.Home + AgentPaths.StandbySuffix));
+            return false;
+        }
+
+        return true;
+    }
+
+    private static long? PreUpdatePointOf(string home)
+    {
+        var standby = new StandbyFolder(home + AgentPaths.StandbySuffix);
+        try
+        {
+            return standby.Kept is { } kept && StandbyFolder.IsPoint(kept.Tree)
+                ? PointPlaceholder.Read(standby.TreeOf(kept.Tree))
+                : null;
+        }
+        catch (System.Text.Json.JsonException)
+        {
+            // The catalogue lists such a standby as unreadable.
+            return null;
+        }
     }
 
     private static IEnumerable<FormerMirror> FormerMirrors(AgentPaths paths) =>
@@ -119,14 +144,20 @@ internal static class MirroredHistory
     /// <summary>A point exists before its placeholder, so the placeholders are listed first.</summary>
     private static void DeleteStalePlaceholders(AgentPaths paths, InstanceId instance)
     {
-        var placeholders = PlaceholdersOf(paths.Home(instance)).ToList();
+        var (placeholders, preUpdate) = (PlaceholdersOf(paths.Home(instance)).ToList(), PreUpdatePointOf(paths.Home(instance)));
         lock (CopyStore.RenameLock)
         {
             var points = FormerMirror
                 .For(paths.Home(instance))
                 .Select(former => former.Tree)
                 .Append(new StandbyFolder(paths.Standby(instance)).Mirrored)
-                .SelectMany(FormerMirror.PointsOf);
+                .SelectMany(FormerMirror.PointsOf)
+                .ToList();
+            if (preUpdate is { } point && !points.Contains(point) && PreUpdatePointOf(paths.Home(instance)) == point)
+            {
+                new StandbyFolder(paths.Standby(instance)).ReleasePreUpdateCopy();
+            }
+
             foreach (var (folder, _) in placeholders.ExceptBy(points, placeholder => placeholder.Point))
             {
                 CopyStore.RenameToFree(folder, folder + CopyStore.TrashSuffix);

@@ -36,7 +36,7 @@ internal sealed class MirroredStandby(StandbyContext context, InstanceId instanc
     /// <summary>The scrub as of the last round, or null if a step has used it since.</summary>
     private MirroredScrub? _scrub;
 
-    public string ContentId => _status is { } status ? ContentIdOf(status) : "";
+    public string ContentId => _status is { } status ? StandbyVersion.Of(status).ContentId : "";
 
     public StandbyCopy ReadStatus()
     {
@@ -96,45 +96,39 @@ internal sealed class MirroredStandby(StandbyContext context, InstanceId instanc
         var point = context.Paths.History(instance, timeMs, latestMs);
         CopyStore.Rename(unfinished, point);
 
-        // A backup may have held the tree at an earlier state.
+        // A catch-up or a move may have held the tree at an earlier state.
         return hold.Status.IsUpToDate ? new HistoryPoint(point, askedMs) : null;
     }
 
-    public async Task<OpenCopy> OpenAsync(CancellationToken cancel)
+    public async Task<OpenCopy> OpenAsync(bool needsDisk, CancellationToken cancel)
     {
+        try
+        {
+            if (!needsDisk)
+            {
+                return await context.Receiver.ViewAsync(instance, point: 0, marker: null, cancel);
+            }
+        }
+        catch (IOException failure)
+        {
+            // A node that cannot mount a view must still make backups.
+            context.Logger.LogWarning("The standby of {Instance} waits while it is read: {Reason}", instance, failure.Message);
+        }
+
         var hold = await context.Receiver.HoldAsync(instance, cancel);
         return new OpenCopy(hold.Tree, hold)
         {
-            Version = new StandbyVersion(hold.Status.TimeMs, ContentIdOf(hold.Status)),
+            Version = StandbyVersion.Of(hold.Status),
             IsUpToDate = hold.Status.IsUpToDate,
             CheckAsync = hold.CheckAsync,
         };
     }
 
-    public async Task<OpenCopy> OpenPointAsync(DataCopy point, CancellationToken cancel)
+    public Task<OpenCopy> OpenPointAsync(DataCopy point, CancellationToken cancel)
     {
         var placeholder = $"{context.Paths.Homes}/{point.DataFolder}";
         var id = PointPlaceholder.Read(placeholder) ?? throw new IOException($"copy {point.Id} no longer exists");
-        var former = FormerMirror.For(context.Paths.Home(instance)).Find(one => FormerMirror.PointsOf(one.Tree).Contains(id));
-        var exported = HistoryExports.FolderIn(former?.Path ?? _folder.Work, id);
-        return new OpenCopy(exported, await context.Receiver.Exports.UseAsync(exported, ExportAsync, cancel));
-
-        async Task ExportAsync()
-        {
-            if (former is null)
-            {
-                using var hold = await context.Receiver.HoldAsync(instance, cancel);
-                await MirroredHistory.ExportAsync(hold, id, exported, cancel);
-            }
-            else
-            {
-                await MirroredHistory.ExportAsync(context.Receiver, former, id, exported, cancel);
-            }
-
-            // A promotion changes the marker and the owners without an undo record.
-            OwnershipMapper.Repeat(MirroredHistory.OwnersRecordOf(former?.Tree ?? _folder.Mirrored), exported);
-            HomeMarker.Read(placeholder)?.Write(exported);
-        }
+        return context.Receiver.ViewAsync(instance, id, $"{placeholder}/{HomeMarker.FileName}", cancel);
     }
 
     public bool IsScrubDue(ClusterState state, Assignment assignment) =>
@@ -167,8 +161,6 @@ internal sealed class MirroredStandby(StandbyContext context, InstanceId instanc
         (_status, _scrub, _confirmedMs) = (null, null, 0);
         _folder.DeleteMirrored();
     }
-
-    private static string ContentIdOf(StandbyStatus status) => $"{status.Stream} {status.Position}";
 
     private static bool IsEmpty(string tree) => !Directory.EnumerateFileSystemEntries(tree).Any();
 
@@ -214,7 +206,7 @@ internal sealed class MirroredStandby(StandbyContext context, InstanceId instanc
         }
     }
 
-    /// <summary>Removes erased data from the tree and the journal, and makes the copy that an update waits for.</summary>
+    /// <summary>Removes erased data from the tree and the journal, and keeps the point that an update waits for.</summary>
     private async Task ServeRequestsAsync(bool isRequested, long? version, bool replacesCopy, CancellationToken cancel)
     {
         using var hold = await context.Receiver.HoldAsync(instance, cancel);
@@ -225,8 +217,10 @@ internal sealed class MirroredStandby(StandbyContext context, InstanceId instanc
 
         if (version is not null)
         {
-            var tree = _folder.Next;
-            await MirroredHistory.ExportAsync(hold, await hold.AddPointAsync(cancel), _folder.TreeOf(tree), cancel);
+            var point = await hold.AddPointAsync(cancel);
+            var tree = StandbyFolder.NameOfPoint(point);
+            MirroredHistory.WritePlaceholder(hold.Tree, point, _folder.TreeOf(tree));
+            DurableFile.Flush(_folder.Path);
             _folder.KeepPreUpdateCopy(version.Value, replacesCopy, tree);
         }
 

@@ -12,9 +12,6 @@ internal sealed class StandbyHold(ControlConnection receiver, string tree, Stand
     public async Task<long> AddPointAsync(CancellationToken cancel) =>
         (await receiver.CallAsync(new ReceiverRequest(ReceiverAction.AddPoint, tree), cancel)).Point;
 
-    public Task ExportAsync(long point, string folder, CancellationToken cancel) =>
-        receiver.CallAsync(new ReceiverRequest(ReceiverAction.Export, tree, Point: point, Target: folder), cancel);
-
     public Task UnpinAsync(CancellationToken cancel) =>
         receiver.CallAsync(new ReceiverRequest(ReceiverAction.Unpin, tree), cancel);
 

@@ -61,7 +61,7 @@ internal sealed class SyncedStandby(StandbyContext context, InstanceId instance)
         return new HistoryPoint(point, complete.MomentMs);
     }
 
-    public Task<OpenCopy> OpenAsync(CancellationToken cancel)
+    public Task<OpenCopy> OpenAsync(bool needsDisk, CancellationToken cancel)
     {
         var complete = Complete;
         return Task.FromResult(

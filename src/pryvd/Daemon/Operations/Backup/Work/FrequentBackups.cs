@@ -234,7 +234,7 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
         CancellationToken cancel
     )
     {
-        using var standby = await context.StandbyManager.OpenStandbyAsync(assignment.Instance, cancel);
+        using var standby = await context.StandbyManager.OpenStandbyAsync(assignment.Instance, cancel, needsDisk: false);
         if (standby is not { IsUpToDate: true, Version: { } version })
         {
             throw new OperationCanceledException();
@@ -260,7 +260,7 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
         else
         {
             // The trees of a standby have different inodes, so each is compared with its own backup.
-            var parent = context.Self.Paths.LastBackupId(request.Subject, Path.GetFileName(standby.Folder));
+            var parent = context.Self.Paths.LastBackupId(request.Subject, standby.Name);
             var backup = new PreparedBackup(standby.Folder, request with { ParentFile = parent, CacheFolder = null });
             series.DelaysSyncs = standby.DelaysRounds;
             await (

@@ -36,6 +36,7 @@ internal sealed record StreamKind(string Name, Func<StreamRequest, CancellationT
         CopyFilesStream.Kind,
         RestorePointStream.Kind,
         .. CopyFetch.Streams,
+        .. PatchSource.Streams,
         .. LostFileStreams.All,
     ];
 }

@@ -6,6 +6,7 @@ using Pryvd.Hosting;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
 using Pryvd.Rpc;
+using Pryvd.Snapshots;
 using Job = Pryvd.Model.Jobs.Job;
 using Node = Pryvd.Model.Node;
 
@@ -62,6 +63,12 @@ internal sealed class CopyFetch(AgentContext parts)
             : throw new WorkException($"{assignment.Instance} has no standby");
     }
 
+    /// <summary>Returns the node with the copy from before an update.</summary>
+    public Model.NodeId? FindPreUpdateNode(Job job, Assignment assignment) =>
+        FindPreUpdate(parts, job, assignment.Instance) is null ? PreUpdateNodeOf(assignment) : parts.Self.Node;
+
+    private static Model.NodeId? PreUpdateNodeOf(Assignment assignment) => assignment.Rollback.Copy?.Node ?? assignment.Standby;
+
     /// <param name="offer">Validates the request and returns the copy to send.</param>
     private static IEnumerable<StreamKind> StreamsOf(string prefix, Func<StreamRequest, DataCopy> offer) =>
         new[] { SnapshotRounds.Stream, CopySpaceCheck.StreamName }.Select(name => new StreamKind(
@@ -94,7 +101,8 @@ internal sealed class CopyFetch(AgentContext parts)
 
     private async Task<string> CopyLocalAsync(Job job, DataCopy copy, InstanceId instance, CancellationToken cancel)
     {
-        using var open = await parts.StandbyManager.OpenAsync(copy, cancel);
+        var mayShareBlocks = Reflinks.AreSupported(Path.GetDirectoryName($"{parts.Self.Paths.Homes}/{copy.Folder}")!);
+        using var open = await parts.StandbyManager.OpenAsync(copy, cancel, needsDisk: mayShareBlocks);
         var source = new FolderSource(parts.Self.Name, parts.Driver, stream => CommandOf(parts, copy, open.Folder, stream));
         var result = await TransferAsync(job, source, seed: open.Folder, instance, cancel);
         await open.CheckAsync(cancel);
@@ -198,8 +206,6 @@ internal sealed class CopyFetch(AgentContext parts)
         return FindPreUpdate(request.Context, request.Job, instance)
             ?? throw Errors.Conflict($"Node {self.Name} has no copy of {instance} from before the update.");
     }
-
-    private static Model.NodeId? PreUpdateNodeOf(Assignment assignment) => assignment.Rollback.Copy?.Node ?? assignment.Standby;
 
     private static DataCopy? FindPreUpdate(AgentContext parts, Job job, InstanceId instance)
     {

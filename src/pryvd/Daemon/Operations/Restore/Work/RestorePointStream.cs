@@ -22,6 +22,16 @@ internal sealed class RestorePointStream(AgentContext context, InstanceId instan
     public static IEnumerable<NodeId> NodesOf(ClusterState state, Assignment assignment) =>
         new[] { assignment.Standby, BackupNodeOf(state, assignment) }.OfType<NodeId>().Distinct();
 
+    /// <returns>The time of the call, up to which the standby now has all writes.</returns>
+    public async Task<long> SyncAsync()
+    {
+        var sinceMs = context.Session.Time.MaxNowMs;
+        await UntilLeaderIsPastAsync(sinceMs);
+        context.Standbys.RequestRounds(instance, rounds: 1);
+        await UntilAsync(() => context.Standbys.Find(instance)?.SnapshotTimeMs >= sinceMs);
+        return sinceMs;
+    }
+
     private static NodeId? BackupNodeOf(ClusterState state, Assignment assignment) =>
         FrequentBackupSchedule.HasArchivedDatabase(state, assignment.Instance.Component)
             ? FrequentBackupSchedule.NodeOf(state, assignment)
@@ -57,16 +67,6 @@ internal sealed class RestorePointStream(AgentContext context, InstanceId instan
             context.Backups.Request(instance, sinceMs);
             await UntilAsync(() => !context.Backups.IsRequested(instance));
         }
-    }
-
-    /// <returns>The time of the call, up to which the standby now has all writes.</returns>
-    private async Task<long> SyncAsync()
-    {
-        var sinceMs = context.Session.Time.MaxNowMs;
-        await UntilLeaderIsPastAsync(sinceMs);
-        context.Standbys.RequestRounds(instance, rounds: 1);
-        await UntilAsync(() => context.Standbys.Find(instance)?.SnapshotTimeMs >= sinceMs);
-        return sinceMs;
     }
 
     private Task UntilLeaderIsPastAsync(long timeMs) => UntilAsync(() => context.Session.Time.MinNowMs > timeMs);

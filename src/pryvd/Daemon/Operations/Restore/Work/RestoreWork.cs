@@ -20,6 +20,11 @@ internal sealed class RestoreWork(AgentContext context, BackupProcessRunner back
 
     public IEnumerable<WorkKind> Kinds => [backupRunner.KindOf(JobWork.Fetch, FetchAsync), new(JobWork.Put, SwapAsync)];
 
+    /// <summary>Whether a hook checks restored files before they are used. One in a container cannot see them yet.</summary>
+    public static bool ChecksFolder(Assignment assignment) =>
+        assignment.Spec.Hooks.ContainsKey(HookNames.CheckRestore)
+        && PartAssignments.ForHook(assignment, HookNames.CheckRestore).Spec.Image is null;
+
     private async Task<string> FetchAsync(WorkRequest request, CancellationToken cancel)
     {
         var arguments = request.Work.Command.Split(' ');
@@ -45,16 +50,17 @@ internal sealed class RestoreWork(AgentContext context, BackupProcessRunner back
                 ReserveBytes = origin == assignment.Instance ? 0 : CloneDiskGuard.ReserveOf(context.Self.Paths),
             }
         );
-        var summary = CopySource.Parse(arguments[^1]) switch
-        {
-            { } source => await new CopyFetch(context).RunAsync(request.Job, source, assignment.Instance, cancel),
-            _ when arguments[^1] == RestoreJob.PreUpdate => await new CopyFetch(context).FetchPreUpdateAsync(
-                request.Job,
-                assignment,
-                cancel
-            ),
-            _ => await backupRunner.RunAsync(request, _ => Task.FromResult(prepared), cancel),
-        };
+        var summary = await TryPlanPatchAsync(request.Job, assignment, arguments[^1], cancel)
+            ?? CopySource.Parse(arguments[^1]) switch
+            {
+                { } source => await new CopyFetch(context).RunAsync(request.Job, source, assignment.Instance, cancel),
+                _ when arguments[^1] == RestoreJob.PreUpdate => await new CopyFetch(context).FetchPreUpdateAsync(
+                    request.Job,
+                    assignment,
+                    cancel
+                ),
+                _ => await backupRunner.RunAsync(request, _ => Task.FromResult(prepared), cancel),
+            };
         if (
             MayBeWrittenByContainer(assignment, origin)
             && CopySource.Parse(arguments[^1]) is null
@@ -101,6 +107,36 @@ internal sealed class RestoreWork(AgentContext context, BackupProcessRunner back
         return error.Length > 0 ? throw new WorkException($"{summary}; {error}") : summary;
     }
 
+    private Task<string?> TryPlanPatchAsync(Job job, Assignment assignment, string copy, CancellationToken cancel)
+    {
+        var (node, id) = CopySource.Parse(copy) switch
+        {
+            { } source => (source.Node, source.Id),
+            _ => (copy == RestoreJob.PreUpdate ? new CopyFetch(context).FindPreUpdateNode(job, assignment) : null, copy),
+        };
+        return new PatchRestore(context, job, assignment).TryPlanAsync(node, id, cancel);
+    }
+
+    /// <returns>The start of the task's result, which tells the job where the previous data is.</returns>
+    private async Task<string> PutAsync(HomeSwapper homes, Job job, Assignment assignment, CancellationToken cancel)
+    {
+        var patch = new PatchRestore(context, job, assignment);
+        if (!patch.IsPlanned)
+        {
+            homes.Put(assignment, job.Id, context.Session.Time.Now);
+            return "";
+        }
+
+        var (previous, home) = (await patch.PutAsync(cancel), context.Self.Paths.Home(assignment.Instance));
+        ReplicaHomes.MarkRestored(home);
+        if (RestoreJob.SourceOf(job) is not null)
+        {
+            RestoredPasswords.Mark(context.Session.Store.Read().State, assignment, home);
+        }
+
+        return $"{RestoreJob.PreviousCopyPrefix}{previous} ";
+    }
+
     /// <summary>
     /// A replicated database writes its own backup. In a namespace, any name such as <c>shop.db</c> may once have belonged to one.
     /// </summary>
@@ -133,13 +169,12 @@ internal sealed class RestoreWork(AgentContext context, BackupProcessRunner back
         // Fix the file owners, because the backup may come from another node with different user and group ids.
         await Task.Run(() => OwnershipMapper.Remap(folder, assignment), cancel);
 
-        // Skip the check if the hook runs in a container, which cannot see the folder with the downloaded backup.
-        var hookAssignment = PartAssignments.ForHook(assignment, HookNames.CheckRestore);
-        if (!assignment.Spec.Hooks.ContainsKey(HookNames.CheckRestore) || hookAssignment.Spec.Image is not null)
+        if (!ChecksFolder(assignment))
         {
             return null;
         }
 
+        var hookAssignment = PartAssignments.ForHook(assignment, HookNames.CheckRestore);
         UserAccount.ChownToComponentUser(folder, assignment.Spec);
         var environment = new Dictionary<string, string>
         {
@@ -149,7 +184,7 @@ internal sealed class RestoreWork(AgentContext context, BackupProcessRunner back
     }
 
     /// <returns>Why a database did not start from the restored data, and where that data is now.</returns>
-    private string RollBack(HomeSwapper homes, Assignment assignment, long job)
+    private async Task<string> RollBackAsync(HomeSwapper homes, Assignment assignment, Job job, CancellationToken cancel)
     {
         var sentences = new List<string>();
         if (
@@ -159,7 +194,14 @@ internal sealed class RestoreWork(AgentContext context, BackupProcessRunner back
             sentences.Add($"PostgreSQL reported: {cause}");
         }
 
-        if (homes.RollBack(assignment, job, context.Session.Time.Now) is { } aside)
+        if (new PatchRestore(context, job, assignment) is { IsPlanned: true } patch)
+        {
+            if (await patch.RollBackAsync(cancel) is { } tried)
+            {
+                sentences.Add($"The data that the instance used after the restore is kept for a day as copy {tried}");
+            }
+        }
+        else if (homes.RollBack(assignment, job.Id, context.Session.Time.Now) is { } aside)
         {
             sentences.Add(
                 "The data that the instance used after the restore is kept for a day in "
@@ -184,7 +226,7 @@ internal sealed class RestoreWork(AgentContext context, BackupProcessRunner back
                 switch (arguments[0])
                 {
                     case RestoreJob.Back:
-                        return RollBack(homes, assignment, request.Job.Id);
+                        return await RollBackAsync(homes, assignment, request.Job, cancel);
                     case RestoreJob.Merged:
                         await ReplicaHomes.MergeAsync(
                             context.Self.Paths.Staging(instance, request.Job.Id),
@@ -198,14 +240,15 @@ internal sealed class RestoreWork(AgentContext context, BackupProcessRunner back
                         // Record that the current data folder has no data of removed users. Do this before replacing the folder,
                         // because undoing the restore may put it back in use.
                         _removedUsers.TryMarkClean(assignment.Instance);
-                        homes.Put(assignment, request.Job.Id, context.Session.Time.Now);
-                        return
+                        var previous = await PutAsync(homes, request.Job, assignment, cancel);
+                        var notice =
                             !assignment.Spec.Hooks.ContainsKey(HookNames.Delete)
                             && _removedUsers.FindInHome(assignment.Instance) is { Count: > 0 } removedUsers
-                            ? RemovedUserCleaner.ManualDeletionMessage(assignment, removedUsers)
-                            : _removedUsers
-                                .Check(assignment, HomeMarker.Read(context.Self.Paths.Home(assignment.Instance)))
-                                .Notice;
+                                ? RemovedUserCleaner.ManualDeletionMessage(assignment, removedUsers)
+                                : _removedUsers
+                                    .Check(assignment, HomeMarker.Read(context.Self.Paths.Home(assignment.Instance)))
+                                    .Notice;
+                        return previous + notice;
                 }
 
                 return "";

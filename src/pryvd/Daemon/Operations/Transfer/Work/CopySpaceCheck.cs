@@ -38,7 +38,15 @@ internal static class CopySpaceCheck
     /// <exception cref="WorkException">There is not enough space, or the size is unknown.</exception>
     public static async Task<long> RequireAsync(SourceReader source, string folder, int copies, CancellationToken cancel)
     {
-        var (needed, free) = (copies * await SizeAsync(source, cancel), new DataDisk(folder).AvailableFreeSpace - ReservedBytes);
+        var needed = copies * await SizeAsync(source, cancel);
+        Require(needed, folder);
+        return needed;
+    }
+
+    /// <exception cref="WorkException">The disk of the folder has no space for these bytes.</exception>
+    public static void Require(long needed, string folder)
+    {
+        var free = new DataDisk(folder).AvailableFreeSpace - ReservedBytes;
         if (needed > free)
         {
             throw new WorkException(
@@ -49,9 +57,10 @@ internal static class CopySpaceCheck
             );
         }
 
-        return new DataDisk(folder).IsOutOfInodes
-            ? throw new WorkException("not enough free space: the disk is out of inodes")
-            : needed;
+        if (new DataDisk(folder).IsOutOfInodes)
+        {
+            throw new WorkException("not enough free space: the disk is out of inodes");
+        }
     }
 
     private static async Task<long> SizeAsync(SourceReader source, CancellationToken cancel)

@@ -1,0 +1,215 @@
+using System.Globalization;
+using System.Text;
+using System.Text.Json.Serialization;
+using Microsoft.Extensions.Logging;
+using Pryv.Internal.V1;
+using Pryvd.Agent.Data;
+using Pryvd.Agent.Runner;
+using Pryvd.Commands;
+using Pryvd.Hosting;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+using Job = Pryvd.Model.Jobs.Job;
+
+namespace Pryvd.Operations.Work;
+
+/// <summary>
+/// Restores a point of a mirror's history by changing only what differs in the data folder. The previous data stays a point of
+/// the standby's history, and an undo is the same kind of restore. Each step can be repeated.
+/// </summary>
+internal sealed partial class PatchRestore(AgentContext context, Job job, Assignment assignment)
+{
+    /// <summary>A standby that is in sync has the last writes at once. After a restore, it must first catch up.</summary>
+    private static readonly TimeSpan SyncTimeout = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan CatchUpTimeout = TimeSpan.FromDays(1);
+
+    /// <summary>Has the marker of the point, and the patch until it is applied.</summary>
+    private string Staging => context.Self.Paths.Staging(assignment.Instance, job.Id);
+
+    private string PlanPath => RecordFile.Beside(Staging, PatchPlan.Kind);
+
+    private string Home => context.Self.Paths.Home(assignment.Instance);
+
+    private ClusterState State => context.Session.Store.Read().State;
+
+    public bool IsPlanned => File.Exists(PlanPath);
+
+    private PatchPlan Plan =>
+        RecordFile.Read(PlanPath, PlanFormat.Default.PatchPlan) ?? throw new WorkException($"{PlanPath} is damaged");
+
+    /// <summary>Prepares the restore while the instance runs.</summary>
+    /// <param name="copy">The id of a copy, or <see cref="RestoreJob.PreUpdate"/>.</param>
+    /// <returns>A summary, or null if all data must be copied instead.</returns>
+    public async Task<string?> TryPlanAsync(NodeId? source, string copy, CancellationToken cancel)
+    {
+        if (IsPlanned)
+        {
+            File.Delete(PlanPath);
+            CopyStore.Delete(Staging);
+        }
+
+        if (source is not { } node || !IsPossibleFrom(node))
+        {
+            return null;
+        }
+
+        try
+        {
+            var (id, bytes, marker) = await DescribeAsync(node, copy, cancel);
+
+            // The patch is stored before it is applied.
+            CopySpaceCheck.Require(2 * bytes, Path.GetDirectoryName(Home)!);
+            DurableFile.CreateFolder(Staging);
+            marker.Write(Staging);
+            RecordFile.Write(PlanPath, new PatchPlan(node.Value, id), PlanFormat.Default.PatchPlan);
+            return string.Create(CultureInfo.InvariantCulture, $"about {(bytes >> 20) + 1} MiB differ from the present data");
+        }
+        catch (WorkException obstacle)
+        {
+            context.Session.Context.Logger.LogInformation("Job {Job} copies all data: {Reason}", job.Id, obstacle.Message);
+            return null;
+        }
+    }
+
+    /// <summary>Changes the data of the stopped instance.</summary>
+    /// <returns>The id of the copy that has the previous data.</returns>
+    public async Task<string> PutAsync(CancellationToken cancel)
+    {
+        var plan = Plan;
+        if (!await IsAppliedAsync(plan, cancel))
+        {
+            var now = context.Session.Time.Now;
+            var marker = HomeMarker.ForRestoredCopy(context.Session.ClusterId, assignment, now, HomeMarker.Read(Staging));
+            plan = plan with { Previous = await KeepPresentAsync(SyncTimeout, cancel), ReplacedAt = marker.ReplacedAt };
+            RecordFile.Write(PlanPath, plan, PlanFormat.Default.PatchPlan);
+            new PendingThaws(context.Self.Paths).Write(assignment.Instance);
+            var source = new NodeId(plan.Node);
+            await ApplyAsync(source, source == context.Self.Node ? plan.Copy : $"{plan.Copy} {plan.Previous}", marker, cancel);
+        }
+
+        return plan.Previous!;
+    }
+
+    /// <summary>Returns to the previous data.</summary>
+    /// <returns>The id of the copy with the data that the instance has used meanwhile, or null if nothing had been changed.</returns>
+    public async Task<string?> RollBackAsync(CancellationToken cancel)
+    {
+        var plan = Plan;
+        if (!await IsAppliedAsync(plan, cancel))
+        {
+            return null;
+        }
+
+        var tried = await KeepPresentAsync(CatchUpTimeout, cancel);
+        var (_, _, marker) = await DescribeAsync(Standby, plan.Previous!, cancel);
+        await ApplyAsync(Standby, $"{plan.Previous} {tried}", marker with { IsReturned = true }, cancel);
+        return tried;
+    }
+
+    private NodeId Standby => assignment.Standby ?? throw new WorkException($"{assignment.Instance} has no standby");
+
+    /// <summary>A hook that checks the restored files before they are used needs all of them.</summary>
+    private bool IsPossibleFrom(NodeId source) =>
+        job.Kind == RestoreJob.Kind.Name
+        && !RestoreJob.IsNamespaceCopy(job)
+        && job.Subjects.Length == 1
+        && assignment.History.Sync.InSync
+        && (source == assignment.Standby || source == context.Self.Node)
+        && !RestoreWork.ChecksFolder(assignment)
+        && CommandVersions.FindNodeBehind(State, FeatureVersions.PatchRestores) is null
+        && MountTable.Read().IsMirror(Home);
+
+    /// <summary>A patch that has begun is finished first, so the data is never in between.</summary>
+    private async Task<bool> IsAppliedAsync(PatchPlan plan, CancellationToken cancel)
+    {
+        if (new PendingPatch(Home).Exists)
+        {
+            (await context.Senders.UseForStartAsync(assignment.Instance, cancel))?.Dispose();
+        }
+
+        return plan.ReplacedAt is not null && HomeMarker.Read(Home)?.ReplacedAt == plan.ReplacedAt;
+    }
+
+    /// <summary>
+    /// The sender restarts, and learns no standby until the patch is applied. A failover therefore finds the data from before it.
+    /// </summary>
+    private async Task ApplyAsync(NodeId source, string copies, HomeMarker marker, CancellationToken cancel)
+    {
+        var (patch, markerFolder) = ($"{Staging}/patch", $"{Staging}/marker");
+        await ReadAsync(source, PatchSource.Send, copies, () => File.Create(patch), cancel);
+        using (var file = Mirror.Files.Descriptor.OpenPath(patch, Mirror.Files.Posix.ReadOnly))
+        {
+            file.Flush();
+            Mirror.Views.Patch.Verify(file);
+            CopySpaceCheck.Require(file.Stat().Size, Staging);
+        }
+
+        DurableFile.CreateFolder(markerFolder);
+        marker.Write(markerFolder);
+        using (await context.Senders.SuspendAsync(assignment.Instance, cancel))
+        {
+            MountTable.RequireNoMount(Home);
+            new PendingPatch(Home).Begin(patch, $"{markerFolder}/{HomeMarker.FileName}");
+        }
+
+        (await context.Senders.UseForStartAsync(assignment.Instance, cancel))?.Dispose();
+    }
+
+    private Task<string> KeepPresentAsync(TimeSpan timeout, CancellationToken cancel) =>
+        AskAsync(Standby, PatchSource.KeepPresent, $"{(int)timeout.TotalSeconds}", cancel);
+
+    private async Task<(string Id, long Bytes, HomeMarker Marker)> DescribeAsync(
+        NodeId node,
+        string copy,
+        CancellationToken cancel
+    ) =>
+        (await AskAsync(node, PatchSource.Describe, copy, cancel)).Split(' ') is [var id, var size, var marker]
+        && long.TryParse(size, NumberStyles.None, CultureInfo.InvariantCulture, out var bytes)
+            ? (id, bytes, HomeMarker.Parse(Convert.FromBase64String(marker)))
+            : throw new WorkException("the node with the history did not report the size of the changes");
+
+    private async Task<string> AskAsync(NodeId node, string stream, string arguments, CancellationToken cancel)
+    {
+        var output = Stream.Null;
+        await ReadAsync(node, stream, arguments, () => output = new MemoryStream(), cancel);
+        return Encoding.UTF8.GetString(((MemoryStream)output).ToArray()).Trim();
+    }
+
+    private async Task ReadAsync(NodeId node, string stream, string arguments, Func<Stream> open, CancellationToken cancel)
+    {
+        IHomeSource source;
+        if (node == context.Self.Node)
+        {
+            try
+            {
+                var command = await new PatchSource(context, job, assignment).BuildCommandAsync(stream, arguments, cancel);
+                source = new FolderSource(context.Self.Name, context.Driver, _ => command);
+            }
+            catch (Grpc.Core.RpcException refusal)
+            {
+                throw new WorkException(refusal.Status.Detail);
+            }
+        }
+        else
+        {
+            var other = State.Nodes.Find(node)
+                ?? throw new WorkException("the node with the history was removed from the cluster");
+            source = new HomeSource(context.Session, other, what => new StreamOpening
+            {
+                What = what,
+                Job = job.Id,
+                Since = arguments,
+            });
+        }
+
+        if (
+            await new SourceReader(source, progress: null).ReadAsync(stream, open, SyncTimeout, cancel) is { ExitCode: not 0 } end
+        )
+        {
+            throw new WorkException($"the history on {source.Name} cannot be read: {end.LastWords}");
+        }
+    }
+
+    [JsonSerializable(typeof(PatchPlan))]
+    private sealed partial class PlanFormat : JsonSerializerContext;
+}

@@ -1,0 +1,183 @@
+#!/usr/bin/env python3
+"""Restores a mirrored service from its history, on three machines whose disks have no space for a copy. Requires root.
+
+Usage: restores.py [STEP...]
+"""
+
+import json
+import os
+import shutil
+import signal
+import sys
+import time
+from pathlib import Path
+from typing import Any
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "postgres"))
+from lab import Machine, attempt, create_cluster, enter, say, until
+
+SPACE_MIB, PHOTOS_MIB = 1024, 400
+SMALL_FILES = 3000
+
+
+class Service:
+    """Its process crashes while the data folder has a file named 'broken'."""
+
+    def __init__(self, machines: list[Machine]) -> None:
+        self.machines, self.version = machines, 0
+        self.deploy()
+        self.settle()
+        self.shell(f"head -c {PHOTOS_MIB}M /dev/urandom >photos; mkdir small; sync photos")
+        self.settle()
+        for machine in (self.home, self.standby):
+            free = int(machine.shell(f"df -m --output=avail {machine.data} | tail -1"))
+            machine.shell(f"fallocate -l {free - (SPACE_MIB if machine is self.standby else PHOTOS_MIB + 200)}M {machine.data}/other")
+
+    @property
+    def any(self) -> Machine:
+        return next(machine for machine in self.machines if machine.pid)
+
+    def deploy(self) -> None:
+        self.version += 1
+        command = ["sh", "-c", f'test ! -e "$PRYVD_DATA/broken" && exec sleep {10**6 + self.version}']
+        spec = {"component": "album", "command": command, "standby": "continuous", "standby_after": "40s", "update": {"rollback": "data"}}
+        self.any.pryvd("component", "apply", "-", "--yes", text=json.dumps(spec))
+
+    def instance(self) -> dict[str, Any]:
+        instance = self.any.api("Components/GetComponent", name="album").get("component", {}).get("instances", [{}])[0]
+        return instance | {"standby": instance.get("standby") or {}}
+
+    def shell(self, script: str) -> str:
+        return self.home.shell(f"cd {self.home.data}/pryvd/homes/album/0; {script}")
+
+    def settle(self) -> None:
+        def current() -> dict[str, Any] | None:
+            instance = self.instance()
+            is_current = int(instance["standby"].get("momentMs", 0)) > since and instance["standby"].get("inSync")
+            return instance if is_current and instance["state"] == "healthy" and not self.open_jobs() else None
+
+        since = time.time() * 1000
+        instance = until("the standby is in sync", current, seconds=180)
+        self.home, self.standby = (next(one for one in self.machines if one.name == name) for name in (instance["node"], instance["standby"]["node"]))
+
+    def open_jobs(self) -> list[Any]:
+        return [job for job in self.any.api("Jobs/ListJobs").get("jobs", []) if job["state"] not in ("done", "failed", "cancelled")]
+
+    def copies(self, **wanted: str) -> list[str]:
+        listed = json.loads(self.any.pryvd("data", "list", "album/0", "-o", "json"))["copies"]
+        return [copy["id"] for copy in listed if wanted.items() <= copy.items()]
+
+    def state(self) -> str:
+        return self.shell("cat note; find small -type f | sort | xargs -r cat | md5sum; head -c 2M photos | md5sum; ls")
+
+    def change(self, note: str, files: int = 3) -> str:
+        small = f"rm -r small; mkdir small; seq {files} | sed s/$/{note}/ | split -l 1 -a 4 - small/"
+        self.shell(f"{small}; printf {note} | dd of=photos seek=1000 conv=notrunc status=none; printf {note} >note; sync note")
+        return self.state()
+
+    def point_with(self, note: str) -> str:
+        def has_note(copy: str) -> bool:
+            return attempt(*self.any.command("cp", "album/0:note", "note", "--from", copy)).returncode == 0 and Path("note").read_text() == note
+
+        return until("a point has the change", lambda: [copy for copy in self.copies(role="history")[:1] if has_note(copy)], interval=1)[0]
+
+
+def restores_and_returns_to_the_previous_data(service: Service) -> None:
+    old, point = service.change("old"), service.point_with("old")
+    new = service.change("new")
+    output = service.any.pryvd("data", "restore", point, "--yes")
+    assert service.state() == old
+    [previous] = service.copies(role="history", reason="replaced")
+    assert f"copy {previous}" in output, output
+    service.settle()
+    service.any.pryvd("data", "restore", previous, "--yes")
+    assert service.state() == new
+
+
+def rolls_back_an_update(service: Service) -> None:
+    old = service.change("first")
+    service.deploy()
+    service.change("second")
+    service.settle()
+    service.any.pryvd("component", "rollback", "album", "--data", "--yes")
+    assert service.state() == old
+
+
+def undoes_a_restore_that_does_not_start(service: Service) -> None:
+    service.shell("touch broken")
+    service.change("broken")
+    point = service.point_with("broken")
+    service.shell("rm broken")
+    good = service.change("good")
+    result = attempt(*service.any.command("data", "restore", point, "--yes", seconds=300))
+    assert "has its previous data again" in result.stdout + result.stderr, result
+    assert service.state() == good
+
+
+def interrupt(service: Service, name: str) -> tuple[str, str]:
+    """Freezes a restore that has changed some of the files, and returns the data from before and after it."""
+    wanted, point = service.change(f"{name}-wanted", SMALL_FILES), service.point_with(f"{name}-wanted")
+    before = service.change(f"{name}-before")
+    service.settle()
+    service.any.pryvd("data", "restore", point, "--yes", "--detach")
+    small = Path(f"/proc/{service.home.pid}/root{service.home.data}/pryvd/homes/album/0/small")
+    [applier] = until("the changes are applied", lambda: service.home.find("mirror-process apply-patch"), interval=0.01)
+    until("some files are restored", lambda: sum(len(files) for _, _, files in os.walk(small)) > 10, interval=0.01)
+    os.kill(applier, signal.SIGSTOP)
+    assert service.state() not in (before, wanted)
+    return before, wanted
+
+
+def survives_a_crash_of_the_daemon(service: Service) -> None:
+    states = interrupt(service, "daemon")
+    os.kill(service.home.find("^[^ ]*pryvd run ")[0], signal.SIGKILL)
+    until("the guard ends the daemon's processes", lambda: not service.home.find("^[^ ]*pryvd run |mirror-process apply-patch"))
+    service.home.start_daemon()
+    service.settle()
+    assert service.state() in states
+
+
+def fails_over_to_the_old_data(service: Service) -> None:
+    before, _ = interrupt(service, "failover")
+    (failed := service.home).cut_power()
+    until("the standby takes over", lambda: service.instance().get("node") == service.standby.name, seconds=180)
+    failed.power_on()
+    failed.shell(f"rm {failed.data}/other")
+    service.settle()
+    assert service.state() == before
+
+
+def restores_from_before_the_failover(service: Service) -> None:
+    """Needs the previous step."""
+    [point, *_] = service.copies(role="history", reason="replaced", node=service.home.name)
+    expected = service.state()
+    service.change("later")
+    service.any.pryvd("data", "restore", point, "--yes")
+    assert service.state() == expected
+
+
+STEPS = [restores_and_returns_to_the_previous_data, rolls_back_an_update, undoes_a_restore_that_does_not_start]
+STEPS += [survives_a_crash_of_the_daemon, fails_over_to_the_old_data, restores_from_before_the_failover]
+
+
+def main() -> None:
+    steps, folder = [step for step in STEPS if step.__name__ in (sys.argv[1:] or [step.__name__])], Path(f"/tmp/pryvd-restores-{time.time_ns() // 1000}")
+    enter(folder)
+    say(f"logs in {folder}")
+    machines = [Machine(number, disk_gb=8) for number in (1, 2, 3)]
+    try:
+        create_cluster(machines)
+        service = Service(machines)
+        for step in steps:
+            say(step.__name__)
+            step(service)
+            service.settle()
+            assert not service.copies(role="retired", reason="replaced"), "a restore has copied all data"
+    finally:
+        for machine in machines:
+            machine.keep_logs()
+    shutil.rmtree(folder)
+    print(f"{len(steps)} passed, 0 failed, 0 skipped")
+
+
+main()
