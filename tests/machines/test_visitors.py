@@ -20,7 +20,7 @@ from story.provider import HOST_NAME
 from story.reboots import MAX_SHUTDOWN, Ledger
 from story.stage import Stage, until
 from visitors import certificates, internet
-from visitors.clients import BROWSERS, Tab, Visit, add_page, curl, curling
+from visitors.clients import BROWSERS, Tab, Visit, add_computer, add_page, curl, curling
 
 ZONE = manual.ENABLE_DNS[-1]
 WILDCARD = f"*.apps.{internet.DOMAIN}"
@@ -75,6 +75,7 @@ class DelegatedShop(Scenario):
         super().measured(what, f"{value} (load {os.getloadavg()[0]:.1f})")
 
     def first_day(self) -> None:
+        add_computer(self.stage.site, self.laptop)
         self.laptop.pryvd(*manual.CREATE, "--yes")
         self.laptop.pryvd(*manual.ENABLE_HTTPS, *self.stage.authority_options, "--yes")
         self.ledger = Ledger(self.stage)
@@ -284,7 +285,7 @@ class Visitors(DelegatedShop):
         def served() -> set[bytes]:
             return {self.stage.customer.certificate(machine.address) for machine in self.stage.machines if machine.is_on}
 
-        first, = until("the certificate has the wildcard", lambda: [found for found in served() if WILDCARD in certificates.names_of(found)])
+        first, *_ = until("the certificate has the wildcard", lambda: [found for found in served() if WILDCARD in certificates.names_of(found)])
         names = certificates.names_of(first)
         (self.laptop.home / "aged.pem").write_bytes(certificates.aged(names))
         node = self.laptop.json("component", "show", "certificates")["component"]["instances"][0]["node"]

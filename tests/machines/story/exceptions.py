@@ -4,7 +4,8 @@ The test has no Internet access:
 - apt installs from a folder of Debian's packages (bare.sh). As on a system that installs no recommended packages, podman comes
   with CNI instead of netavark. The folder has runc instead of crun.
 - The base images are made from the host's programs (images.sh), and are on the laptop instead of in a registry.
-- The certificate authority is Pebble, which 'https enable' selects with two options. Host names are in /etc/hosts.
+- The certificate authority is Pebble, which 'https enable' selects with two options. Host names are in /etc/hosts,
+  except in test_visitors.py.
 
 The machines are containers that share the host's kernel:
 - A pulled plug drops the unflushed writes in /var/lib, but keeps those in other folders.

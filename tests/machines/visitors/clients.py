@@ -6,6 +6,7 @@ import os
 import pathlib
 import re
 import signal
+import subprocess
 import tempfile
 import threading
 import time
@@ -15,6 +16,7 @@ import lab
 from laptop import Laptop
 from story.provider import HOST_NAME
 
+COMPUTER = 9
 MAX_VISIT = 5
 CURL_INTERVAL = 0.5
 BROWSERS = ("firefox-esr", "chromium")
@@ -61,6 +63,19 @@ class Visit:
         return not self.error and self.seconds <= MAX_VISIT
 
 
+def add_computer(site: lab.Lab, laptop: Laptop) -> None:
+    """The visitors get a network namespace of their own. In that of the switch, a browser would see a machine's link go down.
+    As on the Internet, packets to a dead machine vanish, instead of failing for lack of an ARP reply."""
+    subprocess.run(["bash", lab.NET, "host", site.prefix, str(COMPUTER)], check=True)
+    (laptop.home / "visitor").symlink_to(f"/run/netns/{site.prefix}-{COMPUTER}")
+    for machine in site.machines:
+        laptop.run(*on_computer(laptop), "ip", "neighbour", "replace", machine.address, "lladdr", f"02:77:00:00:00:{machine.number:02x}", "dev", "host0")
+
+
+def on_computer(laptop: Laptop) -> tuple[str, str]:
+    return "nsenter", f"--net={laptop.home}/visitor"
+
+
 def add_page(project: pathlib.Path) -> None:
     """Gives the shop a page that needs both PostgreSQL and Redis."""
     web = project / "app/web.py"
@@ -69,8 +84,8 @@ def add_page(project: pathlib.Path) -> None:
 
 def curl(laptop: Laptop) -> Visit:
     start = time.time()
-    process = laptop.start("curl", "-fsSv", "-m", MAX_VISIT, "-o", "/dev/null", "-w", "took %{time_total}\n", "--cacert", laptop.home / "root.pem",
-                           f"https://{HOST_NAME}/page")
+    process = laptop.start(*on_computer(laptop), "curl", "-fsSv", "-m", MAX_VISIT, "-o", "/dev/null", "-w", "took %{time_total}\n",
+                           "--cacert", laptop.home / "root.pem", f"https://{HOST_NAME}/page")
     output = process.communicate()[0]
     tried = re.findall(r"Trying (\S+):443", output)
     error = " ".join([*tried, *re.findall(r"^curl: .*", output, re.M)]) if process.returncode else ""
@@ -118,7 +133,8 @@ class Tab:
             options = ["--profile", str(profile)]
         self._log = home / "console.log"
         with open(self._log, "w") as log:
-            self._process = laptop.start("env", f"HOME={home}", browser, "--headless", *options, f"https://{HOST_NAME}/page", stdout=log)
+            command = ["env", f"HOME={home}", browser, "--headless", *options, f"https://{HOST_NAME}/page"]
+            self._process = laptop.start(*on_computer(laptop), *command, stdout=log)
 
     def visits(self) -> list[Visit]:
         """The first visit is the loading of the page."""
@@ -130,7 +146,7 @@ class Tab:
 
     def address(self) -> str:
         """Returns the address of the machine to which the browser is connected."""
-        sockets = self._laptop.run("ss", "-Htnp", "state", "established", "dport", "443").splitlines()
+        sockets = self._laptop.run(*on_computer(self._laptop), "ss", "-Htnp", "state", "established", "dport", "443").splitlines()
         address, = {re.findall(r"(\S+):443\b", line)[0] for line in sockets if re.search("firefox|chromium|Socket", line)}
         return address
 
