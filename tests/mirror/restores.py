@@ -89,7 +89,6 @@ def restores_and_returns_to_the_previous_data(service: Service) -> None:
     assert service.state() == old
     [previous] = service.copies(role="history", reason="replaced")
     assert f"copy {previous}" in output, output
-    service.settle()
     service.any.pryvd("data", "restore", previous, "--yes")
     assert service.state() == new
 

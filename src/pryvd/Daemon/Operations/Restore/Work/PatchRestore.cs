@@ -22,6 +22,7 @@ internal sealed partial class PatchRestore(AgentContext context, Job job, Assign
     /// <summary>A standby that is in sync has the last writes at once. After a restore, it must first catch up.</summary>
     private static readonly TimeSpan SyncTimeout = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan CatchUpTimeout = TimeSpan.FromDays(1);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
     /// <summary>Has the marker of the point, and the patch until it is applied.</summary>
     private string Staging => context.Self.Paths.Staging(assignment.Instance, job.Id);
@@ -48,7 +49,7 @@ internal sealed partial class PatchRestore(AgentContext context, Job job, Assign
             CopyStore.Delete(Staging);
         }
 
-        if (source is not { } node || !IsPossibleFrom(node))
+        if (source is not { } node || !IsPossibleFrom(node) || !await IsInSyncSoonAsync(cancel))
         {
             return null;
         }
@@ -113,11 +114,32 @@ internal sealed partial class PatchRestore(AgentContext context, Job job, Assign
         job.Kind == RestoreJob.Kind.Name
         && !RestoreJob.IsNamespaceCopy(job)
         && job.Subjects.Length == 1
-        && assignment.History.Sync.InSync
         && (source == assignment.Standby || source == context.Self.Node)
         && !RestoreWork.ChecksFolder(assignment)
         && CommandVersions.FindNodeBehind(State, FeatureVersions.PatchRestores) is null
         && MountTable.Read().IsMirror(Home);
+
+    /// <summary>A standby is behind for a moment after an earlier restore, and after the restart of a sender.</summary>
+    private async Task<bool> IsInSyncSoonAsync(CancellationToken cancel)
+    {
+        for (var deadline = Deadline.In(SyncTimeout); ; await Task.Delay(PollInterval, context.Session.Clock, cancel))
+        {
+            var state = State;
+            if (
+                state.Running.Assignments.Find(assignment.Instance) is not { Standby: { } standby } current
+                || standby != assignment.Standby
+                || state.Nodes.Find(standby) is not { IsUnresponsive: false }
+            )
+            {
+                return false;
+            }
+
+            if (current.History.Sync.InSync || deadline.IsExpired)
+            {
+                return current.History.Sync.InSync;
+            }
+        }
+    }
 
     /// <summary>A patch that has begun is finished first, so the data is never in between.</summary>
     private async Task<bool> IsAppliedAsync(PatchPlan plan, CancellationToken cancel)
