@@ -24,12 +24,16 @@ internal sealed class ComponentRun
     private const int ElectionMs = 600;
     private const int WriteEachMs = 10;
 
+    /// <summary>A daemon takes a longer time without a leader for a lost quorum.</summary>
+    private const int MaxElectionMs = 10_000;
+
     private readonly SeededRandom _random;
     private readonly Dictionary<(int Node, long Ticket), Action<AgentReportReply?>> _tickets = [];
     private readonly HashSet<(int From, int To)> _cuts = [];
     private readonly List<string> _logLines = [];
     private SimNode? _leader;
     private long _noQuorumSince = -1;
+    private long? _quorumReturnedAt;
     private long _lastTicket;
 
     /// <param name="drift">Each clock is off by at most this share.</param>
@@ -117,6 +121,14 @@ internal sealed class ComponentRun
     }
 
     public void HealLinks() => _cuts.Clear();
+
+    /// <summary>Whether a new leader learns of a lost quorum, and then waits for machines that may only have been shut down.</summary>
+    public bool ReportsLostQuorum { get; set; }
+
+    public TimeSpan QuorumAge =>
+        ReportsLostQuorum && _quorumReturnedAt is { } since
+            ? TimeSpan.FromMilliseconds(Scheduler.Now - since)
+            : TimeSpan.MaxValue;
 
     /// <summary>Whether a quorum currently accepts the node as its leader.</summary>
     public bool Leads(SimNode node) => node == _leader && node.LeaderLoop.ThinksItLeads && HasQuorum(node);
@@ -365,6 +377,7 @@ internal sealed class ComponentRun
 
         Depose();
         _leader = candidates[_random.Next(candidates.Count)];
+        _quorumReturnedAt = Scheduler.Now - _noQuorumSince > MaxElectionMs ? Scheduler.Now : _quorumReturnedAt;
         _noQuorumSince = -1;
         Log($"n{_leader.Number} leads");
         _leader.Lead();

@@ -227,7 +227,9 @@ internal sealed class SimNode
         LeaderLoop.Lead();
         Applied = _run.State.Last;
         Follow();
-        LeaderLoop.Handle(new LeaderEvent.LeadershipGained(_run.State.At(Applied), Applied, Epoch.First));
+        LeaderLoop.Handle(
+            new LeaderEvent.LeadershipGained(_run.State.At(Applied), Applied, Epoch.First) { QuorumAge = _run.QuorumAge }
+        );
     }
 
     /// <summary>Applies the log up to an index.</summary>

@@ -108,6 +108,7 @@ public sealed class ContinuousStandbyTests(ITestOutputHelper output)
     private static void Reboot(DataRun run)
     {
         run.Checker.HasOnlyCleanShutdowns = true;
+        run.Cluster.ReportsLostQuorum = true;
         for (var round = 0; round < RebootRounds; round++)
         {
             new Healing(run).Require();
