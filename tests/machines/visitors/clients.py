@@ -67,6 +67,8 @@ def add_computer(site: lab.Lab, laptop: Laptop) -> None:
     """The visitors get a network namespace of their own. In that of the switch, a browser would see a machine's link go down.
     As on the Internet, packets to a dead machine vanish, instead of failing for lack of an ARP reply."""
     subprocess.run(["bash", lab.NET, "host", site.prefix, str(COMPUTER)], check=True)
+    # A bridge otherwise takes the lowest MAC address of its ports, so a booting machine could cut the resolver off.
+    laptop.run("ip", "link", "set", "br0", "address", "02:77:00:00:00:64")
     (laptop.home / "visitor").symlink_to(f"/run/netns/{site.prefix}-{COMPUTER}")
     for machine in site.machines:
         laptop.run(*on_computer(laptop), "ip", "neighbour", "replace", machine.address, "lladdr", f"02:77:00:00:00:{machine.number:02x}", "dev", "host0")
@@ -84,13 +86,14 @@ def add_page(project: pathlib.Path) -> None:
 
 def curl(laptop: Laptop) -> Visit:
     start = time.time()
-    process = laptop.start(*on_computer(laptop), "curl", "-fsSv", "-m", MAX_VISIT, "-o", "/dev/null", "-w", "took %{time_total}\n",
-                           "--cacert", laptop.home / "root.pem", f"https://{HOST_NAME}/page")
+    # With a time limit of its own, curl would divide that among the addresses, and so skip a dead one.
+    command = ["curl", "-fsSv", "-o", "/dev/null", "-w", "took %{time_total}\n", "--cacert", laptop.home / "root.pem", f"https://{HOST_NAME}/page"]
+    process = laptop.start(*on_computer(laptop), "timeout", MAX_VISIT + 1, *command)
     output = process.communicate()[0]
     tried = re.findall(r"Trying (\S+):443", output)
-    error = " ".join([*tried, *re.findall(r"^curl: .*", output, re.M)]) if process.returncode else ""
-    seconds = float(re.findall(r"^took (\S+)", output, re.M)[0])
-    return Visit(start, seconds, error, len(tried) > output.count("Connected to"))
+    error = " ".join([f"exit code {process.returncode}", *tried, *re.findall(r"^curl: .*", output, re.M)]) if process.returncode else ""
+    took = re.search(r"^took (\S+)", output, re.M)
+    return Visit(start, float(took[1]) if took else time.time() - start, error, len(tried) > output.count("Connected to"))
 
 
 @contextlib.contextmanager
