@@ -49,6 +49,7 @@ internal sealed class UndoWriter
 
             var writer = new UndoWriter(work, history);
             Threads.Start("history", writer.Watch);
+            MirrorLog.Write("The history from before the failover continues, so changes first save what they overwrite.");
             return writer;
         }
         catch (Exception failure) when (failure is IOException or InvalidDataException)
