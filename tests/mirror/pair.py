@@ -314,10 +314,22 @@ class Pair:
     def remove_mount(self) -> None:
         run(MIRROR, "mirror-process", "unmount", self.home)
 
+    def describe_disk(self) -> Tree:
+        """Reads the home below its mount."""
+        below = tempfile.mkdtemp(dir=self.base)
+        run("mount", "--bind", self.home_disk.path, below)
+        try:
+            return describe(below / self.home.relative_to(self.home_disk.path))
+        finally:
+            run("umount", below)
+
     def assert_mirrored(self) -> None:
         self.sync()
         with self.held():
-            assert_equal("the standby differs", describe(self.home), describe(self.tree))
+            shown, standby = describe(self.home), describe(self.tree)
+            if shown != standby:
+                assert_equal("the mount differs from the disk below it", self.describe_disk(), shown)
+            assert_equal("the standby differs", shown, standby)
         assert "discards" not in self.receiver.log.read_text(), "the standby was repaired"
 
 
