@@ -69,6 +69,7 @@ internal static class MethodAccess
         // Audit records contain the command lines of exec, which a reader must not see.
         "Search",
         "Set",
+        "Start",
         "Switch",
         "Tag",
         "Take",
