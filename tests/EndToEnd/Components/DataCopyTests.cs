@@ -41,6 +41,14 @@ public sealed class DataCopyTests(ITestOutputHelper output) : ClusterTest(output
         (await Nodes[0].Cli("data", "delete", Text((await ListAsync())[0], "id")!, "--yes", "--accept-loss")).Refused(5);
         (await Nodes[0].Cli("data", "delete", ids[1])).Refused(2);
         (await Nodes[0].Cli("data", "delete", "00000000", "--yes")).Refused(4);
+
+        // A backup follows each restore, and no copy of an instance is deleted during its job.
+        await Until.Holds(
+            "the restored data is backed up",
+            async () => (await Nodes[0].CliJson("job", "list")).Ok().Json.GetProperty("jobs").EnumerateArray().ToList() is var jobs
+                && jobs.TrueForAll(job => Text(job, "state") == "done")
+                && Text(jobs.MaxBy(job => job.GetProperty("id").GetInt64()), "kind") == "backup"
+        );
         foreach (var id in ids.Skip(1))
         {
             (await target.Cli("data", "delete", id, "--yes")).Ok();

@@ -50,7 +50,7 @@ public sealed class UndoDeployTests(ITestOutputHelper output) : StandbyDatabaseT
         Assert.StartsWith("PROJECT", status, StringComparison.Ordinal);
         Assert.DoesNotContain("is rolled back", status, StringComparison.Ordinal);
 
-        var replaced = Regex.Match(undone.Error, @"data restore (\w+)").Groups[1].Value;
+        var replaced = Regex.Match(undone.Out, @"data restore (\w+)").Groups[1].Value;
         (await RunAsync("component", "clone", "notes", "old", "--from", replaced, "--yes")).Ok();
         Assert.Equal("damaged damaged", await NotesAsync("old", "list"));
 

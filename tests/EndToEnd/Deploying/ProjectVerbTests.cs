@@ -83,6 +83,9 @@ public sealed class ProjectVerbTests(ITestOutputHelper output) : NetworkTest(out
         ("component apply {v2} --rehearse --yes", 0, "done"),
         ("up {v2} --yes", 0, "(?s)~ service web.*all services are healthy"),
         ("logs shop.web/0", 0, "web v2"),
+        ("data pull data --to {pulled} -f {v2}", 0, ""),
+        ("data push data --from {pulled} -f {v2} --yes", 0, ""),
+        ("exec shop/db -- busybox ls /data", 0, "orders"),
         ("component history shop", 0, "component apply"),
         ("component diff shop", 0, "web v2"),
         ("component pause shop", 0, "paused"),
@@ -163,6 +166,7 @@ public sealed class ProjectVerbTests(ITestOutputHelper output) : NetworkTest(out
         await EnableAsync();
         (await Nodes[0].Cli("node", "tag", "n1", "duty.logs=yes")).Ok();
         (await Nodes[0].Cli("var", "set", "pryvd.hold_ms=10000")).Ok();
+        _values["pulled"] = Nodes[0].PathOf("pulled");
         _values["backups"] = Nodes[0].PathOf("backups");
         foreach (var version in new[] { "v1", "v2" })
         {
