@@ -38,7 +38,8 @@ internal sealed class StandbyConnector(NodeTable nodes, Outbox outbox)
     {
         for (var delayMs = MinRetryDelayMs; ; delayMs = Math.Min(2 * delayMs, MaxRetryDelayMs))
         {
-            if (Target is null || Environment.TickCount64 > _planExpiresAtMs)
+            // The plan outlasts a missing target, because each change of the target first removes it.
+            if (Environment.TickCount64 > _planExpiresAtMs)
             {
                 _plan?.Dispose();
                 _plan = null;
@@ -46,7 +47,7 @@ internal sealed class StandbyConnector(NodeTable nodes, Outbox outbox)
 
             if (Target is not { } target)
             {
-                _retargeted.WaitOne();
+                _retargeted.WaitOne(_plan is null ? Timeout.Infinite : MaxRetryDelayMs);
                 continue;
             }
 
