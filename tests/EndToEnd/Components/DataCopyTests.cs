@@ -43,12 +43,7 @@ public sealed class DataCopyTests(ITestOutputHelper output) : ClusterTest(output
         (await Nodes[0].Cli("data", "delete", "00000000", "--yes")).Refused(4);
 
         // A backup follows each restore, and no copy of an instance is deleted during its job.
-        await Until.Holds(
-            "the restored data is backed up",
-            async () => (await Nodes[0].CliJson("job", "list")).Ok().Json.GetProperty("jobs").EnumerateArray().ToList() is var jobs
-                && jobs.TrueForAll(job => Text(job, "state") == "done")
-                && Text(jobs.MaxBy(job => job.GetProperty("id").GetInt64()), "kind") == "backup"
-        );
+        await Until.Holds("the restored data is backed up", HasLastJobMadeBackupAsync);
         foreach (var id in ids.Skip(1))
         {
             (await target.Cli("data", "delete", id, "--yes")).Ok();
@@ -154,6 +149,13 @@ public sealed class DataCopyTests(ITestOutputHelper output) : ClusterTest(output
         RunInMountNamespace(node, "umount", point);
         await Until.Holds("the home is purged", async () => (await ListAsync()).Count == 0);
         Assert.True(File.Exists($"{share}/photo"));
+    }
+
+    private async Task<bool> HasLastJobMadeBackupAsync()
+    {
+        var jobs = (await Nodes[0].CliJson("job", "list")).Ok().Json.GetProperty("jobs").EnumerateArray().ToList();
+        var last = jobs.MaxBy(job => job.GetProperty("id").GetInt64());
+        return Text(last, "kind") == "backup" && jobs.TrueForAll(job => Text(job, "state") == "done");
     }
 
     private static void RunInMountNamespace(Node node, params string[] command)
