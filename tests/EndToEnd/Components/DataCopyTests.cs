@@ -38,12 +38,11 @@ public sealed class DataCopyTests(ITestOutputHelper output) : ClusterTest(output
         await RestoreAsync(Text((await ListAsync()).Single(copy => Text(copy, "reason") == "replaced"), "id")!, target, "newest");
         await RestoreAsync(ids[2], target, "saved");
 
+        // A backup follows each restore, and no copy of an instance is deleted during its job.
+        await Until.Holds("the restored data is backed up", HasLastJobMadeBackupAsync);
         (await Nodes[0].Cli("data", "delete", Text((await ListAsync())[0], "id")!, "--yes", "--accept-loss")).Refused(5);
         (await Nodes[0].Cli("data", "delete", ids[1])).Refused(2);
         (await Nodes[0].Cli("data", "delete", "00000000", "--yes")).Refused(4);
-
-        // A backup follows each restore, and no copy of an instance is deleted during its job.
-        await Until.Holds("the restored data is backed up", HasLastJobMadeBackupAsync);
         foreach (var id in ids.Skip(1))
         {
             (await target.Cli("data", "delete", id, "--yes")).Ok();
