@@ -2,7 +2,7 @@ using Pryvd.Mirror.Changes;
 
 namespace Pryvd.Mirror.Receiver;
 
-/// <summary>What a standby knows about the last state that its tree had in common with a sender's.</summary>
+/// <summary>The last state that a standby's tree had in common with a sender's, and the changes since then.</summary>
 internal sealed class CommonState(StandbyStore store)
 {
     /// <inheritdoc cref="Control.ReceiverRequest.ChangeLog"/>
