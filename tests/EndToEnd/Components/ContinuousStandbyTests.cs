@@ -58,6 +58,28 @@ public sealed class ContinuousStandbyTests(ITestOutputHelper output) : StandbyDa
         );
     }
 
+    [LabFact]
+    [Trait("Length", "Long")]
+    public async Task S8_a_drained_machine_continues_as_the_standby_until_it_is_cordoned()
+    {
+        await Nodes.FormAsync(OnExt4(), OnExt4(), OnExt4());
+        await ApplyCounterAsync(Line);
+        var pair = await PairAsync(Name);
+        var third = Nodes.Nodes.Single(node => node != pair.Home && node != pair.Standby);
+        await WaitUntilInSyncAsync();
+
+        var drain = (await Any.Cli("node", "drain", pair.Home.Name, "--yes")).Ok();
+        await WaitUntilInSyncAsync();
+        var swapped = await PairAsync(Name);
+        Assert.Equal((pair.Standby, pair.Home), (swapped.Home, swapped.Standby));
+        Assert.Contains($"keeps the standby of {Name}/0", drain.Error, StringComparison.Ordinal);
+        Assert.False(Directory.Exists($"{HomeOn(third)}.standby"));
+
+        (await Any.Cli("node", "cordon", pair.Home.Name)).Ok();
+        (await Any.Cli("node", "drain", pair.Home.Name, "--yes")).Ok();
+        Assert.Equal(third, (await PairAsync(Name)).Standby);
+    }
+
     [LabFact("restic")]
     [Trait("Length", "Long")]
     public async Task S8_an_idle_instance_is_not_paused_and_is_backed_up_cloned_and_moved()

@@ -86,11 +86,52 @@ public sealed class ReturningCopiesTests
     }
 
     [Theory]
-    [InlineData(JobState.Running, null)]
-    [InlineData(JobState.Failed, "new")]
-    public void A_standby_stays_on_a_node_that_a_roll_drains(JobState state, string? expected)
+    [InlineData(NodeState.Draining, false, "old")]
+    [InlineData(NodeState.Maintenance, false, "old")]
+    [InlineData(NodeState.Draining, true, "new")]
+    [InlineData(NodeState.Decommissioning, false, "new")]
+    public void A_drained_former_home_becomes_the_standby(NodeState state, bool isCordoned, string expected)
+    {
+        FailOver(isLossless: true);
+        SetStandby(null);
+        _world.SetState("old", state);
+        _world.Cordon("old", isCordoned);
+
+        Assert.Equal(expected, ChosenAfter(1));
+    }
+
+    [Theory]
+    [InlineData(NodeState.Draining)]
+    [InlineData(NodeState.Maintenance)]
+    public void A_drained_node_keeps_its_standby_until_it_has_been_off_for_ten_minutes(NodeState state)
     {
         SetStandby("old");
+        _world.SetState("old", state);
+        Assert.Null(ChosenAfter(3_600));
+
+        _world.SetState("old", state == NodeState.Draining ? NodeState.Dead : state);
+        _world.Reporting.Remove("old");
+        Assert.Null(ChosenAfter(598));
+        Assert.Equal("new", ChosenAfter(3));
+    }
+
+    [Fact]
+    public void A_drained_node_gives_its_standby_away_while_a_node_runs_the_previous_release()
+    {
+        _world.AddNode("new", new NodeCapacity(8_000, 8_000), knows: 8);
+        SetStandby("old");
+        _world.SetState("old", NodeState.Draining);
+
+        Assert.Equal("new", ChosenAfter(1));
+    }
+
+    [Theory]
+    [InlineData(JobState.Running, null)]
+    [InlineData(JobState.Failed, "new")]
+    public void A_standby_stays_on_a_cordoned_node_that_a_roll_drains(JobState state, string? expected)
+    {
+        SetStandby("old");
+        _world.Cordon("old", true);
         var roll = RollJob.Create(["old"], run: "", reboot: true, needsApproval: false, ignored: []);
         _world.PutJob(roll.With(JobField.Text("node"), "old") with { Id = 1, State = state });
         _world.SetState("old", NodeState.Draining);

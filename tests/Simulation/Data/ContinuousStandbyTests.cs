@@ -87,6 +87,16 @@ public sealed class ContinuousStandbyTests(ITestOutputHelper output)
         Await(run, () => Find(run) is { History.Sync.InSync: true } assignment && assignment.Standby != standby.Id);
     }
 
+    [Fact]
+    public void A_drain_ends_while_its_node_keeps_the_standby()
+    {
+        using var run = Begin(out _, out var standby);
+        run.Operator.Drain(standby);
+
+        Await(run, () => run.State.Jobs.Values.Any(job => job is { Kind: "drain", IsOpen: false }));
+        Assert.Equal((standby.Id, true), (Find(run).Standby, Find(run).History.Sync.InSync));
+    }
+
     private static DataRun Begin(out DataMachine home, out DataMachine standby)
     {
         var run = new DataRun(seed: 1, new DataOptions(HomePolicy.Standby, false, false, Count: 1) { IsContinuous = true });

@@ -91,6 +91,15 @@ internal static class NodeDrain
         }
 
         wait.Unhealthy.ToList().ForEach(line => Report.Note(call.Terminal, $"not healthy yet: {line}"));
+        if (await InstancesOn.MirroredTo(call, node) is { Count: > 0 } mirrored)
+        {
+            Report.Note(
+                call.Terminal,
+                $"{node} keeps the standby of {string.Join(", ", mirrored.Select(instance => instance.Id))}. Before you remove the "
+                    + $"machine, run 'pryvd node cordon {node}' and drain it again."
+            );
+        }
+
         return await leaving;
     }
 

@@ -171,6 +171,7 @@ internal static partial class DecideCommand
         if (
             standbyNode is { } node
             && node != old.History.PreviousStandby
+            && !IsDrainedStandbyNode(transaction, old, node, decision.NodeChanged)
             && CheckNodeAccepts(transaction, node, decision.NodeChanged) is { } error
         )
         {
@@ -187,6 +188,12 @@ internal static partial class DecideCommand
         );
         return null;
     }
+
+    private static bool IsDrainedStandbyNode(StateTransaction transaction, Assignment old, NodeId id, long decidedFrom) =>
+        transaction.State.Cluster!.ClusterVersion >= FeatureVersions.RoleSwaps
+        && transaction.State.Nodes.Find(id) is { IsUnresponsive: false } node
+        && node.Changed.Value == decidedFrom
+        && Standbys.StaysWhileDrained(transaction.State, old, node);
 
     /// <summary>
     /// Promotes the follower and demotes the old primary in one log entry, so there is always exactly one primary.

@@ -205,10 +205,13 @@ public static class PlanValidator
             return "the instance's data is unavailable, and the standby may be the only remaining copy";
         }
 
-        if (
-            decision.Node.Value.Length > 0
-            && input.State.Nodes.Find(decision.Node) is not { State: NodeState.Ready, Cordoned: false }
-        )
+        var isAvailable = input.State.Nodes.Find(decision.Node) switch
+        {
+            { State: NodeState.Ready, Cordoned: false } => true,
+            { State: NodeState.Draining or NodeState.Maintenance, Cordoned: false } => assignment.History.Sync.IsMirrored,
+            _ => false,
+        };
+        if (decision.Node.Value.Length > 0 && !isAvailable)
         {
             return "the instance's node is not ready";
         }

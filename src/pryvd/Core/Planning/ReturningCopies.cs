@@ -17,14 +17,29 @@ internal static class ReturningCopies
     public static bool IsExpectedBack(PlanInput input, Assignment assignment, Node node) =>
         assignment.History.Sync.IsMirrored
         && node is { State: not NodeState.Decommissioning, StateOnReturn: not NodeState.Decommissioning }
-        && (RollJob.IsUpdating(input.State, node) || node is { MayHaveShutDown: true, StateOnReturn: NodeState.Ready })
-        && input.View.SilenceOf(node.Id, input.Now) < ReturnTimeout;
+        && (
+            RollJob.IsUpdating(input.State, node)
+            || node is { MayHaveShutDown: true, StateOnReturn: NodeState.Ready }
+            || Standbys.StaysWhileDrained(input.State, assignment, node)
+        )
+        && !IsAwayTooLong(input, node);
+
+    public static bool IsAwayTooLong(PlanInput input, Node node) => input.View.SilenceOf(node.Id, input.Now) >= ReturnTimeout;
+
+    /// <summary>Whether the node is out of service, but runs and has a copy that can continue as the standby.</summary>
+    public static bool IsDrainedWithCopy(PlanInput input, Assignment assignment, Node node) =>
+        node.State is NodeState.Draining or NodeState.Maintenance
+        && Standbys.StaysWhileDrained(input.State, assignment, node)
+        && input.View.Find(node.Id) is not null
+        && input.View.SilenceOf(node.Id, input.Now) < input.Timing.Suspect
+        && (node.Id == assignment.History.PreviousStandby || node.Id == CopyPolicy.FindFormerHome(input.State, assignment)?.Id);
 
     /// <summary>Returns the former home for which an instance without a standby waits, or null.</summary>
     public static Node? FindAwaited(PlanInput input, Assignment assignment) =>
         assignment.Standby is null
         && CopyPolicy.FindFormerHome(input.State, assignment) is { } former
         && IsExpectedBack(input, assignment, former)
+        && !IsDrainedWithCopy(input, assignment, former)
             ? former
             : null;
 
@@ -52,7 +67,10 @@ internal static class ReturningCopies
         ];
         return candidates
             .LastOrDefault(node =>
-                node is { State: NodeState.Ready } && node.Id != assignment.Standby && node.Changed.Value > history.StandbyTerm
+                node is not null
+                && (node.State == NodeState.Ready || IsDrainedWithCopy(input, assignment, node))
+                && node.Id != assignment.Standby
+                && node.Changed.Value > history.StandbyTerm
             )
             ?.Id;
     }

@@ -7,8 +7,8 @@ namespace Pryvd.Planning;
 
 /// <summary>
 /// Chooses the node for each instance's standby copy. Prefers a node in another failure domain that could run the instance. The
-/// copy moves only if its node is drained, removed, dead for longer than the failover delay, or too full for an automatic
-/// failover. It never moves while the instance's own node is down, because it may be the last copy.
+/// copy moves only if its node is removed, away for too long, too full, or drained (<see cref="Standbys.StaysWhileDrained"/>).
+/// It never moves while the instance's own node is down, because it may be the last copy.
 /// </summary>
 internal static class StandbyPlanner
 {
@@ -250,6 +250,9 @@ internal static class StandbyPlanner
             { State: NodeState.Draining or NodeState.Decommissioning } node
                 when !ReturningCopies.IsExpectedBack(input, assignment, node) => $"is {node.State.Word()}",
             { State: NodeState.Dead } node when IsOverdue(input, assignment, node) => "is dead",
+            { State: NodeState.Maintenance } node
+                when assignment.History.Sync.IsMirrored && ReturningCopies.IsAwayTooLong(input, node) =>
+                "is in maintenance, and has not answered for 10 minutes",
             { } node when MachineFaults.Find(node)?.Subject == MachineFaults.Disk => "has a failed disk",
             _ when assignment.History.PreviousStandby is null && input.StandbyOf(assignment) is { IsFull: true } =>
                 "has a full disk",
@@ -282,7 +285,14 @@ internal static class StandbyPlanner
         builder.Pool.All.Where(slot =>
             slot.Node.Id != assignment.Node
             && slot.Node.Id != assignment.Standby
-            && slot.Ineligibility is null
+            && (
+                slot.Ineligibility is null
+                || (
+                    ReturningCopies.IsDrainedWithCopy(builder.Input, assignment, slot.Node)
+                    && slot.Node.Has(Duty.Worker)
+                    && !MachineFaults.CannotStoreData(slot.Node)
+                )
+            )
             && Obstacle.FindInTags(slot, DataResidency.SpecOf(builder.Input.State, assignment.Instance, assignment.Spec)) is null
         );
 

@@ -20,6 +20,7 @@ public static class Standbys
     public const int MirrorPort = 7414;
 
     private const uint MirrorVersion = 8;
+    private const uint DrainedStandbyVersion = 9;
 
     /// <summary>A mirror protects nothing while its standby is dead, so it soon gets another one.</summary>
     private static readonly TimeSpan MirrorReplacementDelay = TimeSpan.FromSeconds(15);
@@ -50,6 +51,16 @@ public static class Standbys
     /// <summary>Returns how long a standby's node may be dead before the standby moves to another node.</summary>
     public static TimeSpan ReplacementDelay(ClusterState state, Assignment assignment) =>
         assignment.History.Sync.IsMirrored ? MirrorReplacementDelay : FailoverDelay(state, assignment);
+
+    /// <summary>
+    /// Whether the node is drained or in maintenance, and may have the instance's standby nevertheless. Most drains end after a
+    /// reboot, so moving a mirror's data would leave it unprotected for longer. A cordon asks for that move.
+    /// </summary>
+    internal static bool StaysWhileDrained(ClusterState state, Assignment assignment, Node node) =>
+        assignment.History.Sync.IsMirrored
+        && !node.Cordoned
+        && (node.IsUnresponsive ? node.StateOnReturn : node.State) is NodeState.Draining or NodeState.Maintenance
+        && state.Nodes.Active.All(other => other.CommandVersion >= DrainedStandbyVersion);
 
     /// <summary>Whether the latest spec of the component asks for a continuous standby.</summary>
     public static bool IsContinuous(ClusterState state, string component) =>

@@ -176,7 +176,10 @@ public static class DrainJob
             ?? all.Where(assignment => assignment.Standby == node.Id)
                 .FirstOrDefault(assignment =>
                     CopyPolicy.IsHomeUnavailable(input.State, assignment)
-                    || input.DestinationOf(assignment, null).Node is not null
+                    || (
+                        !Standbys.StaysWhileDrained(input.State, assignment, node)
+                        && input.DestinationOf(assignment, null).Node is not null
+                    )
                 );
     }
 
