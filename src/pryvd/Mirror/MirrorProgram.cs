@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
+using Pryvd.Mirror.Files;
 using Pryvd.Mirror.Fuse;
 using Pryvd.Mirror.Receiver;
 using Pryvd.Mirror.Sender;
@@ -44,6 +45,8 @@ internal static class MirrorProgram
                     return RunBriefly(() => PatchProgram.Compare(arguments[0], work, tree, later, point, marker));
                 case [PatchProgram.Apply, var folder, var patch]:
                     return RunBriefly(() => PatchProgram.ApplyTo(folder, patch));
+                case [TreeSize.Verb, var folder]:
+                    return RunBriefly(() => TreeSize.Print(folder));
                 default:
                     MirrorLog.Write(
                         $"Usage: pryvd {Verb} {Send} FOLDER SOCKET [HISTORY] | {Receive} ADDRESS:PORT SOCKET | {Unmount} FOLDER"

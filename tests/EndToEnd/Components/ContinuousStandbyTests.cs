@@ -80,13 +80,104 @@ public sealed class ContinuousStandbyTests(ITestOutputHelper output) : StandbyDa
         Assert.Equal(third, (await PairAsync(Name)).Standby);
     }
 
+    [LabFact]
+    [Trait("Length", "Long")]
+    public async Task S8_no_copy_starts_until_it_fits()
+    {
+        await Nodes.FormAsync(OnExt4(), OnExt4(700), OnExt4(700));
+        await PlaceAsync(Name, "");
+        Shell.Run(Timeout, "fallocate", "-l", "800M", $"{HomeOn(Nodes[0])}/large");
+        await ApplyKeysAsync($"command: [sleep, infinity]\n{Line}");
+
+        await WaitForOutputAsync($"{Name}/0 has no standby, because its data does not fit on n2", "status");
+        await WaitForOutputAsync("and needs 800 MiB", "component", "explain", $"{Name}/0");
+        var move = await Any.Cli("component", "move", $"{Name}/0", "--to", Nodes[1].Name);
+        Assert.Contains("its data does not fit", move.Error, StringComparison.Ordinal);
+        Assert.DoesNotContain(Nodes.Nodes, node => Directory.Exists($"{HomeOn(node)}.standby"));
+
+        File.Delete($"{HomeOn(Nodes[0])}/large");
+        await WaitUntilInSyncAsync();
+    }
+
+    [LabFact]
+    [Trait("Length", "Long")]
+    public async Task S8_the_project_that_fills_a_disk_gives_up_its_standby_before_a_neighbour_loses_its_history()
+    {
+        await Nodes.FormAsync(OnExt4(), OnExt4(1_000), OnExt4(1_000));
+        (await Any.Cli("node", "cordon", Nodes[2].Name)).Ok();
+        await PlaceAsync(Name, Line, restored: Nodes[1]);
+        await PlaceAsync("log", Line, restored: Nodes[1]);
+        await WaitUntilInSyncAsync();
+        await WaitUntilInSyncAsync("log");
+        (await Any.Cli("node", "restore", Nodes[2].Name)).Ok();
+        var oldest = await WaitForHistoryAsync(Nodes[1]);
+
+        // The delay sets the rate of a program that logs in a loop.
+        var log = $"{Nodes[0].DataDir}/homes/log/0/log";
+        Shell.Run(Timeout * 2, "sh", "-c", $"for n in $(seq 120); do head -c 10M /dev/urandom >>{log}; sleep 0.15; done");
+        await WaitForOutputAsync("has a full disk; no other node has the space", "component", "explain", "log/0");
+
+        await File.WriteAllTextAsync($"{HomeOn(Nodes[0])}/later", "");
+        await RequireNewerAsync(new Pair(Name, Nodes[0], Nodes[1]), Now);
+        Assert.True(Directory.Exists(oldest));
+        Assert.False(Directory.Exists($"{Nodes[2].DataDir}/homes/log"));
+    }
+
+    [LabFact]
+    [Trait("Length", "Long")]
+    public async Task S8_a_former_home_with_lost_writes_keeps_them_beside_its_new_standby()
+    {
+        await Nodes.FormAsync(OnExt4(), OnExt4(), OnExt4());
+        (await Any.Cli("node", "cordon", Nodes[2].Name)).Ok();
+        await ApplyCounterAsync(Line);
+        var pair = await PairAsync(Name);
+        await WaitUntilInSyncAsync();
+        NodeProcesses.KillAll(pair.Standby);
+        Shell.Run(Timeout, "sh", "-c", $"printf 'only here' | dd of={HomeOn(pair.Home)}/upload conv=fsync status=none");
+        NodeProcesses.KillAll(pair.Home);
+
+        await pair.Standby.StartAsync();
+        await Until.Holds(
+            "the standby takes over",
+            async () => (await Any.Cli("component", "failover", $"{Name}/0", "--machine-off", "--yes")).ExitCode == 0,
+            Timeout
+        );
+        await pair.Home.StartAsync();
+        await WaitUntilInSyncAsync();
+
+        Assert.Equal(pair.Home, (await PairAsync(Name)).Standby);
+        await RecoverUploadAsync(pair.Standby);
+    }
+
+    [LabFact]
+    [Trait("Length", "Long")]
+    public async Task S8_a_crash_after_a_failover_ends_the_earlier_history_with_an_alert()
+    {
+        await Nodes.FormAsync(OnExt4(), OnExt4(), OnExt4());
+        await ApplyCounterAsync(Line);
+        var pair = await PairAsync(Name);
+        await WaitUntilInSyncAsync();
+        var point = await WaitForHistoryAsync(pair.Standby);
+        NodeProcesses.KillAll(pair.Home);
+        await Until.Holds("the standby's node writes", () => Task.FromResult(Read()[^1].Node == pair.Standby.Name), Timeout);
+        await pair.Home.StartAsync();
+        await WaitUntilInSyncAsync();
+        Assert.True(Directory.Exists(point));
+
+        NodeProcesses.KillAll(pair.Standby);
+        await pair.Standby.StartAsync();
+
+        await WaitForOutputAsync("the history from before the last failover was deleted", "status");
+        await Until.Holds("the point is no longer listed", () => Task.FromResult(!Directory.Exists(point)), Timeout);
+    }
+
     [LabFact("restic")]
     [Trait("Length", "Long")]
     public async Task S8_an_idle_instance_is_not_paused_and_is_backed_up_cloned_and_moved()
     {
         await Nodes.FormAsync(OnExt4(), OnExt4(), OnExt4());
         var repository = Nodes[0].PathOf("repository");
-        await ApplyAsync($"command: [sleep, infinity]\n{Line}");
+        await ApplyKeysAsync($"command: [sleep, infinity]\n{Line}");
         var pair = await PairAsync(Name);
         var home = HomeOn(pair.Home);
         await File.WriteAllTextAsync($"{home}/first", "1");
@@ -159,11 +250,11 @@ public sealed class ContinuousStandbyTests(ITestOutputHelper output) : StandbyDa
         return new Habitat { Disk = disk.Shared, CommandPrefix = disk.Enter };
     }
 
-    private Task WaitUntilInSyncAsync() =>
+    private Task WaitUntilInSyncAsync(string name = Name) =>
         Until.Holds(
             "the standby is in sync",
             async () =>
-                (await Any.CliJson("component", "show", Name))
+                (await Any.CliJson("component", "show", name))
                     .Ok()
                     .Json.GetProperty("component")
                     .GetProperty("instances")[0]
@@ -172,6 +263,37 @@ public sealed class ContinuousStandbyTests(ITestOutputHelper output) : StandbyDa
                 && standby.GetProperty("in_sync").GetBoolean(),
             Timeout
         );
+
+    private static async Task<string> WaitForHistoryAsync(Node node)
+    {
+        string? Oldest() => Directory.GetDirectories($"{node.DataDir}/homes/{Name}", "0.history-*").Order().FirstOrDefault();
+        await Until.Holds("the history has a point", () => Task.FromResult(Oldest() is not null), Timeout);
+        return Oldest()!;
+    }
+
+    private Task WaitForOutputAsync(string text, params string[] command) =>
+        Until.Holds(
+            $"'{string.Join(' ', command)}' says '{text}'",
+            async () => (await Any.Cli(command)).Out.Contains(text, StringComparison.Ordinal),
+            Timeout * 2
+        );
+
+    /// <summary>Starts an idle component on the first node.</summary>
+    /// <param name="restored">The only other node that accepts standbys afterwards, or null for both.</param>
+    private async Task PlaceAsync(string name, string line, Node? restored = null)
+    {
+        List<Node> others = restored is null ? [Nodes[1], Nodes[2]] : [restored];
+        foreach (var node in others)
+        {
+            (await Any.Cli("node", "cordon", node.Name)).Ok();
+        }
+
+        await ApplyKeysAsync($"command: [sleep, infinity]\n{line}", name);
+        foreach (var node in others)
+        {
+            (await Any.Cli("node", "restore", node.Name)).Ok();
+        }
+    }
 
     private async Task RecoverUploadAsync(Node home)
     {
@@ -187,17 +309,17 @@ public sealed class ContinuousStandbyTests(ITestOutputHelper output) : StandbyDa
     }
 
     private Task ApplyCounterAsync(string line) =>
-        ApplyAsync(
+        ApplyKeysAsync(
             $"""
             command: [sh, -c, 'echo >>"$PRYVD_DATA/starts"; exec /usr/bin/python3 {Shell.Script("count.py")} {Acknowledged}']
             {line}
             """
         );
 
-    private async Task ApplyAsync(string keys)
+    private async Task ApplyKeysAsync(string keys, string name = Name)
     {
-        var file = Nodes[0].PathOf($"{Name}.yaml");
-        await File.WriteAllTextAsync(file, $"component: {Name}\n{keys}\n");
+        var file = Nodes[0].PathOf($"{name}.yaml");
+        await File.WriteAllTextAsync(file, $"component: {name}\n{keys}\n");
         (await Any.Cli("component", "apply", file, "--yes", "--timeout", "90s")).Ok();
     }
 

@@ -97,6 +97,21 @@ public sealed class ContinuousStandbyTests(ITestOutputHelper output)
         Assert.Equal((standby.Id, true), (Find(run).Standby, Find(run).History.Sync.InSync));
     }
 
+    [Fact]
+    public void A_standby_is_replaced_only_when_another_node_has_the_space()
+    {
+        using var run = Begin(out var home, out var standby);
+        var others = run.Machines.Except([home, standby]).ToList();
+        others.ForEach(machine => machine.FreeMb = run.Options.SizeMb / 2);
+        run.Faults.Destroy(standby);
+
+        Await(run, () => run.Component!.Blocked is { Operation: BlockedOperation.Standby });
+        Assert.Equal(standby.Id, Find(run).Standby);
+
+        others[^1].FreeMb = int.MaxValue;
+        Await(run, () => Find(run).Standby == others[^1].Id && run.Component!.Blocked is null);
+    }
+
     private static DataRun Begin(out DataMachine home, out DataMachine standby)
     {
         var run = new DataRun(seed: 1, new DataOptions(HomePolicy.Standby, false, false, Count: 1) { IsContinuous = true });

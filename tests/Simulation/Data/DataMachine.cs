@@ -100,6 +100,21 @@ internal sealed class DataMachine : INodeStorage, IDisposable
         report.Work.Add(Work.Reports(State));
         report.Standbys.Add(Standbys.Registry.Reports());
         report.LacksStandbySpace = FreeMb < _run.Options.SizeMb;
+        report.Space = new SpaceReport
+        {
+            Disk = new DiskReport { FreeBytes = (long)FreeMb << 20 },
+            Data =
+            {
+                State
+                    .Running.Assignments.On(Id)
+                    .Select(assignment => new StoredDataReport
+                    {
+                        Component = assignment.Instance.Component,
+                        Ordinal = assignment.Instance.Number,
+                        Bytes = (long)_run.Options.SizeMb << 20,
+                    }),
+            },
+        };
     }
 
     public void MakeFolder(Assignment order)

@@ -40,6 +40,8 @@ internal sealed class PlanWorld
     /// <summary>The state of each standby, as its node reports it.</summary>
     public Dictionary<InstanceId, StandbyCopy> Standbys { get; } = [];
 
+    public Dictionary<string, NodeSpace> Space { get; } = [];
+
     public PlanInput Input =>
         new()
         {
@@ -347,6 +349,7 @@ internal sealed class PlanWorld
             Claims = claims,
             Applied = _index,
             Homes = new HomeList(homes.Count, homes),
+            Space = Space.GetValueOrDefault(name),
             Standbys = State
                 .Running.Assignments.All.Where(assignment =>
                     assignment.Standby == node && Standbys.ContainsKey(assignment.Instance)

@@ -29,7 +29,7 @@ internal static class OperationAlerts
         )
         {
             if (
-                component.Blocked is { } blocked
+                component.Blocked is { Operation: not BlockedOperation.Standby } blocked
                 && !(blocked.Operation == BlockedOperation.Update && reportedUpdates.Contains(component.Name))
             )
             {

@@ -41,6 +41,9 @@ public sealed record NodeView
     /// <summary>Whether a mirrored standby on the node would refuse writes for lack of space.</summary>
     internal bool LacksStandbySpace { get; init; }
 
+    /// <inheritdoc cref="NodeReport.Space"/>
+    internal NodeSpace? Space { get; init; }
+
     public required HomeList Homes { get; init; }
 
     public required long Applied { get; init; }
@@ -120,6 +123,7 @@ public sealed record NodeView
                 NonExclusive = report.NonExclusive,
                 LacksFuse = report.LacksFuse,
                 LacksStandbySpace = report.LacksStandbySpace,
+                Space = report.Space,
                 Homes = (previous?.Homes ?? HomeList.Empty).Merge(report.Homes),
                 Applied = report.Applied,
                 RoutingIndex = report.RoutingIndex,

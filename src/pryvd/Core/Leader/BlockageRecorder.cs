@@ -34,6 +34,7 @@ internal sealed class BlockageRecorder
             .Waits.Where(wait => wait.NeedsOperator)
             .Select(wait => BlockageOf(input.State, wait))
             .OfType<Blockage>()
+            .Concat(plan.BlockedStandbys)
             .ToLookup(blockage => blockage.Instance.Component, StringComparer.Ordinal);
         var before = _differsSince;
         _differsSince = [];

@@ -3,6 +3,7 @@ using Pryv.Internal.V1;
 using Pryvd.Health;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Copies;
 using Pryvd.Model.Jobs;
 
 namespace Pryvd.Leader;
@@ -26,6 +27,9 @@ internal static class ReportReader
     /// indefinitely.
     /// </summary>
     private const long MaxLeaseRemainingMs = 3_600_000;
+
+    /// <summary>Sums of sizes up to this limit do not overflow.</summary>
+    private const long MaxSize = 1L << 56;
 
     /// <summary>Returns an error message, or null if the report is valid.</summary>
     public static string? Validate(AgentReport report)
@@ -78,6 +82,7 @@ internal static class ReportReader
             ],
             LacksFuse = report.LacksFuse,
             LacksStandbySpace = report.LacksStandbySpace,
+            Space = report.Space is { Disk: not null } space ? Read(space) : null,
             Applied = report.Applied,
             RoutingIndex = report.HasRoutingIndex ? report.RoutingIndex : null,
             AwaitsRouting = report.AwaitsRouting,
@@ -146,6 +151,26 @@ internal static class ReportReader
 
     public static StatusReason ReasonOf(StatusRecord status) =>
         ComponentEnumNames.TryParse<StatusReason>(status.Note, out var reason) ? reason : LegacyStatusText.Decode(status.Detail);
+
+    private static NodeSpace Read(SpaceReport space)
+    {
+        var data = space
+            .Data.Take(MaxItems)
+            .DistinctBy(item => (item.Component, item.Ordinal))
+            .ToImmutableDictionary(
+                item => InstanceId.FromNumber(item.Component, item.Ordinal),
+                item => new StoredData(item.HasBytes ? new DataSize(Size(item.Bytes), Size(item.Inodes)) : null, item.Grown)
+            );
+        return new NodeSpace(Read(space.Disk), data)
+        {
+            ComponentDisks = space.ComponentDisks.Take(MaxItems).ToImmutableDictionary(item => item.Key, item => Read(item.Value)),
+        };
+    }
+
+    private static DiskSpace Read(DiskReport disk) =>
+        new(Size(disk.Bytes), Size(disk.FreeBytes), Size(disk.Inodes), Size(disk.FreeInodes));
+
+    private static long Size(long reported) => Math.Clamp(reported, 0, MaxSize);
 
     private static WorkResult? Read(WorkReport work) =>
         EnumNames.TryParseWorkState(work.State, out var state)

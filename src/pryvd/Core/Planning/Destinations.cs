@@ -9,9 +9,36 @@ namespace Pryvd.Planning;
 /// <summary>Chooses the node that an instance moves to with its data, by the same rules as for placing a new instance.</summary>
 public static class Destinations
 {
+    private const int MaxExplainedNodes = 3;
+
     /// <param name="assignment">The instance's current assignment. Its node is excluded.</param>
     /// <param name="requested">The requested node, or null for the best one.</param>
     public static Destination Choose(PlanInput input, Assignment assignment, NodeId? requested)
+    {
+        var (shortages, space) = (new List<string>(), new CopySpace(input));
+        var destination = ChooseIgnoringSpace(input, assignment, requested);
+        while (
+            destination.Node is { } node
+            && IsCopyAhead(input.State, assignment)
+            && space.FindShortageForMove(node.Id, assignment) is { } shortage
+        )
+        {
+            shortages.Add(shortage);
+            input = WithCordoned(input, node.Id);
+            destination = ChooseIgnoringSpace(input, assignment, requested);
+        }
+
+        return destination.Node is null && shortages.Count > 0
+            ? Destination.None($"its data does not fit: {string.Join("; ", shortages.Take(MaxExplainedNodes))}")
+            : destination;
+    }
+
+    /// <summary>A move that has begun has taken its space already, and other jobs do not copy the data folder.</summary>
+    private static bool IsCopyAhead(ClusterState state, Assignment assignment) =>
+        !CopyPolicy.IsHomeUnavailable(state, assignment)
+        && (JobRules.OpenJobOn(state, assignment.Instance) is not { } job || MoveJob.IsChoosingTarget(job));
+
+    private static Destination ChooseIgnoringSpace(PlanInput input, Assignment assignment, NodeId? requested)
     {
         if (input.Running.Components.GetValueOrDefault(assignment.Instance.Component) is not { } component)
         {

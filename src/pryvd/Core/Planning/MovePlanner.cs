@@ -133,12 +133,18 @@ internal static class MovePlanner
         }
 
         return FindHold(builder, item, StopKind.Move)
+            ?? FindHoldForSpace(builder.Input, assignment)
             ?? (
                 DrainMoves.FindFailedMove(state, assignment) is { } job
                     ? new StopHold($"job {job.Id} failed and is retried: {job.Message}", NeedsOperator: true)
                     : null
             );
     }
+
+    private static StopHold? FindHoldForSpace(PlanInput input, Assignment assignment) =>
+        Standbys.WantsMirror(input.State, assignment.Spec) && Destinations.Choose(input, assignment, null) is { Node: null } none
+            ? new StopHold($"the instance cannot be moved: {none.Error}", NeedsOperator: true)
+            : null;
 
     private static StopHold? FindHold(PlanBuilder builder, ClassifiedInstance item, StopKind kind)
     {

@@ -31,6 +31,9 @@ public sealed record Plan(IReadOnlyList<Decision> Decisions, IReadOnlyList<PlanW
     /// <summary>The cluster time of the next scheduled instance start, or null if there is none.</summary>
     public long? DueMs { get; init; }
 
+    /// <summary>The instances run, so these are no waits.</summary>
+    internal IReadOnlyList<Blockage> BlockedStandbys { get; init; } = [];
+
     public bool IsEmpty => Decisions.Count == 0 && Steps.Count == 0;
 }
 

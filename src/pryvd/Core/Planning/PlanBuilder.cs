@@ -51,6 +51,10 @@ internal sealed class PlanBuilder
 
     public StopBudget Budget => field ??= StopBudget.For(Input);
 
+    public CopySpace Space => field ??= new CopySpace(Input);
+
+    public List<Blockage> BlockedStandbys { get; } = [];
+
     /// <summary>Instances that could not be placed with an earlier version, so that only their update can place them.</summary>
     public List<(ClassifiedInstance Item, Func<bool> Place)> AwaitingUpdate { get; } = [];
 
@@ -82,6 +86,7 @@ internal sealed class PlanBuilder
         {
             Steps = _steps,
             IsWatching = _isWatching,
+            BlockedStandbys = BlockedStandbys,
             DueMs = Instances.Min(item => item.DueMs),
         };
     }

@@ -2,6 +2,7 @@ using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
+using Pryvd.Operations;
 
 namespace Pryvd.Planning;
 
@@ -16,6 +17,8 @@ internal static class StandbyPlanner
     /// Maximum number of standby decisions per plan. The number is limited because each decision scans all nodes.
     /// </summary>
     private const int MaxPerPlan = 100;
+
+    private const int MaxExplainedNodes = 3;
 
     public static void Plan(PlanBuilder builder)
     {
@@ -57,12 +60,30 @@ internal static class StandbyPlanner
             else if (Best(builder, item.Assignment, standbyCounts) is { } slot)
             {
                 standbyCounts[slot.Node.Id] = standbyCounts.GetValueOrDefault(slot.Node.Id) + 1;
+                builder.Space.Promise(slot.Node.Id, item.Assignment);
                 builder.AssignStandby(
                     item,
                     slot,
                     $"{ChangeReason(input, item.Assignment)}; node {slot.Node.Name} is the best candidate{DescribeDomain(builder, item.Assignment, slot)}"
                 );
             }
+            else if (Candidates(builder, item.Assignment).Any())
+            {
+                WaitForSpace(builder, item.Assignment);
+            }
+        }
+    }
+
+    private static void WaitForSpace(PlanBuilder builder, Assignment assignment)
+    {
+        builder.Watch();
+        var isMissing = LostHome.StandbyNodeOf(builder.Input.State, assignment) is null or { State: NodeState.Dead };
+        if (isMissing && !builder.Space.AwaitsSize(assignment))
+        {
+            // The reason is written to the log whenever it changes, so it has no numbers.
+            var nodes = JobMessages.Names([.. Candidates(builder, assignment).Select(slot => slot.Node.Name)]);
+            var reason = Clip.AtWord($"its data does not fit on {nodes}", Limits.ReasonCharacters);
+            builder.BlockedStandbys.Add(new Blockage(BlockedOperation.Standby, assignment.Instance, reason));
         }
     }
 
@@ -76,6 +97,7 @@ internal static class StandbyPlanner
             || Candidates(builder, assignment).FirstOrDefault(slot => slot.Node.Id == node) is not { } slot
             || WhyUnsuitable(builder.Input, assignment, node) is not null
             || builder.Input.View.Find(node) is null or { LacksStandbySpace: true }
+            || builder.Space.FindShortageForStandby(node, assignment) is not null
         )
         {
             return false;
@@ -174,7 +196,10 @@ internal static class StandbyPlanner
         var isWanted = Standbys.IntervalMs(builder.Input.State.Settings, assignment.Spec) > 0;
         if (assignment.Standby is { } standbyNode && builder.Pool.Find(standbyNode) is { } slot)
         {
-            return $"node {slot.Node.Name} stores the instance's standby{DescribeDomain(builder, assignment, slot)}";
+            var text = $"node {slot.Node.Name} stores the instance's standby{DescribeDomain(builder, assignment, slot)}";
+            return isWanted && WhyUnsuitable(builder.Input, assignment, standbyNode) is { } why && WhyNone(builder, assignment) is { } none
+                ? $"{text}, but {why}; {none}"
+                : text;
         }
 
         if (!isWanted)
@@ -192,9 +217,30 @@ internal static class StandbyPlanner
             return $"node {awaited.Name} has most of the instance's data, and becomes its standby if it is back within 10 minutes";
         }
 
-        return Best(builder, assignment, []) is null
-            ? "no other node can store the instance's standby copy"
-            : "a standby of the instance will be created shortly";
+        return WhyNone(builder, assignment) ?? "a standby of the instance will be created shortly";
+    }
+
+    /// <summary>Returns why no node can take a new standby, or null if one can.</summary>
+    private static string? WhyNone(PlanBuilder builder, Assignment assignment)
+    {
+        if (Best(builder, assignment, []) is not null)
+        {
+            return null;
+        }
+
+        var shortages = Candidates(builder, assignment)
+            .Take(MaxExplainedNodes)
+            .Select(slot => builder.Space.FindShortageForStandby(slot.Node.Id, assignment))
+            .ToList();
+        if (shortages.Count == 0)
+        {
+            return "no other node can store the instance's standby copy";
+        }
+
+        return !builder.Space.AwaitsSize(assignment)
+            ? $"no other node has the space for a standby: {string.Join("; ", shortages)}. Add a node, or free space there; "
+                + "'pryvd data list' shows the old copies"
+            : "a standby is chosen when the instance's data has been measured";
     }
 
     private static bool IsAboutToBeReplaced(PlanInput input, Assignment? assignment) =>
@@ -267,8 +313,9 @@ internal static class StandbyPlanner
         };
 
     /// <summary>
-    /// Returns the best standby node. The criteria, in order, are: a different failure domain from the instance's node (widest
-    /// domain first), enough capacity to run the instance, a copy of the data, the fewest standbys, and the most free capacity.
+    /// Returns the best node on which the standby fits. The criteria, in order, are: a different failure domain from the instance's
+    /// node (widest domain first), enough capacity to run the instance, the least missing data, the fewest standbys, and the most
+    /// free capacity. Before the data has been measured, no node is passed over for its space.
     /// </summary>
     private static NodeSlot? Best(PlanBuilder builder, Assignment assignment, Dictionary<NodeId, int> standbyCounts) =>
         Candidates(builder, assignment)
@@ -277,9 +324,11 @@ internal static class StandbyPlanner
             .ThenBy(slot => DomainSortKey(builder, assignment, slot), StringComparer.Ordinal)
             .ThenBy(slot => FindFailoverObstacle(builder.Input, assignment, slot) is not null)
             .ThenBy(slot => slot.Node.Id != CopyPolicy.FindFormerHome(builder.Input.State, assignment)?.Id)
+            .ThenBy(slot => builder.Space.LackedBy(slot.Node.Id, assignment).Bytes)
             .ThenBy(slot => standbyCounts.GetValueOrDefault(slot.Node.Id))
             .ThenBy(slot => slot, Comparer<NodeSlot>.Create(NodeRanking.CompareFreeCapacity))
-            .FirstOrDefault();
+            .Take(builder.Space.AwaitsSize(assignment) ? 1 : int.MaxValue)
+            .FirstOrDefault(slot => builder.Space.FindShortageForStandby(slot.Node.Id, assignment) is null);
 
     private static IEnumerable<NodeSlot> Candidates(PlanBuilder builder, Assignment assignment) =>
         builder.Pool.All.Where(slot =>

@@ -20,6 +20,8 @@ internal sealed record StandbyContext(
 {
     public PositionWitnesses Witnesses { get; } = new(Session);
 
+    public SpaceMonitor Space => Receiver.Space;
+
     public NodeId Node => new(Session.NodeId);
 
     public ClusterState State => Session.Store.Read().State;

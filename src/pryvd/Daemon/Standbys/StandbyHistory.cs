@@ -97,6 +97,9 @@ internal sealed class StandbyHistory(StandbyContext context)
         return status.IsComplete
             && !isCovered
             && CopyPolicy.HistoryMs(state) > 0
-            && !CopyRetention.IsShortForHistory(context.Paths);
+            && (
+                (context.Space.GivingUpHistory is { } grown && !grown.Contains(instance))
+                || !CopyRetention.IsShortForHistory(context.Paths)
+            );
     }
 }

@@ -135,6 +135,9 @@ internal sealed record ReceiverRequest(
 
     /// <summary>Set if the tree of a new standby is a former home, which has every write before this time.</summary>
     public long? CompleteAtMs { get; init; }
+
+    /// <summary>Whether this standby has used up the disk's space, and so gives way before the others.</summary>
+    public bool HasGrown { get; init; }
 }
 
 /// <param name="IsComplete">Whether the standby can be promoted.</param>

@@ -21,12 +21,21 @@ internal sealed class History(Descriptor folder) : IDisposable
     /// <summary>A pinned point gives way just before the standby would refuse changes, which is at one reserve.</summary>
     private const double PinnedReserves = 1.25;
 
+    /// <summary>A standby that has grown refuses changes half a reserve before the history of any other gives way.</summary>
+    private const double GrownReserves = 1.5;
+
     private readonly Descriptor _folder = folder;
     private string? _damage;
 
     public Descriptor Folder => _folder;
 
     public PointPins Pins { get; } = new();
+
+    /// <inheritdoc cref="Control.ReceiverRequest.HasGrown"/>
+    public bool HasGrown { get; set; }
+
+    /// <summary>Raises the limits at which this history gives way, and at which its standby refuses changes.</summary>
+    public double ExtraReserves => HasGrown ? GrownReserves : 0;
 
     /// <summary>The ids of the points, oldest first.</summary>
     public List<long> Points =>
@@ -186,7 +195,7 @@ internal sealed class History(Descriptor folder) : IDisposable
     {
         if (
             Points is not [var oldest, ..]
-            || !DiskSpace.IsShort(_folder, Pins.Contains(oldest) ? PinnedReserves : 2, bytes, inodes)
+            || !DiskSpace.IsShort(_folder, ExtraReserves + (Pins.Contains(oldest) ? PinnedReserves : 2), bytes, inodes)
         )
         {
             return false;

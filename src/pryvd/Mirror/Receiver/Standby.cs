@@ -93,7 +93,7 @@ internal sealed class Standby
     {
         get
         {
-            var (state, isFull) = (Store.State, IsShortOfSpace(reserves: 1));
+            var (state, isFull) = (Store.State, IsFull);
             return new StandbyStatus(
                 state.IsComplete,
                 state.Stream,
@@ -112,6 +112,8 @@ internal sealed class Standby
             };
         }
     }
+
+    private bool IsFull => IsShortOfSpace(1 + Store.History.ExtraReserves);
 
     private string? Refusal => _failure is { } failure ? $"the standby cannot apply its changes: {failure.Message}" : null;
 
@@ -198,7 +200,7 @@ internal sealed class Standby
     /// <summary>Refuses further changes while those in the journal can still be applied, and the node has space of its own.</summary>
     public void RequireSpace()
     {
-        if (IsShortOfSpace(reserves: 1))
+        if (IsFull)
         {
             throw new IOException(DiskFull);
         }
@@ -301,7 +303,7 @@ internal sealed class Standby
         return applied;
     }
 
-    private bool IsShortOfSpace(int reserves) => DiskSpace.IsShort(Store.Tree, reserves, Store.BacklogBytes);
+    private bool IsShortOfSpace(double reserves) => DiskSpace.IsShort(Store.Tree, reserves, Store.BacklogBytes);
 
     private void Maintain()
     {
@@ -398,7 +400,7 @@ internal sealed class Standby
     /// <returns>Whether there was anything to do.</returns>
     private bool RunNextTask()
     {
-        var (nowMs, isShort) = (Environment.TickCount64, IsShortOfSpace(reserves: 2));
+        var (nowMs, isShort) = (Environment.TickCount64, IsShortOfSpace(2 + Store.History.ExtraReserves));
         if (isShort && Store.History.TryGiveWay(Store.BacklogBytes))
         {
             return true;

@@ -32,6 +32,7 @@ internal sealed class StandbySlot(string tree)
             }
 
             Standby.ClockOffsetMs = request.ClockOffsetMs;
+            Standby.Store.History.HasGrown = request.HasGrown;
             Standby.Scrub = request.Scrub ?? Standby.Scrub;
             if (request.Keep is { } kept)
             {

@@ -2,6 +2,7 @@ using System.Globalization;
 using Pryvd.Agent.Core;
 using Pryvd.Hosting;
 using Pryvd.Model;
+using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
 
 namespace Pryvd.Agent.Data;
@@ -14,6 +15,9 @@ internal sealed class CopyRetention(CopyCatalog catalog)
 
     /// <summary>When this node last started or the cluster's clock last jumped, whichever is later.</summary>
     public DateTimeOffset RunningSince { get; set; } = DateTimeOffset.UnixEpoch;
+
+    /// <summary>If set, only these instances give up their history when the disk is short of space.</summary>
+    public IReadOnlyCollection<InstanceId>? Grown { get; set; }
 
     /// <summary>Returns warnings for data folders that are no longer in use but may contain an instance's last writes.</summary>
     public static IReadOnlyList<NodeWarning> LeftBehind(IEnumerable<DataCopy> copies) =>
@@ -35,7 +39,8 @@ internal sealed class CopyRetention(CopyCatalog catalog)
             state,
             now.ToUnixTimeMilliseconds(),
             RunningSince.ToUnixTimeMilliseconds(),
-            copies.Any(copy => copy.Role == CopyRole.History || CopyPolicy.IsSafetyCopy(copy)) && IsShortForHistory(catalog.Paths)
+            copies.Any(copy => copy.Role == CopyRole.History || CopyPolicy.IsSafetyCopy(copy)) && IsShortForHistory(catalog.Paths),
+            Grown
         );
 
     public static bool IsShortForHistory(AgentPaths paths)

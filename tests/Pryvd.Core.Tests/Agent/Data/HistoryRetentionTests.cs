@@ -120,6 +120,18 @@ public sealed class HistoryRetentionTests
         Assert.Contains(history[0], Deleted(history, Start + (169 * Hour)));
     }
 
+    [Theory]
+    [InlineData("db", 1)]
+    [InlineData("log", 0)]
+    public void Only_an_instance_that_has_grown_gives_up_its_history(string grown, int expected)
+    {
+        List<DataCopy> history = [Snapshot(Start), Snapshot(Start + Minute)];
+
+        var decisions = CopyPolicy.PlanRetention(history, _records.State, Start + Minute, 0, true, [new InstanceId(grown, 0)]);
+
+        Assert.Equal(expected, decisions.Count);
+    }
+
     private static DataCopy Snapshot(long timeMs) =>
         new()
         {

@@ -6,6 +6,9 @@ internal enum BlockedOperation
     Restart,
     Move,
     Failover,
+
+    /// <summary>The standby is missing, and no node has the space for a new one.</summary>
+    Standby,
 }
 
 /// <summary>Work on a component that cannot proceed until a person acts. The leader records it, so that every node can alert.</summary>

@@ -123,7 +123,7 @@ public static partial class CopyPolicy
     private static IEnumerable<DataCopy> ObsoleteHistory(
         IReadOnlyList<DataCopy> copies,
         RetentionContext context,
-        bool isDiskShort
+        Predicate<DataCopy> givesWay
     )
     {
         var state = context.State;
@@ -139,7 +139,8 @@ public static partial class CopyPolicy
             || (HistoryMs(state) == 0 && copy.Reason is not (CopyReason.Diverged or CopyReason.Replaced))
             || DataResidency.Excludes(state, copy.Instance!.Value, copy.Node)
         );
-        return isDiskShort ? obsolete.Union(deletable.Take(1 + (deletable.Count / ShortageDivisor))) : obsolete;
+        var yielding = deletable.FindAll(givesWay);
+        return obsolete.Union(yielding.Take(1 + (yielding.Count / ShortageDivisor)));
     }
 
     /// <summary>
@@ -149,17 +150,17 @@ public static partial class CopyPolicy
     private static IEnumerable<DataCopy> SurplusSafetyCopies(
         IReadOnlyList<DataCopy> copies,
         RetentionContext context,
-        bool isDiskShort
+        Predicate<DataCopy> givesWay
     )
     {
         foreach (var series in copies.Where(IsSafetyCopy).GroupBy(copy => copy.Instance))
         {
             var oldestFirst = series.OrderBy(copy => copy.TimeMs).ToList();
-            var givesWay = isDiskShort && !MayBeNeeded(oldestFirst[0], context);
+            var yields = givesWay(oldestFirst[0]) && !MayBeNeeded(oldestFirst[0], context);
             var surplus = oldestFirst
                 .Skip(1)
                 .SkipLast(2)
-                .Union(oldestFirst.Where(copy => givesWay && context.NowMs - copy.TimeMs > MinSafetyCopyMs));
+                .Union(oldestFirst.Where(copy => yields && context.NowMs - copy.TimeMs > MinSafetyCopyMs));
             foreach (var copy in surplus.Intersect(DeletableHistory(oldestFirst, copies, context)))
             {
                 yield return copy;

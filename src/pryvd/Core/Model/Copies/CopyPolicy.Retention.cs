@@ -41,12 +41,14 @@ public static partial class CopyPolicy
     /// <param name="isDiskShort">
     /// Whether disk space is so low that older standby snapshots must be deleted; see <see cref="IsShortForHistory"/>.
     /// </param>
+    /// <param name="grown">If set, only these instances give up their snapshots for the shortage.</param>
     public static IReadOnlyList<RetentionDecision> PlanRetention(
         IReadOnlyList<DataCopy> copies,
         ClusterState state,
         long nowMs,
         long runningSinceMs = 0,
-        bool isDiskShort = false
+        bool isDiskShort = false,
+        IReadOnlyCollection<InstanceId>? grown = null
     )
     {
         var byInstance = copies.ToLookup(copy => copy.Instance);
@@ -65,8 +67,9 @@ public static partial class CopyPolicy
         }
 
         var context = new RetentionContext(state, nowMs, runningSinceMs, null, null);
-        var obsolete = ObsoleteHistory(copies, context, isDiskShort)
-            .Concat(SurplusSafetyCopies(copies, context, isDiskShort))
+        bool GivesWay(DataCopy copy) => isDiskShort && (grown is null || grown.Contains(copy.Instance!.Value));
+        var obsolete = ObsoleteHistory(copies, context, GivesWay)
+            .Concat(SurplusSafetyCopies(copies, context, GivesWay))
             .Except(decisions.Select(decision => decision.Copy));
         return [.. decisions, .. obsolete.Where(copy => copy.MountPoint.Length == 0).Select(Deletion)];
     }

@@ -91,6 +91,8 @@ public static class MoveJob
             ? InstanceOf(job)
             : null;
 
+    internal static bool IsChoosingTarget(Job job) => job is { Kind: Name, Step: "check" };
+
     public static InstanceId InstanceOf(Job job) => JobRules.InstanceOf(job.Subjects[0])!.Value;
 
     /// <summary>Returns the node that the job copies from, or null if that node has left the cluster.</summary>

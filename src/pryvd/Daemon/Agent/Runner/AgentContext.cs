@@ -133,6 +133,7 @@ internal sealed record AgentContext
         report.Restarts.Add(Restarts.Reports());
         report.Standbys.Add(Standbys.Reports());
         MirrorReadiness.AddTo(report);
+        report.Space = StandbyManager.Context.Space.Report;
         report.BackupMs.MergeFrom(Backups.Report(Session.Store.Read().State));
         report.HistoryMs.Add(HistoryMs);
         var sentAt = Session.Clock.GetTimestamp();

@@ -32,6 +32,8 @@ internal sealed class MirrorReceiver(ClusterSession session, AgentPaths paths, I
     private (int Pid, long? StartTicks) _process;
     private bool _wasStopped;
 
+    public SpaceMonitor Space { get; } = new(session, paths, driver);
+
     /// <summary>A frozen receiver would leave all standbys behind, and block their promotion. The next call starts a new one.</summary>
     public PeriodicTask Watchdog => new("supervising the mirror's receiver", WatchdogInterval, _ =>
         {
@@ -89,6 +91,7 @@ internal sealed class MirrorReceiver(ClusterSession session, AgentPaths paths, I
         {
             ChangeLog = MirrorChangeLog.PathFor(paths.Home(instance)),
             CompleteAtMs = completeAtMs,
+            HasGrown = Space.HasGrown(instance),
         };
         var reply = await receiver.CallAsync(request, cancel);
         if (reply.Listen != ListenAddress)

@@ -143,6 +143,7 @@ internal sealed class WorkLoop(AgentContext context, IReadOnlyList<WorkKind> kin
         // Catch up with the cluster state before deleting any data. While this machine was switched off, its data may have become
         // the last remaining copy.
         var copies = _catalog.Scan();
+        _retention.Grown = context.StandbyManager.Context.Space.GivingUpHistory;
         var decisions = _retention.Plan(copies, State, now);
         if (decisions.Any(decision => decision.Action == RetentionAction.Delete))
         {
