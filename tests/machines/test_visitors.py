@@ -7,6 +7,7 @@ The steps check times, so they need an otherwise idle host. All times are in sec
 import concurrent.futures
 import contextlib
 import os
+import re
 import shutil
 import signal
 import time
@@ -30,6 +31,8 @@ AFTER_PLUG, PLUG_WATCH = 30, 75
 # The same after the failover from a machine that is still on.
 AFTER_FAILOVER, FAILOVER_WATCH = 45, 180
 FIRMWARE = 10
+# The project's check fails for good after about 40 s, and the drill must then hand back.
+MAX_FAILED_DRILL = 90
 
 
 def wait_until(moment: float) -> None:
@@ -145,6 +148,10 @@ class Drills(DelegatedShop):
 
         with self.faulty_standby("crash", "failed") as standby:
             self.assertRegex(self.laptop.pryvd(*drill, code=1), f"picky/0 did not become healthy on {standby}: .*code 1")
+        with self.faulty_standby("sick", "failed") as standby:
+            output = self.laptop.pryvd(*drill, code=1)
+            self.assertRegex(output, f"picky/0 did not become healthy on {standby}: .*check")
+            self.assertLess(float(re.findall(r"was down for at least ([\d.]+) s", output)[0]), MAX_FAILED_DRILL)
         with self.faulty_standby("error", "failed"):
             self.assertIn("on the standby, the request through the proxy", self.laptop.pryvd(*drill, code=1))
         with self.faulty_standby("hang", "cancelled") as standby:

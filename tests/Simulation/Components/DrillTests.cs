@@ -83,6 +83,34 @@ public sealed class DrillTests
     }
 
     [Fact]
+    public void A_project_that_fails_its_checks_on_its_standby_returns_at_once()
+    {
+        var wiki = new InstanceId("wiki", 0);
+        _run.Put(
+            new ComponentSpec
+            {
+                Name = wiki.Component,
+                Count = 1,
+                Command = ["run"],
+                Home = HomePolicy.Standby,
+                Checks = [new CheckSpec("check", CheckKind.Command, "", "", ["true"], 1_000, 1_000, 1, 1, 0)],
+                Restart = RestartPolicy.Default with { Unhealthy = false },
+            }
+        );
+        _run.Advance(30_000);
+        var (home, standby) = (Find(wiki).Node, _run.Nodes.Single(node => node.Id == Find(wiki).Standby));
+        standby.FailsChecks = true;
+
+        Start("wiki");
+        Until(() => State.Running.StatusOf(Find(wiki))?.State == InstanceState.Unhealthy);
+        _run.Advance(10_000);
+
+        Assert.True(Find(wiki).Node == home && State.Running.IsServing(Find(wiki)), Describe());
+        RequireReturn(JobState.Failed);
+        Assert.StartsWith($"wiki/0 did not become healthy on n{standby.Number}: ", Drill.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Data_that_was_frozen_for_a_failed_handover_is_thawed_after_the_return()
     {
         var wiki = new InstanceId("wiki", 0);

@@ -34,6 +34,9 @@ internal sealed class SimNode
 
     public int Number { get; }
 
+    /// <summary>Whether the processes that start on this machine fail their health checks.</summary>
+    public bool FailsChecks { get; set; }
+
     /// <summary>The command version of the installed pryvd.</summary>
     public uint CommandVersion { get; set; } = Pryvd.Commands.CommandVersions.Known;
 
@@ -375,7 +378,7 @@ internal sealed class SimNode
                         new AgentEvent.HealthChanged(
                             watch.Run.Instance,
                             watch.Run.Run,
-                            !watch.Assignment.Spec.Command.Contains(ComponentRun.Unhealthy),
+                            !FailsChecks && !watch.Assignment.Spec.Command.Contains(ComponentRun.Unhealthy),
                             ""
                         )
                     )

@@ -9,5 +9,6 @@ services:
     expose: [8001]
     volumes: ["./picky.py:/picky.py:ro", "data:/data", "/srv/picky:/machine:ro"]
     restart: always
+    healthcheck: { test: [CMD, python3, -c, "import os; exit(os.path.exists('/machine/sick'))"], interval: 3s }
 volumes:
   data:

@@ -64,6 +64,13 @@ internal static class DrillHandovers
             : JobRules.Cancel(job, stopNow: true);
     }
 
+    /// <summary>
+    /// Whether this job took an instance away for a drill, and its health checks have failed there. An ordinary move keeps waiting,
+    /// but a drill must not prolong an outage that it has caused.
+    /// </summary>
+    public static bool HasFailedChecks(Job job, InstanceStatus? status) =>
+        job.Get(Drill) is not null && !job.Get(IsReturn) && status?.State == InstanceState.Unhealthy;
+
     public static HandoverState Over(ClusterState state, Job drill)
     {
         var jobs = JobsOf(state, drill);
@@ -85,10 +92,11 @@ internal static class DrillHandovers
                 return Start(state, drill, assignment, leg.Standby);
             }
 
-            if (job is not null && (job.State != JobState.Done || !hasArrived))
+            var status = state.Running.StatusOf(assignment);
+            if (job is not null && (job.State != JobState.Done || !hasArrived || HasFailedChecks(job, status)))
             {
                 var error =
-                    hasArrived && state.Running.StatusOf(assignment) is { State: not InstanceState.Healthy } status
+                    hasArrived && status is { State: not InstanceState.Healthy }
                         ? $"{leg.Instance} did not become healthy on {leg.Standby}: {status.Detail}"
                         : $"{leg.Instance} did not stay on {leg.Standby}, because job {job.Id} ended with: {job.Message}";
                 return new HandoverState { Error = error };

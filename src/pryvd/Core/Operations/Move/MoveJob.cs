@@ -421,7 +421,9 @@ public static class MoveJob
             return StepResult.Done($"{instance} runs on {job.Get(To)}{oldDataText}");
         }
 
-        return status?.State is InstanceState.CrashLoop or InstanceState.DataLost || input.Waited > StartTimeout
+        var hasFailed =
+            status?.State is InstanceState.CrashLoop or InstanceState.DataLost || DrillHandovers.HasFailedChecks(job, status);
+        return hasFailed || input.Waited > StartTimeout
             ? Fail(
                 $"{instance} is on {job.Get(To)}{(assignment.Spec.KeepsData ? " with its data" : "")}, but is not "
                     + $"healthy on that node: {status?.Detail ?? "its node has reported nothing"}. "
