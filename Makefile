@@ -298,6 +298,9 @@ else ifeq ($(firstword $(ARGS)),compose)
 else ifeq ($(firstword $(ARGS)),mirror)
 	$(PREPARE) apps
 	PRYVD=$(OUT)/publish/pryvd tests/Benchmarks/Mirror/compare.py $(wordlist 2,$(words $(ARGS)),$(ARGS))
+else ifeq ($(firstword $(ARGS)),mariadb)
+	tests/releases.sh $(OUT)/releases 0.8
+	PRYVD=$(OUT)/publish/pryvd tests/Benchmarks/Mirror/mariadb.py $(OUT)/releases/0.8/pryvd $(wordlist 2,$(words $(ARGS)),$(ARGS))
 else ifeq ($(firstword $(ARGS)),costs)
 	PRYVD=$(OUT)/publish/pryvd tests/Benchmarks/Costs/costs.py $(wordlist 2,$(words $(ARGS)),$(ARGS))
 else ifeq ($(ARGS),patroni)

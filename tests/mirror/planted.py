@@ -26,7 +26,11 @@ BUGS = [
     ("Receiver/BatchPreparer.cs", "undo?.SaveFolder(file);", "", "random_operations"),
     ("Views/PointReader.cs", "_records.Refresh();\n        return", "return", "a_view_stays"),
     ("Sender/NodeTable.cs", "Undo?.BeforeChange(node, folder, name);", "", "survives_failovers"),
-    ("Sender/NameDiff.cs", "item.HasMoved ||", "changed is null ||", "reads_only_the_changes"),
+    ("Sender/FolderComparison.cs", "isReplaced || found!.IsReplaced", "found!.IsReplaced", "only_the_home_has"),
+    ("Sender/NodeTable.cs", "folders.Add(folder);", "folders.AddRange(folder == first ? [folder] : []);", "between_folders"),
+    ("Sender/NodeTable.cs", "Links > node.Names.Count", "Links > int.MaxValue", "unknown_name"),
+    ("Sender/ContentFilter.cs", "RequireAllFolders(HasSkipped,", "RequireAllFolders(false,", "unknown_name"),
+    ("Sender/NameStream.cs", "Discard(previous, path);", "outbox.Append(new Change(ChangeKind.Remove, path));", "between_folders"),
     ("Receiver/Journal.cs", "(timeMs & 1) == 1", "timeMs == long.MaxValue", "flipped_bit"),
     ("Sender/FlowControl.cs", "_safe = (0, -1)", "_safe = (0, 0)", "predecessors_record"),
     ("Sender/ContentOperations.cs", "buffered, offset, offset + data.Length);", "buffered, 0, 0);", "random_changes_and_returns"),
@@ -35,7 +39,7 @@ BUGS = [
     ("Sender/ChangeLog.cs", "_root.FlushDisk();", "", "a_reboot_of_either_side"),
     ("Changes/ChangeHistory.cs", "place.Intents <= last.Intents", "place.Intents >= 0", "may_be_incomplete"),
     ("Changes/ChangeSet.cs", "status.BornNs >= BornFrom ||", "", "the_home_has_lost"),
-    ("Sender/ChangeLog.cs", "hasGaps && IsChangedInGap(status)", "hasGaps && start < 0", "behind_the_mount_are_found"),
+    ("Sender/ChangeLog.cs", "!isRoot && log.CheckForGap(", "start < 0 && log.CheckForGap(", "behind_the_mount_are_found"),
     ("Receiver/BatchApplier.cs", "work.FlushDisk();", "", "survive_a_cut"),
     ("Receiver/StandbyStore.cs", "Applied = applied, IsCatchingUp = true", "Applied = start", "cut_during_a_catch_up"),
 ]
@@ -52,11 +56,11 @@ def main(copy: Path) -> None:
     shutil.copytree(Path(PRYVD).parent, copy / "program")
     for name in ("Directory.Build.props", "Directory.Packages.props", "src/pryvd/Directory.Build.props"):
         shutil.copy(ROOT / name, copy / name)
+    bugs = [bug for bug in BUGS if any(part in bug[3] for part in sys.argv[1:] or [""])]
     # A test that fails without a bug would seem to find every one.
-    for test in sorted({test for *_, test in BUGS}):
+    for test in sorted({test for *_, test in bugs}):
         assert (unchanged := run_test(copy, test)).returncode == 0, f"{test} fails without a planted bug:\n{unchanged.stdout[-2000:]}"
     missed = 0
-    bugs = [bug for bug in BUGS if any(part in bug[3] for part in sys.argv[1:] or [""])]
     for name, text, replacement, test in bugs:
         file = copy / PROJECT / name
         original = file.read_text()

@@ -1,12 +1,14 @@
 #!/usr/bin/env python3
-"""Reads the history that release 0.8 has stored, on a standby and after a failover. RELEASED names its program. Requires root."""
+"""Reads the history that release 0.8 has stored, and catches up with its processes. RELEASED names its program. Requires root."""
 
 import os
 import random
 from pathlib import Path
 
+from folders import grow, shuffle, shuffling
 from model import fail_over, operate
 from pair import MIRROR, Pair, Process, Tree, assert_equal, enter, run, until
+from returns import Machines, slow_link
 
 
 def restart(process: Process, program: str) -> None:
@@ -21,9 +23,27 @@ def check(pair: Pair, points: dict[int, Tree]) -> None:
         assert_equal(f"point {point} differs", expected, pair.read_point(point))
 
 
+def catch_up(pair: Pair, dice: random.Random) -> None:
+    grow(pair.home, dice, depth=3)
+    for _ in range(4):
+        with slow_link("4mbit"), shuffling(pair.home, dice.getrandbits(30), with_links=True):
+            pair.sync()
+        pair.assert_mirrored()
+        pair.disconnect()
+        for _ in range(20):
+            shuffle(pair.home, dice, with_links=True)
+
+
 def main() -> None:
-    released, dice = os.path.abspath(os.environ["RELEASED"]), random.Random(1)
-    with Pair(enter()) as pair:
+    base, released, dice = enter(), os.path.abspath(os.environ["RELEASED"]), random.Random(1)
+    with Machines(base) as pair:
+        restart(pair.receiver, released)
+        catch_up(pair, dice)
+    with Pair(base) as pair:
+        pair.unmount()
+        restart(pair.sender, released)
+        catch_up(pair, dice)
+    with Pair(base) as pair:
         pair.unmount()
         for process in (pair.sender, pair.receiver):
             restart(process, released)
@@ -47,7 +67,7 @@ def main() -> None:
         until("the base is saved", Path(f"{pair.former}.mirror/base/index").exists)
         run("rm", "-rf", pair.home / "copy", pair.home / "table")
         check(pair, points)
-    print("2 passed, 0 failed, 0 skipped")
+    print("4 passed, 0 failed, 0 skipped")
 
 
 main()

@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any
 
 from model import operate, overflow_queue, start_operations
-from pair import KEEP_METADATA, KEEP_NOTHING, Pair, assert_equal, describe, loopback_bytes, run, until
+from pair import KEEP_METADATA, KEEP_NOTHING, Pair, Process, assert_equal, describe, loopback_bytes, run, until
 
 Sequence = Callable[[Path], None]
 MIB = 1 << 20
@@ -19,7 +19,7 @@ SOME_TIME = (10**18, 10**18)
 class Machines(Pair):
     """A pair whose senders keep a record of their changes."""
 
-    def __init__(self, base: Path, period_ms: int = 30_000, kinds: tuple[str, str] = ("ext4", "ext4"), size: str = "2G") -> None:
+    def __init__(self, base: Path, period_ms: int = 30_000, kinds: tuple[str, str] = ("ext4", "ext4"), size: str | None = "2G") -> None:
         self.period_ms = period_ms
         super().__init__(base, size=size, kinds=kinds)
         self.unmount()
@@ -29,10 +29,10 @@ class Machines(Pair):
     def log(self) -> Path:
         return self.home_disk.path / "changes"
 
-    def start_sender(self) -> None:
+    def start_sender(self, *prefix: str) -> None:
         with self.configuring:
             self.sender.command[3] = str(self.home)
-            self.sender.start(more=[f"--changes={self.log}", f"--after={self.record['Stream']}", f"--period-ms={self.period_ms}"])
+            self.sender.start(prefix, more=[f"--changes={self.log}", f"--after={self.record['Stream']}", f"--period-ms={self.period_ms}"])
             self.record = {"Epoch": self.record["Epoch"] + 1, "Stream": self.sender.call()["Stream"], "InSync": False}
             self.configure()
 
@@ -81,8 +81,8 @@ class Machines(Pair):
         self.assert_mirrored()
         return cost
 
-    def bytes_read(self) -> int:
-        return sum(int(Path(f"/proc/{end.process.pid}/io").read_text().split()[1]) for end in (self.sender, self.receiver))
+    def bytes_read(self, *ends: Process) -> int:
+        return sum(int(Path(f"/proc/{end.process.pid}/io").read_text().split()[1]) for end in ends or (self.sender, self.receiver))
 
 
 def overwrite(path: Path, offset: int, data: bytes, flushes: bool = False) -> None:
@@ -169,9 +169,9 @@ def interrupt_catch_up(pair: Machines, after_bytes: int) -> None:
 
 
 @contextlib.contextmanager
-def slow_link() -> Iterator[None]:
+def slow_link(rate: str = "100mbit") -> Iterator[None]:
     """Keeps a catch-up from ending before the test acts. The tests have a network namespace of their own."""
-    run("tc", "qdisc", "add", "dev", "lo", "root", "tbf", "rate", "100mbit", "burst", "256k", "latency", "50ms")
+    run("tc", "qdisc", "add", "dev", "lo", "root", "tbf", "rate", rate, "burst", "256k" if rate == "100mbit" else "66k", "latency", "50ms")
     try:
         yield
     finally:

@@ -18,6 +18,7 @@ from pathlib import Path
 
 from model import cut_standby, overflow_queue, restart_receiver
 from pair import PORT, Pair, Tree, describe, loopback_bytes, run, until
+from returns import Machines
 
 EXT4_MAX_LINKS = 65_000
 FLUSHES = {
@@ -92,13 +93,13 @@ def test_a_promotion_fences_the_sender_and_waiting_programs_can_be_killed(base: 
 
 
 def test_a_catch_up_sends_and_reads_only_the_changes(base: Path, seed: int) -> None:
-    with Pair(base) as pair:
+    with Machines(base) as pair:
         pair.sync()
         (pair.home / "data").write_bytes(random.Random(seed).randbytes(50 << 20))
         for name in "ab":
             (pair.home / name).mkdir()
             (pair.home / name / "file").write_text(name)
-        pair.assert_mirrored()
+        pair.make_old()
         overflow_queue(pair)
         for old, new in ("ac", "ba", "cb"):
             (pair.home / old).rename(pair.home / new)

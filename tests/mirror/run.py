@@ -10,6 +10,7 @@ import time
 import traceback
 
 import damage
+import folders
 import likeness
 import model
 import power_cuts
@@ -25,7 +26,7 @@ def main() -> None:
     base, first = enter(), int(os.environ.get("SEED") or 1)
     tests = {
         f"{module.__name__}.{name}": test
-        for module in (rules, damage, likeness, versions, views, model, returns, power_cuts, programs)
+        for module in (rules, damage, likeness, versions, views, model, returns, folders, power_cuts, programs)
         for name, test in vars(module).items()
         if name.startswith("test_")
     }

@@ -56,6 +56,14 @@ class Benchmark:
         cost = (meter.bytes[only] if only else sum(meter.bytes.values())) - idle
         self.record("cost", max(cost, 0) / MIB, 0.02 * self.project.bytes / MIB + 128, "MiB")
 
+    def record_background_check(self) -> None:
+        if self.project.is_checking():
+            meter = self.measure()
+            until("the check ends", lambda: not self.project.is_checking(), COPY_SECONDS, 1)
+            meter.stop()
+            self.record("background check", meter.seconds, math.inf, "s")
+            self.record("its cost", max(0, meter.bytes[self.project.home] - self.idle_rates["home"] * meter.seconds) / MIB, math.inf, "MiB")
+
     def record_return(self, machine: MeteredMachine, meter: Meter, limit: float, counts_all: bool) -> None:
         returned = time.time()
         machine.power_on()
@@ -66,7 +74,7 @@ class Benchmark:
     def first_copy(self) -> None:
         """The standby's process is killed five times."""
         project, meter = self.project, self.measure()
-        project.deploy("--detach", standby="continuous", update={"rollback": "data"})
+        project.deploy("--detach", standby="continuous")
         standby = project.named(until("a standby is chosen", lambda: project.instance()["standby"].get("node")))
         for sixth in range(1, 6):
             until("the copy advances", lambda: standby.link_bytes - meter.first[standby][1] > project.bytes * sixth / 6.5, COPY_SECONDS, 0.05)
@@ -163,7 +171,7 @@ class Benchmark:
     def rollback(self) -> None:
         project, content, started = self.project, os.urandom(10**7), time.time()
         (project.folder / "document").write_bytes(content)
-        project.deploy()
+        project.deploy(update={"rollback": "data"})
         (project.folder / "document").unlink()
         self.undo(30, content, started, "component", "rollback", "ledger", "--data")
 
@@ -234,6 +242,7 @@ class Benchmark:
             self.event = event.__name__
             say(f"{self.event}, at a load of {os.getloadavg()[0]:.1f}")
             event(self)
+            self.record_background_check()
             self.project.settle()
 
 

@@ -104,6 +104,11 @@ class Project:
         copies = json.loads(self.any.pryvd("data", "list", "ledger/0", "-o", "json"))["copies"]
         return [copy["id"] for copy in copies if copy["role"] == "history"]
 
+    def is_checking(self) -> bool:
+        """Whether the sender still looks for changes behind its mount."""
+        lines = self.home.shell(f"grep -h 'check for changes behind' {self.home.data}/pryvd/mirrors/ledger*/log || true").splitlines()
+        return bool(lines) and "continues" in lines[-1]
+
     def settle(self) -> None:
         """Waits until nothing is under way, and checks that every reported commit exists."""
 

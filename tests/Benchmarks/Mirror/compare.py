@@ -214,4 +214,5 @@ def main() -> None:
                 measure_wordpress(pair, options.images)
 
 
-main()
+if __name__ == "__main__":
+    main()

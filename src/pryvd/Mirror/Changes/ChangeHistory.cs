@@ -20,6 +20,9 @@ internal sealed class ChangeHistory
     /// <summary>The state at which the tree was promoted, for as long as all changes since then are known.</summary>
     public StreamPlace? Origin { get; private set; }
 
+    /// <summary>Has only gaps: those for which no sender has yet searched the whole tree.</summary>
+    public ChangeSet Unchecked { get; set; } = new(bornFrom: long.MaxValue);
+
     /// <summary>The last sender whose changes the tree has.</summary>
     public long Stream => Periods[^1].Stream is not 0 and var stream ? stream : Origin?.Stream ?? 0;
 
@@ -32,10 +35,11 @@ internal sealed class ChangeHistory
             _knownFrom = reader.Read<long>(),
             Origin = reader.Read<StreamPlace>() is { Stream: not 0 } origin ? origin : null,
             Periods = reader.ReadList(Period.Decode),
+            Unchecked = ChangeSet.Decode(ref reader),
         };
 
     public ByteWriter Encode(ByteWriter writer) =>
-        writer.Write(_knownFrom).Write(Origin ?? default).WriteList(Periods, period => period.Encode(writer));
+        Unchecked.Encode(writer.Write(_knownFrom).Write(Origin ?? default).WriteList(Periods, period => period.Encode(writer)));
 
     /// <summary>Begins a period. Before the first one of a sender, other programs may have changed the tree.</summary>
     public Period Begin(long stream, long now, long deadline)
@@ -48,6 +52,7 @@ internal sealed class ChangeHistory
         else if (last is not null)
         {
             period.Changes.AddGap(last.Deadline, now);
+            Unchecked.AddGap(last.Deadline, now);
         }
 
         Periods.Add(period);
@@ -69,7 +74,7 @@ internal sealed class ChangeHistory
         return hasAllRecords ? Union(Periods.Skip(first).Where(period => !IsIn(period, place.Stream, place.Position))) : null;
     }
 
-    public ChangeSet SinceOrigin() => Union(Periods);
+    public ChangeSet? SinceOrigin() => Origin is null ? null : Union(Periods);
 
     /// <summary>Forgets what a complete standby at the given position does not need, and keeps the rest within its bounds.</summary>
     public void Trim(long stream, long? confirmed)

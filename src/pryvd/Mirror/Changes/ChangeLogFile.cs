@@ -15,7 +15,7 @@ internal readonly record struct IntentRecord(ulong Key, long Start, long End);
 /// </summary>
 internal sealed class ChangeLogFile(string path, Descriptor tree)
 {
-    private const int Format = 1;
+    private const int Format = 2;
 
     private static readonly int RecordBytes = Unsafe.SizeOf<IntentRecord>();
 

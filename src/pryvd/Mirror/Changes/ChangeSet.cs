@@ -6,12 +6,15 @@ using Pryvd.Mirror.Wire;
 namespace Pryvd.Mirror.Changes;
 
 /// <summary>
-/// The content of one tree that may have changed during some time. Names and metadata are not in it, because a catch-up compares
-/// all of those. Times are those of the file system, in nanoseconds.
+/// The content of one tree that may have changed during some time, and the folders that lead to any change. Times are those of
+/// the file system, in nanoseconds.
 /// </summary>
 /// <param name="bornFrom">Files that were created from this time on are wholly changed, and need no entry.</param>
 internal sealed class ChangeSet(long bornFrom)
 {
+    /// <summary>The key that stands for every folder. It is the hash of no valid path.</summary>
+    public static readonly ulong AllFolders = KeyOf("/");
+
     /// <summary>The keys are inode numbers, and the hashes of paths that have received an existing file or folder.</summary>
     private readonly Dictionary<ulong, ChangedRanges> _entries = [];
 
@@ -52,6 +55,9 @@ internal sealed class ChangeSet(long bornFrom)
 
     public bool IsWhollyChanged(in FileStatus status) => status.BornNs >= BornFrom || IsChangedInGap(status);
 
+    public bool MayHaveChangedBelow(in FileStatus folder) =>
+        _entries.ContainsKey(folder.Inode) || _entries.ContainsKey(AllFolders) || IsWhollyChanged(folder);
+
     public bool IsChangedInGap(in FileStatus status)
     {
         var changed = status.Changed.TotalNanoseconds;
@@ -60,12 +66,14 @@ internal sealed class ChangeSet(long bornFrom)
 
     public void AddGap(long from, long to) => _gaps.Add((from, to));
 
+    public void AddGaps(ChangeSet other) => _gaps.AddRange([.. other._gaps.Except(_gaps)]);
+
     public ChangedRanges Add(ulong key, long start, long end) => Extend(key, entry => entry.Add(start, end));
 
     public void Add(ChangeSet other)
     {
         BornFrom = Math.Min(BornFrom, other.BornFrom);
-        _gaps.AddRange(other._gaps);
+        AddGaps(other);
         foreach (var (key, ranges) in other._entries)
         {
             Extend(key, entry => entry.Add(ranges));

@@ -20,6 +20,8 @@ internal sealed class ChangedRanges
 
     public int Count => 1 + (_chunks?.Count ?? 0);
 
+    public static ChangedRanges Everything() => new() { _tail = 0 };
+
     public static ChangedRanges Decode(ref ByteReader reader) =>
         new()
         {

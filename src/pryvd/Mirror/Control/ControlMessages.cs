@@ -39,7 +39,7 @@ internal sealed record SenderStatus(long Stream, SyncRecord? Request, ReceiverPh
 }
 
 /// <param name="Bytes">How much the sender has read.</param>
-internal sealed record CatchUpProgress(int Files, int TotalFiles, long Bytes);
+internal sealed record CatchUpProgress(int Files, long Bytes);
 
 internal enum ReceiverAction
 {

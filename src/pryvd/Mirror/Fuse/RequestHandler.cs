@@ -29,7 +29,7 @@ internal sealed class RequestHandler
     {
         (_server, _mount, _nodes, _outbox) = (server, mount, nodes, outbox);
         _names = new NameOperations(nodes, outbox);
-        _content = new ContentOperations(nodes, _names, outbox);
+        _content = new ContentOperations(nodes, _names);
     }
 
     private Node Node => _nodes[_header.Node];

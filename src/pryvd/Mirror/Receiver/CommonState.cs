@@ -17,10 +17,6 @@ internal sealed class CommonState(StandbyStore store)
 
     private ChangeLogFile? Log => LogPath is null ? null : new ChangeLogFile(LogPath, store.Tree);
 
-    /// <summary>A standby that was chosen again keeps its place, unless the data was replaced. An id begins with the lineage.</summary>
-    public StreamPlace PlaceFor(string standbyId) =>
-        store.State.StandbyId.Split('-')[0] == standbyId.Split('-')[0] ? Place : Place with { Stream = 0 };
-
     /// <summary>Returns what a former home has changed since the given state, or null if that is unknown.</summary>
     public ChangeSet? ChangesSince(StreamPlace origin)
     {

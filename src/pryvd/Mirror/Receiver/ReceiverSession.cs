@@ -35,6 +35,7 @@ internal sealed class ReceiverSession(Standby standby, Link link)
     /// <summary>Set during a catch-up by a new sender of the same data.</summary>
     private DivergenceCheck? _divergence;
 
+    private TreeListing? _listing;
     private long _catchUpTimeMs;
     private long? _scrubId;
     private bool _holdsTree;
@@ -50,7 +51,7 @@ internal sealed class ReceiverSession(Standby standby, Link link)
     public void Run()
     {
         var welcome = Link.Begin(MessageKind.Welcome).Write(ResumableStream).Write(standby.Store.Position);
-        welcome.Write(ChangeKinds.Known.Bits).Write(standby.Common.PlaceFor(standby.StandbyId));
+        welcome.Write(ChangeKinds.Known.Bits).Write(standby.Common.Place);
         if (standby.Store.Unfinished is { } unfinished)
         {
             welcome.Write(unfinished.Stream).Write(unfinished.Start).Write(_journal.Received);
@@ -70,9 +71,17 @@ internal sealed class ReceiverSession(Standby standby, Link link)
             _ended.Set();
             link.Abort();
             pinger.Join();
-            if (_phase == ReceiverPhase.CatchingUp && standby.Store.State.IsCatchingUp)
+
+            // A first copy changes the tree as soon as nothing holds it.
+            if (_phase == ReceiverPhase.CatchingUp && (standby.Store.State.IsCatchingUp || !_holdsTree))
             {
-                standby.Store.Unfinished = new UnfinishedCatchUp(_catchUp.Stream, _catchUp.Start, _catchUpTimeMs, _divergence);
+                standby.Store.Unfinished = new UnfinishedCatchUp(
+                    _catchUp.Stream,
+                    _catchUp.Start,
+                    _catchUpTimeMs,
+                    _divergence,
+                    _listing!
+                );
             }
 
             ReleaseTree();
@@ -84,10 +93,10 @@ internal sealed class ReceiverSession(Standby standby, Link link)
         standby.RequireUsable();
 
         // A sender of release 0.8 makes no offer.
-        if (kind is MessageKind.Resume or MessageKind.ListFiles)
+        if (kind is MessageKind.Resume or MessageKind.ListFiles or MessageKind.OpenTree)
         {
             (standby.Mismatch, standby.SenderSkipsUnreadable) = (null, _hasOffer);
-            if (_phase is null && standby.Store.State.IsCatchingUp)
+            if (_phase is null && (standby.Store.State.IsCatchingUp || standby.Store.Unfinished is not null))
             {
                 standby.Use(standby.Store.DiscardCatchUp);
             }
@@ -104,8 +113,15 @@ internal sealed class ReceiverSession(Standby standby, Link link)
                 NoteIntents(body);
                 Acknowledge(flushes: true);
                 break;
-            case MessageKind.ListFiles when _phase is null && !_holdsTree:
-                ListFiles(StreamPlace.Decode(ref body));
+            case MessageKind.ListFiles or MessageKind.OpenTree when _phase is null && !_holdsTree:
+                _listing = OpenTree(StreamPlace.Decode(ref body));
+                SendFiles(kind == MessageKind.ListFiles ? _listing.All() : [_listing.Root]);
+                break;
+            case MessageKind.ListFolder when _holdsTree:
+                SendFiles(_listing!.EntriesOf(body.ReadText()));
+                break;
+            case MessageKind.ReleaseTree when _phase == ReceiverPhase.CatchingUp:
+                ReleaseTree();
                 break;
             case MessageKind.BeginCatchUp when _phase is null && _holdsTree:
                 (_catchUp, _phase) = ((body.Read<long>(), body.Read<long>()), ReceiverPhase.CatchingUp);
@@ -128,6 +144,7 @@ internal sealed class ReceiverSession(Standby standby, Link link)
                 HoldTree();
                 (_catchUp, _phase) = ((unfinished.Stream, unfinished.Start), ReceiverPhase.CatchingUp);
                 (_catchUpTimeMs, _divergence, standby.Store.Unfinished) = (unfinished.TimeMs, unfinished.Divergence, null);
+                _listing = unfinished.Listing;
                 Acknowledge(flushes: true);
                 break;
             case MessageKind.HashRange when _holdsTree:
@@ -142,7 +159,7 @@ internal sealed class ReceiverSession(Standby standby, Link link)
                 break;
             case MessageKind.EndCatchUp when _phase == ReceiverPhase.CatchingUp:
                 standby.Use(EndCatchUp);
-                (_phase, _journal.TimeMs, _divergence) = (ReceiverPhase.Applying, _catchUpTimeMs, null);
+                (_phase, _journal.TimeMs, _divergence, _listing) = (ReceiverPhase.Applying, _catchUpTimeMs, null, null);
                 NoteIntents(body);
                 ReleaseTree();
                 Acknowledge(flushes: false);
@@ -248,7 +265,7 @@ internal sealed class ReceiverSession(Standby standby, Link link)
     }
 
     /// <param name="origin">The state at which the sender's tree was promoted.</param>
-    private void ListFiles(StreamPlace? origin)
+    private TreeListing OpenTree(StreamPlace? origin)
     {
         // The list must include the journal, which cannot be applied while a reader holds the tree.
         for (HoldTree(); standby.Store.BacklogBytes > 0; HoldTree())
@@ -260,42 +277,18 @@ internal sealed class ReceiverSession(Standby standby, Link link)
             }
         }
 
-        var tree = standby.Store.Tree;
-        var changes = origin is null ? null : standby.Common.ChangesSince(origin.Value);
-        var root = Describe("", new FileKind(FileType.Folder), tree);
-        var files = tree.Walk()
-            .Select(entry =>
-            {
-                // The sender does not know this disk's times.
-                if (entry.Status.Type == FileType.Regular && changes?.IsWhollyChanged(entry.Status) == true)
-                {
-                    changes.Add(entry.Status.Inode, 0, long.MaxValue);
-                }
+        _catchUpTimeMs = standby.NowMs;
+        return new TreeListing(standby.Store.Tree, origin is null ? null : standby.Common.ChangesSince(origin.Value));
+    }
 
-                using var file = entry.Parent.Open(entry.Name, Posix.PathOnly);
-                return Describe(entry.Path, entry.Parent.KindOf(entry.Name, entry.Status), file);
-            });
-        foreach (var group in files.Prepend(root).Chunk(FilesPerMessage))
+    private void SendFiles(IEnumerable<ListedFile> files)
+    {
+        foreach (var group in files.Chunk(FilesPerMessage))
         {
             link.Send(ListedFile.EncodeAll(Link.Begin(MessageKind.Files, _message), group));
         }
 
-        foreach (var part in changes?.Encode(new ByteWriter()).Written.ToArray().Chunk(BlockHashes.BlockBytes) ?? [])
-        {
-            link.Send(Link.Begin(MessageKind.OwnChanges, _message).WriteRaw(part));
-        }
-
-        _catchUpTimeMs = standby.NowMs;
         link.Send(Link.Begin(MessageKind.Files, _message));
-    }
-
-    private static ListedFile Describe(string path, FileKind kind, Descriptor file)
-    {
-        var (status, metadata) = (file.Stat(), Metadata.ForCopyOf(file));
-        return new ListedFile(path, kind, status.Inode, status.Size, metadata.Hash())
-        {
-            Times = (metadata.BornNs, status.Modified),
-        };
     }
 
     private void SendHashes(string path, long offset)

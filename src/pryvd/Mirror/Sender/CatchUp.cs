@@ -1,15 +1,14 @@
 using System.Collections.Concurrent;
 using System.Runtime.InteropServices;
 using Pryvd.Mirror.Changes;
-using Pryvd.Mirror.Control;
 using Pryvd.Mirror.Files;
 using Pryvd.Mirror.Wire;
 
 namespace Pryvd.Mirror.Sender;
 
 /// <summary>
-/// Makes the standby equal to the folder while the service writes. Once the names are equal, the service's changes are streamed
-/// as usual, and the differing blocks go between them. One pass is therefore enough under any load.
+/// Makes the standby equal to the folder while the service writes. Once the names in a folder are equal, the service's changes
+/// there are streamed as usual, and the differing blocks go between them. One pass is therefore enough under any load.
 /// </summary>
 /// <param name="replies">The bodies of the receiver's replies, in order.</param>
 internal sealed class CatchUp(
@@ -21,8 +20,11 @@ internal sealed class CatchUp(
     CancellationToken cancel
 )
 {
-    /// <summary>How many ranges the receiver hashes in advance.</summary>
-    private const int MaxRequests = 16;
+    /// <summary>How much the receiver hashes in advance.</summary>
+    private const long MaxRequestedBytes = 16 << 20;
+
+    /// <summary>A small file costs a seek, and counts as this much.</summary>
+    private const long MinBytesPerRequest = 128 << 10;
 
     /// <summary>Leaves most of the queue to the service.</summary>
     private const long MaxUnreceivedBytes = FlowControl.MaxUnreceivedBytes / 4;
@@ -38,40 +40,68 @@ internal sealed class CatchUp(
     /// <summary>The offsets of the current file's unreadable blocks. The standby keeps what it has there.</summary>
     private readonly List<long> _unreadable = [];
 
-    /// <summary>Receives the changes of a former home since this tree's promotion. They are complete when the list is.</summary>
-    public required ByteWriter StandbyChanges { get; init; }
-
-    /// <summary>Set while the names are equal and files remain to be compared.</summary>
-    public CatchUpPlan? Plan { get; set; }
+    private CatchUpPlan Plan => nodes.Plan!;
 
     /// <param name="place">The state of the standby's data, if it knows one.</param>
-    public void Run(StreamPlace place)
+    /// <param name="listsFolders">False for a receiver of release 0.8.</param>
+    public void Begin(StreamPlace place, bool listsFolders)
     {
-        var request = Link.Begin(MessageKind.ListFiles);
-        link.Send(nodes.Log.FindOrigin() is { } origin ? request.Write(origin) : request);
+        var listing = listsFolders
+            ? StandbyListing.Open(link, Receive, nodes.Log.FindOrigin())
+            : StandbyListing.ReadAll(link, Receive);
         nodes.Log.FlushEarlierWrites();
-        nodes.WithAllNames(() => SendNames(new NameDiff(ReceiveList()), place), cancel);
-        Finish();
+        lock (nodes.Gate)
+        {
+            nodes.Plan = new CatchUpPlan(nodes, outbox.Stream, outbox.Restart())
+            {
+                Listing = listing,
+                Filter = nodes.Log.Watch(listing.Root.Changes is null ? place : null),
+            };
+            Plan.Add(new FileToCompare(nodes.Root, listing.Root));
+        }
+
+        MirrorLog.Write($"The standby needs a catch-up. Comparing {(Plan.Filter is null ? "all" : "the changed")} files.");
+        link.Send(Link.Begin(MessageKind.BeginCatchUp).Write(outbox.Stream).Write(Plan.Start).Write(listing.NeedsHold));
+        outbox.StartSending(Plan.Start);
     }
 
-    /// <summary>Compares the remaining files of the plan.</summary>
+    /// <summary>Works through the plan, which an earlier connection may have begun.</summary>
     public void Finish()
     {
-        var files = Plan!.Remaining();
-        outbox.Progress = new CatchUpProgress(Plan.TotalFiles - files.Count, Plan.TotalFiles, Bytes: 0);
-        using var hashes = RequestHashes(files).GetEnumerator();
-        foreach (var file in files)
+        var folders = new FolderComparison(nodes, outbox, Plan, path => Plan.Listing.List(path, link, Receive));
+        for (var holdsTree = true; ; )
         {
-            SendFile(file, hashes);
-            Plan.FinishFile();
-            outbox.Progress = outbox.Progress with { Files = outbox.Progress.Files + 1 };
+            outbox.Progress = Plan.Progress;
+            WaitUntilReceived(outbox.End - MaxUnreceivedBytes);
+            if (holdsTree && !Locked(() => Plan.NeedsPreviousTree))
+            {
+                link.Send(Link.Begin(MessageKind.ReleaseTree));
+                holdsTree = false;
+            }
+
+            if (Plan.Removing.Count > 0)
+            {
+                folders.RemoveNext();
+            }
+            else if (Locked(() => Plan is { Surplus.Count: > 0, HasComparisons: false, Current.Count: 0 }))
+            {
+                folders.ReuseSurplus();
+                Locked(Plan.BeginRemoval);
+            }
+            else if (Locked(Plan.Advance))
+            {
+                SendCurrent(folders);
+            }
+            else
+            {
+                break;
+            }
         }
 
         WaitUntilReceived(outbox.End);
         link.Send(Link.Begin(MessageKind.EndCatchUp).Write(nodes.Log.Intents));
         outbox.Progress = null;
         Plan.Dispose();
-        Plan = null;
     }
 
     private static IEnumerable<long> RangesOf(FileToCompare file)
@@ -85,92 +115,69 @@ internal sealed class CatchUp(
         }
     }
 
-    private List<ListedFile> ReceiveList()
-    {
-        var files = new List<ListedFile>();
-        while (replies.Take(cancel) is { Length: > 0 } reply)
-        {
-            files.AddRange(ListedFile.DecodeAll(new ByteReader(reply)));
-        }
+    private byte[] Receive() => replies.Take(cancel);
 
-        return files;
+    private bool Locked(Func<bool> use)
+    {
+        using var table = nodes.Gate.EnterScope();
+        return use();
     }
 
-    private ContentFilter? CreateFilter(StreamPlace place)
+    private void SendCurrent(FolderComparison folders)
     {
-        if (StandbyChanges.Length == 0)
+        var files = Plan.Current.Select(file => file.Node.Kind.IsFolder ? Visit(folders, file) : Narrow(file)).ToList();
+        using var hashes = RequestHashes(files.OfType<FileToCompare>()).GetEnumerator();
+        foreach (var file in files)
         {
-            return nodes.Log.Since(place) is { } changes ? new ContentFilter(changes, standby: null) : null;
-        }
-
-        var reader = new ByteReader(StandbyChanges.Written);
-        return nodes.Log.SinceOrigin() is { } own ? new ContentFilter(own, ChangeSet.Decode(ref reader)) : null;
-    }
-
-    private IEnumerable<FileToCompare> Narrow(List<FileToCompare> files, ContentFilter filter, long start)
-    {
-        foreach (var compared in files)
-        {
-            cancel.ThrowIfCancellationRequested();
-            using var file = nodes.TryOpen(compared.Node);
-            if (file is not null && filter.Narrow(compared, file, start) is { } narrowed)
+            if (file is not null)
             {
-                yield return narrowed;
+                SendFile(file, hashes);
             }
+
+            using var table = nodes.Gate.EnterScope();
+            Plan.FinishFile();
         }
     }
 
-    private void SendNames(NameDiff diff, StreamPlace place)
+    /// <returns>The folder, if its metadata may differ.</returns>
+    private static FileToCompare? Visit(FolderComparison folders, FileToCompare folder)
     {
-        long start;
-        ContentFilter? filter;
-        HashSet<FileId>? changed;
-        lock (nodes.Gate)
+        if (folders.TrySkip(folder))
         {
-            (filter, changed) = (CreateFilter(place), place.Stream == outbox.Stream ? outbox.ChangedSince(place.Position) : null);
-            diff.Compare(nodes.Root, changed, filter);
-            start = outbox.Restart(diff.AddChanges);
+            return null;
         }
 
-        MirrorLog.Write(
-            $"The standby needs a catch-up. Comparing {(filter is null && changed is null ? "all" : "the changed")} files."
-        );
-        link.Send(
-            Link.Begin(MessageKind.BeginCatchUp)
-                .Write(outbox.Stream)
-                .Write(start)
-                .Write(diff.Files.Exists(file => file.StandbyBytes > 0))
-        );
-        outbox.StartSending(start);
-        outbox.Progress = new CatchUpProgress(Files: 0, diff.Files.Count, Bytes: 0);
-        Plan = new CatchUpPlan(
-            nodes,
-            start,
-            filter is null ? diff.Files : [.. Narrow(diff.Files, filter, start)],
-            diff.Files.Count
-        );
+        folders.Compare(folder);
+        return folder;
+    }
+
+    private FileToCompare? Narrow(FileToCompare compared)
+    {
+        using var file = Plan.Filter is null ? null : nodes.TryOpen(compared.Node);
+        return file is null ? compared : Plan.Filter!.Narrow(compared, file, Plan.Start);
     }
 
     /// <summary>Yields the standby's hashes for each range of each file.</summary>
-    private IEnumerable<byte[]> RequestHashes(List<FileToCompare> files)
+    private IEnumerable<byte[]> RequestHashes(IEnumerable<FileToCompare> files)
     {
-        var outstanding = 0;
+        var (requests, bytes) = (new Queue<long>(), 0L);
         foreach (var file in files)
         {
             foreach (var offset in RangesOf(file))
             {
                 link.Send(Link.Begin(MessageKind.HashRange).WriteText(file.Counterpart!.Path).Write(offset));
-                if (++outstanding == MaxRequests)
+                var size = Math.Clamp(file.StandbyBytes - offset, MinBytesPerRequest, BlockHashes.RangeBytes);
+                requests.Enqueue(size);
+                for (bytes += size; bytes >= MaxRequestedBytes; bytes -= requests.Dequeue())
                 {
-                    outstanding--;
-                    yield return replies.Take(cancel);
+                    yield return Receive();
                 }
             }
         }
 
-        for (; outstanding > 0; outstanding--)
+        while (requests.TryDequeue(out _))
         {
-            yield return replies.Take(cancel);
+            yield return Receive();
         }
     }
 
@@ -258,7 +265,7 @@ internal sealed class CatchUp(
         using (node.Content.Enter())
         {
             var range = _blocks.Read(file, offset, out var unreadable);
-            outbox.Progress = outbox.Progress! with { Bytes = outbox.Progress.Bytes + range.Length };
+            outbox.Progress = Plan.Progress = Plan.Progress with { Bytes = Plan.Progress.Bytes + range.Length };
             var modified = file.Stat().Modified;
             for (var index = 0; index < standbyHashes.Length || index * BlockHashes.BlockBytes < range.Length; index++)
             {
@@ -291,7 +298,7 @@ internal sealed class CatchUp(
         // Unreadable blocks are repaired at the end of their file, so another connection must find them again.
         if (_unreadable.Count == 0)
         {
-            Plan!.Offset = offset + BlockHashes.RangeBytes;
+            Plan.Current.Peek().From = offset + BlockHashes.RangeBytes;
         }
     }
 

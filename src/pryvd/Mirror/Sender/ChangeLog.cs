@@ -12,7 +12,7 @@ internal sealed record ChangeLogOptions(string? Path, long After, long PeriodMs)
 }
 
 /// <summary>
-/// Records which content is about to change, so that a catch-up reads only that, even after a power cut. A period is needed until
+/// Records which content and folders are about to change, so that a catch-up reads only that, even after a power cut. A period is needed until
 /// both the disk and the standby have flushed its changes.
 /// </summary>
 internal sealed class ChangeLog
@@ -39,6 +39,12 @@ internal sealed class ChangeLog
 
     private bool _hasFlushedDisk;
 
+    /// <summary>That of the running catch-up.</summary>
+    private ContentFilter? _filter;
+
+    /// <summary>Whether an earlier catch-up has left out a folder.</summary>
+    private bool _hasSkipped;
+
     /// <summary>Set after a failure of the disk. No file is kept from then on.</summary>
     private volatile bool _isDistrusted;
 
@@ -54,6 +60,9 @@ internal sealed class ChangeLog
 
     /// <inheritdoc cref="StreamPlace.Intents"/>
     public long Intents => Volatile.Read(ref _flushedIntents);
+
+    /// <summary>Whether files may have changed behind the mount, in folders that no record names.</summary>
+    public bool HasUncheckedGaps => _history.Unchecked.HasGaps;
 
     private Period Current => _history.Periods[^1];
 
@@ -88,11 +97,57 @@ internal sealed class ChangeLog
         }
     }
 
-    /// <inheritdoc cref="ChangeHistory.Since"/>
-    public ChangeSet? Since(StreamPlace place)
+    /// <summary>Returns the changes since a standby's state, including all until <see cref="EndWatch"/>, or null if they are unknown.</summary>
+    /// <param name="place">Null for a former home, which knows its own changes since this tree's promotion.</param>
+    public ContentFilter? Watch(StreamPlace? place)
     {
         using var gate = _gate.EnterScope();
-        return _history.Since(place, running: _outbox.Stream);
+        var changes = place is { } known ? _history.Since(known, running: _outbox.Stream) : _history.SinceOrigin();
+        return _filter = changes is null ? null : new ContentFilter(this, changes, _gate);
+    }
+
+    public void EndWatch()
+    {
+        using var gate = _gate.EnterScope();
+        (_hasSkipped, _filter) = (_hasSkipped || _filter?.HasSkipped == true, null);
+    }
+
+    /// <summary>Makes catch-ups look into every folder, until a standby has all changes so far.</summary>
+    /// <param name="restarts">Whether the standby needs a new catch-up.</param>
+    public void RequireAllFolders(bool restarts, string reason)
+    {
+        lock (_gate)
+        {
+            Add(Current, ChangeSet.AllFolders, 0, long.MaxValue);
+            Current.IsUsed = true;
+        }
+
+        if (restarts)
+        {
+            _outbox.Interrupt(reason);
+        }
+    }
+
+    /// <summary>Returns whether a file was changed while no sender ran, and makes sure that a catch-up finds it.</summary>
+    /// <param name="isInRoot">Every catch-up compares the root and its entries, where a promotion changes the marker.</param>
+    public bool CheckForGap(FileStatus status, bool isInRoot)
+    {
+        using var gate = _gate.EnterScope();
+        if (_history.Unchecked.IsChangedInGap(status) && (!isInRoot || status.Type == FileType.Folder))
+        {
+            // The standby's position may be beyond the period of the gap by now.
+            Current.Changes.AddGaps(_history.Unchecked);
+            EndGapCheck();
+            RequireAllFolders(_hasSkipped || _filter?.HasSkipped == true, "files were changed behind the mount");
+        }
+
+        return _history.Periods.Exists(period => period.Changes.IsChangedInGap(status));
+    }
+
+    public void EndGapCheck()
+    {
+        using var gate = _gate.EnterScope();
+        _history.Unchecked = new ChangeSet(bornFrom: long.MaxValue);
     }
 
     /// <summary>Returns the state at which this tree was promoted, or null if that is no longer known.</summary>
@@ -100,12 +155,6 @@ internal sealed class ChangeLog
     {
         using var gate = _gate.EnterScope();
         return _history.Origin;
-    }
-
-    public ChangeSet? SinceOrigin()
-    {
-        using var gate = _gate.EnterScope();
-        return _history.Origin is null ? null : _history.SinceOrigin();
     }
 
     /// <summary>A standby may get what was written before this process started, so a power cut must not take that from this disk.</summary>
@@ -180,6 +229,7 @@ internal sealed class ChangeLog
         if (isSetBack || now >= Current.Deadline || Current.Changes.Count >= ChangeHistory.MaxEntries / 4)
         {
             _history.Begin(_outbox.Stream, now, now + _periodNs);
+            _filter?.Changes.Add(Current.Changes);
             _unwritten.Add(new IntentRecord(Key: 0, now, now + _periodNs));
 
             // Otherwise this record may wait for the next one, because the previous period covers all files that are born later.
@@ -243,24 +293,20 @@ internal sealed class ChangeLog
         Volatile.Write(ref _flushedIntents, intents);
     }
 
-    /// <summary>Returns when the record is on the disk.</summary>
-    private void Record(Period period, ulong key, long start, long end)
+    /// <summary>Returns the number of records that must be flushed before the change.</summary>
+    private long Add(Period period, ulong key, long start, long end)
     {
-        long needed;
-        lock (_gate)
+        using var gate = _gate.EnterScope();
+        var ranges = period.Changes.Find(key);
+        if (ranges?.Covers(start, end) != true)
         {
-            var ranges = period.Changes.Find(key);
-            if (ranges?.Covers(start, end) != true)
-            {
-                ranges = period.Changes.Add(key, start, end);
-                ranges.Intent = ++Current.Intents;
-                _unwritten.Add(new IntentRecord(key, start, end));
-            }
-
-            needed = ranges.Intent;
+            ranges = period.Changes.Add(key, start, end);
+            ranges.Intent = ++Current.Intents;
+            _unwritten.Add(new IntentRecord(key, start, end));
+            _filter?.Changes.Add(key, start, end);
         }
 
-        Flush(needed);
+        return ranges.Intent;
     }
 
     /// <summary>One flush covers the records of all threads that have waited for it.</summary>
@@ -303,75 +349,65 @@ internal sealed class ChangeLog
         Volatile.Write(ref _flushedIntents, intents);
     }
 
-    private void RecordChange(Period period, Node node, Descriptor file, long start, long end)
-    {
-        bool hasGaps;
-        lock (_gate)
-        {
-            var ranges = period.Changes.Find(node.Id.Inode);
-            if (start < end && ranges?.Covers(start, end) == true && ranges.Intent <= Intents)
-            {
-                return;
-            }
-
-            hasGaps = _history.Periods.Exists(other => other.Changes.HasGaps);
-        }
-
-        if (start >= end && !hasGaps)
-        {
-            return;
-        }
-
-        // This change overwrites the time that shows a change behind the mount.
-        var status = file.Stat();
-        if (hasGaps && IsChangedInGap(status))
-        {
-            node.WasChangedBehindMount = true;
-            Record(period, node.Id.Inode, 0, long.MaxValue);
-        }
-        else if (start < end)
-        {
-            // One record covers all appends.
-            Record(period, node.Id.Inode, start, end > status.Size ? long.MaxValue : end);
-        }
-    }
-
-    private bool IsChangedInGap(FileStatus status)
+    private bool IsRecorded(Period period, ulong key, long start, long end)
     {
         using var gate = _gate.EnterScope();
-        return _history.Periods.Exists(period => period.Changes.IsChangedInGap(status));
+        return period.Changes.Find(key) is { } ranges && ranges.Covers(start, end) && ranges.Intent <= Intents;
     }
 
-    /// <summary>One change that is under way. Its methods are called before the disk is changed.</summary>
+    /// <summary>One change that is under way. Its methods are called before the disk is changed, and return when the records are on it.</summary>
     internal readonly struct Intent(ChangeLog log, Period period) : IDisposable
     {
-        /// <summary>An empty range stands for a change of the metadata.</summary>
+        public long PeriodStart => period.Changes.BornFrom;
+
+        public bool IsCurrent
+        {
+            get
+            {
+                using var gate = log._gate.EnterScope();
+                return period == log.Current;
+            }
+        }
+
+        /// <summary>Announces the first change of a file in this period.</summary>
+        /// <param name="folders">The folders that lead to the file, without the root. A folder is among its own.</param>
+        public void ChangeFirst(Node node, in FileStatus status, List<Node> folders, bool hasUnknownNames, long start, long end)
+        {
+            var needed = hasUnknownNames ? AddAll(ChangeSet.AllFolders) : 0;
+            foreach (var folder in folders)
+            {
+                needed = IsOld(folder) ? Math.Max(needed, AddAll(folder.Id.Inode)) : needed;
+            }
+
+            // This change overwrites the time that shows a change behind the mount.
+            var isRoot = node.Kind.IsFolder && folders.Count == 0;
+            if (!isRoot && log.CheckForGap(status, isInRoot: folders.Count == 0))
+            {
+                needed = Math.Max(needed, AddAll(node.Id.Inode));
+            }
+
+            log.Flush(start < end && IsOld(node) ? Math.Max(needed, AddRange(node, status.Size, start, end)) : needed);
+        }
+
+        /// <summary>Announces a further change. One of the metadata has an empty range, and needs no record.</summary>
         public void Change(Node node, Descriptor file, long start, long end)
         {
-            if (IsOldFile(node))
+            if (start < end && IsOld(node) && !log.IsRecorded(period, node.Id.Inode, start, end))
             {
-                log.RecordChange(period, node, file, start, end);
+                log.Flush(AddRange(node, file.Stat().Size, start, end));
             }
         }
 
         /// <summary>Called after a file was created, and before it gets data. The clock may have been set back.</summary>
         public void Create(Node node)
         {
-            if (IsOldFile(node))
-            {
-                log.Record(period, node.Id.Inode, 0, long.MaxValue);
-            }
+            log.Flush(IsOld(node) ? AddAll(node.Id.Inode) : 0);
+            node.AnnouncedIn = PeriodStart;
         }
 
         /// <summary>Announces a further or a new name of a file.</summary>
-        public void Name(Node node, Descriptor file, string path)
-        {
-            Change(node, file, 0, 0);
-            if (node.Kind.IsFolder || IsOldFile(node))
-            {
-                log.Record(period, ChangeSet.KeyOf(path), 0, long.MaxValue);
-            }
-        }
+        public void Name(Node node, string path) =>
+            log.Flush(node.Kind.IsFolder || IsOld(node) ? AddAll(ChangeSet.KeyOf(path)) : 0);
 
         public void Dispose()
         {
@@ -379,6 +415,12 @@ internal sealed class ChangeLog
             period.Running--;
         }
 
-        private bool IsOldFile(Node node) => node.Kind.IsRegular && node.BornNs < period.Changes.BornFrom;
+        private bool IsOld(Node node) => node.BornNs < PeriodStart;
+
+        private long AddAll(ulong key) => log.Add(period, key, 0, long.MaxValue);
+
+        /// <summary>One record covers all appends.</summary>
+        private long AddRange(Node node, long size, long start, long end) =>
+            log.Add(period, node.Id.Inode, start, end > size ? long.MaxValue : end);
     }
 }

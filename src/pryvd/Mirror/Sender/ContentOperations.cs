@@ -4,7 +4,7 @@ using Pryvd.Mirror.Wire;
 namespace Pryvd.Mirror.Sender;
 
 /// <summary>Reads and changes the content and metadata of files. Different files proceed in parallel.</summary>
-internal sealed class ContentOperations(NodeTable nodes, NameOperations names, Outbox outbox)
+internal sealed class ContentOperations(NodeTable nodes, NameOperations names)
 {
     /// <summary>Direct I/O with this alignment works on every disk.</summary>
     public const int Alignment = 4_096;
@@ -117,7 +117,7 @@ internal sealed class ContentOperations(NodeTable nodes, NameOperations names, O
         var intent = nodes.Log.Begin();
         try
         {
-            intent.Change(node, file, start, end);
+            nodes.Announce(intent, node, file, start, end);
             return intent;
         }
         catch
@@ -132,11 +132,8 @@ internal sealed class ContentOperations(NodeTable nodes, NameOperations names, O
     {
         using (names.EnterWithName(node, file))
         {
-            if (nodes.PathOf(node) is { } path)
-            {
-                // The time is read under the table's lock, so that the last of several parallel writes has the latest.
-                outbox.Append(change with { Path = path, Modified = file.Stat().Modified }, node.Kind.IsFolder ? null : node);
-            }
+            // The time is read under the table's lock, so that the last of several parallel writes has the latest.
+            names.AppendChange(node, change with { Modified = file.Stat().Modified });
         }
     }
 

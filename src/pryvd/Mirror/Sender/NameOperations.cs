@@ -12,14 +12,17 @@ internal sealed class NameOperations(NodeTable nodes, Outbox outbox)
     /// <summary>Leaves a device file with the number 0 under the old name. Overlay file systems hide lower files that way.</summary>
     private const uint Whiteout = 4;
 
+    private readonly NameStream _stream = new(nodes, outbox);
+
     /// <summary>The file belongs to the user as whom the thread acts, so a crash never leaves it owned by root.</summary>
     /// <param name="name">Null for O_TMPFILE.</param>
     public Node Create(Node parent, string? name, FileKind kind, uint mode, uint umask, out FileStatus status)
     {
+        using var intent = nodes.Log.Begin();
+        Announce(intent, parent);
         lock (nodes.Gate)
         {
             RequireUnreserved(parent, name ?? "");
-            using var intent = nodes.Log.Begin();
             using var folder = name is null ? nodes.OpenForChange(parent) : nodes.OpenForChange(parent, name);
             var inheritsAcl = parent.HasDefaultAcl ??= folder.GetAttribute(ExtendedAttributes.DefaultAcl) is not null;
             using var file = CreateFile(folder, name, kind, (inheritsAcl ? mode : mode & ~umask) & FileStatus.PermissionMask);
@@ -34,17 +37,23 @@ internal sealed class NameOperations(NodeTable nodes, Outbox outbox)
     public FileStatus Link(Node node, Node parent, string name)
     {
         using var file = nodes.Open(node);
+        using var intent = nodes.Log.Begin();
+        Announce(intent, parent);
         using (EnterWithName(node, file))
         {
             RequireUnreserved(parent, name);
-            var path = nodes.PathOf(node) ?? throw new PosixException(Errno.NoEntry, "link");
+            if (node.Names.Count == 0)
+            {
+                throw new PosixException(Errno.NoEntry, "link");
+            }
+
             using var folder = nodes.OpenForChange(parent, name);
-            using var intent = nodes.Log.Begin();
-            intent.Name(node, file, PathOf(parent, name));
+            AnnounceName(intent, node, parent, name);
             folder.Link(name, file);
-            outbox.Append(new Change(ChangeKind.Link, path) { NewPath = PathOf(parent, name) }, node);
+            _stream.Link(node, parent, name);
             nodes.Attach(parent, name, node);
             node.Lookups++;
+            node.ChangedAt = outbox.End;
             RemoveUnnamed(node);
             Touch(parent, folder);
             return file.Stat();
@@ -53,12 +62,13 @@ internal sealed class NameOperations(NodeTable nodes, Outbox outbox)
 
     public void Remove(Node parent, string name, bool isFolder)
     {
+        using var intent = nodes.Log.Begin();
+        Announce(intent, parent);
         lock (nodes.Gate)
         {
             var node = Find(parent, name) ?? throw new PosixException(Errno.NoEntry, "unlink");
             using var folder = nodes.OpenForChange(parent, name);
             using var staysOpen = nodes.Open(node);
-            using var intent = nodes.Log.Begin();
             nodes.RemoveName(node, folder, name, isGone =>
             {
                 if (!isGone)
@@ -66,7 +76,7 @@ internal sealed class NameOperations(NodeTable nodes, Outbox outbox)
                     folder.Remove(name, isFolder);
                 }
             });
-            outbox.Append(new Change(ChangeKind.Remove, PathOf(parent, name)), changed: null);
+            _stream.Remove(node, parent, name);
             nodes.Detach(parent, name);
             nodes.DropIfUnused(node);
             Touch(parent, folder);
@@ -81,6 +91,9 @@ internal sealed class NameOperations(NodeTable nodes, Outbox outbox)
             throw new PosixException(Errno.Invalid, "rename");
         }
 
+        using var intent = nodes.Log.Begin();
+        Announce(intent, parent);
+        Announce(intent, newParent);
         lock (nodes.Gate)
         {
             RequireUnreserved(newParent, newName);
@@ -100,7 +113,6 @@ internal sealed class NameOperations(NodeTable nodes, Outbox outbox)
             // XFS changes the modification time of a folder that is exchanged.
             using var exchanged = flags == Exchange && node.Kind.IsFolder ? nodes.OpenForChange(node) : null;
             using var otherExchanged = flags == Exchange && other is { Kind.IsFolder: true } ? nodes.OpenForChange(other) : null;
-            using var intent = nodes.Log.Begin();
             AnnounceName(intent, node, newParent, newName);
             if (flags == Exchange && other is not null)
             {
@@ -130,23 +142,15 @@ internal sealed class NameOperations(NodeTable nodes, Outbox outbox)
                 return (node, other);
             }
 
-            var kind = flags == Exchange ? ChangeKind.Exchange : ChangeKind.Rename;
-            outbox.Append(new Change(kind, PathOf(parent, name)) { NewPath = PathOf(newParent, newName) }, node);
-            nodes.Detach(parent, name);
+            _stream.Rename(node, (parent, name), other, (newParent, newName), exchanges: flags == Exchange);
+            node.ChangedAt = outbox.End;
             if (other is not null)
             {
-                nodes.Detach(newParent, newName);
-                if (flags == Exchange)
-                {
-                    nodes.Attach(parent, name, other);
-                    outbox.MarkChanged(other);
-                    Touch(other, otherExchanged);
-                }
-
+                other.ChangedAt = node.ChangedAt;
+                Touch(other, otherExchanged);
                 nodes.DropIfUnused(other);
             }
 
-            nodes.Attach(newParent, newName, node);
             if ((flags & Whiteout) != 0)
             {
                 using var whiteout = folder.Open(name, Posix.PathOnly);
@@ -166,11 +170,15 @@ internal sealed class NameOperations(NodeTable nodes, Outbox outbox)
     {
         lock (nodes.Gate)
         {
-            if (nodes.PathOf(node) is { } path)
-            {
-                outbox.Append(change with { Path = path }, changed: null);
-            }
+            _stream.Append(node, change);
         }
+    }
+
+    /// <summary>Queues a change of a file. The caller holds the table's lock.</summary>
+    public void AppendChange(Node node, in Change change)
+    {
+        _stream.Append(node, change);
+        node.ChangedAt = outbox.End;
     }
 
     /// <summary>Releases references of the kernel.</summary>
@@ -209,7 +217,7 @@ internal sealed class NameOperations(NodeTable nodes, Outbox outbox)
         scope.Dispose();
         if (file.Stat().Links > 0)
         {
-            nodes.WithAllNames(() => node.HasAllNames = true, CancellationToken.None);
+            nodes.FindAllNames(node);
         }
 
         return nodes.Gate.EnterScope();
@@ -246,14 +254,30 @@ internal sealed class NameOperations(NodeTable nodes, Outbox outbox)
         node.IsUnnamed = name is null;
         nodes.Attach(node.IsUnnamed ? nodes.Root : parent, name ?? $"{TreePath.UnnamedPrefix}{node.Number}", node);
         var metadata = parent.HasDefaultAcl == false ? Metadata.WithoutAttributes(status) : Metadata.From(file);
-        outbox.Append(Change.Create(nodes.PathOf(node)!, kind, metadata.WithBirthTime(status)), node);
+        AppendChange(node, Change.Create("", kind, metadata.WithBirthTime(status)));
         return node;
+    }
+
+    private void Announce(ChangeLog.Intent intent, Node node)
+    {
+        if (node.AnnouncedIn != intent.PeriodStart)
+        {
+            using var file = nodes.Open(node);
+            nodes.Announce(intent, node, file);
+        }
     }
 
     private void AnnounceName(ChangeLog.Intent intent, Node node, Node parent, string name)
     {
-        using var file = nodes.Open(node);
-        intent.Name(node, file, PathOf(parent, name));
+        Announce(intent, node);
+        intent.Name(node, TreePath.Join(nodes.PathOf(parent)!, name));
+
+        // A later period may know the file only under its previous folders.
+        if (!intent.IsCurrent)
+        {
+            using var later = nodes.Log.Begin();
+            Announce(later, parent);
+        }
     }
 
     private void RequireUnreserved(Node parent, string name)
@@ -269,7 +293,7 @@ internal sealed class NameOperations(NodeTable nodes, Outbox outbox)
         if (node.IsUnnamed)
         {
             node.IsUnnamed = false;
-            outbox.Append(new Change(ChangeKind.Remove, node.Names[0].Name), changed: null);
+            _stream.Remove(node, nodes.Root, node.Names[0].Name);
             nodes.Detach(nodes.Root, node.Names[0].Name);
         }
     }
@@ -277,13 +301,11 @@ internal sealed class NameOperations(NodeTable nodes, Outbox outbox)
     private Node? Find(Node parent, string name) =>
         parent.Entries!.GetValueOrDefault(name) ?? nodes.Lookup(parent, name, references: 0, out _);
 
-    private string PathOf(Node parent, string name) => TreePath.Join(nodes.PathOf(parent)!, name);
-
     private void Touch(Node node, Descriptor? folder)
     {
-        if (folder is not null && nodes.PathOf(node) is { } path)
+        if (folder is not null)
         {
-            outbox.Append(new Change(ChangeKind.Touch, path) { Modified = folder.Stat().Modified }, changed: null);
+            _stream.Append(node, new Change(ChangeKind.Touch) { Modified = folder.Stat().Modified });
         }
     }
 }

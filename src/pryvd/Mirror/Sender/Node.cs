@@ -20,8 +20,8 @@ internal sealed class Node(ulong number, FileId id, FileKind kind, long bornNs)
     /// <inheritdoc cref="FileStatus.BornNs"/>
     public long BornNs => bornNs;
 
-    /// <summary>Whether the file's time of change showed a change while no sender ran, before this sender overwrote that time.</summary>
-    public bool WasChangedBehindMount { get; set; }
+    /// <summary>The start of the last period of the change log that has the folders above this file. It needs no lock.</summary>
+    public long AnnouncedIn { get; set; }
 
     /// <summary>Held from a change of the file until that change is queued. Taken before the lock of the table.</summary>
     public RangeLock Content => LazyInitializer.EnsureInitialized(ref _content, () => new RangeLock());
@@ -34,6 +34,15 @@ internal sealed class Node(ulong number, FileId id, FileKind kind, long bornNs)
 
     /// <summary>How many references the kernel has.</summary>
     public ulong Lookups { get; set; }
+
+    /// <summary>How many references a catch-up has. They do not keep a deleted file.</summary>
+    public int Holds { get; set; }
+
+    /// <summary>Whether the file has had several names. Never set for a folder.</summary>
+    public bool HasLinks { get; set; }
+
+    /// <summary>Set while all entries of a folder must stay in the table.</summary>
+    public bool KeepsEntries { get; set; }
 
     public Descriptor? File { get; set; }
 
@@ -53,7 +62,7 @@ internal sealed class Node(ulong number, FileId id, FileKind kind, long bornNs)
     /// <summary>Whether the file is known to have no capabilities. Guarded by <see cref="Content"/>.</summary>
     public bool LacksCapabilities { get; set; }
 
-    /// <summary>The position in the stream after the file's last change.</summary>
+    /// <summary>The end of the stream at the file's last change.</summary>
     public long ChangedAt { get; set; }
 
     /// <summary>Whether the file was deleted, and has a name only in the trash of the history.</summary>

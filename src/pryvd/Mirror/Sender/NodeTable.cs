@@ -38,6 +38,9 @@ internal sealed class NodeTable
     /// <summary>Set after a promotion, if the tree has a history.</summary>
     public UndoWriter? Undo { get; set; }
 
+    /// <summary>Set during a catch-up, and for a while after its connection has ended.</summary>
+    public CatchUpPlan? Plan { get; set; }
+
     public Node this[ulong number] =>
         _byNumber.TryGetValue(number, out var node) ? node : throw new PosixException(Errno.Stale, "lookup");
 
@@ -65,6 +68,33 @@ internal sealed class NodeTable
                 end -= name.Length + 1;
             }
         });
+    }
+
+    /// <summary>Tells the change log that a file is about to change. An empty range stands for its metadata or its entries.</summary>
+    public void Announce(ChangeLog.Intent intent, Node node, Descriptor file, long start = 0, long end = 0)
+    {
+        if (node.AnnouncedIn == intent.PeriodStart)
+        {
+            intent.Change(node, file, start, end);
+            return;
+        }
+
+        var (status, folders) = (file.Stat(), new List<Node>());
+        bool hasUnknownNames;
+        lock (Gate)
+        {
+            hasUnknownNames = !node.Kind.IsFolder && node.WithoutTrash(status).Links > node.Names.Count;
+            foreach (var first in node.Kind.IsFolder ? [node] : node.Names.Select(name => name.Parent))
+            {
+                for (var folder = first; folder.Names.Count > 0; folder = folder.Names[0].Parent)
+                {
+                    folders.Add(folder);
+                }
+            }
+        }
+
+        intent.ChangeFirst(node, status, folders, hasUnknownNames, start, end);
+        node.AnnouncedIn = intent.PeriodStart;
     }
 
     public List<Node> All() => [.. _byNumber.Values];
@@ -171,6 +201,7 @@ internal sealed class NodeTable
             }
 
             node.Lookups += references;
+            node.HasLinks |= !node.Kind.IsFolder && status.Links > 1;
             return node;
         }
     }
@@ -207,7 +238,11 @@ internal sealed class NodeTable
         var pending = new Stack<Node>([first]);
         while (pending.TryPop(out var node))
         {
-            var isUsed = node == Root || node.Lookups > 0 || node.Entries?.Count > 0 || (_pins > 0 && node.Names.Count > 0);
+            var isUsed =
+                node == Root
+                || node.Lookups > 0
+                || node.Entries?.Count > 0
+                || node.Names.Exists(name => _pins > 0 || node.Holds > 0 || name.Parent.KeepsEntries);
             if (isUsed || !_byNumber.TryRemove(node.Number, out _))
             {
                 continue;
@@ -225,22 +260,48 @@ internal sealed class NodeTable
         }
     }
 
-    /// <summary>Reads the whole tree while it is in use, and runs an action during which the table has every name.</summary>
-    public void WithAllNames(Action action, CancellationToken cancel)
+    /// <summary>Reads a folder while it is in use, and runs an action under the lock while the table has all its entries.</summary>
+    public void WithEntries(Node folder, Action action)
     {
-        Pin();
+        lock (Gate)
+        {
+            folder.KeepsEntries = true;
+        }
+
+        try
+        {
+            using var file = TryOpen(folder);
+            file?.Names().ForEach(name => Lookup(folder, name, references: 0, out _));
+            using var table = Gate.EnterScope();
+            action();
+        }
+        finally
+        {
+            using var table = Gate.EnterScope();
+            folder.KeepsEntries = false;
+            folder.Entries!.Values.ToList().ForEach(DropIfUnused);
+        }
+    }
+
+    /// <summary>Reads the whole tree while it is in use, so that the table has every name of a file.</summary>
+    public void FindAllNames(Node node)
+    {
+        lock (Gate)
+        {
+            _pins++;
+        }
+
         try
         {
             for (var pending = UnreadFolders(); pending.Count > 0; pending = UnreadFolders())
             {
                 while (pending.TryPop(out var folder))
                 {
-                    cancel.ThrowIfCancellationRequested();
                     ReadEntries(folder, pending);
                 }
             }
 
-            action();
+            node.HasAllNames = true;
         }
         finally
         {
@@ -290,16 +351,7 @@ internal sealed class NodeTable
         folder.HasAllEntries = true;
     }
 
-    /// <summary>Keeps every known name in the table until <see cref="Unpin"/>.</summary>
-    public void Pin()
-    {
-        lock (Gate)
-        {
-            _pins++;
-        }
-    }
-
-    public void Unpin()
+    private void Unpin()
     {
         lock (Gate)
         {

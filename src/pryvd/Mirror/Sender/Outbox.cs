@@ -21,13 +21,15 @@ internal sealed class Outbox(long stream)
 
     private readonly Lock _gate = new();
     private readonly ChangeQueue _queue = new();
-    private readonly ChangedFiles _changed = new();
     private readonly FlowControl _flow = new(stream);
     private readonly List<WaitingCall> _waiting = [];
     private bool _isQueuing;
 
-    /// <summary>The end of a catch-up's first changes. Their size follows the number of files, and does not count as overflow.</summary>
-    private long _catchUpEnd;
+    /// <summary>Why changes are not queued, unless the queue has overflowed.</summary>
+    private string? _interruption;
+
+    /// <summary>The changes before this position do not count as overflow.</summary>
+    private long _burstEnd;
 
     /// <summary>The position up to which changes were sent. Null if no connection takes changes.</summary>
     private long? _sent;
@@ -74,14 +76,13 @@ internal sealed class Outbox(long stream)
     private static long NowMs => Environment.TickCount64;
 
     /// <summary>The caller holds the lock of the node table.</summary>
-    /// <param name="changed">The file that a later catch-up must compare.</param>
-    public void Append(in Change change, Node? changed)
+    public void Append(in Change change)
     {
         bool wakes;
         lock (_gate)
         {
             var unsent = _queue.End - _sent;
-            _isQueuing &= _queue.End - Math.Max(_queue.Start, _catchUpEnd) < MaxQueuedBytes;
+            _isQueuing &= _queue.End - Math.Max(_queue.Start, _burstEnd) < MaxQueuedBytes;
             if (_isQueuing)
             {
                 _queue.Append(change);
@@ -92,11 +93,6 @@ internal sealed class Outbox(long stream)
             }
 
             _flow.OnAppended(_queue.End, NowMs);
-            if (changed is not null)
-            {
-                MarkChanged(changed);
-            }
-
             wakes = (unsent == 0 && !IsPolled) || (unsent < SendAtBytes && _queue.End - _sent >= SendAtBytes);
         }
 
@@ -106,13 +102,31 @@ internal sealed class Outbox(long stream)
         }
     }
 
-    public void MarkChanged(Node node)
+    /// <summary>Queues the names of one folder, which may be more than the queue allows. The caller holds the lock of the node table.</summary>
+    public void AllowBurst(Action append)
+    {
+        Locked(() => _burstEnd = long.MaxValue);
+        try
+        {
+            append();
+        }
+        finally
+        {
+            Locked(() => _burstEnd = _queue.End);
+        }
+    }
+
+    /// <summary>Ends the connection, and makes the next one begin a new catch-up.</summary>
+    public void Interrupt(string reason)
     {
         lock (_gate)
         {
-            node.ChangedAt = _queue.End;
-            _changed.Add(node.Id, _queue.End);
+            (_isQueuing, _interruption) = (false, reason);
+            _queue.Skip();
+            _flow.OnAppended(_queue.End, NowMs);
         }
+
+        HasWork.Set();
     }
 
     /// <summary>Asks the standby to flush all changes so far, and returns their position.</summary>
@@ -195,17 +209,14 @@ internal sealed class Outbox(long stream)
     /// <summary>Whether all changes after a position are still queued.</summary>
     public bool CanResume(long position) => Locked(() => _isQueuing && position >= _queue.Start && position <= _queue.End);
 
-    public HashSet<FileId>? ChangedSince(long position) => Locked(() => _changed.Since(position));
-
-    /// <summary>Replaces the queue with the first changes of a catch-up. The caller holds the lock of the node table.</summary>
+    /// <summary>Empties the queue for a catch-up. The caller holds the lock of the node table.</summary>
     /// <returns>The position of the first change.</returns>
-    public long Restart(Action<ChangeQueue> addChanges)
+    public long Restart()
     {
         lock (_gate)
         {
             _queue.Skip();
-            addChanges(_queue);
-            (_isQueuing, _catchUpEnd) = (true, _queue.End);
+            (_isQueuing, _interruption) = (true, null);
             return _queue.Start;
         }
     }
@@ -240,7 +251,7 @@ internal sealed class Outbox(long stream)
 
             if (!_isQueuing)
             {
-                throw new IOException($"the standby has fallen more than {MaxQueuedBytes >> 20} MiB behind");
+                throw new IOException(_interruption ?? $"the standby has fallen more than {MaxQueuedBytes >> 20} MiB behind");
             }
 
             var needsFlush = NeedsFlush;
@@ -275,7 +286,6 @@ internal sealed class Outbox(long stream)
             _queue.DropBefore(acknowledgement.Durable);
             if (acknowledgement.Phase != ReceiverPhase.CatchingUp)
             {
-                _changed.Prune(acknowledgement.Durable);
                 Confirmed = acknowledgement.Durable;
             }
         });

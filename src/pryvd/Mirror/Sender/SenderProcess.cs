@@ -16,6 +16,9 @@ internal sealed class SenderProcess
     private const int QuietMs = 500;
     private const int LastFlushTimeoutMs = 5_000;
 
+    /// <summary>The times of files lag by up to this much. A change after the unmount must get a later one than the mount's last.</summary>
+    private const int FileClockTickMs = 20;
+
     /// <summary>A daemon asks for the status every two seconds.</summary>
     private const int DaemonTimeoutMs = 5_000;
 
@@ -25,6 +28,7 @@ internal sealed class SenderProcess
         (BitConverter.ToInt64(RandomNumberGenerator.GetBytes(sizeof(long))) & long.MaxValue) | 1
     );
     private readonly StandbyConnector _connector;
+    private readonly GapCheck _gaps;
     private readonly FuseServer _server;
     private readonly NodeTable _nodes;
     private readonly Lock _finishing = new();
@@ -43,7 +47,8 @@ internal sealed class SenderProcess
         var nodes = _nodes = new NodeTable(root) { Log = log };
         _mount = FuseMount.Over(folder, root.StatDisk());
         _server = new FuseServer(_mount, nodes, _outbox);
-        _connector = new StandbyConnector(nodes, _outbox);
+        _gaps = new GapCheck(root, log, _outbox);
+        _connector = new StandbyConnector(nodes, _outbox, _gaps);
     }
 
     /// <param name="history">After a promotion, the work folder that the tree had as a standby.</param>
@@ -63,6 +68,7 @@ internal sealed class SenderProcess
         sender._mount.StartWriteback();
         sender._nodes.Undo = history is null ? null : UndoWriter.TryStart(sender._nodes.Root.File!, history);
         sender._server.Start();
+        Threads.Start("gaps", sender._gaps.Run);
         Threads.Start("connect", sender._connector.Run);
         Threads.Start("changes", sender._nodes.Log.Run);
         control.Start(sender.Serve);
@@ -106,6 +112,7 @@ internal sealed class SenderProcess
         {
             var end = _outbox.End;
             NoteMount();
+            Thread.Sleep(FileClockTickMs);
             var hasDaemon = Environment.TickCount64 - Volatile.Read(ref _requestedAtMs) < DaemonTimeoutMs;
             if (end == seen && !_mount.IsBoundElsewhere() && (_outbox.LeaveSync() || !hasDaemon) && _mount.TryUnmount())
             {
@@ -153,6 +160,7 @@ internal sealed class SenderProcess
             if (request.Unmount)
             {
                 NoteMount();
+                Thread.Sleep(FileClockTickMs);
                 _mount.Unmount();
                 Finish();
                 Environment.Exit(0);

@@ -19,15 +19,14 @@ internal sealed class SenderSession(NodeTable nodes, Outbox outbox, Link link, T
     /// <summary>Held from taking a message until it is sent, which keeps the changes in order.</summary>
     private readonly Lock _sending = new();
     private readonly ByteWriter _message = new();
-    private readonly ByteWriter _standbyChanges = new();
     private long _pingTime;
     private string? _failure;
 
     /// <summary>Receives the reason why the standby takes no changes, although it is connected.</summary>
     public required Action<string> ReportRefusal { get; init; }
 
-    /// <summary>The catch-up that the previous connection has left unfinished. After <see cref="Run"/>, that of this one.</summary>
-    public CatchUpPlan? Plan { get; set; }
+    /// <inheritdoc cref="GapCheck.FirstPartDone"/>
+    public required ManualResetEventSlim MayCatchUp { get; init; }
 
     /// <returns>The reason why the connection ended.</returns>
     public string Run()
@@ -73,8 +72,7 @@ internal sealed class SenderSession(NodeTable nodes, Outbox outbox, Link link, T
             {
                 case MessageKind.Welcome when _threads.Count == 0:
                     var (stream, position, kinds) = (body.Read<long>(), body.Read<long>(), ChangeKinds.Decode(ref body));
-                    var place = StreamPlace.Decode(ref body) ?? new StreamPlace(stream, position, StreamPlace.UnknownIntents);
-                    Start(place, mayResume: stream == outbox.Stream, kinds, body);
+                    Start(stream, position, kinds, body);
                     break;
                 case MessageKind.Refusal:
                     ReportRefusal(body.ReadText());
@@ -98,9 +96,6 @@ internal sealed class SenderSession(NodeTable nodes, Outbox outbox, Link link, T
                 case MessageKind.Files or MessageKind.Hashes:
                     _replies.Add(body.Rest.ToArray());
                     break;
-                case MessageKind.OwnChanges:
-                    _standbyChanges.WriteRaw(body.Rest);
-                    break;
                 case MessageKind.Block:
                     _blocks.Add(body.Rest.ToArray());
                     break;
@@ -120,9 +115,10 @@ internal sealed class SenderSession(NodeTable nodes, Outbox outbox, Link link, T
         }
     }
 
-    /// <param name="unfinished">The stream, start and position of a catch-up that the standby has kept, or nothing.</param>
-    private void Start(StreamPlace place, bool mayResume, ChangeKinds receiver, ByteReader unfinished)
+    /// <param name="rest">The standby's place, and the stream, start and position of a catch-up that it has kept.</param>
+    private void Start(long stream, long position, ChangeKinds receiver, ByteReader rest)
     {
+        var place = StreamPlace.Decode(ref rest);
         link.Send(Link.Begin(MessageKind.Offer).Write(ChangeKinds.Known.Bits));
         if (ChangeKinds.Known.FindMismatch(receiver) is { } mismatch)
         {
@@ -134,51 +130,42 @@ internal sealed class SenderSession(NodeTable nodes, Outbox outbox, Link link, T
 
         MeasureDistance();
         if (
-            !unfinished.Rest.IsEmpty
-            && (unfinished.Read<long>(), unfinished.Read<long>()) == (outbox.Stream, Plan?.Start)
-            && unfinished.Read<long>() is var position
-            && outbox.CanResume(position)
+            !rest.Rest.IsEmpty
+            && (rest.Read<long>(), rest.Read<long>()) == (outbox.Stream, nodes.Plan?.Start)
+            && rest.Read<long>() is var received
+            && outbox.CanResume(received)
         )
         {
             link.Send(Link.Begin(MessageKind.ContinueCatchUp));
-            outbox.StartSending(position);
+            outbox.StartSending(received);
             MirrorLog.Write("The catch-up continues.");
-            StartCatchUp(catchUp => catchUp.Finish());
+            StartCatchUp(begin: null);
         }
-        else if (mayResume && outbox.CanResume(place.Position))
+        else if (stream == outbox.Stream && outbox.CanResume(position))
         {
             link.Send(Link.Begin(MessageKind.Resume).Write(nodes.Log.Intents));
-            outbox.StartSending(place.Position);
+            outbox.StartSending(position);
         }
         else
         {
-            Plan?.Dispose();
-            Plan = null;
-            StartCatchUp(catchUp => catchUp.Run(place));
+            nodes.Plan?.Dispose();
+            StartCatchUp(catchUp =>
+                catchUp.Begin(place ?? new(stream, position, StreamPlace.UnknownIntents), listsFolders: place is not null)
+            );
         }
 
         _threads.Add(Threads.Start("send", () => Guard(Send)));
     }
 
-    private void StartCatchUp(Action<CatchUp> run) => _threads.Add(Threads.Start("catch-up", () => Guard(() => RunCatchUp(run))));
+    private void StartCatchUp(Action<CatchUp>? begin) =>
+        _threads.Add(Threads.Start("catch-up", () => Guard(() => RunCatchUp(begin))));
 
-    private void RunCatchUp(Action<CatchUp> run)
+    private void RunCatchUp(Action<CatchUp>? begin)
     {
-        var repair = new BlockRepair(link, _blocks, _ended.Token);
-        var catchUp = new CatchUp(nodes, outbox, link, _replies, repair, _ended.Token)
-        {
-            StandbyChanges = _standbyChanges,
-            Plan = Plan,
-        };
-        try
-        {
-            run(catchUp);
-        }
-        finally
-        {
-            Plan = catchUp.Plan;
-        }
-
+        var catchUp = new CatchUp(nodes, outbox, link, _replies, new BlockRepair(link, _blocks, _ended.Token), _ended.Token);
+        MayCatchUp.Wait(_ended.Token);
+        begin?.Invoke(catchUp);
+        catchUp.Finish();
         MirrorLog.Write("The catch-up is complete.");
     }
 

@@ -5,7 +5,7 @@ using Pryvd.Mirror.Wire;
 namespace Pryvd.Mirror.Sender;
 
 /// <summary>Keeps the sender connected to its standby. It needs no daemon to reconnect.</summary>
-internal sealed class StandbyConnector(NodeTable nodes, Outbox outbox)
+internal sealed class StandbyConnector(NodeTable nodes, Outbox outbox, GapCheck gaps)
 {
     private const int MinRetryDelayMs = 50;
     private const int MaxRetryDelayMs = 1_000;
@@ -13,7 +13,6 @@ internal sealed class StandbyConnector(NodeTable nodes, Outbox outbox)
     private readonly Lock _gate = new();
     private readonly AutoResetEvent _retargeted = new(false);
     private SenderSession? _session;
-    private CatchUpPlan? _plan;
     private long _planExpiresAtMs;
 
     public StandbyTarget? Target { get; private set; }
@@ -41,13 +40,12 @@ internal sealed class StandbyConnector(NodeTable nodes, Outbox outbox)
             // The plan outlasts a missing target, because each change of the target first removes it.
             if (Environment.TickCount64 > _planExpiresAtMs)
             {
-                _plan?.Dispose();
-                _plan = null;
+                nodes.Plan?.Dispose();
             }
 
             if (Target is not { } target)
             {
-                _retargeted.WaitOne(_plan is null ? Timeout.Infinite : MaxRetryDelayMs);
+                _retargeted.WaitOne(nodes.Plan is null ? Timeout.Infinite : MaxRetryDelayMs);
                 continue;
             }
 
@@ -68,7 +66,7 @@ internal sealed class StandbyConnector(NodeTable nodes, Outbox outbox)
             using var session = new SenderSession(nodes, outbox, link, TimeSpan.FromMilliseconds(target.MaxRoundTripMs))
             {
                 ReportRefusal = reason => Error = reason,
-                Plan = _plan,
+                MayCatchUp = gaps.FirstPartDone,
             };
             lock (_gate)
             {
@@ -81,7 +79,7 @@ internal sealed class StandbyConnector(NodeTable nodes, Outbox outbox)
             }
 
             var reason = session.Run();
-            (_plan, _planExpiresAtMs) = (session.Plan, Environment.TickCount64 + UnfinishedCatchUp.TimeoutMs);
+            _planExpiresAtMs = Environment.TickCount64 + UnfinishedCatchUp.TimeoutMs;
             lock (_gate)
             {
                 _session = null;

@@ -1,5 +1,3 @@
-using Pryvd.Mirror.Files;
-
 namespace Pryvd.Mirror.Wire;
 
 /// <summary>The messages on a link. A later release may append fields, and both ends skip kinds that they do not know.</summary>
@@ -17,7 +15,7 @@ internal enum MessageKind : byte
     /// <summary>From the receiver: its time.</summary>
     Ping = 3,
 
-    /// <summary>From the receiver: <see cref="ListedFile"/>s, and then their times. An empty message ends the list.</summary>
+    /// <summary>From the receiver: <see cref="ListedFile"/>s. An empty message ends the list.</summary>
     Files = 4,
 
     /// <summary>From the receiver: the <see cref="BlockHashes"/> of one range.</summary>
@@ -32,13 +30,10 @@ internal enum MessageKind : byte
     /// <summary>From the receiver: the content of one block, or nothing if it cannot read it.</summary>
     Block = 8,
 
-    /// <summary>From a former home, before the end of its list: the next bytes of its <see cref="Changes.ChangeSet"/>.</summary>
-    OwnChanges = 9,
-
     /// <summary>From the sender: the stream continues at the position of the welcome. The number of intents follows.</summary>
     Resume = 16,
 
-    /// <summary>From the sender: asks for all files, to prepare a catch-up. A promoted tree adds its origin.</summary>
+    /// <summary>From the sender, if either end is of release 0.8: asks for all files, to prepare a catch-up.</summary>
     ListFiles = 17,
 
     /// <summary>From the sender: the stream's id, its next position, and whether hashes will be requested.</summary>
@@ -67,6 +62,15 @@ internal enum MessageKind : byte
 
     /// <summary>From the sender: the unfinished catch-up of the welcome continues.</summary>
     ContinueCatchUp = 26,
+
+    /// <summary>From the sender: asks for the root of the tree, to prepare a catch-up. A promoted tree adds its origin.</summary>
+    OpenTree = 27,
+
+    /// <summary>From the sender: asks for the entries of a listed folder.</summary>
+    ListFolder = 28,
+
+    /// <summary>From the sender: the catch-up asks no more about the tree from before it.</summary>
+    ReleaseTree = 29,
 }
 
 internal enum ReceiverPhase : byte
@@ -90,34 +94,4 @@ internal readonly record struct Acknowledgement(long Received, long Durable, Rec
         new(reader.Read<long>(), reader.Read<long>(), reader.Read<ReceiverPhase>());
 
     public ByteWriter Encode(ByteWriter writer) => writer.Write(Received).Write(Durable).Write(Phase);
-}
-
-/// <summary>One name in the standby's folder at the start of a catch-up.</summary>
-internal sealed record ListedFile(string Path, FileKind Kind, ulong Inode, long Size, UInt128 MetadataHash)
-{
-    /// <summary>The time of birth in nanoseconds, and that of the last modification. Null from release 0.8.</summary>
-    public (long Born, Timestamp Modified)? Times { get; set; }
-
-    public static List<ListedFile> DecodeAll(ByteReader reader)
-    {
-        var files = reader.ReadList(Decode);
-        foreach (var file in reader.Rest.IsEmpty ? [] : files)
-        {
-            file.Times = (reader.Read<long>(), reader.ReadTime());
-        }
-
-        return files;
-    }
-
-    public static ByteWriter EncodeAll(ByteWriter writer, ListedFile[] files)
-    {
-        writer.WriteList(files, file => file.Encode(writer));
-        Array.ForEach(files, file => writer.Write(file.Times!.Value.Born).WriteTime(file.Times.Value.Modified));
-        return writer;
-    }
-
-    private static ListedFile Decode(ref ByteReader reader) =>
-        new(reader.ReadText(), reader.ReadKind(), reader.Read<ulong>(), reader.Read<long>(), reader.Read<UInt128>());
-
-    private void Encode(ByteWriter writer) => writer.WriteText(Path).WriteKind(Kind).Write(Inode).Write(Size).Write(MetadataHash);
 }

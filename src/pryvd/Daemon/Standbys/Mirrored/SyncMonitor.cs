@@ -82,7 +82,7 @@ internal sealed class SyncMonitor(ClusterSession session)
                 $"{sender.Error}. Check the disk of {standby}, and that its TCP port {Standbys.MirrorPort} is open",
             { Progress: { } done } => string.Create(
                 CultureInfo.InvariantCulture,
-                $"{standby} is catching up, and has {done.Files} of {done.TotalFiles} files ({Quantities.FormatApproximateSize(done.Bytes)}). "
+                $"{standby} is catching up, and has got {done.Files} files so far ({Quantities.FormatApproximateSize(done.Bytes)}). "
                     + $"Keep both machines running until it has all"
             ),
             { DistantMs: { } ms } => string.Create(
