@@ -31,8 +31,8 @@ def await_time(deadline: float) -> None:
 
 
 class Benchmark:
-    def __init__(self, project: Project, checks_times: bool) -> None:
-        self.project, self.checks_times, self.event = project, checks_times, ""
+    def __init__(self, project: Project, checks_times: bool, interruptions: int) -> None:
+        self.project, self.checks_times, self.interruptions, self.event = project, checks_times, interruptions, ""
         self.idle_rates: dict[str, float] = {}
         self.rows: list[tuple[str, str, float, float, str]] = []
 
@@ -72,12 +72,12 @@ class Benchmark:
         self.record_cost(meter, None if counts_all else machine, returned)
 
     def first_copy(self) -> None:
-        """The standby's process is killed five times."""
+        """The standby's process is killed for each interruption."""
         project, meter = self.project, self.measure()
         project.deploy("--detach", standby="continuous")
         standby = project.named(until("a standby is chosen", lambda: project.instance()["standby"].get("node")))
-        for sixth in range(1, 6):
-            until("the copy advances", lambda: standby.link_bytes - meter.first[standby][1] > project.bytes * sixth / 6.5, COPY_SECONDS, 0.05)
+        for number in range(1, self.interruptions + 1):
+            until("the copy advances", lambda: standby.link_bytes - meter.first[standby][1] > project.bytes * number / (self.interruptions + 1.5), COPY_SECONDS, 0.05)
             for receiver in standby.find("mirror-process receive "):
                 os.kill(receiver, signal.SIGKILL)
         project.await_sync()
@@ -256,11 +256,12 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--scale", type=float, default=1, help="1 stands for 10 GB in 500,000 files, and needs 45 GB of disk space")
     parser.add_argument("--only", nargs="*", choices=events, default=events, metavar="EVENT", help=", ".join(events))
+    parser.add_argument("--interruptions", type=int, default=5, help="how often the first copy is interrupted")
     parser.add_argument("--without-times", action="store_true", help="checks only bytes, for a busy machine")
     options = parser.parse_args()
     enter(folder := Path(f"/var/tmp/pryvd-costs-{time.time_ns() // 1000}"))
     say(f"logs in {folder}")
-    benchmark = Benchmark(Project(options.scale), checks_times=not options.without_times)
+    benchmark = Benchmark(Project(options.scale), not options.without_times, options.interruptions)
     try:
         benchmark.run([events[name] for name in options.only])
     except AssertionError:
