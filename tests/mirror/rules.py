@@ -211,6 +211,7 @@ def test_a_full_standby_falls_behind_and_can_still_be_promoted(base: Path, seed:
         (pair.home / "small").write_text("kept")
         (pair.home / "large").write_bytes(random.Random(seed).randbytes(1 << 20) * 150)
         until("the standby names the cause", lambda: pair.open()["Status"]["IsFull"])
+        until("the sender names it too", lambda: "almost full" in pair.configure()["Error"])
         assert not pair.record["InSync"] and pair.promote()["IsComplete"]
         assert (pair.tree / "small").read_text() == "kept"
 

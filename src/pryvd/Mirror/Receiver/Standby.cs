@@ -132,7 +132,12 @@ internal sealed class Standby
             try
             {
                 RequireUsable();
-                RequireSpace();
+                if (IsShortOfSpace(reserves: 1))
+                {
+                    link.Send(Link.Begin(MessageKind.Refusal).WriteText(DiskFull));
+                    throw new IOException(DiskFull);
+                }
+
                 if (Store.State.IsCatchingUp && Store.Unfinished is null)
                 {
                     Use(Store.DiscardCatchUp);

@@ -21,6 +21,7 @@ internal sealed class SenderSession(NodeTable nodes, Outbox outbox, Link link, T
     private readonly ByteWriter _message = new();
     private long _pingTime;
     private string? _failure;
+    private string? _refusal;
 
     /// <summary>Receives the reason why the standby takes no changes, although it is connected.</summary>
     public required Action<string> ReportRefusal { get; init; }
@@ -75,7 +76,7 @@ internal sealed class SenderSession(NodeTable nodes, Outbox outbox, Link link, T
                     Start(stream, position, kinds, body);
                     break;
                 case MessageKind.Refusal:
-                    ReportRefusal(body.ReadText());
+                    ReportRefusal(_refusal = body.ReadText());
                     break;
                 case MessageKind.Acknowledgement:
                     Acknowledge(Acknowledgement.Decode(ref body));
@@ -232,7 +233,11 @@ internal sealed class SenderSession(NodeTable nodes, Outbox outbox, Link link, T
         }
         catch (Exception failure) when (Link.IsFailure(failure))
         {
-            End(failure is EndOfStreamException ? "the standby closed the connection" : failure.GetBaseException().Message);
+            End(
+                failure is EndOfStreamException
+                    ? _refusal ?? "the standby closed the connection"
+                    : failure.GetBaseException().Message
+            );
         }
     }
 }
