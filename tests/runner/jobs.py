@@ -33,6 +33,7 @@ SMOKE_TESTS = "EndToEnd.StoryTests"
 # Its machines and containers need more than one CPU.
 STORY = "test_story.Story"
 APPS = "test_apps.Apps"
+# 'make test-all' must keep this class, which is its only upgrade of a running cluster with 'cluster upgrade'.
 TUTORIAL = "test_tutorial.Tutorial"
 OTHER_DISTRIBUTIONS = ("test_systems.Debian13", "test_systems.DebianSid")
 # Only 'make soak' runs these classes. Each of their modules has another class that 'make test-all' runs.
@@ -42,12 +43,13 @@ LONG_MACHINE_TESTS = (
     "test_machines.Rolling", "test_machines.Upgrading", "test_visitors.Visitors",
 )
 CI_DEMO_CASES = "user without_fuse lost_write"
-CI_STORY_STEPS = "deploy pulled_plug"
+# CI plays one of these for each commit, and then pulls a plug. None may take much longer than the first.
+CI_STORY_STEPS = ("deploy", "failing_orders network_outage", "reboots")
 # The sum of the durations of the groups with real daemons in CI.
 CI_DAEMON_SECONDS = 600
 # The steps that have time limits.
 TIMED_STEPS = {STORY: "failing_orders network_outage reboots dropped_table pulled_plug replacement loss_of_all_machines", APPS: "pulled_plug"}
-SHORT_STEPS = {STORY: CI_STORY_STEPS, APPS: "pulled_plug"}
+SHORT_STEPS = {STORY: "deploy pulled_plug", APPS: "pulled_plug"}
 PLANTING = dotnet.classes("Each_bug_can_be_planted")
 ALL_MUTATIONS = "Category=Mutation"
 
@@ -189,7 +191,8 @@ def ci_jobs() -> Iterator[Job]:
     yield machine_job("test_packages", Mode.SHARED)
     yield machine_job("test_power", Mode.SHARED, MACHINES)
     yield machine_job("test_machines.Installing", Mode.SHARED, MACHINES)
-    yield machine_job(STORY, Mode.ALONE, MACHINES, RELEASE, variables=f'STEPS="${{STEPS:-{CI_STORY_STEPS}}}"')
+    steps = schedule.turn_of(CI_STORY_STEPS, schedule.commit_seed())
+    yield machine_job(STORY, Mode.ALONE, MACHINES, RELEASE, variables=f'STEPS="${{STEPS:-{steps} pulled_plug}}"')
 
 
 def machine_jobs(is_soak: bool) -> Iterator[Job]:

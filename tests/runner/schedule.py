@@ -2,7 +2,7 @@
 
 Groups are taken in this order until their durations add up to the time budget:
 1. a fixed set: an upgrade from the previous release, its commands, random faults, a database failover, a mirrored failover,
-   and the tests of the native program
+   the tests of the native program, and one short group of the soak, which changes with the commit
 2. classes whose own file changed, with their long tests
 3. classes that cover a changed folder, according to EndToEnd/schedule.txt
 Within 2 and 3 the shortest groups come first.
@@ -53,6 +53,8 @@ class Group:
 UPGRADE = Group("Upgrade", "FullyQualifiedName~UpgradeTests.M13_an_upgrade_loses_no_write&DisplayName~0.8", 100)
 FIXED = ("EndToEnd.Components.ReplicaTests", "EndToEnd.PackagedProgramTests", "EndToEnd.Faults.ChaosTests",
          "EndToEnd.Components.CommandUpgradeTests-Long", "EndToEnd.Components.ContinuousStandbyTests")
+# The groups of the soak that take turns in CI.
+ROTATING = ("EndToEnd.MessageTests-Long", "EndToEnd.Components.StandbyTests-Long", "EndToEnd.Components.ContainerTests-Long")
 
 
 def git(*arguments):
@@ -65,6 +67,10 @@ def commit_seed() -> int:
     """A number that changes with each commit to the simulated code. Other commits keep it, so that they cannot hide a failure."""
     trees = git("rev-parse", "HEAD:src/Pryv.Consensus", "HEAD:src/pryvd/Core").split()
     return int(os.environ.get("TEST_SEED") or 1 + sum(int(tree[:6], 16) for tree in trees))
+
+
+def turn_of(choices: tuple[str, ...], seed: int) -> str:
+    return choices[seed % len(choices)]
 
 
 def changed_files():
@@ -157,7 +163,7 @@ def select_changed(classes: list[str], changed: set[str], seed: int) -> list[str
 def select(groups, budget):
     changed = changed_files()
     affected = [group for group in groups if group.file in changed or any(file.startswith(group.folders) for file in changed)]
-    selected = [UPGRADE] + [group for group in groups if group.name in FIXED]
+    selected = [UPGRADE] + [group for group in groups if group.name in (*FIXED, turn_of(ROTATING, commit_seed()))]
     for group in sorted(affected, key=lambda group: (group.file not in changed, group.cost, group.name)):
         if group not in selected and sum(other.cost for other in selected) + group.cost <= budget:
             selected.append(group)

@@ -7,11 +7,12 @@ import pathlib
 import subprocess
 import tempfile
 import unittest
+from unittest import mock
 
-from . import totals
+from . import jobs, schedule, totals
 from .job_runner import Job, JobRunner, Mode, Stage
 from .records import Records
-from .schedule import ROOT, select_changed, select_share
+from .schedule import ROOT, ROTATING, UPGRADE, Group, select_changed, select_share
 
 
 class RunnerTests(unittest.TestCase):
@@ -73,6 +74,25 @@ class RunnerTests(unittest.TestCase):
         self.assertEqual([], select_changed(classes, {"README.md"}, 1))
         self.assertCountEqual(["Tests.BTests", "Tests.KTests"], select_changed(classes, {"src/K.cs", "tests/BTests.More.cs"}, 1))
         self.assertEqual(5, len(select_changed(classes, {f"src/{letter}.cs" for letter in letters}, 1)))
+
+    def test_ci_reaches_each_rotating_group_and_takes_its_time_from_the_others(self) -> None:
+        groups = [Group(name, "", 50) for name in ROTATING] + [Group("Changed", "", 50, file="changed.cs")]
+        turns = []
+        for seed in range(len(ROTATING)):
+            with (mock.patch.dict(os.environ, TEST_SEED=str(seed)), mock.patch.object(schedule, "changed_files", lambda: {"changed.cs"}),
+                  contextlib.redirect_stderr(io.StringIO())):
+                turns += [group.name for group in schedule.select(groups, UPGRADE.cost + 50) if group != UPGRADE]
+        self.assertCountEqual(ROTATING, turns)
+
+    def test_each_rotating_group_belongs_to_the_soak(self) -> None:
+        for name in ROTATING:
+            self.assertTrue((ROOT / schedule.file_of(name.removesuffix("-Long"))).exists(), name)
+            self.assertTrue(schedule.read_table()[name.split(".")[-1]][-1], name)
+
+    def test_the_short_forms_upgrade_a_cluster(self) -> None:
+        with mock.patch.object(subprocess, "check_output", return_value=f"{jobs.TUTORIAL} timed"):
+            self.assertEqual([(jobs.TUTORIAL, "")], [(job.name, job.skip_reason) for job in jobs.machine_jobs(is_soak=False)])
+        self.assertIn("manual.UPGRADE", (ROOT / f"tests/machines/{jobs.TUTORIAL.split('.')[0]}.py").read_text())
 
     def test_the_cache_builds_again_only_for_another_key_or_after_a_failure(self) -> None:
         def build(key: str, content: str, code: int = 0) -> str:
