@@ -9,6 +9,7 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+from model import cut_standby, restart_receiver
 from operations import LIBC, check
 from pair import KEEP_METADATA, KEEP_NOTHING, loopback_bytes, run, until
 from returns import MIB, Machines, interrupt_catch_up, overwrite, slow_link
@@ -237,10 +238,13 @@ def test_an_interrupted_first_copy_sends_and_reads_its_data_once(base: Path, _: 
         with slow_link():
             for _ in range(3):
                 interrupt_catch_up(pair, 10 * MIB)
-            assert pair.bytes_read(pair.sender) - read < 60 * MIB
-            pair.receiver.kill()
-            pair.receiver.start()
-            interrupt_catch_up(pair, 10 * MIB)
+            for fault in (restart_receiver, cut_standby):
+                received = loopback_bytes()
+                pair.connect()
+                until("a part is sent", lambda before=received: loopback_bytes() > before + 10 * MIB)
+                fault(pair)
+            pair.sync()
+        assert pair.bytes_read(pair.sender) - read < 1.1 * 80 * MIB
         pair.assert_mirrored()
         assert loopback_bytes() - sent < 1.2 * 80 * MIB
         assert not run("find", pair.tree, "-name", ".pryvd-*")

@@ -96,7 +96,7 @@ internal sealed class ReceiverSession(Standby standby, Link link)
         if (kind is MessageKind.Resume or MessageKind.ListFiles or MessageKind.OpenTree)
         {
             (standby.Mismatch, standby.SenderSkipsUnreadable) = (null, _hasOffer);
-            if (_phase is null && (standby.Store.State.IsCatchingUp || standby.Store.Unfinished is not null))
+            if (_phase is null && (standby.Store.State is { IsCatchingUp: true } or { IsComplete: false }))
             {
                 standby.Use(standby.Store.DiscardCatchUp);
             }
@@ -121,6 +121,7 @@ internal sealed class ReceiverSession(Standby standby, Link link)
                 SendFiles(_listing!.EntriesOf(body.ReadText()));
                 break;
             case MessageKind.ReleaseTree when _phase == ReceiverPhase.CatchingUp:
+                standby.Use(() => standby.Store.RememberFirstCopy(_catchUp.Stream, _catchUp.Start, _catchUpTimeMs));
                 ReleaseTree();
                 break;
             case MessageKind.BeginCatchUp when _phase is null && _holdsTree:

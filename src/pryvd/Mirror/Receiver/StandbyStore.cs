@@ -14,6 +14,7 @@ internal sealed class StandbyStore : IDisposable
 
     private const string StateName = "state";
     private const string DivergedName = "diverged";
+    private const string FirstCopyName = "first-copy";
 
     private readonly Descriptor _work;
     private readonly BatchApplier _applier;
@@ -95,13 +96,16 @@ internal sealed class StandbyStore : IDisposable
             UnpinDiverged();
         }
 
+        UnfinishedCatchUp? firstCopy;
         try
         {
             State = CheckedFile.Read(_work, StateName, StandbyState.Decode) ?? StandbyState.Empty;
             _applier.Recover(State.Applied);
+            firstCopy = State.IsComplete || Unstored.SkipsAs is not null ? null : ReadFirstCopy();
         }
         catch (InvalidDataException damage)
         {
+            firstCopy = null;
             State = State with { CompleteFrom = StandbyState.Never };
             DiscardJournal(damage.Message);
         }
@@ -112,7 +116,9 @@ internal sealed class StandbyStore : IDisposable
             MirrorLog.Write($"The journal of {Path} is damaged, and has lost flushed changes.");
             Damage.Add(DamageKind.Journal);
             Store(State with { Stream = 0 });
+            firstCopy = null;
         });
+        Unfinished = firstCopy;
         if (State.IsComplete && Journal.Received < State.CompleteFrom)
         {
             DiscardJournal("the journal is incomplete");
@@ -158,9 +164,19 @@ internal sealed class StandbyStore : IDisposable
         Journal.Reset(start);
     }
 
+    /// <summary>Lets another process continue a first copy that no longer needs the tree from before it.</summary>
+    public void RememberFirstCopy(long stream, long start, long timeMs)
+    {
+        if (!State.IsComplete)
+        {
+            CheckedFile.Write(_work, FirstCopyName, new ByteWriter().Write(stream).Write(start).Write(timeMs));
+        }
+    }
+
     /// <param name="start">The position at which the catch-up began.</param>
     public void EndCatchUp(long stream, long start, string standbyId)
     {
+        ForgetFirstCopy();
         Journal.Flush();
         Unstored.HasSkipped = false;
         var applied = State.IsCatchingUp ? State.Applied with { Position = start } : State.Applied;
@@ -170,6 +186,7 @@ internal sealed class StandbyStore : IDisposable
     public void DiscardCatchUp()
     {
         Unfinished = null;
+        ForgetFirstCopy();
         if (State.IsCatchingUp)
         {
             Journal.Reset(State.Applied);
@@ -181,6 +198,7 @@ internal sealed class StandbyStore : IDisposable
     public void DiscardJournal(string reason)
     {
         MirrorLog.Write($"{Path} discards its journal: {reason}.");
+        ForgetFirstCopy();
         var isHalfApplied = _applier.HasPlan;
         var isComplete = !isHalfApplied && State.Applied.Position >= State.CompleteFrom;
         Store(
@@ -249,6 +267,26 @@ internal sealed class StandbyStore : IDisposable
         History.Dispose();
         Tree.Dispose();
         _work.Dispose();
+    }
+
+    private UnfinishedCatchUp? ReadFirstCopy() =>
+        CheckedFile.Read(_work, FirstCopyName, (ref reader) =>
+            new UnfinishedCatchUp(
+                reader.Read<long>(),
+                reader.Read<long>(),
+                reader.Read<long>(),
+                null,
+                new TreeListing(Tree, null)
+            )
+        );
+
+    private void ForgetFirstCopy()
+    {
+        if (_work.Has(FirstCopyName))
+        {
+            _work.Remove(FirstCopyName);
+            _work.Flush();
+        }
     }
 
     /// <summary>A tree that lacks a write must not get a time after that write.</summary>
