@@ -42,6 +42,7 @@ LONG_MACHINE_TESTS = (
     "test_setup.OperatingFromLaptop", "test_network.Traffic", "test_network.Firewalls", "test_network.Moves", "test_network.Failovers",
     "test_machines.Rolling", "test_machines.Upgrading", "test_visitors.Visitors",
 )
+CI_MIRROR_TESTS = "rules. damage. likeness. versions. views. model. returns. folders. power_cuts. sqlite"
 CI_DEMO_CASES = "user without_fuse lost_write"
 # CI plays one of these for each commit, and then pulls a plug. None may take much longer than the first.
 CI_STORY_STEPS = ("deploy", "failing_orders network_outage", "reboots")
@@ -171,6 +172,11 @@ def demo_job(cases: str = "") -> Job:
     return Job("demo", f"tests/demo.py {cases}", Mode.TIMED)
 
 
+def costs_job(options: str) -> Job:
+    """The benchmark drops all cached pages, which would slow down other jobs."""
+    return Job("costs", f"{PACKAGED_FOR_SCRIPTS}; tests/Benchmarks/Costs/costs.py --without-times {options}", Mode.ALONE, (PACKAGES.name,))
+
+
 def unpackaged_jobs() -> list[Job]:
     """The tests after 'make test' that need no packages and no booted machines."""
     daemons = test_job("EndToEnd", "EndToEnd", f"{ORDINARY}&FullyQualifiedName!~{SMOKE_TESTS}", Mode.ALONE)
@@ -186,7 +192,8 @@ def ci_jobs() -> Iterator[Job]:
     yield from slow_jobs(dict.fromkeys(SLOW_PROJECTS, schedule.select_changed))
     groups = schedule.select(schedule.list_groups(dotnet.assembly("EndToEnd")), int(os.environ.get("TEST_SECONDS", CI_DAEMON_SECONDS)))
     yield from daemon_jobs(groups, Limit("groups with real daemons", 3))
-    yield Job("mirror", f"{PACKAGED_FOR_SCRIPTS}; CUTS=6 tests/mirror/run.py rules. damage. likeness. versions. views. model. returns. power_cuts. sqlite", after=(PACKAGES.name,))
+    yield Job("mirror", f"{PACKAGED_FOR_SCRIPTS}; CUTS=6 RETURNS=4 tests/mirror/run.py {CI_MIRROR_TESTS}", after=(PACKAGES.name,))
+    yield costs_job("--scale 0.02 --only move standby_reboots restore")
     yield demo_job(CI_DEMO_CASES)
     yield machine_job("test_packages", Mode.SHARED)
     yield machine_job("test_power", Mode.SHARED, MACHINES)
@@ -233,6 +240,7 @@ def all_jobs(is_soak: bool = False) -> Iterator[Job]:
     yield from machine_jobs(is_soak)
     yield suite_job("pryv", Mode.ALONE, "" if os.environ.get("PRYV_CORE") else "PRYV_CORE does not name an archive of Pryv.io")
     yield demo_job()
+    yield costs_job("--scale 0.1" if is_soak else "--scale 0.02 --only move standby_reboots home_loses_power restore")
     yield suite_job("deploy", Mode.TIMED)
     yield suite_job("docker", Mode.TIMED)
     yield suite_job("observers", Mode.ALONE)

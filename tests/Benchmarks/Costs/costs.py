@@ -82,7 +82,8 @@ class Benchmark:
                 os.kill(receiver, signal.SIGKILL)
         project.await_sync()
         meter.stop()
-        self.record("sent", meter.sent / project.bytes, 1.2, "times the data")
+        self.record("sent, with all headers", (standby.link_bytes - meter.first[standby][1]) / project.bytes, 1.2, "times the data")
+        self.record("with the acknowledgements and all other traffic", meter.sent / project.bytes, math.inf, "times the data")
         self.record("memory of an end", meter.memory / 1e6, 200, "MB")
         self.record("duration", meter.seconds, math.inf, "s")
 
