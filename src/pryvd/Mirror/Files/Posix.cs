@@ -29,6 +29,18 @@ internal static unsafe class Posix
 
     public static Errno LastError => (Errno)Marshal.GetLastPInvokeError();
 
+    /// <summary>The earliest time that a file can get now.</summary>
+    public static long FileTimeNs
+    {
+        get
+        {
+            const int coarseClock = 5;
+            var time = stackalloc long[2];
+            Check(clock_gettime(coarseClock, time), "clock_gettime");
+            return (time[0] * 1_000_000_000) + time[1];
+        }
+    }
+
     /// <summary>File names need not be UTF-8, so their strings have one character for each byte.</summary>
     public static byte[] Name(string name)
     {
@@ -200,6 +212,9 @@ internal static unsafe class Posix
 
     [DllImport(Library)]
     public static extern uint getegid();
+
+    [DllImport(Library, SetLastError = true)]
+    private static extern int clock_gettime(int clock, long* time);
 
     [DllImport(Library, SetLastError = true)]
     private static extern nint syscall(nint number, nint file, byte* buffer, nint size);

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using Pryvd.Mirror.Files;
-using Pryvd.Mirror.Wire;
 
 namespace Pryvd.Mirror.Sender;
 
@@ -12,7 +11,6 @@ internal sealed class GapCheck(Descriptor root, ChangeLog log, Outbox outbox)
 {
     private static readonly TimeSpan FirstPart = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MaxPause = TimeSpan.FromMinutes(1);
-    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>Set when a catch-up may begin.</summary>
     public ManualResetEventSlim FirstPartDone { get; } = new(initialState: false, spinCount: 0);
@@ -28,10 +26,7 @@ internal sealed class GapCheck(Descriptor root, ChangeLog log, Outbox outbox)
             {
                 MirrorLog.Write("The check for changes behind the mount continues in the background.");
                 FirstPartDone.Set();
-                do
-                {
-                    Thread.Sleep(PollInterval);
-                } while (outbox.Phase != ReceiverPhase.Ready && watch.Elapsed < MaxPause);
+                outbox.HasBeenReady.Wait(MaxPause);
             }
         }
 

@@ -50,6 +50,9 @@ internal sealed class Outbox(long stream)
     /// <summary>Set when the cluster's record needs a change.</summary>
     public AutoResetEvent HasRequest { get; } = new(false);
 
+    /// <summary>Set once a standby has caught up.</summary>
+    public ManualResetEventSlim HasBeenReady { get; } = new(initialState: false, spinCount: 0);
+
     /// <inheritdoc cref="SenderStatus.DistantMs"/>
     public double? DistantMs { get; private set; }
 
@@ -287,6 +290,11 @@ internal sealed class Outbox(long stream)
             if (acknowledgement.Phase != ReceiverPhase.CatchingUp)
             {
                 Confirmed = acknowledgement.Durable;
+            }
+
+            if (acknowledgement.Phase == ReceiverPhase.Ready && !HasBeenReady.IsSet)
+            {
+                HasBeenReady.Set();
             }
         });
 

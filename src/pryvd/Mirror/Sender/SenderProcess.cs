@@ -16,9 +16,6 @@ internal sealed class SenderProcess
     private const int QuietMs = 500;
     private const int LastFlushTimeoutMs = 5_000;
 
-    /// <summary>The times of files lag by up to this much. A change after the unmount must get a later one than the mount's last.</summary>
-    private const int FileClockTickMs = 20;
-
     /// <summary>A daemon asks for the status every two seconds.</summary>
     private const int DaemonTimeoutMs = 5_000;
 
@@ -111,8 +108,7 @@ internal sealed class SenderProcess
         for (long seen = -1; !_server.Unmounted.Wait(QuietMs); )
         {
             var end = _outbox.End;
-            NoteMount();
-            Thread.Sleep(FileClockTickMs);
+            PrepareUnmount();
             var hasDaemon = Environment.TickCount64 - Volatile.Read(ref _requestedAtMs) < DaemonTimeoutMs;
             if (end == seen && !_mount.IsBoundElsewhere() && (_outbox.LeaveSync() || !hasDaemon) && _mount.TryUnmount())
             {
@@ -130,6 +126,14 @@ internal sealed class SenderProcess
         {
             Volatile.Write(ref _mountedUntil, now);
         }
+    }
+
+    /// <summary>The times of files lag by a few milliseconds. A change after the unmount must get a later one than the mount's last.</summary>
+    private void PrepareUnmount()
+    {
+        NoteMount();
+        var mountedUntil = Volatile.Read(ref _mountedUntil);
+        SpinWait.SpinUntil(() => Posix.FileTimeNs > mountedUntil, QuietMs);
     }
 
     /// <summary>Flushes the end of the stream on both disks, so that either copy can continue from it without a comparison.</summary>
@@ -159,8 +163,7 @@ internal sealed class SenderProcess
             Volatile.Write(ref _requestedAtMs, Environment.TickCount64);
             if (request.Unmount)
             {
-                NoteMount();
-                Thread.Sleep(FileClockTickMs);
+                PrepareUnmount();
                 _mount.Unmount();
                 Finish();
                 Environment.Exit(0);
