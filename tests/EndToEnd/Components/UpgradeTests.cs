@@ -67,6 +67,14 @@ public sealed class UpgradeTests(ITestOutputHelper output) : BeatingTest(output)
             await StepAsync(writers, random, node, program);
         }
 
+        // The next change of a component raises the cluster's version, but only once the last node has reported its own.
+        await Until.Holds("the cluster has recorded all upgrades", async () =>
+            (await Nodes[0].CliJson("node", "list"))
+                .Ok()
+                .Json.GetProperty("nodes")
+                .EnumerateArray()
+                .All(node => !node.GetProperty("version").GetString()!.StartsWith(release, StringComparison.Ordinal))
+        );
         await MoveAsync();
         Assert.Equal(CommandVersions.Known, (await Nodes[0].StatusAsync()).ClusterVersion);
         await writers.StopAsync();
