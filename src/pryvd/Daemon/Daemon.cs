@@ -119,9 +119,15 @@ public static class Daemon
         node.Health.Stop();
         await joining.CancelAsync();
         await join;
-        if (exit == 0)
+        if (exit == 0 && MachineState.IsShuttingDown())
         {
-            await (MachineState.IsShuttingDown() ? ShutDownMachineAsync(node.Agent, systemd) : node.Agent.PrepareStopAsync());
+            // The leader that remains must hear of the shutdown, or it would take it for a failure and replace the standbys.
+            await HandOverAsync(host, log);
+            await ShutDownMachineAsync(node.Agent, systemd);
+        }
+        else if (exit == 0)
+        {
+            await node.Agent.PrepareStopAsync();
         }
 
         await HandOverAsync(host, log);
