@@ -122,6 +122,22 @@ def test_files_that_move_between_folders_reach_the_standby_after_any_return(base
                 pair.assert_mirrored()
 
 
+def test_folders_are_removed_and_moved_before_the_catch_up_has_reached_them(base: Path, seed: int) -> None:
+    with Machines(base) as pair:
+        grow(pair.home, random.Random(seed), depth=4)
+        pair.sync()
+        pair.unmount()
+        pair.log.unlink()
+        pair.start_sender()
+        with slow_link("1mbit"):
+            interrupt_catch_up(pair, 30_000)
+        for name in "abc":
+            shutil.rmtree(pair.home / name)
+        (pair.home / "d/a").rename(pair.home / "moved")
+        pair.assert_mirrored()
+        assert "The catch-up continues" in pair.sender.log.read_text()
+
+
 def create_files(root: Path, count: int) -> None:
     for number in range(count):
         if number % 100 == 0:

@@ -30,7 +30,7 @@ BUGS = [
     ("Sender/NodeTable.cs", "folders.Add(folder);", "folders.AddRange(folder == first ? [folder] : []);", "between_folders"),
     ("Sender/NodeTable.cs", "Links > node.Names.Count", "Links > int.MaxValue", "unknown_name"),
     ("Sender/ContentFilter.cs", "RequireAllFolders(HasSkipped,", "RequireAllFolders(false,", "unknown_name"),
-    ("Sender/NameStream.cs", "Discard(previous, path);", "outbox.Append(new Change(ChangeKind.Remove, path));", "between_folders"),
+    ("Sender/NameStream.cs", "Discard(previous, path);", "outbox.Append(new Change(ChangeKind.Remove, path));", "has_reached_them"),
     ("Receiver/Journal.cs", "(timeMs & 1) == 1", "timeMs == long.MaxValue", "flipped_bit"),
     ("Sender/FlowControl.cs", "_safe = (0, -1)", "_safe = (0, 0)", "predecessors_record"),
     ("Sender/ContentOperations.cs", "buffered, offset, offset + data.Length);", "buffered, 0, 0);", "random_changes_and_returns"),
