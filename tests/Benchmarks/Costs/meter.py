@@ -47,8 +47,10 @@ class MeteredMachine(Machine):
     @property
     def link_bytes(self) -> int:
         """The bytes that the machine has received."""
-        received = re.findall(r"eth0:\s*(\d+)", Path(f"/proc/{self.pid}/net/dev").read_text()) if self.pid else []
-        return self.link_bytes_before + sum(map(int, received))
+        return self.link_bytes_before + (self.received_on("eth0") if self.pid else 0)
+
+    def received_on(self, device: str) -> int:
+        return sum(map(int, re.findall(rf"{device}:\s*(\d+)", Path(f"/proc/{self.pid}/net/dev").read_text())))
 
     @property
     def used_bytes(self) -> int:
