@@ -58,8 +58,7 @@ public sealed class CopySpaceTests
 
         Assert.Null(Chosen(Db));
         Assert.Equal(Db, Assert.Single(Planner.Plan(_world.Input).BlockedStandbys).Instance);
-        const string reason =
-            "first has room for 7.5 GiB, and needs 30 GiB; second has inodes for 7500 files, and needs 10000";
+        const string reason = "first has room for 7.5 GiB, and needs 30 GiB; second has inodes for 7500 files, and needs 10000";
         Assert.Contains(reason, StandbyPlanner.Explain(new PlanBuilder(_world.Input), Assignment), StringComparison.Ordinal);
         Assert.Contains(reason, Destinations.Choose(_world.Input, Assignment, null).Error, StringComparison.Ordinal);
     }

@@ -27,6 +27,9 @@ internal static class InstancesOn
         );
         var name = known.Node?.Name ?? node;
         var components = await Pages.All(call, new ListComponentsRequest { Mode = new ReadMode { Stale = true } });
-        return [.. components.Components.SelectMany(component => component.Instances).Where(instance => nodeOf(instance) == name)];
+        return
+        [
+            .. components.Components.SelectMany(component => component.Instances).Where(instance => nodeOf(instance) == name),
+        ];
     }
 }

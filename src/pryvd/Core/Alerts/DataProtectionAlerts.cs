@@ -201,7 +201,9 @@ internal static class DataProtectionAlerts
         where state.Nodes.Find(assignment.Node) is { IsUnresponsive: false, IsRemoved: false }
         where state.Running.StatusOf(assignment) is { } status && HasLasted(state, status.SinceMs, PlacementGrace, nowMs)
         let blocked = state.Running.Components.GetValueOrDefault(assignment.Instance.Component)?.Blocked
-        let shortage = blocked?.Operation == BlockedOperation.Standby && blocked.Instance == assignment.Instance ? blocked.Reason : null
+        let shortage = blocked?.Operation == BlockedOperation.Standby && blocked.Instance == assignment.Instance
+            ? blocked.Reason
+            : null
         let reason = standbyNode is { IsRemoved: false }
             ? $"{standbyNode.Name}, which stores the standby, is dead{(shortage is null ? "" : $", and {shortage}")}"
             : shortage ?? "no other node can store a standby"

@@ -163,7 +163,9 @@ internal static class ReportReader
             );
         return new NodeSpace(Read(space.Disk), data)
         {
-            ComponentDisks = space.ComponentDisks.Take(MaxItems).ToImmutableDictionary(item => item.Key, item => Read(item.Value)),
+            ComponentDisks = space
+                .ComponentDisks.Take(MaxItems)
+                .ToImmutableDictionary(item => item.Key, item => Read(item.Value)),
         };
     }
 

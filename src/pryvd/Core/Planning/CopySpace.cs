@@ -21,8 +21,9 @@ internal sealed class CopySpace(PlanInput input)
     private Dictionary<NodeId, DataSize> Promised =>
         field ??= input
             .Running.Assignments.All.Where(assignment =>
- assignment.Standby is not null &&
-                !assignment.History.Sync.InSync && input.StandbyOf(assignment) is not { IsComplete: true }
+                assignment.Standby is not null
+                && !assignment.History.Sync.InSync
+                && input.StandbyOf(assignment) is not { IsComplete: true }
             )
             .GroupBy(assignment => assignment.Standby!.Value)
             .ToDictionary(

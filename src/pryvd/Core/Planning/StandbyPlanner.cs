@@ -197,7 +197,10 @@ internal static class StandbyPlanner
         if (assignment.Standby is { } standbyNode && builder.Pool.Find(standbyNode) is { } slot)
         {
             var text = $"node {slot.Node.Name} stores the instance's standby{DescribeDomain(builder, assignment, slot)}";
-            return isWanted && WhyUnsuitable(builder.Input, assignment, standbyNode) is { } why && WhyNone(builder, assignment) is { } none
+            return
+                isWanted
+                && WhyUnsuitable(builder.Input, assignment, standbyNode) is { } why
+                && WhyNone(builder, assignment) is { } none
                 ? $"{text}, but {why}; {none}"
                 : text;
         }

@@ -39,7 +39,8 @@ internal sealed class CopyRetention(CopyCatalog catalog)
             state,
             now.ToUnixTimeMilliseconds(),
             RunningSince.ToUnixTimeMilliseconds(),
-            copies.Any(copy => copy.Role == CopyRole.History || CopyPolicy.IsSafetyCopy(copy)) && IsShortForHistory(catalog.Paths),
+            copies.Any(copy => copy.Role == CopyRole.History || CopyPolicy.IsSafetyCopy(copy))
+                && IsShortForHistory(catalog.Paths),
             Grown
         );
 

@@ -20,7 +20,10 @@ internal sealed class DataGrowth
         // A shortage must not forget its cause, however long it lasts.
         var shifts = now - _shiftedAt >= HalfWindow && !CopyPolicy.IsShortForHistory(disk.FreeBytes, disk.Bytes);
         _shiftedAt = shifts ? now : _shiftedAt;
-        _entries = sizes.ToDictionary(item => item.Key, item => Advance(_entries.GetValueOrDefault(item.Key), item.Value, shifts));
+        _entries = sizes.ToDictionary(
+            item => item.Key,
+            item => Advance(_entries.GetValueOrDefault(item.Key), item.Value, shifts)
+        );
 
         var (free, reserve) = (DataSize.FreeOn(disk), DataSize.ReserveOf(disk));
         var countsInodes = reserve.Inodes > 0 && (double)free.Inodes / reserve.Inodes < (double)free.Bytes / reserve.Bytes;

@@ -64,7 +64,8 @@ internal sealed class DataMeter(IDriver driver, TimeProvider clock, ILogger logg
 
         var used = DataSize.UsedOn(folder.Disk);
         var drift = DataSize.Max(used - last.DiskUsed, last.DiskUsed - used);
-        return Now >= _nextRoundAt && (Now >= last.ExpiresAt || !drift.FitsIn(MaxDriftReserves * DataSize.ReserveOf(folder.Disk)));
+        return Now >= _nextRoundAt
+            && (Now >= last.ExpiresAt || !drift.FitsIn(MaxDriftReserves * DataSize.ReserveOf(folder.Disk)));
     }
 
     private async Task MeasureAsync(List<MeteredFolder> folders, CancellationToken cancel)
@@ -103,7 +104,11 @@ internal sealed class DataMeter(IDriver driver, TimeProvider clock, ILogger logg
             output = failure.Message;
         }
 
-        if (output.Split(' ') is [var first, var second] && long.TryParse(first, out var bytes) && long.TryParse(second, out var inodes))
+        if (
+            output.Split(' ') is [var first, var second]
+            && long.TryParse(first, out var bytes)
+            && long.TryParse(second, out var inodes)
+        )
         {
             return new DataSize(bytes, inodes);
         }

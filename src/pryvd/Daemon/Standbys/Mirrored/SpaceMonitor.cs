@@ -110,7 +110,11 @@ internal sealed class SpaceMonitor(ClusterSession session, AgentPaths paths, IDr
             if (FileStat.FromPath($"{folder}/.") is { } stat && stat.Device != device)
             {
                 var usable = new DataDisk(folder);
-                disks[component] = FileSystem.SpaceOf(folder) with { Bytes = usable.TotalSize, FreeBytes = usable.AvailableFreeSpace };
+                disks[component] = FileSystem.SpaceOf(folder) with
+                {
+                    Bytes = usable.TotalSize,
+                    FreeBytes = usable.AvailableFreeSpace,
+                };
             }
         }
 
