@@ -97,8 +97,6 @@ internal sealed class NodeTable
         node.AnnouncedIn = intent.PeriodStart;
     }
 
-    public List<Node> All() => [.. _byNumber.Values];
-
     /// <summary>Opens a file whose metadata or content in the given range is about to change.</summary>
     public Descriptor OpenForChange(Node node, long start = 0, long end = 0)
     {
