@@ -31,6 +31,34 @@ public sealed class LeaderCallsTests
         }
     }
 
+    [Fact]
+    [Trait("Length", "Slow")]
+    public async Task A_call_that_needs_the_cluster_keys_goes_to_the_next_leader_if_this_one_gives_up_its_vote()
+    {
+        await using var cluster = await Sessions.InProcessCluster.WithVotersAsync(1);
+        var (first, next) = (cluster[0], await cluster.JoinAsync("auto"));
+        var deadline = DateTime.UtcNow + Within.DefaultTimeout;
+        Pryvd.Model.Actor actor = new(first.Name, 0, 1);
+        first.Leader.Register<ReadMode, WriteReply>(Method, async (_, _, cancel) =>
+        {
+            var tag = new TagNodeRequest { Node = first.Name, Set = { ["duty.manager"] = "no" } };
+            await first.Leader.CallAsync<WriteReply>("/pryv.v1.Nodes/TagNode", tag, actor, deadline, cancel);
+            await Within.UntilAsync(() => !first.Host.IdentityFolder.KeyStore.Exists);
+            return UseKeys(first);
+        });
+        next.Leader.Register<ReadMode, WriteReply>(Method, (_, _, _) => Task.FromResult(UseKeys(next)));
+
+        await first.Leader.CallAsync<WriteReply>(Method, new ReadMode(), actor, deadline, CancellationToken.None);
+
+        Assert.True(next.Session.Leads);
+    }
+
+    private static WriteReply UseKeys(Sessions.Machine machine)
+    {
+        using var keys = ClusterKeyLoader.Require(machine.Host);
+        return new WriteReply();
+    }
+
     /// <summary>Retries without a delay, so that the call arrives as soon as the node becomes leader.</summary>
     private static async Task CallUntilLeaderAsync(LeaderCalls leader)
     {

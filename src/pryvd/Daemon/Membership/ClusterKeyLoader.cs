@@ -15,8 +15,17 @@ internal static class ClusterKeyLoader
         return RequireCurrent(ring, cluster).Copy();
     }
 
-    public static KeyRing RequireAll(NodeHost host) =>
-        host.IdentityFolder.KeyStore.LoadAll() is { All.Count: > 0 } ring ? ring : throw Missing();
+    /// <exception cref="NotLeaderException">This node gave up its vote during the call, and has deleted its keys.</exception>
+    public static KeyRing RequireAll(NodeHost host)
+    {
+        if (host.IdentityFolder.KeyStore.LoadAll() is { All.Count: > 0 } ring)
+        {
+            return ring;
+        }
+
+        var session = host.RequireSession();
+        throw session.IsVoter(session.NodeId) ? Missing() : new NotLeaderException();
+    }
 
     public static ClusterKeys RequireCurrent(KeyRing ring, ClusterInfo? cluster) => ring.FindCurrent(cluster) ?? throw Missing();
 
