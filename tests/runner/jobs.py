@@ -48,8 +48,11 @@ CI_DEMO_CASES = "user without_fuse lost_write"
 CI_STORY_STEPS = ("deploy", "failing_orders network_outage", "reboots")
 # The sum of the durations of the groups with real daemons in CI.
 CI_DAEMON_SECONDS = 600
-# The steps that have time limits.
-TIMED_STEPS = {STORY: "failing_orders network_outage reboots dropped_table pulled_plug replacement loss_of_all_machines", APPS: "pulled_plug"}
+# The steps that have time limits. The applications may run on different machines, so each of the three loses power.
+TIMED_STEPS = {
+    STORY: "failing_orders network_outage reboots dropped_table pulled_plug replacement loss_of_all_machines",
+    APPS: "pulled_plug pulled_plug pulled_plug",
+}
 SHORT_STEPS = {STORY: "deploy pulled_plug", APPS: "pulled_plug"}
 PLANTING = dotnet.classes("Each_bug_can_be_planted")
 ALL_MUTATIONS = "Category=Mutation"
