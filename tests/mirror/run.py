@@ -43,6 +43,7 @@ def main() -> None:
                 results.append("skipped")
             except Exception:
                 failures.append(f"{traceback.format_exc()}in {name}, seed {seed}\n")
+                print(failures[-1], end="")
                 results.append("failed")
             print(f"{results[-1]} {name}, seed {seed}, {time.monotonic() - started:.0f} s", flush=True)
     print(*failures, sep="", end="")

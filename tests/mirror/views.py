@@ -240,6 +240,25 @@ def test_the_history_survives_failovers_while_programs_change_the_promoted_tree(
             assert_equal(f"point {point} differs", expected, pair.read_point(point))
 
 
+def test_a_failover_keeps_a_deleted_file_for_each_point_that_has_one_of_its_names(base: Path, _: int) -> None:
+    names, points = ("first", "second", "third"), {}
+    with Pair(base) as pair:
+        (pair.home / names[0]).write_text("content")
+        for name in names[1:]:
+            os.link(pair.home / names[0], pair.home / name)
+        for name in names:
+            pair.sync()
+            points.update([pair.add_point()])
+            (pair.home / name).unlink()
+        apply_journal(pair)
+        fail_over(pair)
+        while points:
+            pair.receiver.call(Action="UseFormer", Tree=str(pair.former), Keep={"UpTo": 1 << 60, "Points": list(points)})
+            for point, expected in points.items():
+                assert_equal(f"point {point} differs", expected, pair.read_point(point))
+            del points[min(points)]
+
+
 def test_a_history_whose_sender_has_crashed_is_never_read(base: Path, _: int) -> None:
     with Pair(base) as pair:
         (pair.home / "note").write_text("old")

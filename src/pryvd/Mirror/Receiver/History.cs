@@ -153,16 +153,20 @@ internal sealed class History(Descriptor folder) : IDisposable
             }
         }
 
-        foreach (var names in linked.Values)
+        // A deleted file keeps all its names, because the points that have them expire at different times.
+        foreach (var names in linked.Values.Where(IsInTree))
         {
-            foreach (var (index, (point, name)) in names.Index())
+            foreach (var (point, name) in names)
             {
                 using var trash = OpenTrash(point);
-                if (trash.Find(name)?.Links > names.Count - index)
-                {
-                    trash.Remove(name);
-                }
+                trash.Remove(name);
             }
+        }
+
+        bool IsInTree(List<(long Point, string Name)> names)
+        {
+            using var trash = OpenTrash(names[0].Point);
+            return trash.Find(names[0].Name)?.Links > names.Count;
         }
     }
 
