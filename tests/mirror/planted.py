@@ -47,7 +47,7 @@ BUGS = [
 
 def run_test(copy: Path, test: str) -> subprocess.CompletedProcess[str]:
     environment = os.environ | {"PRYVD": str(copy / "program/pryvd"), "CUTS": "60"}
-    return subprocess.run([HERE / "run.py", test], env=environment, capture_output=True, text=True, check=False)
+    return subprocess.run([HERE / "run.py", test], env=environment, capture_output=True, errors="replace", check=False)
 
 
 def main(copy: Path) -> None:
