@@ -6,10 +6,13 @@ from contextlib import closing
 from pathlib import Path
 from typing import Any
 
+import psycopg2
 from alerts import find_alerts
 from history import SCHEMA, History, connect
 from lab import TIMEOUT, Machine, attempt, create_cluster, until
 
+# A machine that has just joined may try WireGuard's handshake before its peers know its key. The next try follows after 5 s.
+TUNNEL_SECONDS = 15
 DATABASE = """  {name}:
     image: {image}
     command: -c work_mem={work_mem} -c shared_buffers=32MB
@@ -114,3 +117,10 @@ class Shop:
         for _ in range(2):
             until("all instances are healthy and in sync", self.is_settled, TIMEOUT)
             self.history.await_commits()
+        until(f"{self.any.name} reaches the database", self.is_reachable, TUNNEL_SECONDS)
+
+    def is_reachable(self) -> bool:
+        try:
+            return bool(self.query("select 1"))
+        except (OSError, psycopg2.OperationalError):
+            return False
