@@ -248,7 +248,9 @@ def restore_cluster(shop: Shop) -> None:
     machine.erase()
     machine.power_on()
     until("the daemon listens", machine.socket.exists)
+    started = time.monotonic()
     say(on_laptop("cluster", "restore", "lab", start_sshd(machine), "--yes", "--timeout", f"{TIMEOUT}s"))
+    assert time.monotonic() - started < TIMEOUT, "the command waited for its timeout"
     shop.history.writing.set()
     shop.settle()
     second = pass_second()

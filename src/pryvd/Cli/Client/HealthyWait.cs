@@ -41,6 +41,9 @@ internal sealed class HealthyWait(Call call)
     /// <summary>Null unless a compose project is deployed.</summary>
     public DependencyWatch? Dependencies { get; init; }
 
+    /// <summary>Selects the instances that the caller can repair. One that is stuck ends the wait, even if others are not.</summary>
+    public Func<Instance, bool> CanRepair { get; init; } = _ => false;
+
     private ServiceProgress Services => field ??= new ServiceProgress(call, _lines);
 
     private readonly InstanceLines _lines = new(call);
@@ -252,7 +255,9 @@ internal sealed class HealthyWait(Call call)
     private void ThrowIfStuck(List<Instance> missing)
     {
         _stuck.Update(missing);
-        if (missing.Count > 0 && missing.TrueForAll(instance => _stuck.Has(instance) || _blocked.Why(instance) is not null))
+        var areAllStuck =
+            missing.Count > 0 && missing.TrueForAll(instance => _stuck.Has(instance) || _blocked.Why(instance) is not null);
+        if (areAllStuck || missing.Exists(instance => _stuck.Has(instance) && CanRepair(instance)))
         {
             var retry = missing.Exists(instance => instance.State == ComponentFormatter.GaveUp)
                 ? "'pryvd component restart' retries it"

@@ -54,13 +54,13 @@ internal sealed class InstanceRestores(Call call, bool mayLeave, Action<string, 
             }
         }
 
-        var unhealthy = await WaitUntilHealthyAsync(restore);
+        var unhealthy = await WaitUntilHealthyAsync(restore, instance => FindBadBackup(restore, instance) is not null);
         if (unhealthy is not null && await FindCrashingDatabasesAsync(restore) is [_, ..] crashing)
         {
             // A job sees whether a base backup starts, and tries the one before, only if the component is not stopped.
             await RestoreAsync(crashing);
             Array.ForEach(crashing, database => report(database.Instance, _outcomes[database.Instance]));
-            unhealthy = await WaitUntilHealthyAsync(restore);
+            unhealthy = await WaitUntilHealthyAsync(restore, canRepair: _ => false);
         }
 
         if (unhealthy is not null)
@@ -130,29 +130,29 @@ internal sealed class InstanceRestores(Call call, bool mayLeave, Action<string, 
         }
     }
 
-    /// <summary>Returns the databases that this command has restored from an archive, and that do not start.</summary>
-    private async Task<RestoredInstance[]> FindCrashingDatabasesAsync(GetRestoreReply restore)
-    {
-        var crashing = (await Pages.All(call, new ListComponentsRequest()))
-            .Components.SelectMany(component => component.Instances)
-            .Where(instance => instance.Role != "follower" && KeepsCrashing(instance))
-            .Select(LostData.SubjectOf)
-            .Where(_outcomes.ContainsKey)
-            .ToHashSet();
-        return
+    private async Task<RestoredInstance[]> FindCrashingDatabasesAsync(GetRestoreReply restore) =>
         [
-            .. restore.Instances.Where(item =>
-                crashing.Contains(item.Instance) && RecoveryPoint.Parse(item.Backup).UntilMs is not null
-            ),
+            .. (await Pages.All(call, new ListComponentsRequest()))
+                .Components.SelectMany(component => component.Instances)
+                .Select(instance => FindBadBackup(restore, instance))
+                .OfType<RestoredInstance>()
+                .Distinct(),
         ];
-    }
+
+    /// <summary>Returns null unless this command has restored the instance from an archive, and it does not start.</summary>
+    private RestoredInstance? FindBadBackup(GetRestoreReply restore, Instance instance) =>
+        instance.Role != "follower" && KeepsCrashing(instance) && _outcomes.ContainsKey(LostData.SubjectOf(instance))
+            ? restore.Instances.FirstOrDefault(item =>
+                item.Instance == LostData.SubjectOf(instance) && RecoveryPoint.Parse(item.Backup).UntilMs is not null
+            )
+            : null;
 
     /// <summary>An instance in a crash loop is shown as starting during each attempt.</summary>
     private static bool KeepsCrashing(Instance instance) =>
         instance is { State: ComponentFormatter.CrashLoop } or { State: "starting", Restarts.Count: >= MinCrashes };
 
     /// <returns>The reason of a failure, or null.</returns>
-    private async Task<string?> WaitUntilHealthyAsync(GetRestoreReply restore)
+    private async Task<string?> WaitUntilHealthyAsync(GetRestoreReply restore, Func<Instance, bool> canRepair)
     {
         var lost = restore
             .Instances.Where(instance => instance.State == "no_backup")
@@ -161,7 +161,8 @@ internal sealed class InstanceRestores(Call call, bool mayLeave, Action<string, 
         var started = components.Where(component => !component.Stopped).Select(component => component.Name).Except(lost);
         try
         {
-            await new HealthyWait(call) { Done = "The components were started" }.Run(started.ToDictionary(name => name, _ => 0L));
+            var wait = new HealthyWait(call) { Done = "The components were started", CanRepair = canRepair };
+            await wait.Run(started.ToDictionary(name => name, _ => 0L));
             return null;
         }
         catch (CliException failure)
