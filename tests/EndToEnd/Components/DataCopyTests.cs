@@ -154,7 +154,10 @@ public sealed class DataCopyTests(ITestOutputHelper output) : ClusterTest(output
     {
         var jobs = (await Nodes[0].CliJson("job", "list")).Ok().Json.GetProperty("jobs").EnumerateArray().ToList();
         var last = jobs.MaxBy(job => job.GetProperty("id").GetInt64());
-        return Text(last, "kind") == "backup" && jobs.TrueForAll(job => Text(job, "state") == "done");
+
+        // The backup after one restore is cancelled if the next restore begins before it ends.
+        return (Text(last, "kind"), Text(last, "state")) is ("backup", "done")
+            && jobs.TrueForAll(job => (Text(job, "kind"), Text(job, "state")) is (_, "done") or ("backup", "cancelled"));
     }
 
     private static void RunInMountNamespace(Node node, params string[] command)
