@@ -150,10 +150,10 @@ public sealed class NamespaceFeatureTests(ITestOutputHelper output) : NetworkTes
     private async Task ExpectMetricsAsync()
     {
         const string server = """
-            import socket, sys
+            import signal, socket, sys
             server = socket.socket(type=socket.SOCK_DGRAM)
             server.bind(('127.0.0.1', int(sys.argv[1])))
-            server.settimeout(60)
+            signal.alarm(60)
             print('ready', flush=True)
             while b'_team_shop.0.orders:3|c' not in server.recv(2000): pass
             print('received')

@@ -87,6 +87,31 @@ public sealed class StatsdForwardingTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task The_first_line_after_the_return_of_a_server_is_not_lost()
+    {
+        var refused = RefusedDatagrams();
+        _forwarder.Enqueue(["early:1|c"]);
+        await Within.UntilAsync(() => RefusedDatagrams() > refused);
+        using var server = new UdpClient(new IPEndPoint(IPAddress.Loopback, _serverPort));
+        using var deadline = new CancellationTokenSource(Within.DefaultTimeout);
+
+        _forwarder.Enqueue(["orders:3|c"]);
+
+        var received = "";
+        while (!received.Contains("orders:3|c", StringComparison.Ordinal))
+        {
+            received = Encoding.UTF8.GetString((await server.ReceiveAsync(deadline.Token)).Buffer);
+        }
+    }
+
+    /// <summary>The kernel's count of datagrams to ports on which nobody listens.</summary>
+    private static long RefusedDatagrams() =>
+        long.Parse(
+            File.ReadLines("/proc/net/snmp").Last(line => line.StartsWith("Udp: ", StringComparison.Ordinal)).Split(' ')[2],
+            System.Globalization.CultureInfo.InvariantCulture
+        );
+
+    [Fact]
     public async Task A_dead_server_holds_up_no_line_and_gets_new_ones_when_it_returns()
     {
         _forwarder.Enqueue(Enumerable.Repeat("old:1|c", 5 * StatsdForwarder.MaxQueuedLines));

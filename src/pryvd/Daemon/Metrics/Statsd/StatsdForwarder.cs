@@ -137,17 +137,25 @@ internal sealed class StatsdForwarder : IAsyncDisposable
                 datagram.Append(line).Append('\n');
             }
 
-            try
+            // The kernel reports the refusal of one datagram by failing to send the next, although the server may be back.
+            var bytes = Encoding.UTF8.GetBytes(datagram.ToString());
+            if (!await TrySendAsync(bytes))
             {
-                if (_socket is { } socket)
-                {
-                    await socket.SendAsync(Encoding.UTF8.GetBytes(datagram.ToString()), _stop.Token);
-                }
+                await TrySendAsync(bytes);
             }
-            catch (Exception failure) when (failure is SocketException or ObjectDisposedException)
-            {
-                _error = failure.Message;
-            }
+        }
+    }
+
+    private async Task<bool> TrySendAsync(byte[] datagram)
+    {
+        try
+        {
+            return _socket is { } socket && await socket.SendAsync(datagram, _stop.Token) > 0;
+        }
+        catch (Exception failure) when (failure is SocketException or ObjectDisposedException)
+        {
+            _error = failure.Message;
+            return false;
         }
     }
 }
