@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Pryv.Consensus.Core;
 using Pryv.Consensus.Replication;
 using Pryv.Consensus.Runner;
@@ -55,8 +56,13 @@ public sealed class RoundTripsTests
         Assert.True(_samples.Percentile(0) > 0);
     }
 
-    private static void Send(RoundTrips trips, long round) =>
+    /// <summary>A fast CPU would answer within one tick of the clock, and a sample of zero looks like none.</summary>
+    private static void Send(RoundTrips trips, long round)
+    {
         trips.Sent(new Message.Heartbeat(Id(1), Id(2), T(1), LogIndex.Zero, round));
+        var sent = Stopwatch.GetTimestamp();
+        SpinWait.SpinUntil(() => Stopwatch.GetElapsedTime(sent) >= TimeSpan.FromMicroseconds(10));
+    }
 
     private static void Answer(RoundTrips trips, long round) =>
         trips.Observe(new ReplicaEvent.Received(new Message.HeartbeatReply(Id(2), Id(1), T(1), round)));
