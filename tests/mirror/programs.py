@@ -33,6 +33,8 @@ class Program:
     serve: str = "sleep infinity"
     ping: str = "true"
     schema: str = "true"
+    # Whether it reports a commit that it could not flush because the mount is gone, which no real power cut lets it do.
+    ignores_lost_mount: bool = False
 
 
 def python(code: str) -> str:
@@ -46,6 +48,8 @@ def sqlite(mode: str) -> Program:
         # With less than EXTRA, SQLite does not flush the deletion of its journal, and a power cut may undo the last commit.
         write="sed 's/.*/insert into t values (&, randomblob(900)); select &;/' | sqlite3 -bail -cmd 'pragma synchronous=extra' db",
         check="test \"$(sqlite3 db 'pragma integrity_check')\" = ok; sqlite3 db 'select n from t'",
+        # SQLite skips that flush without an error if it cannot open the folder.
+        ignores_lost_mount=mode == "delete",
     )
 
 
@@ -161,11 +165,15 @@ def check_power_cuts(program: Program, base: Path, seed: int) -> None:
 
                 # The two ends die first, so the program cannot finish what it has begun.
                 for end in dice.sample([pair.sender, pair.receiver], 2):
+                    if end is pair.sender:
+                        while_mounted = output.read_text()
                     end.kill()
                 machine.kill()
                 pair.fail_over()
                 machine.folder = pair.home
                 machine.serve(program)
+                if program.ignores_lost_mount:
+                    output.write_text(while_mounted[: while_mounted.rfind("\n") + 1])
                 acknowledged = {word for word in output.read_text().split() if word.isdigit() and len(word) == len(last)}
                 lost = acknowledged - set(run(*machine.command(program.check)).split())
                 assert not lost, f"{len(lost)} of {len(acknowledged)} writes are lost"
