@@ -115,9 +115,10 @@ internal sealed class FolderComparison(NodeTable nodes, Outbox outbox, CatchUpPl
         var isReplaced = folder.IsReplaced || plan.Filter?.IsReplacedAtOrAbove(ownPath) == true;
         var remaining = listed.DistinctBy(file => file.Name).ToDictionary(file => file.Name);
 
-        // The folder is pending until the end, so the stream does not know the names that its files have got here.
+        // The folder is pending until the end, so the stream does not know the names that its files have got here, nor
+        // the hard links in a parked folder that has returned here. Files therefore come before folders.
         var linkedHere = new Dictionary<Node, string>();
-        foreach (var (name, node) in folder.Node.Entries!)
+        foreach (var (name, node) in folder.Node.Entries!.OrderBy(entry => entry.Value.Kind.IsFolder))
         {
             var entryPath = TreePath.Join(path, name);
             var existing = node.HasLinks

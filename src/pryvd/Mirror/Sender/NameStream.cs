@@ -31,25 +31,24 @@ internal sealed class NameStream(NodeTable nodes, Outbox outbox)
             return TreePath.Join(nodes.PathOf(parent)!, name);
         }
 
-        var names = new Stack<string>();
-        while (node is null || !plan.Parked.ContainsKey(node))
+        if (node is not null && plan.Parked.TryGetValue(node, out var temporary))
         {
-            names.Push(name);
-            if (plan.FindPending(parent) is not null)
-            {
-                return null;
-            }
-
-            if (parent == nodes.Root)
-            {
-                return string.Join('/', names);
-            }
-
-            (node, (parent, name)) = (parent, parent.Names[0]);
+            return temporary;
         }
 
-        names.Push(plan.Parked[node]);
-        return string.Join('/', names);
+        var names = new Stack<string>();
+        for (; plan.FindPending(parent) is null; (parent, name) = parent.Names[0])
+        {
+            names.Push(name);
+
+            // In the middle of an exchange, a parked folder has no name in the table.
+            if (parent == nodes.Root || plan.Parked.ContainsKey(parent))
+            {
+                return TreePath.Join(plan.Parked.GetValueOrDefault(parent, ""), string.Join('/', names));
+            }
+        }
+
+        return null;
     }
 
     /// <summary>Queues a change of a file under any of its names.</summary>
