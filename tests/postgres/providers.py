@@ -191,7 +191,7 @@ def measure_busy_cost(shop: Shop) -> None:
 
 
 def measure_idle_cost(shop: Shop) -> None:
-    """An idle project uploads once in 15 minutes, and can still be restored to any second."""
+    """An idle project uploads its log and then its files once in 15 minutes, and can still be restored to any second."""
     shop.history.writing.clear()
     pass_second()
     # Otherwise autovacuum would commit statistics later.
@@ -199,7 +199,7 @@ def measure_idle_cost(shop: Shop) -> None:
     [(count,)], second = shop.query("select count(*) from orders"), pass_second()
     until("the archive has the last commit", lambda: newest(shop, "archive") > second, interval=5)
     until("the files are saved after it", lambda: last_upload("shop/0") > last_upload("log:shop.db/0"), 2 * TIMEOUT, interval=20)
-    assert measure(930) < 250_000
+    assert measure(930) < 350_000
     with clone_at(shop, int(time.time()) - 35) as ask:
         assert ask("select count(*) from orders") == [str(count)]
     shop.history.writing.set()
