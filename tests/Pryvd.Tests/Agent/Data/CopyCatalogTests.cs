@@ -1,8 +1,10 @@
+using System.Collections.Immutable;
 using Pryvd.Agent.Core;
 using Pryvd.Agent.Data;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
+using Pryvd.Model.Jobs;
 using Pryvd.Tests.Agent.Core;
 using Pryvd.Tests.Identity;
 
@@ -141,6 +143,31 @@ public sealed class CopyCatalogTests : IDisposable
 
         var ofUnknownAge = newer with { TimeMs = 0 };
         Assert.Equal(DeleteVerdict.LastGoodCopy, CopyPolicy.CheckDelete(state, ofUnknownAge, [ofUnknownAge, older]));
+    }
+
+    [Theory]
+    [InlineData("backup", DeleteVerdict.Allowed)]
+    [InlineData("restore", DeleteVerdict.InUse)]
+    public void A_retired_copy_can_be_deleted_during_a_backup(string kind, DeleteVerdict expected)
+    {
+        var job = new Job
+        {
+            Id = 20,
+            Kind = kind,
+            Step = "",
+            State = JobState.Running,
+            Subjects = [$"instance/{Order.Instance}"],
+            Values = ImmutableSortedDictionary<string, string>.Empty,
+        };
+        var state = ClusterState.Empty with
+        {
+            Running = ComponentTables.Empty with { Assignments = AssignmentTable.Empty.Put(Order) },
+            Jobs = ClusterState.Empty.Jobs.Add(job.Id, job),
+        };
+        var newer = CopyCatalog.Classify(Order.Node, "core/0.moved-9") with { HasMarker = true, TimeMs = 2 };
+        var older = newer with { Folder = "core/0.moved-3", TimeMs = 1 };
+
+        Assert.Equal(expected, CopyPolicy.CheckDelete(state, older, [newer, older]));
     }
 
     private static (CopyRole, string, long) Summary(DataCopy copy) => (copy.Role, copy.Tree, copy.TimeMs);

@@ -28,6 +28,7 @@ public static partial class CopyPolicy
     private const string MoveKind = "move";
     private const string RehomeKind = "rehome";
     private const string RestoreKind = "restore";
+    private const string BackupKind = "backup";
 
     /// <summary>
     /// Decides which data copies to set aside, to delete, or to give a new expiry time or reason. Deleting is safe only if the
@@ -262,7 +263,8 @@ public static partial class CopyPolicy
             return false;
         }
 
-        return OpenJobsOn(state, instance).Any()
+        // A backup follows each restore and can take hours, but reads no retired copy.
+        return OpenJobsOn(state, instance).Any(job => job.Kind != BackupKind || copy.Role != CopyRole.Retired)
             || copy.Role switch
             {
                 CopyRole.Home => !copy.IsComplete,
