@@ -90,18 +90,22 @@ internal sealed class UserEvacuation(Call call, string component)
             call.Terminal,
             $"{instance} was removed, so {component} has {OrdinalOf(instance) + 1} instances until the move ends."
         );
+        using var quiet = call.ToStandardError();
+        var versions = new Dictionary<string, long>();
         try
         {
-            var version = await ScaleAsync(call, OrdinalOf(instance) + 1);
-            using var quiet = call.ToStandardError();
-            await new HealthyWait(quiet).Run(new Dictionary<string, long> { [component] = version });
+            versions[component] = await ScaleAsync(call, OrdinalOf(instance) + 1);
+            await new HealthyWait(quiet).Run(versions);
             await move(count);
         }
         finally
         {
             using var last = call.Uncancellable();
-            await ScaleAsync(last, count);
+            versions[component] = await ScaleAsync(last, count);
         }
+
+        // Until the instance has stopped, the next command could take its last status for the current one.
+        await new HealthyWait(quiet) { Done = "The move is complete" }.Run(versions);
     }
 
     /// <summary>Returns the number of instances that the component should have.</summary>
