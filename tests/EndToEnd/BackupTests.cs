@@ -145,6 +145,13 @@ public sealed partial class BackupTests(ITestOutputHelper output) : ClusterTest(
         (await apiNode.Cli("backup", "restore", instance, "--yes")).Ok();
         Assert.False(File.Exists(Path.Combine(home, "later")));
 
+        await Until.Holds(
+            "the restored data is saved",
+            async () =>
+                (await apiNode.CliJson("backup", "list", instance)).Ok().Json.GetProperty("backups").GetArrayLength() == 2,
+            Timeout
+        );
+
         // The backup was taken between the freeze and thaw hooks. Both the node and the job run thaw, and a hook may run more than once.
         Assert.Equal(["frozen", "started", "thawed"], (await LinesAsync(home)).SkipWhile(line => line != "frozen").Distinct());
 

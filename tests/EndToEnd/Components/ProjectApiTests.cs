@@ -69,9 +69,16 @@ public sealed class ProjectApiTests(ITestOutputHelper output) : ClusterTest(outp
             Timeout,
             Poll
         );
+
+        // The cluster may have saved the restored data in the meantime.
+        foreach (var later in (await ListBackupsAsync()).Except(backups.Select(backup => $"{backup!["id"]}")))
+        {
+            await CallAsync("Backups/DeleteBackups", new { ids = new[] { later }, acceptLoss = true });
+        }
+
         await CallAsync("Backups/DeleteBackups", new { ids = new[] { id } }, HttpStatusCode.Conflict);
         await CallAsync("Backups/DeleteBackups", new { ids = new[] { id }, acceptLoss = true });
-        Assert.Single((await CallAsync("Backups/ListBackups", new { subject = "shop" }))["backups"]!.AsArray());
+        Assert.Single(await ListBackupsAsync());
         var search = new
         {
             category = "audit",
@@ -83,6 +90,11 @@ public sealed class ProjectApiTests(ITestOutputHelper output) : ClusterTest(outp
             Timeout,
             Poll
         );
+
+        async Task<IEnumerable<string>> ListBackupsAsync() =>
+            (await CallAsync("Backups/ListBackups", new { subject = "shop" }))["backups"]!
+                .AsArray()
+                .Select(backup => $"{backup!["id"]}");
     }
 
     /// <summary>The client is killed after its first request, then after its second, and so on until the change happens.</summary>

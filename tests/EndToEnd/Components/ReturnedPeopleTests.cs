@@ -65,14 +65,15 @@ public sealed class ReturnedPeopleTests(ITestOutputHelper output) : ClusterTest(
         var good = DateTimeOffset.UtcNow;
         await WriteAsync("bad", "");
         (await Nodes[0].Cli("backup", "create", "keeper/0")).Ok();
+        var bad = DateTimeOffset.UtcNow;
         File.Delete(Path.Combine(Assert.Single(await HomesAsync()), "bad"));
         await EraseAndReplaceUsersAsync();
 
         // The old home from the move is still there. Restored data can be older than that home.
         Assert.Single(Directory.GetDirectories(previous, "0.moved-*"));
 
-        // The instance fails to start with the newest backup, so the restore is rolled back.
-        (await Nodes[0].Cli("backup", "restore", "keeper/0", "--yes", "--timeout", "40s")).Refused(
+        // The instance fails to start with the second backup, so the restore is rolled back.
+        (await Nodes[0].Cli("backup", "restore", "keeper/0", "--at", $"{bad:O}", "--yes", "--timeout", "40s")).Refused(
             1,
             "has its previous data again"
         );
