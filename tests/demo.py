@@ -29,8 +29,9 @@ DEVICES = {"null": (1, 3), "zero": (1, 5), "random": (1, 8), "urandom": (1, 9), 
 WITHOUT_FUSE = "FUSE cannot be mounted here"
 
 
-def mounts() -> str:
-    return Path("/proc/self/mountinfo").read_text()
+def mounts() -> set[str]:
+    """A mount that this namespace has inherited can vanish at any time."""
+    return set(Path("/proc/self/mountinfo").read_text().splitlines())
 
 
 def other_processes() -> dict[int, str]:
@@ -99,7 +100,7 @@ class Computer:
 
     def assert_nothing_runs(self) -> None:
         assert not other_processes(), other_processes()
-        assert mounts() == self._mounts, mounts()
+        assert mounts() <= self._mounts, mounts() - self._mounts
 
     def assert_no_files(self) -> None:
         assert not any(self.temporary.iterdir()), list(self.temporary.iterdir())
