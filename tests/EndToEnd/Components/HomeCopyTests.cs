@@ -65,11 +65,14 @@ public sealed class HomeCopyTests(ITestOutputHelper output) : ClusterTest(output
         network.RemoveQuota(2);
         await RequireRolledBackAsync(job, "has no space for the remaining data");
 
-        // The homes' own disk is watched like the disk of the data folder.
-        Shell.TryRun("dd", "if=/dev/zero", $"of={full}/ballast", "bs=1M", $"count={Megabytes}");
+        // The homes' own disk is watched like the disk of the data folder. Deleting the partial copy can free space again.
         await Until.Holds(
             "the full disk is reported",
-            async () => (await Full.Cli("status", "-o", "json")).Out.Contains($"at {full} is full", StringComparison.Ordinal),
+            async () =>
+            {
+                Shell.TryRun("dd", "if=/dev/zero", $"of={full}/ballast", "bs=1M", $"count={Megabytes}", "conv=notrunc");
+                return (await Full.Cli("status", "-o", "json")).Out.Contains($"at {full} is full", StringComparison.Ordinal);
+            },
             Timeout
         );
     }
