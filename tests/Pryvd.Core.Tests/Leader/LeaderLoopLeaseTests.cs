@@ -110,6 +110,25 @@ public sealed class LeaderLoopLeaseTests
     }
 
     [Fact]
+    public void A_new_leader_does_not_wait_for_the_lease_of_an_instance_that_a_shutdown_has_stopped()
+    {
+        Report(claim: null);
+        Report(claim: null, applied: _applied - 1, machineEnds: true);
+        Assert.False(_loop.Input!.LeaseHasExpired(_assignment));
+
+        Report(claim: null, machineEnds: true);
+        Assert.True(_loop.Input!.LeaseHasExpired(_assignment));
+    }
+
+    [Fact]
+    public void A_new_leader_waits_for_the_lease_of_an_instance_that_still_runs_in_a_shutdown()
+    {
+        Report(claim: _assignment.Generation, machineEnds: true);
+
+        Assert.False(_loop.Input!.LeaseHasExpired(_assignment));
+    }
+
+    [Fact]
     public void A_leader_that_no_quorum_confirms_grants_nothing()
     {
         Report(claim: _assignment.Generation);
@@ -269,7 +288,8 @@ public sealed class LeaderLoopLeaseTests
         string run = "1",
         long? remainingMs = null,
         long? applied = null,
-        NodeId? node = null
+        NodeId? node = null,
+        bool machineEnds = false
     )
     {
         var report = new AgentReport
@@ -281,6 +301,7 @@ public sealed class LeaderLoopLeaseTests
             Score = 100,
             Applied = applied ?? _applied,
             Stopping = stopping,
+            MachineEnds = machineEnds,
         };
         if (claim is { } generation)
         {

@@ -29,12 +29,12 @@ public static class LeaseMutants
             "assignment.Node == node && assignment.Generation == claim.Generation &&",
             ""
         ),
-        new("the book of leases is not looked at", "pryvd/Core/Health/LeaseTable.cs", " && freshAsOf >= EndOf(instance)", ""),
+        new("the book of leases is not looked at", "pryvd/Core/Health/LeaseTable.cs", "&& freshAsOf >= EndOf(instance)", ""),
         new(
             "a new leader does not wait for leases of the former one",
             "pryvd/Core/Health/LeaseTable.cs",
-            "freshAsOf >= LedSince + HealthTiming.WaitFor(timing.MaxLease + grace) && ",
-            ""
+            "freshAsOf >= LedSince + HealthTiming.WaitFor(timing.MaxLease + grace) || ReleasedByHolder.Contains(instance)",
+            "freshAsOf >= LedSince"
         ),
         new(
             "a lowered dead timeout shortens the wait",

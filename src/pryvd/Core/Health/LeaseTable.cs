@@ -7,7 +7,8 @@ namespace Pryvd.Health;
 /// <summary>
 /// The leases that this leader has granted. An instance is not reassigned while its lease may be valid (invariant 7 in
 /// promises.md). This leader does not know the leases that previous leaders granted. They are treated as expired once this
-/// node has been leader for the maximum lease duration. For a long lease, a report of its holder can end that wait.
+/// node has been leader for the maximum lease duration. A report of the holder can end that wait for a long lease, and at a
+/// shutdown.
 /// </summary>
 public sealed record LeaseTable
 {
@@ -20,6 +21,9 @@ public sealed record LeaseTable
 
     /// <summary>When the long and extended leases of previous leaders expire at the latest.</summary>
     private ImmutableDictionary<InstanceId, TimeSpan> Inherited { get; init; } = ImmutableDictionary<InstanceId, TimeSpan>.Empty;
+
+    /// <summary>The instances that are known to have no lease of a previous leader.</summary>
+    private ImmutableHashSet<InstanceId> ReleasedByHolder { get; init; } = [];
 
     /// <summary>A log index in this leader's term.</summary>
     private long TermIndex { get; init; }
@@ -81,6 +85,26 @@ public sealed record LeaseTable
         {
             Inherited = inherited,
         };
+    }
+
+    /// <summary>
+    /// Ends the wait for a previous leader's leases on the instances that a shutdown has stopped. A leader hands over before its
+    /// machine shuts down, so this is the usual start of a term. The same proof is needed as in <see cref="ShortenInherited"/>.
+    /// </summary>
+    internal LeaseTable ReleaseInherited(NodeReport report, AssignmentTable assignments)
+    {
+        if (!report.MachineEnds || report.Applied < TermIndex)
+        {
+            return this;
+        }
+
+        // A daemon that has not listed its processes yet claims only the instances that it knows to be wanted.
+        var stopped = assignments
+            .On(report.Node)
+            .Where(assignment => assignment.Wanted && report.Applied >= assignment.Changed.Value)
+            .Select(assignment => assignment.Instance)
+            .Except(report.Claims.Select(claim => claim.Instance));
+        return this with { ReleasedByHolder = ReleasedByHolder.Union(stopped) };
     }
 
     /// <summary>Returns when the instance's granted and inherited leases expire, or zero if the table has none.</summary>
@@ -164,7 +188,8 @@ public sealed record LeaseTable
     /// The time up to which the cluster state is known to be current: it includes everything that was committed before this time.
     /// </param>
     public bool HasExpired(InstanceId instance, HealthTiming timing, TimeSpan grace, TimeSpan freshAsOf) =>
-        freshAsOf >= LedSince + HealthTiming.WaitFor(timing.MaxLease + grace) && freshAsOf >= EndOf(instance);
+        (freshAsOf >= LedSince + HealthTiming.WaitFor(timing.MaxLease + grace) || ReleasedByHolder.Contains(instance))
+        && freshAsOf >= EndOf(instance);
 
     /// <summary>Removes expired leases.</summary>
     public LeaseTable Prune(TimeSpan freshAsOf) =>

@@ -79,7 +79,8 @@ public sealed partial class LeaderLoop
         _leases = _leases
             .Release(report, _state.Running.Assignments)
             .Shorten(report, _now)
-            .ShortenInherited(report, _state.Running.Assignments, _now);
+            .ShortenInherited(report, _state.Running.Assignments, _now)
+            .ReleaseInherited(report, _state.Running.Assignments);
         _arePromiseGroupsDue |= _hasEndedPromiseGroup && report.Promiser?.Applied != before?.Promiser?.Applied;
         _isDirty |=
             _waits
