@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net;
+using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using Pryvd.Examples.Registry;
 
@@ -54,7 +55,7 @@ static async Task<IResult> AnswerAsync(string user, Func<Task<UserCore?>> ask, I
             )
             : none;
     }
-    catch (Exception failure) when (failure is HttpRequestException or TaskCanceledException)
+    catch (Exception failure) when (failure is HttpRequestException or SocketException or TaskCanceledException)
     {
         return Results.Text("the cluster does not answer now\n", statusCode: 503);
     }

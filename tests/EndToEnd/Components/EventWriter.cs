@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Net;
 using System.Net.Http.Json;
+using System.Net.Sockets;
 using System.Text.Json;
 using EndToEnd.Harness;
 using Grpc.Core;
@@ -142,7 +143,7 @@ internal sealed class EventWriter : IAsyncDisposable
             using var answer = await _http.PostAsJsonAsync(events, new { n = number });
             return answer.StatusCode;
         }
-        catch (Exception failure) when (failure is HttpRequestException or TaskCanceledException)
+        catch (Exception failure) when (failure is HttpRequestException or SocketException or TaskCanceledException)
         {
             return null;
         }

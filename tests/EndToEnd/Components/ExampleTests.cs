@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Http.Json;
+using System.Net.Sockets;
 using System.Text.Json;
 using EndToEnd.Harness;
 using Xunit.Abstractions;
@@ -234,7 +235,7 @@ public sealed class ExampleTests(ITestOutputHelper output) : ClusterTest(output)
         {
             return await _http.GetFromJsonAsync<JsonElement>(new Uri(address));
         }
-        catch (Exception failure) when (failure is HttpRequestException or TaskCanceledException)
+        catch (Exception failure) when (failure is HttpRequestException or SocketException or TaskCanceledException)
         {
             return null;
         }

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Globalization;
+using System.Net.Sockets;
 using EndToEnd.Harness;
 using Xunit.Abstractions;
 
@@ -129,7 +130,7 @@ public sealed class ManyInstancesTests(ITestOutputHelper output) : ClusterTest(o
                 _ = await _http.GetStringAsync(target, CancellationToken.None);
                 Interlocked.Increment(ref _answers);
             }
-            catch (Exception failure) when (failure is HttpRequestException or TaskCanceledException)
+            catch (Exception failure) when (failure is HttpRequestException or SocketException or TaskCanceledException)
             {
                 _failures.Enqueue($"{DateTime.UtcNow:HH:mm:ss.fff} {target}: {failure.Message}");
             }

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Net.Sockets;
 using EndToEnd.Faults.Lab;
 using EndToEnd.Harness;
 using Pryvd.Tests.Agent.Drivers.Containers;
@@ -191,7 +192,7 @@ public sealed class NoGapTests(ITestOutputHelper output) : ClusterTest(output)
             using var response = await door.SendAsync(request);
             return $"{response.StatusCode} {(await response.Content.ReadAsStringAsync()).Trim()}";
         }
-        catch (HttpRequestException failure)
+        catch (Exception failure) when (failure is HttpRequestException or SocketException)
         {
             return $"{failure.Message} {failure.InnerException?.Message}";
         }

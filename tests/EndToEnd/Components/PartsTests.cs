@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Net.Sockets;
 using System.Text.Json;
 using EndToEnd.Harness;
 using Pryvd.Tests.Agent.Drivers.Containers;
@@ -182,7 +183,7 @@ public sealed class PartsTests(ITestOutputHelper output) : ClusterTest(output)
         {
             return await http.GetStringAsync($"{address}/cgi-bin/add?{number}") == "ok";
         }
-        catch (Exception failure) when (failure is HttpRequestException or TaskCanceledException)
+        catch (Exception failure) when (failure is HttpRequestException or SocketException or TaskCanceledException)
         {
             return false;
         }

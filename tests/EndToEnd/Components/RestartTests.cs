@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using EndToEnd.Harness;
 using Pryv.V1;
 using Xunit.Abstractions;
@@ -71,7 +72,7 @@ public sealed class RestartTests(ITestOutputHelper output) : ClusterTest(output)
                 using var reply = await http.GetAsync(url);
                 return true;
             }
-            catch (HttpRequestException)
+            catch (Exception failure) when (failure is HttpRequestException or SocketException)
             {
                 // This one is down; the next may answer.
             }

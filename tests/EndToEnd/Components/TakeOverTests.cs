@@ -167,7 +167,7 @@ public sealed class TakeOverTests(ITestOutputHelper output) : ClusterTest(output
                         }
                     }
                 }
-                catch (Exception failure) when (failure is HttpRequestException or OperationCanceledException)
+                catch (Exception failure) when (failure is HttpRequestException or SocketException or OperationCanceledException)
                 {
                     await Task.Delay(20);
                 }

@@ -67,7 +67,7 @@ public sealed class UpdateUnderLoadTests(ITestOutputHelper output) : ClusterTest
             using var reply = await _http.GetAsync(new Uri($"http://{_proxied}/"));
             return reply.IsSuccessStatusCode ? await reply.Content.ReadAsStringAsync() : $"{reply.StatusCode}";
         }
-        catch (Exception failure) when (failure is HttpRequestException or TaskCanceledException)
+        catch (Exception failure) when (failure is HttpRequestException or SocketException or TaskCanceledException)
         {
             return failure.Message;
         }

@@ -59,6 +59,29 @@ public sealed class SourcesTests : IAsyncLifetime
         );
     }
 
+    /// <summary>HttpClient throws a bare SocketException if the reset arrives just after it has connected.</summary>
+    [Fact]
+    public async Task A_web_server_that_resets_each_connection_is_reported()
+    {
+        using var listener = new TcpListener(IPAddress.Loopback, 0);
+        using var sources = new Sources(Run);
+        listener.Start();
+        _ = Task.Factory.StartNew(ResetUntilDisposed, TaskCreationOptions.LongRunning);
+        var source = Source("http", $"http://{listener.LocalEndpoint}/");
+
+        await Parallel.ForAsync(0, 2_000, new ParallelOptions { MaxDegreeOfParallelism = 16 }, async (_, cancel) =>
+            Assert.NotEmpty((await sources.QueryAsync(source, cancel)).Error)
+        );
+
+        void ResetUntilDisposed()
+        {
+            while (true)
+            {
+                listener.AcceptSocket().Close(timeout: 0);
+            }
+        }
+    }
+
     [Fact]
     public async Task A_web_server_is_queried()
     {

@@ -147,7 +147,7 @@ internal sealed class DashboardProxy : IAsyncDisposable
 
             await CopyAsync(await answer.Content.ReadAsStreamAsync(http.RequestAborted), http);
         }
-        catch (HttpRequestException failure) when (!http.Response.HasStarted)
+        catch (Exception failure) when (failure is (HttpRequestException or SocketException) && !http.Response.HasStarted)
         {
             http.Response.StatusCode = StatusCodes.Status502BadGateway;
             await http.Response.WriteAsync($"The daemon does not answer: {failure.Message}\n", http.RequestAborted);

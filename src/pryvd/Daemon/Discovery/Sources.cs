@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Net;
+using System.Net.Sockets;
 using System.Text;
 using DnsClient;
 using Pryvd.Hosting;
@@ -46,7 +47,13 @@ public sealed class Sources(RunCommand run) : IDisposable
             return DiscoveryResult.Failed($"there was no answer within {QueryTimeout.TotalSeconds:0.#} s");
         }
         catch (Exception failure)
-            when (failure is IOException or UnauthorizedAccessException or HttpRequestException or UriFormatException)
+            when (failure
+                    is IOException
+                        or UnauthorizedAccessException
+                        or HttpRequestException
+                        or SocketException
+                        or UriFormatException
+            )
         {
             return DiscoveryResult.Failed(failure.Message.TrimEnd('.'));
         }

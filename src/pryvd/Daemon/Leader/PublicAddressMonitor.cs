@@ -42,7 +42,7 @@ internal sealed class PublicAddressMonitor(MemberSession session, Func<bool> isF
             using var response = await http.GetAsync(new Uri(url), HttpCompletionOption.ResponseHeadersRead, cancel);
             return (int)response.StatusCode < 400;
         }
-        catch (Exception failure) when (failure is HttpRequestException or OperationCanceledException)
+        catch (Exception failure) when (failure is HttpRequestException or SocketException or OperationCanceledException)
         {
             return false;
         }

@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using Pryvd.Model;
 using Pryvd.Sessions;
 
@@ -89,7 +90,7 @@ internal sealed class OtlpExporter : IAsyncDisposable
             using var reply = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, _stop.Token);
             return reply.IsSuccessStatusCode ? null : $"the server returned {(int)reply.StatusCode} {reply.ReasonPhrase}";
         }
-        catch (HttpRequestException failure)
+        catch (Exception failure) when (failure is HttpRequestException or SocketException)
         {
             return failure.Message;
         }

@@ -25,7 +25,7 @@ internal sealed class SiteVisit(AgentContext context)
             using var response = await http.GetAsync(new Uri(url), HttpCompletionOption.ResponseHeadersRead, cancel);
             return (int)response.StatusCode < FirstServerError ? null : $"{url} answers with status {(int)response.StatusCode}";
         }
-        catch (Exception failure) when (failure is HttpRequestException or OperationCanceledException)
+        catch (Exception failure) when (failure is HttpRequestException or SocketException or OperationCanceledException)
         {
             cancel.ThrowIfCancellationRequested();
             return $"{url} does not answer: {failure.Message}";
