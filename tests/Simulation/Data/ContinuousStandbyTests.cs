@@ -1,4 +1,5 @@
 using Pryvd.Model.Components;
+using Pryvd.Model.Jobs;
 using Xunit.Abstractions;
 
 namespace Simulation.Data;
@@ -27,6 +28,18 @@ public sealed class ContinuousStandbyTests(ITestOutputHelper output)
     [Fact]
     public void No_sequence_of_clean_reboots_loses_a_write() =>
         MixedOperationTests.RunSeeds(output, RebootSeeds, DataOptions.Continuous, Reboot, ["lossless failover"]);
+
+    [Fact]
+    public void A_failover_ends_when_the_standbys_machine_is_lost_during_its_promotion()
+    {
+        using var run = Begin(out var home, out var standby);
+        run.Faults.CutPower(home, 30_000);
+        Await(run, () => run.OpenJobOn(Instance) is { Work.Action: JobWork.Take });
+        run.Faults.Destroy(standby);
+
+        new Healing(run).Require();
+        Assert.Equal(home.Id, Find(run).Node);
+    }
 
     [Fact]
     public void A_standby_that_is_behind_reports_its_loss()

@@ -94,9 +94,13 @@ internal sealed class DataChecker(DataRun run)
                 3,
                 $"job {job.Id} rolls {instance} back to #{data}, which a person has replaced with #{model.Current.Base}"
             );
+
+            // A person may have run the old version on the newer data. Those writes also came after the update.
             var lost = model
                 .History.Missing(model.Current.Head, data)
-                .Count(write => write.IsAcknowledged && write.Format <= format);
+                .Reverse()
+                .TakeWhile(write => write.Format <= format)
+                .Count(write => write.IsAcknowledged);
             Require(
                 lost == 0 || !model.IsOn(model.Current, data),
                 4,
@@ -168,7 +172,7 @@ internal sealed class DataChecker(DataRun run)
     {
         var others = run.Machines.Where(other => other != machine && run.State.Nodes.Find(other.Id) is { IsRemoved: false });
         var copies = machine.FindCopies().Where(copy => copy is { IsComplete: true, Data: > 0 });
-        foreach (var copy in copies.Where(copy => !wasNamed(copy.Instance)))
+        foreach (var copy in copies.Where(copy => !wasNamed(copy.Instance) && !IsLossUnnoticed(copy.Instance)))
         {
             var model = this[copy.Instance];
             var remaining = CopiesOn(others.Where(other => !other.IsDestroyed || !run.IsKnownDead(other)), copy.Instance);
@@ -251,6 +255,13 @@ internal sealed class DataChecker(DataRun run)
             }
         }
     }
+
+    /// <summary>Whether the instance's machine has lost data so recently that the cluster still counts on it.</summary>
+    private bool IsLossUnnoticed(InstanceId instance) =>
+        this[instance].HasLostDisk
+        && run.State.Running.Assignments.Find(instance) is { } assignment
+        && run.MachineOf(assignment.Node) is { Node.IsUp: false } home
+        && !run.IsKnownDead(home);
 
     private bool ShouldFailOver(Assignment assignment, InstanceModel model)
     {

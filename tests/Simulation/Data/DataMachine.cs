@@ -135,7 +135,7 @@ internal sealed class DataMachine : INodeStorage, IDisposable
     public void Thaw(AgentEffect.Thaw thaw)
     {
         var instance = thaw.Assignment.Instance;
-        var hasFailed = NeedsThaw(thaw.Assignment) && IsHomeOf(instance) && !SetFrozen(instance, isFrozen: false);
+        var hasFailed = NeedsThaw(thaw.Assignment) && !(IsHomeOf(instance) && SetFrozen(instance, isFrozen: false));
         if (!hasFailed)
         {
             new PendingThaws(Paths).Delete(instance);

@@ -66,6 +66,14 @@ internal sealed partial class Healing(DataRun run)
         {
             run.Operator.EndDrain(run.MachineOf(node.Id));
         }
+
+        // A move waits for its target for half an hour of the leader's own clock, which skipping time does not advance.
+        var destroyed = run.Machines.Where(machine => machine.IsDestroyed).Select(machine => $"{machine}").ToList();
+        run.State.Jobs.Values.Where(job =>
+                job is { State: JobState.Running, Step: "copy" } && destroyed.Contains(job.Get(JobField.Text("to")))
+            )
+            .ToList()
+            .ForEach(run.Operator.Cancel);
     }
 
     /// <summary>A failing version stays if a person brought it back, or if no version is known to have run before it.</summary>

@@ -48,6 +48,16 @@ public sealed class MixedOperationTests(ITestOutputHelper output)
     public void Mixed_operations_keep_the_data_rules_and_the_cluster_heals() =>
         RunSeeds(output, DefaultSeeds, DataOptions.FromSeed, Live, ExpectedEvents);
 
+    /// <summary>Seeds that have found bugs and lie beyond those of a short run.</summary>
+    [Theory]
+    [InlineData(104)] // An automatic rollback restored a copy that a later version had written.
+    [InlineData(366)] // A daemon that restarted before the 'thaw' hook reported frozen data as healthy.
+    public void Rare_sequences_keep_the_data_rules(ulong seed)
+    {
+        using var run = new DataRun(seed, DataOptions.FromSeed(seed));
+        Live(run);
+    }
+
     /// <param name="defaultSeeds">SIM_SEEDS raises this number in proportion.</param>
     internal static void RunSeeds(
         ITestOutputHelper output,

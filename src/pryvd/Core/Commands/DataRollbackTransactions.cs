@@ -114,10 +114,14 @@ internal static class DataRollbackTransactions
 
             // Check whether the snapshot taken before the update can be restored. A snapshot that was already restored once is
             // unusable, because it belongs to an earlier update. For an automatic rollback, a snapshot is also unusable if an
-            // operator has since replaced the data.
-            var isUsable = data.Copy is { ReturnedMs: 0 } copy && !(isAutomatic && replacedMs > copy.SnapshotTimeMs);
+            // operator has since replaced the data, or if it is too new.
+            var isUsable =
+                data.Copy is { ReturnedMs: 0 } copy && !(isAutomatic && (replacedMs > copy.SnapshotTimeMs || IsTooNew(copy)));
             return data with { ReturnTo = target.Version, Copy = isUsable ? data.Copy : null };
         }
+
+        bool IsTooNew(PreUpdateCopy copy) =>
+            state.Cluster!.ClusterVersion >= FeatureVersions.ApprovedVersions && DataRollbacks.IsTooNew(state, target, copy);
     }
 
     /// <summary>

@@ -164,9 +164,14 @@ public sealed partial class AgentCore
                 ? CrashHistory.Empty.Crashed(end, assignment.Spec.Restart)
                 : CrashHistory.Empty;
         var isLoop = recorded is { State: InstanceState.CrashLoop } && recorded.SpecVersion == assignment.RunVersion;
+
+        // The previous daemon may have ended between the start and the 'thaw' hook, which is skipped if the data is not frozen.
+        var mayBeFrozen =
+            !runtime.IsIdle && assignment.Spec.Hooks.ContainsKey(HookNames.Thaw) && recorded?.State != InstanceState.Healthy;
         return runtime with
         {
             Folder = FolderStatus.Unknown,
+            ThawHook = mayBeFrozen ? runtime.ThawHook.Reset(isNeeded: true) : runtime.ThawHook,
             StartFailure = null,
             Crashes = isLoop ? CrashHistory.Looping(assignment.Spec.Restart) with { NextAtMs = crashes.NextAtMs } : crashes,
         };

@@ -74,7 +74,7 @@ public static class FailoverJob
 
     public static readonly JobKind Kind = new(
         Name,
-        [new("check", Check), new("take", Promote, WorkStep.End, LocksSubjects: true), new("start", Start, IsFinal: true)]
+        [new("check", Check), new("take", Promote, EndPromotion, LocksSubjects: true), new("start", Start, IsFinal: true)]
     );
 
     /// <param name="machineOff">Whether an operator has confirmed that the instance's previous machine is switched off.</param>
@@ -191,6 +191,12 @@ public static class FailoverJob
                     .With(Lost, HasLostData(input.State, assignment)),
             };
     }
+
+    /// <summary>A dead node may never report the result, and the open job would keep the instance from being protected again.</summary>
+    private static StepResult EndPromotion(Job job, StepInput input) =>
+        job.Work is { } work && input.State.Nodes.Find(work.Node) is { State: NodeState.Dead }
+            ? WorkStep.Stop(job, input)
+            : WorkStep.End(job, input);
 
     private static StepResult Promote(Job job, StepInput input)
     {
