@@ -31,8 +31,8 @@ def check(result: int) -> None:
 
 
 class Program:
-    def __init__(self, folder: str, seed: int, is_shared: bool) -> None:
-        self.folder, self.dice, self.is_shared = folder, random.Random(seed), is_shared
+    def __init__(self, folder: str, seed: int, is_shared: bool, is_model: bool) -> None:
+        self.folder, self.dice, self.is_shared, self.is_model = folder, random.Random(seed), is_shared, is_model
         self.files: list[int] = []
         self.steps: list[Callable[[], object]] = [self.open, self.write, self.write, self.rename, self.make_folder] * 3
         self.steps += [self.read, self.resize, self.allocate, self.map, self.write_direct, self.flush, self.open_unnamed, self.link]
@@ -109,6 +109,11 @@ class Program:
         file = self.file()
         if not self.is_shared and (size := os.fstat(file).st_size):
             with mmap.mmap(file, size) as mapped:
+                if self.is_model:
+                    # ext4 allocates space for a whole folio when one of its pages is written, so the model gets single pages.
+                    os.fdatasync(file)
+                    os.posix_fadvise(file, 0, 0, os.POSIX_FADV_DONTNEED)
+                    mapped.madvise(mmap.MADV_RANDOM)
                 mapped.seek(self.dice.randrange(size))
                 mapped.write(self.data(min(self.size(), size - mapped.tell())))
 
@@ -182,7 +187,7 @@ class Program:
 
 
 def main(seed: int, count: int, folders: list[str]) -> None:
-    programs = [Program(folder, seed, is_shared=len(folders) == 1) for folder in folders]
+    programs = [Program(folder, seed, is_shared=len(folders) == 1, is_model=folder != folders[0]) for folder in folders]
     for number in range(count):
         results = [program.step() for program in programs]
         assert results[0] == results[-1], f"seed {seed}, step {number}: {results[0]} instead of {results[-1]}"

@@ -2,6 +2,7 @@
 
 import contextlib
 import ctypes
+import ctypes.util
 import itertools
 import mmap
 import os
@@ -11,6 +12,7 @@ import shutil
 import signal
 import socket
 import ssl
+import struct
 import subprocess
 import sys
 import time
@@ -135,6 +137,24 @@ def test_direct_writes_run_in_parallel_unless_they_overlap(base: Path, seed: int
         for number in range(5):
             write_asynchronously(file, seed + number, "--size=128k", "--io_size=512k", "--bsrange=4k-32k", "--norandommap")
             pair.assert_mirrored()
+
+
+def test_a_status_that_is_read_during_an_asynchronous_write_does_not_stay_cached(base: Path, _: int) -> None:
+    aio, context, event = ctypes.CDLL(ctypes.util.find_library("aio")), ctypes.c_void_p(), ctypes.create_string_buffer(32)
+    with Pair(base) as pair, mmap.mmap(-1, 4096) as page:
+        (pair.home / "pages").write_bytes(bytes(1 << 20))
+        pair.unmount()
+        pair.sender.start("strace -fo /dev/null --seccomp-bpf -e trace=pwrite64 -e inject=pwrite64:delay_enter=200000".split())
+        pair.sync()
+        with open(os.open(pair.home / "pages", os.O_RDWR | os.O_DIRECT), "rb", 0) as file:
+            # A struct iocb with the command IOCB_CMD_PWRITE.
+            request = struct.pack("=16xHxxIQQ24x", 1, file.fileno(), ctypes.addressof(ctypes.c_char.from_buffer(page)), len(page))
+            assert aio.io_setup(1, ctypes.byref(context)) == 0
+            assert aio.io_submit(context, 1, ctypes.byref(ctypes.c_char_p(request))) == 1
+            os.fstat(file.fileno())
+            assert aio.io_getevents(context, 1, 1, event, None) == 1
+            aio.io_destroy(context)
+        pair.assert_mirrored()
 
 
 def test_a_write_reaches_a_hard_link_that_was_never_looked_up(base: Path, _: int) -> None:

@@ -352,6 +352,11 @@ internal sealed class RequestHandler
         }
 
         _reply.Write<long>(_content.Write(node, data, request.Offset, request.IsDirect));
+        if (request.IsDirect)
+        {
+            // The write may be asynchronous, and its own thread may have read the attributes in the meantime.
+            AttributeCache.AfterChange(_mount, node, thread: 0);
+        }
 
         // The kernel follows other synchronous writes with an fsync, but not those that were submitted asynchronously.
         if (request is { IsDirect: true, IsSynchronous: true })
