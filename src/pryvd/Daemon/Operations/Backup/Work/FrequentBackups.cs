@@ -183,11 +183,16 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
         }
 
         series.Delay = DelayOf(series, isLive);
+        if (series.Failures == 0)
+        {
+            series.LastDuration = Stopwatch.GetElapsedTime(series.BeganAt);
+        }
     }
 
+    /// <summary>An attempt that is slower than the last backup may only have waited for the repository.</summary>
     private static TimeSpan DelayOf(Series series, bool isLive) =>
         FrequentBackupSchedule.Delay(
-            Stopwatch.GetElapsedTime(series.BeganAt),
+            new[] { Stopwatch.GetElapsedTime(series.BeganAt), series.LastDuration }.Min(),
             series.Failures,
             disturbs: isLive || series.DelaysSyncs
         );
@@ -382,6 +387,9 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
         public TimeSpan Delay { get; set; }
 
         public int Failures { get; set; }
+
+        /// <summary>How long the last successful backup took.</summary>
+        public TimeSpan LastDuration { get; set; }
 
         public bool DelaysSyncs { get; set; }
 
