@@ -357,13 +357,24 @@ internal sealed partial class ComposeInterpolator
         Func<string, string?> valueOf,
         Func<YamlText, string, string> onUnset,
         Func<YamlText, string, string>? onRequiredUnset = null
-    ) =>
-        node is YamlText { IsNull: false } text
-            ? new Interpolation(
-                valueOf,
-                name => onUnset(text, name),
-                _budget,
-                name => (onRequiredUnset ?? onUnset)(text, name)
-            ).Fill(text.Value)
-            : "";
+    )
+    {
+        if (node is not YamlText { IsNull: false } text)
+        {
+            return "";
+        }
+
+        var filled = new Interpolation(
+            valueOf,
+            name => onUnset(text, name),
+            _budget,
+            name => (onRequiredUnset ?? onUnset)(text, name)
+        ).Fill(text.Value);
+        if (_budget.IsUsedUp)
+        {
+            _notes.Refuse(text.At, "the variables expand to too much text; put long values into files, and mount those");
+        }
+
+        return filled;
+    }
 }

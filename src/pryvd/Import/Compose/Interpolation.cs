@@ -31,7 +31,7 @@ internal sealed class Interpolation(
         var filled = new StringBuilder(text.Length);
         var at = 0;
         var ends = text.Contains("${", StringComparison.Ordinal) ? MatchBraces(text) : [];
-        while (text.IndexOf('$', at) is >= 0 and var dollar)
+        while (!budget.IsUsedUp && text.IndexOf('$', at) is >= 0 and var dollar)
         {
             var (length, value) = Expression(text.AsSpan(dollar + 1), ends.GetValueOrDefault(dollar + 1) - dollar - 1, depth);
             filled
@@ -122,9 +122,11 @@ internal sealed class ExpansionBudget
 {
     private int _remaining = 1 << 19;
 
+    public bool IsUsedUp => _remaining == 0;
+
     public bool TryConsume(int characters)
     {
         _remaining -= Math.Min(characters, _remaining);
-        return _remaining > 0;
+        return !IsUsedUp;
     }
 }

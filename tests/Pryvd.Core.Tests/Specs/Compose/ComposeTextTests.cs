@@ -38,6 +38,30 @@ public sealed class ComposeTextTests
         );
 
     [Fact]
+    public void Variables_that_expand_past_the_limit_are_refused_and_not_looked_up_further()
+    {
+        const int References = 10_000;
+        var lookups = 0;
+        var environment = new ComposeEnvironment(ValueOf, _ => null, _ => null) { IsApplied = true };
+        var command = string.Concat(Enumerable.Repeat("$A", References));
+
+        var project = ComposeProject.Import(
+            "a",
+            $"{{ name: a, services: {{ a: {{ image: a, command: {command} }} }} }}",
+            environment
+        );
+
+        Assert.Contains("the variables expand to too much text", $"{project.Fault}", StringComparison.Ordinal);
+        Assert.InRange(lookups, 1, References / 10);
+
+        string? ValueOf(string name)
+        {
+            lookups++;
+            return name == "A" ? new string('a', 1_000) : null;
+        }
+    }
+
+    [Fact]
     public void An_env_file_is_read_as_compose_reads_it()
     {
         const string text = """
