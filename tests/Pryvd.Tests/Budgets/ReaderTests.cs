@@ -195,18 +195,33 @@ public sealed class ReaderTests
             var fragment = string.Concat(
                 Enumerable.Range(0, random.Next(1, 3)).Select(_ => Fragments[random.Next(Fragments.Length)])
             );
-            var text = Text(templates[random.Next(templates.Length)], fragment, maxLength);
-            var cost = Cost.Measure(() => read(text));
-            if (
-                cost.Time > BaseCost.Time + (MaxTimePerMiB * text.Length / (1 << 20))
-                || cost.Bytes > BaseCost.Bytes + ((long)MaxBytesPerCharacter * text.Length)
-            )
-            {
-                throw new XunitException(
-                    $"{text.Length} characters took {cost}: {JsonSerializer.Serialize(text[..Math.Min(150, text.Length)])}"
-                );
-            }
+            AssertLinearCost(read, Text(templates[random.Next(templates.Length)], fragment, maxLength));
         });
+    }
+
+    [Theory]
+    [InlineData("$A")]
+    [InlineData("a:80,")]
+    [InlineData("a@")]
+    public void A_long_command_of_a_compose_service_has_a_linear_cost(string fragment)
+    {
+        var (maxLength, templates, read) = Parsers["project of compose"];
+        read(Text(templates[0], fragment, 200));
+        AssertLinearCost(read, Text(templates[0], fragment, maxLength));
+    }
+
+    private static void AssertLinearCost(Action<string> read, string text)
+    {
+        var cost = Cost.Measure(() => read(text));
+        if (
+            cost.Time > BaseCost.Time + (MaxTimePerMiB * text.Length / (1 << 20))
+            || cost.Bytes > BaseCost.Bytes + ((long)MaxBytesPerCharacter * text.Length)
+        )
+        {
+            throw new XunitException(
+                $"{text.Length} characters took {cost}: {JsonSerializer.Serialize(text[..Math.Min(150, text.Length)])}"
+            );
+        }
     }
 
     private static string Text(string template, string fragment, int maxLength)

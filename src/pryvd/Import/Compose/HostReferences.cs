@@ -60,9 +60,9 @@ internal static partial class HostReferences
             : null;
 
     // Matches host names in URLs, where credentials may precede the host. Outside URLs, matches only NAME:PORT and settings such
-    // as host=NAME or "rpc.address: NAME".
+    // as host=NAME or "rpc.address: NAME". To keep the time linear, it looks back only from the last @, and over 32 hosts.
     [GeneratedRegex(
-        @"(?<=://(?:[^/\s]*@)?(?:[^/?#\s""'@,]+,)*)(?![^/\s]*@)(?<host>[\w.-]+)(?::(?<port>\d{1,5}))?"
+        @"(?<=://(?:[^/\s]*(?=@(?>[^/\s@]*)(?!@))@)?(?:[^/?#\s""'@,]+,){0,32})(?![^/\s]*@)(?<host>[\w.-]+)(?::(?<port>\d{1,5}))?"
             + @"|(?<=(?:host|server|address|endpoint)[""']?[ \t]*[:=][ \t]*[""']?)(?<host>(?>[A-Za-z][\w.-]*))(?!://)(?::(?<port>\d{1,5}))?"
             + @"|(?<![\w./:-])(?<host>[A-Za-z][\w.-]*):(?<port>\d{2,5})(?![\w:.@])",
         RegexOptions.CultureInvariant | RegexOptions.IgnoreCase

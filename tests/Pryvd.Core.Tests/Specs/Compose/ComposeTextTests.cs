@@ -179,6 +179,7 @@ public sealed class ComposeTextTests
     [InlineData("URL", "postgres://postgres:secret@db:5432/app?sslmode=off", "db:5432")]
     [InlineData("URL", "jdbc:mysql://db/app", "db")]
     [InlineData("URL", "mongodb://a:27017,b:27018/x", "a:27017 b:27018")]
+    [InlineData("URL", "mongodb://user:p@ss@a,b/x@y", "a b")]
     [InlineData("DSN", "user:pw@tcp(db:3306)/app", "db:3306")]
     [InlineData("DSN", "host=db port=5432", "db")]
     [InlineData("KAFKA", "kafka:9092,other:9093", "kafka:9092 other:9093")]
