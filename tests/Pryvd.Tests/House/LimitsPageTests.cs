@@ -6,6 +6,7 @@ using Pryvd.Cli.VarFiles;
 using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Specs.Compose;
 
 namespace Pryvd.Tests.House;
 
@@ -27,6 +28,10 @@ public sealed partial class LimitsPageTests
             (
                 "the output of a template",
                 $"{Number(TemplateRenderer.MaxCharacters)} characters, in {TemplateRenderer.Timeout.TotalSeconds:0} s"
+            ),
+            (
+                "the text that the variables of a compose file expand to, counted each time that pryvd reads a value",
+                $"{Number(ExpansionBudget.MaxCharacters)} characters"
             ),
             ("one component as JSON, with its templates", Size(SpecLimits.Bytes)),
             ("nodes", Number(Limits.Nodes)),

@@ -120,7 +120,9 @@ internal sealed class Interpolation(
 /// </summary>
 internal sealed class ExpansionBudget
 {
-    private int _remaining = 1 << 19;
+    public const int MaxCharacters = 1 << 19;
+
+    private int _remaining = MaxCharacters;
 
     public bool IsUsedUp => _remaining == 0;
 
