@@ -17,6 +17,7 @@ public sealed class UpgradeTests
 
     [Theory]
     [Trait("Length", "Slow")]
+    [InlineData(9u)]
     [InlineData(8u)]
     [InlineData(7u)]
     [InlineData(6u)]

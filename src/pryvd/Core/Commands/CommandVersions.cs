@@ -13,7 +13,7 @@ public static class CommandVersions
     /// The highest command set version that this program supports. The node stops applying the log at a command that requires a
     /// higher version.
     /// </summary>
-    public const uint Known = 9;
+    public const uint Known = 10;
 
     /// <summary>
     /// The version that a new cluster starts with, so that nodes of the first release can join. It is raised when a command first

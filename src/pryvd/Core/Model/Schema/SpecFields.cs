@@ -650,7 +650,8 @@ internal static class SpecFields
                 "how far behind the standby may be and still take over automatically; `0s` refuses any loss",
                 "an hour, or three standby intervals",
                 isHotReloadable: true,
-                scope: KeyScope.Component
+                scope: KeyScope.Component,
+                since: 9
             )
             .Add(
                 "unit",
