@@ -26,9 +26,6 @@ public sealed class SingleNodeAlertTests(ITestOutputHelper output) : AlertCluste
                 pass
         """;
 
-    /// <summary>Comparing this many files takes much longer than the shortest pause limit.</summary>
-    private const int ManyFiles = 10_000;
-
     [LabFact("unshare", "nsenter", "mount", "python3", "restic")]
     public async Task V7_alerts_about_files_mounts_and_settings_are_sent_and_resolved()
     {
@@ -46,7 +43,6 @@ public sealed class SingleNodeAlertTests(ITestOutputHelper output) : AlertCluste
         await RunAsync("backup", "setup", node.PathOf("backups"), "--schedule", "0 3 1 1 *");
         await StartComponentsAsync(
             Component("notes", Idle),
-            Component("files", Idle),
             Component("slow", $"{Idle}\nhooks: {{ backup: [sh, -c, 'until test -e {node.PathOf("go")}; do sleep 1; done'] }}"),
             Component(
                 "proxy",
@@ -87,19 +83,6 @@ public sealed class SingleNodeAlertTests(ITestOutputHelper output) : AlertCluste
                     return RunAsync("component", "delete", "notes", "--purge", "--yes");
                 },
                 Fix = () => Task.Run(() => RunInMountNamespace("umount", mountPoint)),
-            },
-            new("backup_inconsistent", "backup", "instance/files/0")
-            {
-                Cause = () =>
-                {
-                    for (var number = 0; number < ManyFiles; number++)
-                    {
-                        File.WriteAllBytes($"{node.DataDir}/homes/files/0/{number}", []);
-                    }
-
-                    return BackUpAsync(pauseLimitMs: 10);
-                },
-                Fix = () => BackUpAsync(pauseLimitMs: 20_000),
             }
         );
     }
@@ -115,12 +98,6 @@ public sealed class SingleNodeAlertTests(ITestOutputHelper output) : AlertCluste
         await RunAsync("notify", "silence", "--end");
         await File.WriteAllTextAsync(Nodes[0].PathOf("go"), "");
         await Task.WhenAll(EndsAsync("notifications_silenced"), EndsAsync("job_running"));
-    }
-
-    private async Task BackUpAsync(int pauseLimitMs)
-    {
-        await RunAsync("var", "set", $"pryvd.hold_ms={pauseLimitMs}");
-        await RunAsync("backup", "create", "files/0", "--detach");
     }
 
     private void RunInMountNamespace(params string[] command)

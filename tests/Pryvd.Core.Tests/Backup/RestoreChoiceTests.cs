@@ -55,11 +55,26 @@ public sealed class RestoreChoiceTests
     [Fact]
     public void The_repository_alone_shows_which_data_a_restore_has_replaced()
     {
-        StoredBackup[] backups = [Backup("aa", 100), Backup("bb", 200) with { ReplacedMs = 150_000, IsPointInTime = false }];
+        StoredBackup[] backups = [Backup("aa", 100), Backup("bb", 200) with { ReplacedMs = 150_000 }];
 
         Assert.Equal("bb", Choose(backups, new(NowMs, null)).Copy!.Id);
         Assert.Equal([RestoreCodes.Replaced], Choose(backups, new(NowMs, 160_000)).Codes);
         Assert.Empty(Choose(backups, new(NowMs, 140_000)).Codes);
+    }
+
+    [Fact]
+    public void An_inconsistent_backup_is_chosen_only_by_its_id_even_if_all_other_data_was_replaced()
+    {
+        var torn = Backup("bb", 200) with { ReplacedMs = 150_000, IsPointInTime = false };
+
+        Assert.Equal(
+            [RestoreCodes.Replaced, RestoreCodes.NewerInconsistent],
+            Choose([Backup("aa", 100), torn], new(NowMs, null)).Codes
+        );
+        Assert.Null(Choose([torn], new(NowMs, null)).Copy);
+        Assert.Null(Choose([torn], new(NowMs, 300_000)).Copy);
+        Assert.Equal("bb", Choose([torn], new(NowMs, null, "bb")).Copy!.Id);
+        Assert.Equal([torn], CopyPolicy.LastGoodBackups([torn], NowMs));
     }
 
     [Fact]

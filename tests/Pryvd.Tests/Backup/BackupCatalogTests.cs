@@ -104,11 +104,7 @@ public sealed partial class BackupCatalogTests : IDisposable
                     new BackupWriter(Open(), _progress.Add),
                     request,
                     _folder.In("disk/home"),
-                    async (work, stop) =>
-                    {
-                        await work(stop);
-                        return null;
-                    }
+                    new PausingHooks()
                 );
                 Assert.NotNull((await saving.RunAsync(default)).Saved);
             }
@@ -443,31 +439,6 @@ public sealed partial class BackupCatalogTests : IDisposable
 
         Assert.Contains("/proc/1/mem", errors, StringComparison.Ordinal);
         Assert.Empty(await new BackupCatalog(Open()).ListAsync(default));
-    }
-
-    [ResticFact]
-    public async Task The_exit_code_reports_a_backup_of_files_that_were_being_written()
-    {
-        await PrepareAsync();
-        await ShellAsync("echo one >one");
-        var request = new BackupTaskSpec
-        {
-            Action = BackupTaskSpec.Save,
-            Subject = "core/1",
-            Tags = StoredBackup.TagsOf(Cluster, "n1", 7),
-            Paths = [Home],
-            Options = ["--repo", _folder.In("place")],
-            IsWritten = true,
-        };
-        var environment = new Dictionary<string, string>
-        {
-            [BackupTaskSpec.Variable] = request.ToJson(),
-            [Repository.KeyVariable] = "right",
-        };
-
-        var exitCode = await BackupProcess.RunAsync(environment.GetValueOrDefault, _progress.Add, hooks: null, default);
-
-        Assert.Equal(BackupProcess.InconsistentExitCode, exitCode);
     }
 
     /// <summary>Retention uses the timestamps of backups, so a wrong clock could make it delete the newest one.</summary>
@@ -868,7 +839,9 @@ public sealed partial class BackupCatalogTests : IDisposable
         public Task<string> DuringAsync(Func<CancellationToken, Task<string>> save, CancellationToken cancel) =>
             during(save, cancel);
 
-        public Task<string?> FreezeAsync(Func<CancellationToken, Task> work, CancellationToken cancel) =>
+        public IReadOnlyList<TimeSpan> PauseLimits => [];
+
+        public Task<string?> FreezeAsync(TimeSpan limit, Func<CancellationToken, Task> work, CancellationToken cancel) =>
             throw new NotSupportedException();
     }
 }

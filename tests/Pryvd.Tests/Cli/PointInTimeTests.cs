@@ -96,7 +96,7 @@ public sealed class PointInTimeTests
     [InlineData("good torn", "", true, "good", "newer_inconsistent")]
     [InlineData("good torn", "torn", true, "torn", "inconsistent")]
     [InlineData("torn", "", false, null, "inconsistent")]
-    [InlineData("torn", "", true, "torn", "inconsistent")]
+    [InlineData("torn", "", true, null, "inconsistent")]
     [InlineData("good partial foreign", "", false, "good", "")]
     [InlineData("partial", "", true, null, "no_copy")]
     [InlineData("partial", "part", true, "partial", "incomplete")]
@@ -186,9 +186,9 @@ public sealed class PointInTimeTests
     }
 
     [Theory]
-    [InlineData("good good2 torn torn2 torn3", "good torn")]
-    [InlineData("good torn torn2 good2", "good torn")]
-    public void Retention_keeps_the_last_consistent_backup(string stored, string expired) =>
+    [InlineData("good good2 torn torn2 torn3", "torn")]
+    [InlineData("good torn torn2 good2", "torn")]
+    public void An_inconsistent_backup_displaces_no_consistent_one(string stored, string expired) =>
         Assert.Equal(
             expired.Split(' '),
             Retention.Expired("last=2", BackupsOf(stored), BackupSubjects.Unknown, Now).Select(backup => backup.Id)

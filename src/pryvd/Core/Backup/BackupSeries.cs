@@ -30,7 +30,6 @@ internal sealed class BackupSeries
         // Sort by id as well, so that the order is deterministic. Backups from before 0.7 are dated in whole seconds.
         var ordered = copies.OrderBy(copy => (copy.Time, copy.Millisecond)).ThenBy(copy => copy.Id, StringComparer.Ordinal);
         Newest = ordered.Last();
-        NewestConsistent = ordered.LastOrDefault(copy => copy.IsPointInTime != false);
         _entries =
         [
             .. placeholders
@@ -51,8 +50,6 @@ internal sealed class BackupSeries
     public required TimeSpan MinAgeOfNewest { get; init; }
 
     private StoredBackup Newest { get; }
-
-    private StoredBackup? NewestConsistent { get; }
 
     public void AddScheduled(DateTimeOffset time)
     {
@@ -95,13 +92,6 @@ internal sealed class BackupSeries
             }
         }
 
-        // An inconsistent backup may be unusable, so it never replaces the last consistent one.
-        var lastConsistent = _entries.FindLastIndex(entry => entry.Time <= now && entry.Copy?.IsPointInTime != false);
-        if (lastConsistent >= 0)
-        {
-            isKept[lastConsistent] = true;
-        }
-
         // Keep the newest backup until all older ones have expired, because it is the most useful. Placeholders count towards the
         // retention limits, and could otherwise make it expire first.
         var keepsNewest =
@@ -111,8 +101,7 @@ internal sealed class BackupSeries
         var kept = new List<(DateTimeOffset, StoredBackup?)>(_entries.Count + 1);
         foreach (var (index, entry) in _entries.Index())
         {
-            var isNewest = entry.Copy is { } copy && (ReferenceEquals(copy, Newest) || ReferenceEquals(copy, NewestConsistent));
-            if (isKept[index] || (keepsNewest && isNewest))
+            if (isKept[index] || (keepsNewest && ReferenceEquals(entry.Copy, Newest)))
             {
                 kept.Add(entry);
             }

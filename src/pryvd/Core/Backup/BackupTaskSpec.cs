@@ -84,6 +84,9 @@ public sealed partial record BackupTaskSpec
     /// <summary>Whether <see cref="Paths"/> may be modified while they are backed up in place.</summary>
     public bool IsWritten { get; init; }
 
+    /// <summary>Whether the instance was not running, so that no snapshot is needed unless it starts during the backup.</summary>
+    public bool IsStopped { get; init; }
+
     public string Copy { get; init; } = "";
 
     /// <summary>Absolute path of the folder to restore into.</summary>

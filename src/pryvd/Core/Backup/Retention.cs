@@ -15,7 +15,7 @@ public static class Retention
     private const int MaxSimulatedBackups = 100_000;
 
     /// <summary>
-    /// Minimum retention time for the last backup of a deleted component, and for the newest incomplete backup.
+    /// Minimum retention time for the last backup of a deleted component, and for the newest incomplete or inconsistent backup.
     /// </summary>
     private static readonly TimeSpan MinAgeOfLast = TimeSpan.FromDays(30);
 
@@ -91,11 +91,11 @@ public static class Retention
         copies = [.. copies.Where(copy => !copy.IsFrequent)];
         var rules = BackupSettings.ParseRetention(keep).ToList();
         var complete = copies
-            .Where(copy => !copy.IsIncomplete && !copy.IsAfterDeploy)
+            .Where(copy => !copy.IsSalvage && !copy.IsAfterDeploy)
             .ToLookup(copy => copy.Subject, copy => copy.Time);
         var all = new List<BackupSeries>();
         foreach (
-            var group in copies.GroupBy(copy => (copy.Subject, copy.IsIncomplete, copy.IsAfterDeploy, Life: lives.LifeOf(copy)))
+            var group in copies.GroupBy(copy => (copy.Subject, copy.IsSalvage, copy.IsAfterDeploy, Life: lives.LifeOf(copy)))
         )
         {
             var status = lives.IsOther(group.First()) ? SubjectStatus.Deleted : subjects.StatusOf(group.Key.Subject);
@@ -109,7 +109,7 @@ public static class Retention
             {
                 placeholders = complete[StoredBackup.ClusterSubject].Where(time => time > newest);
             }
-            else if (group.Key.IsIncomplete)
+            else if (group.Key.IsSalvage)
             {
                 placeholders = complete[group.Key.Subject].Where(time => time > newest);
             }
@@ -123,8 +123,8 @@ public static class Retention
                 new BackupSeries(rules, group, placeholders)
                 {
                     IsScheduled = status != SubjectStatus.Unscheduled,
-                    AgesWithOthers = isRemoved || group.Key.IsIncomplete,
-                    MinAgeOfNewest = status == SubjectStatus.Deleted || group.Key.IsIncomplete ? MinAgeOfLast : TimeSpan.Zero,
+                    AgesWithOthers = isRemoved || group.Key.IsSalvage,
+                    MinAgeOfNewest = status == SubjectStatus.Deleted || group.Key.IsSalvage ? MinAgeOfLast : TimeSpan.Zero,
                 }
             );
         }

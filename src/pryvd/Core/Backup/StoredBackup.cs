@@ -60,6 +60,9 @@ public sealed record StoredBackup(
     /// </summary>
     public bool? IsPointInTime { get; init; }
 
+    /// <summary>Whether a failed backup has left these files. They are restored only by their id, and count as no backup.</summary>
+    internal bool IsSalvage => IsIncomplete || IsPointInTime == false;
+
     /// <summary>The <see cref="ArchivedLog.Series"/> that continues this backup, or empty.</summary>
     public string Series { get; init; } = "";
 

@@ -15,11 +15,6 @@ public static class LegacyPhrases
     /// <summary>Phrase in the status of an instance that lost its data. It says that a standby copy is available.</summary>
     public const string Standby = "lets it go on with its standby on node";
 
-    /// <summary>
-    /// The wording that release 0.4 uses in a backup result instead of <see cref="BackupSettings.Inconsistent"/>.
-    /// </summary>
-    public const string InconsistentBackup = "not of one moment, so it may not open";
-
     /// <summary>The start of the message that lists the variables that an instance needs but that are not set.</summary>
     public const string UnsetVariables = "not set for it on node";
 
@@ -32,6 +27,4 @@ public static class LegacyPhrases
     /// <summary>Whether the status text of an instance that lost its data mentions a copy newer than the last backup.</summary>
     public static bool SaysNewerData(string detail) =>
         detail.Contains(PreviousCopy, StringComparison.Ordinal) || detail.Contains(Standby, StringComparison.Ordinal);
-
-    public static bool SaysInconsistentBackup(string result) => result.Contains(InconsistentBackup, StringComparison.Ordinal);
 }

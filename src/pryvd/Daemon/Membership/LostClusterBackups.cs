@@ -73,6 +73,10 @@ internal sealed record LostClusterBackups(
                 chosen.Add(backup);
                 choice.Codes.ToList().ForEach(code => reportWarning(RestoreCodes.Explain(code, series.Key)));
             }
+            else if (choice.Codes.Contains(RestoreCodes.Inconsistent))
+            {
+                reportWarning(RestoreCodes.Explain(RestoreCodes.Inconsistent, series.Key));
+            }
 
             if (
                 series.Any(item =>

@@ -12,20 +12,20 @@ public interface IBackupHooks
     /// <summary>Runs the component's hooks around a backup that reads the live files directly.</summary>
     Task<string> DuringAsync(Func<CancellationToken, Task<string>> save, CancellationToken cancel);
 
-    /// <summary>Briefly blocks all writes to the files and runs a callback.</summary>
+    /// <summary>The time limit of each attempt to finish a snapshot.</summary>
+    IReadOnlyList<TimeSpan> PauseLimits { get; }
+
+    /// <summary>Blocks all writes to the files and runs a callback.</summary>
     /// <param name="work">Runs while writes are blocked, and is cancelled if it takes too long.</param>
     /// <returns>Null if writes stayed blocked until the callback finished. Otherwise, the reason why writes resumed
     /// early.</returns>
-    Task<string?> FreezeAsync(Func<CancellationToken, Task> work, CancellationToken cancel);
+    Task<string?> FreezeAsync(TimeSpan limit, Func<CancellationToken, Task> work, CancellationToken cancel);
 }
 
 /// <summary>The process that runs one backup task. Its last line of output is the result.</summary>
 [SupportedOSPlatform("linux")]
 public static class BackupProcess
 {
-    /// <summary>The exit code after a backup that was saved, but whose files may have changed while they were read.</summary>
-    public const int InconsistentExitCode = 3;
-
     public const int NoSpaceExitCode = 4;
 
     /// <summary>The exit code if <see cref="BackupTaskSpec.SkipsUnchanged"/> applied.</summary>
@@ -66,16 +66,8 @@ public static class BackupProcess
                     return isSaved ? 0 : UnchangedExitCode;
                 }
 
-                var (summary, isInconsistent) = await SaveAsync(
-                    writer,
-                    task,
-                    Environment.CurrentDirectory,
-                    hooks,
-                    report,
-                    cancel
-                );
-                report(summary);
-                return isInconsistent ? InconsistentExitCode : 0;
+                report(await SaveAsync(writer, task, Environment.CurrentDirectory, hooks, report, cancel));
+                return 0;
             }
 
             report(
@@ -120,7 +112,9 @@ public static class BackupProcess
     /// <summary>
     /// Creates a backup. Waits for the repository lock first, so that the component's writes are not blocked during the wait.
     /// </summary>
-    internal static async Task<(string Summary, bool IsInconsistent)> SaveAsync(
+    /// <returns>A summary of the backup.</returns>
+    /// <exception cref="IOException">The files could not be saved at one point in time.</exception>
+    internal static async Task<string> SaveAsync(
         BackupWriter writer,
         BackupTaskSpec task,
         string folder,
@@ -135,26 +129,78 @@ public static class BackupProcess
             await writer.RepairAsync(task.FindsChangedFiles, cancel);
         }
 
-        var reason = "";
-        if (hooks is not null && task.Beside.Length > 0)
+        var pointInTime = task with { Tags = [.. task.Tags, StoredBackup.PointInTimeTag] };
+        if (hooks is null || task.Beside.Length == 0)
         {
-            (var saved, reason) = await new SnapshotBackup(writer, task, folder, hooks.FreezeAsync).RunAsync(cancel);
-            if (saved is not null)
-            {
-                return (saved, false);
-            }
-
-            if (task.Tags.Contains(StoredBackup.FrequentTag))
-            {
-                throw new IOException($"{reason.TrimEnd('.')}. With 'standby: continuous', the files need no long pause");
-            }
-
-            report($"backing up without a point-in-time snapshot: {reason}");
+            return await SaveInPlaceAsync(writer, pointInTime, folder, hooks, cancel);
         }
 
-        var tagged = task with { Tags = [.. task.Tags, task.IsWritten ? StoredBackup.TornTag : StoredBackup.PointInTimeTag] };
-        var summary = await SaveInPlaceAsync(writer, tagged, folder, hooks, cancel);
-        return task.IsWritten ? ($"{summary}; {BackupSettings.Inconsistent}: {reason}", true) : (summary, false);
+        if (task.IsStopped && await TrySaveUnchangedAsync(writer, pointInTime, folder, cancel) is { } unchanged)
+        {
+            return unchanged;
+        }
+
+        var (saved, reason) = await new SnapshotBackup(writer, pointInTime, folder, hooks).RunAsync(cancel);
+        if (saved is not null)
+        {
+            return writer.DiscardError is { } error ? throw new IOException($"{saved}, but {error}") : saved;
+        }
+
+        reason = reason.TrimEnd('.');
+        if (task.Tags.Contains(StoredBackup.FrequentTag))
+        {
+            throw new IOException($"{reason}. With 'standby: continuous', the files need no long pause");
+        }
+
+        report($"backing up without a point-in-time snapshot: {reason}");
+        if (!task.IsWritten)
+        {
+            return await SaveInPlaceAsync(writer, pointInTime, folder, hooks, cancel);
+        }
+
+        // Most of these files are usually good, and they may be all that is left when the disk fails.
+        var torn = await SaveInPlaceAsync(
+            writer,
+            task with
+            {
+                Tags = [.. task.Tags, StoredBackup.TornTag],
+            },
+            folder,
+            hooks,
+            cancel
+        );
+        throw new IOException(
+            $"no point-in-time copy was possible: {reason}. A backup after 'pryvd component stop "
+                + $"{StoredBackup.ComponentOf(task.Subject)}' needs no snapshot. The live files ({torn}) may be inconsistent, "
+                + "and are restored only with --from"
+        );
+    }
+
+    /// <summary>A schedule, a restart or an operator can start a stopped instance while restic reads its files.</summary>
+    /// <returns>Null if a file has changed, so that a snapshot is needed.</returns>
+    private static async Task<string?> TrySaveUnchangedAsync(
+        BackupWriter writer,
+        BackupTaskSpec task,
+        string folder,
+        CancellationToken cancel
+    )
+    {
+        var unseen = new UnseenWrites(folder, task.Paths, DateTimeOffset.UtcNow);
+        try
+        {
+            var saved = await writer.RunAsync(LogArchive.WithLogStart(task, folder), folder, null, cancel);
+            if (!unseen.HasChanges(DateTimeOffset.UtcNow))
+            {
+                return saved.Summary;
+            }
+
+            await writer.DiscardAsync(saved.Copy);
+            return null;
+        }
+        finally
+        {
+            unseen.TouchChangedFiles();
+        }
     }
 
     private static async Task<string> SaveInPlaceAsync(

@@ -21,6 +21,9 @@ internal sealed class BackupWriter(Repository repository, Action<string> report)
     /// </summary>
     public Func<DateTimeOffset> Now { get; init; } = () => DateTimeOffset.UtcNow;
 
+    /// <summary>Describes a backup that <see cref="DiscardAsync"/> could not remove, or null.</summary>
+    public string? DiscardError { get; private set; }
+
     /// <summary>Waits until the repository can accept a backup.</summary>
     /// <exception cref="ResticException">The repository is not available.</exception>
     public Task WaitAsync(CancellationToken cancel) =>
@@ -89,9 +92,25 @@ internal sealed class BackupWriter(Repository repository, Action<string> report)
             );
     }
 
-    /// <summary>Removes a backup without pruning, so that the next backup can reuse its data.</summary>
-    public Task ForgetAsync(string copy, CancellationToken cancel) =>
-        new BackupCatalog(repository).ForgetAsync([copy], report, cancel);
+    /// <summary>
+    /// Removes a backup whose files changed while they were read. Its data stays for the next attempt. A refusal is only recorded,
+    /// because this backup must not remain the newest one.
+    /// </summary>
+    public async Task DiscardAsync(string copy)
+    {
+        try
+        {
+            await ForgetAsync(copy);
+        }
+        catch (ResticException failure)
+        {
+            DiscardError =
+                $"the earlier attempt {copy[..8]} is no point-in-time copy and could not be deleted. Delete it with "
+                + $"'pryvd backup forget --from {copy[..8]}': {failure.Message}";
+        }
+    }
+
+    private Task ForgetAsync(string copy) => new BackupCatalog(repository).ForgetAsync([copy], report, CancellationToken.None);
 
     /// <summary>
     /// Removes the backup that restic may have stored just before being aborted. This cleanup cannot be cancelled.
@@ -107,7 +126,7 @@ internal sealed class BackupWriter(Repository repository, Action<string> report)
             .ToLookup(copy => FormatExactTime(copy.Time.AddMilliseconds(copy.Millisecond)) == time);
         foreach (var aborted in copies[true])
         {
-            await ForgetAsync(aborted.Id, CancellationToken.None);
+            await ForgetAsync(aborted.Id);
         }
 
         return copies[false].FirstOrDefault();

@@ -15,9 +15,14 @@ internal sealed class UnseenWrites
     /// <summary>Safety margin, because the kernel's clock for file timestamps lags slightly.</summary>
     private static readonly TimeSpan Margin = TimeSpan.FromSeconds(1);
 
+    /// <summary>Two ticks of the slowest kernel clock.</summary>
+    private static readonly TimeSpan MaxClockLag = TimeSpan.FromMilliseconds(20);
+
+    private static readonly TimeSpan MaxScanTime = TimeSpan.FromHours(1);
+
     private readonly string _folder;
     private readonly IReadOnlyList<string> _paths;
-    private readonly string _since;
+    private readonly DateTimeOffset _began;
 
     /// <summary>Flushes the disk. Must be called before the backup reads any file.</summary>
     /// <param name="folder">The directory to which the paths are relative.</param>
@@ -25,9 +30,15 @@ internal sealed class UnseenWrites
     /// <exception cref="IOException">The flush failed.</exception>
     public UnseenWrites(string folder, IReadOnlyList<string> paths, DateTimeOffset now)
     {
-        (_folder, _paths) = (folder, paths);
-        _since = string.Create(CultureInfo.InvariantCulture, $"@{(now - Margin).ToUnixTimeSeconds()}");
+        (_folder, _paths, _began) = (folder, paths, now);
         DurableFile.FlushAll(folder);
+    }
+
+    /// <summary>Returns whether any file or folder has changed since the flush. Times after the scan come from a wrong clock.</summary>
+    public bool HasChanges(DateTimeOffset now)
+    {
+        var found = Find("-newerct", Format(_began - MaxClockLag), "!", "-newerct", Format(now + MaxScanTime), "-print", "-quit");
+        return found.ExitCode != 0 || found.Output.Length > 0;
     }
 
     /// <summary>
@@ -43,22 +54,15 @@ internal sealed class UnseenWrites
             return;
         }
 
-        string[] command =
-        [
-            .. _paths.Select(path => $"./{path}"),
-            "-ignore_readdir_race",
-            "-type",
-            "f",
-            "-newerct",
-            _since,
-            "-exec",
-            "touch",
-            "-a",
-            "-c",
-            "-h",
-            "{}",
-            "+",
-        ];
-        new ChildProcess(["find", .. command]) { Folder = _folder }.Run();
+        Find("-type", "f", "-newerct", Format(_began - Margin), "-exec", "touch", "-a", "-c", "-h", "{}", "+");
+    }
+
+    private static string Format(DateTimeOffset time) =>
+        string.Create(CultureInfo.InvariantCulture, $"@{time.ToUnixTimeSeconds()}.{time.Millisecond:D3}");
+
+    private ProcessResult Find(params string[] expression)
+    {
+        string[] command = ["find", .. _paths.Select(path => $"./{path}"), "-ignore_readdir_race", .. expression];
+        return new ChildProcess(command) { Folder = _folder }.Run();
     }
 }

@@ -92,24 +92,23 @@ public sealed class BackupJobTests
         CompleteSave("core/0");
     }
 
-    /// <summary>The warning stays until a consistent backup replaces the inconsistent one.</summary>
-    [Theory]
-    [InlineData(WorkResult.InconsistentBackup, "described in any words: there is no room")]
-    [InlineData("", "not of one moment, so it may not open: there is no room")]
-    public void An_inconsistent_backup_is_reported_in_the_job_and_in_the_status(string code, string warning)
+    /// <summary>A node of 0.9 reports such a backup as done.</summary>
+    [Fact]
+    public void An_inconsistent_backup_fails_the_job_and_is_not_recorded()
     {
         StartBackup();
-        CompleteSave("core/0", $"1 KiB, as backup 1234; {warning}", code: code);
+        CompleteSave("core/0", "there is no room", code: WorkResult.InconsistentBackup);
         CompleteSave("core/1");
         CompleteSave("core/2");
         RunToEnd();
-        Assert.Equal((JobState.Done, $"saved core/0, core/1, core/2; core/0 is {warning}"), (Job.State, Job.Message));
-        Assert.Equal([$"core/0 is {warning}"], BackupJob.InconsistentBackups(_records.State));
+        Assert.Equal(JobState.Failed, Job.State);
+        Assert.Equal([("core/0", "there is no room")], BackupJob.FailedBackups(_records.State));
+        Assert.Equal(["core/1", "core/2"], _records.State.Backups.Keys);
 
         Assert.Equal("ok", Start(BackupJob.Create(_records.State, ["core/0"])));
         CompleteSave("core/0");
         RunToEnd();
-        Assert.Empty(BackupJob.InconsistentBackups(_records.State));
+        Assert.Empty(BackupJob.FailedBackups(_records.State));
     }
 
     [Fact]

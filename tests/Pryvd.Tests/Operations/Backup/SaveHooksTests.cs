@@ -56,13 +56,13 @@ public sealed class SaveHooksTests : IDisposable
     public async Task A_snapshot_runs_between_the_hooks_and_is_cancelled_on_timeout()
     {
         var hooks = CreateHooks("true") with { PauseLimit = TimeSpan.FromMilliseconds(300) };
-        Assert.Null(await hooks.HoldAsync(null!, _ => SaveAsync(), default));
-        var tooSlow = await hooks.HoldAsync(null!, stop => Task.Delay(-1, stop), default);
+        Assert.Null(await hooks.HoldAsync(null!, hooks.PauseLimit, _ => SaveAsync(), default));
+        var tooSlow = await hooks.HoldAsync(null!, hooks.PauseLimit, stop => Task.Delay(-1, stop), default);
         Assert.Contains("0.3 s (pryvd.hold_ms)", tooSlow, StringComparison.Ordinal);
         Assert.Contains("'pryvd node use-btrfs'", tooSlow, StringComparison.Ordinal);
         Assert.Equal(
             "hook freeze exited with code 1: busy",
-            await CreateHooks("echo busy; false").HoldAsync(null!, _ => SaveAsync(), default)
+            await CreateHooks("echo busy; false").HoldAsync(null!, hooks.PauseLimit, _ => SaveAsync(), default)
         );
 
         Assert.Equal(["freeze", "save", "thaw", "freeze", "thaw", "freeze", "thaw"], await LogAsync());

@@ -70,8 +70,8 @@ public static partial class CopyPolicy
     }
 
     /// <summary>
-    /// Chooses the newest copy without a write from after the requested time. Data that was replaced or is inconsistent is chosen
-    /// only if nothing else matches, and another cluster's only if this cluster has none. An incomplete backup needs its id, and
+    /// Chooses the newest copy without a write from after the requested time. Data that was replaced is chosen only if nothing
+    /// else matches, and another cluster's only if this cluster has none. An incomplete or inconsistent backup needs its id, and
     /// that of another project with the same name needs its id or a time of that project.
     /// </summary>
     /// <param name="candidates">The copies of one instance, one user or the cluster state.</param>
@@ -88,6 +88,13 @@ public static partial class CopyPolicy
         if (matches.Count == 0)
         {
             return new RestoreChoice(null, [inTime.Count > 0 ? RestoreCodes.OnlyPurged : RestoreCodes.NoCopy]);
+        }
+
+        var skipped = matches.FindAll(copy => !copy.IsConsistent && query.Id.Length == 0);
+        matches.RemoveAll(skipped.Contains);
+        if (matches.Count == 0)
+        {
+            return new RestoreChoice(null, [RestoreCodes.Inconsistent]);
         }
 
         if (matches.Exists(copy => copy.OtherCluster != matches[0].OtherCluster))
@@ -108,7 +115,7 @@ public static partial class CopyPolicy
             (chosen.OtherCluster.Length > 0, RestoreCodes.OtherCluster),
             (chosen.IsOfOtherLife, RestoreCodes.Purged),
             (query.Id.Length == 0 && IsReplaced(chosen), RestoreCodes.Replaced),
-            (matches.Exists(copy => !copy.IsConsistent && copy.TimeMs > chosen.TimeMs), RestoreCodes.NewerInconsistent),
+            (skipped.Exists(copy => copy.TimeMs >= chosen.TimeMs), RestoreCodes.NewerInconsistent),
         ];
         return new RestoreChoice(chosen, [.. warnings.Where(item => item.Applies).Select(item => item.Code)]);
     }
@@ -122,8 +129,8 @@ public static partial class CopyPolicy
             .SelectMany(series =>
             {
                 var candidates = series.Select(backup => RestoreCandidate.From(backup, backup.Cluster)).ToList();
-                var chosen = ChooseForRestore(candidates, new RestoreQuery(nowMs, AtMs: null)).Copy!;
+                var chosen = ChooseForRestore(candidates, new RestoreQuery(nowMs, AtMs: null)).Copy;
                 var newest = series.Max(backup => backup.Time);
-                return series.Where(backup => backup.Id == chosen.Id || backup.Time == newest);
+                return series.Where(backup => backup.Id == chosen?.Id || backup.Time == newest);
             });
 }

@@ -38,7 +38,8 @@ public static class RestoreCodes
         {
             Incomplete => $"The backup of {subject} is incomplete: files that could not be read are missing.",
             Inconsistent =>
-                $"The backup of {subject} is inconsistent: its files were read while they were being written, so a database in it may be corrupt.",
+                $"The backup of {subject} is inconsistent: its files were read while they were being written, so a database in it may be corrupt. "
+                    + "It is restored only if you name its id.",
             Replaced => $"The data of {subject} was replaced after the copy was made, for example by another restore.",
             NewerReplaced => $"Newer backups of {subject} are skipped, because a restore has replaced their data. "
                 + "The writes since that restore are in no backup.",

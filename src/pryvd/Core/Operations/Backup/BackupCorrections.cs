@@ -25,7 +25,7 @@ internal static class BackupCorrections
     public static CorrectBackups Compare(ClusterState state, IEnumerable<StoredBackup> stored)
     {
         var usable = stored
-            .Where(backup => backup is { IsIncomplete: false, IsOfOtherLife: false })
+            .Where(backup => backup is { IsSalvage: false, IsOfOtherLife: false })
             .ToLookup(backup => backup.Subject);
         var setMs = BackupSettings.From(state.Vars).RepositorySetMs;
         var command = new CorrectBackups();

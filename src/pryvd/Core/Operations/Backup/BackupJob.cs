@@ -26,18 +26,18 @@ public static class BackupJob
     /// <summary>When the backup of the current item began. The backup contains all writes before that time.</summary>
     private static readonly JobField<long> BeganMs = JobField.Integer("began_ms");
     private static readonly JobField<string> Failures = JobField.Text("failed");
-    private static readonly JobField<string> Inconsistent = JobField.Text("torn");
     private static readonly JobField<bool> AwaitsNode = JobField.Flag("awaits_node");
     private static readonly JobField<bool> IsScheduled = JobField.Flag("scheduled");
     private static readonly JobField<bool> Repairs = JobField.Flag("repairs");
     private static readonly JobField<bool> ReadsRepository = JobField.Flag("reads_repository");
 
     /// <summary>
-    /// One character per finished backup, giving its result. Unlike <see cref="Failures"/> and <see cref="Inconsistent"/>, this
-    /// field is never truncated.
+    /// One character per finished backup, giving its result. Unlike <see cref="Failures"/>, this field is never truncated.
     /// </summary>
     private static readonly JobField<string> Results = JobField.Text("results");
     private const char SavedResult = 's';
+
+    /// <summary>Only a leader of release 0.9 records this result.</summary>
     private const char InconsistentResult = 't';
     private const char FailedResult = 'f';
     private const string ReasonNotRecorded =
@@ -372,12 +372,8 @@ public static class BackupJob
             ? new StepResult(StepOutcome.Fail, "the cluster was recovered or restored after the job started")
             : input.ResultOf(work) switch
             {
-                { State: WorkState.Done } result => Next(
-                    RecordInconsistency(job, name, result),
-                    at,
-                    IsInconsistent(result) ? InconsistentResult : SavedResult,
-                    $"saved {DisplayName(name)}: {result.Detail}"
-                ) with
+                { Code: WorkResult.InconsistentBackup } result => Skip(job, at, name, result.Detail),
+                { State: WorkState.Done } result => Next(job, at, SavedResult, $"saved {DisplayName(name)}: {result.Detail}") with
                 {
                     Saved = UserOf(name) is null ? [name] : [],
                     SavedDataMs = CommandVersions.FindNodeBehind(input.State, FeatureVersions.BackupDataTime) is null
@@ -466,8 +462,7 @@ public static class BackupJob
     private static StepResult End(Job job, string more)
     {
         var (names, failures) = (job.Get(SubjectNames), Lines(job, Failures));
-        more = $"{string.Concat(Lines(job, Inconsistent).Select(line => $"; {line}"))}{more}";
-        var failed = ResultsOf(job).Count(result => result == FailedResult);
+        var failed = ResultsOf(job).Count(result => result != SavedResult);
         return failed == 0
             ? new StepResult(StepOutcome.End, $"saved {JobMessages.Names([.. names.Select(DisplayName)])}{more}")
             : new StepResult(
@@ -476,37 +471,26 @@ public static class BackupJob
             );
     }
 
-    /// <summary>
-    /// Returns a message for each instance or user whose latest backup is not a consistent point-in-time snapshot.
-    /// </summary>
-    public static IEnumerable<string> InconsistentBackups(ClusterState state)
-    {
-        var seen = new HashSet<string>(StringComparer.Ordinal);
-        foreach (var job in state.Jobs.Values.Reverse().Where(job => job.Kind == Name))
-        {
-            foreach (var (name, result) in Finished(job))
-            {
-                if (result != FailedResult && seen.Add(name) && result == InconsistentResult && StillExists(state, name))
-                {
-                    yield return InconsistencyOf(job, name) ?? $"{name} is {BackupSettings.Inconsistent}";
-                }
-            }
-        }
-    }
+    /// <summary>Returns a message for each instance whose latest backup release 0.9 has accepted although it is inconsistent.</summary>
+    public static IEnumerable<string> InconsistentBackups(ClusterState state) =>
+        WithLastResult(state, InconsistentResult).Select(item => $"{item.Name} is {BackupSettings.Inconsistent}");
 
     /// <summary>
     /// Returns the name and the error of everything whose latest backup failed. Instances that no longer exist are omitted.
     /// </summary>
-    public static IEnumerable<(string Name, string Why)> FailedBackups(ClusterState state)
+    public static IEnumerable<(string Name, string Why)> FailedBackups(ClusterState state) =>
+        WithLastResult(state, FailedResult).Select(item => (item.Name, FailureOf(item.Job, item.Name) ?? ReasonNotRecorded));
+
+    private static IEnumerable<(string Name, Job Job)> WithLastResult(ClusterState state, char wanted)
     {
         var seen = new HashSet<string>(StringComparer.Ordinal);
         foreach (var job in state.Jobs.Values.Reverse().Where(job => job.Kind == Name))
         {
             foreach (var (name, result) in Finished(job))
             {
-                if (seen.Add(name) && result == FailedResult && StillExists(state, name))
+                if (seen.Add(name) && result == wanted && StillExists(state, name))
                 {
-                    yield return (name, FailureOf(job, name) ?? ReasonNotRecorded);
+                    yield return (name, job);
                 }
             }
         }
@@ -515,25 +499,6 @@ public static class BackupJob
     /// <summary>False for an instance that was deleted. No later backup could end an alert about such an instance.</summary>
     private static bool StillExists(ClusterState state, string name) =>
         !InstanceId.TryParse(name, out var instance) || SourceAssignment(state, instance) is not null;
-
-    /// <summary>Records a warning in the job if the backup may be inconsistent.</summary>
-    private static Job RecordInconsistency(Job job, string name, WorkResult result)
-    {
-        if (!IsInconsistent(result))
-        {
-            return job;
-        }
-
-        // The result text starts with the backup's size and id. Keep only the explanation that follows them.
-        var explanation = result.Detail.Split("; ", 2)[^1].ReplaceLineEndings(" ");
-        return job.With(
-            Inconsistent,
-            Clip.AtWord($"{job.Get(Inconsistent)}\n{name} is {explanation}".Trim('\n'), MaxFailuresLength)
-        );
-    }
-
-    private static bool IsInconsistent(WorkResult result) =>
-        result.Code == WorkResult.InconsistentBackup || LegacyPhrases.SaysInconsistentBackup(result.Detail);
 
     /// <summary>
     /// Returns the results of the finished backups, one character each. Leaders before version 0.5 record only failure reasons,
@@ -550,14 +515,7 @@ public static class BackupJob
         var derived = job.Get(SubjectNames)
             .Take(DoneCountOf(job))
             .Skip(recorded.Length)
-            .Select(name =>
-                name switch
-                {
-                    _ when FailureOf(job, name) is not null => FailedResult,
-                    _ when InconsistencyOf(job, name) is not null => InconsistentResult,
-                    _ => SavedResult,
-                }
-            );
+            .Select(name => FailureOf(job, name) is null ? SavedResult : FailedResult);
         return recorded + string.Concat(derived);
     }
 
@@ -568,9 +526,6 @@ public static class BackupJob
             .Find(Lines(job, Failures), line => line.StartsWith($"{DisplayName(name)}: ", StringComparison.Ordinal))
             ?[(DisplayName(name).Length + 2)..];
 
-    private static string? InconsistencyOf(Job job, string name) =>
-        Array.Find(Lines(job, Inconsistent), line => line.StartsWith($"{name} ", StringComparison.Ordinal));
-
     private static string[] Lines(Job job, JobField<string> field) =>
         job.Get(field).Split('\n', StringSplitOptions.RemoveEmptyEntries);
 
@@ -580,7 +535,7 @@ public static class BackupJob
     public static IReadOnlyList<string> AllOf(Job job) => job.Get(SubjectNames);
 
     internal static bool HasSaved(Job job, string name) =>
-        Finished(job).Any(item => item.Name == name && item.Result != FailedResult);
+        Finished(job).Any(item => item.Name == name && item.Result == SavedResult);
 
     internal static bool AwaitsSave(Job job, string name) => job.Get(SubjectNames).Skip(DoneCountOf(job)).Contains(name);
 

@@ -93,7 +93,7 @@ internal sealed class CachedBackup(BackupWriter writer, BackupTaskSpec task, str
             };
             if (hooks is not null && !usesSnapshot)
             {
-                return await tree.TakeAsync(FreezeAsync, cancel) is null ? tree : null;
+                return await tree.TakeAsync(hooks.PauseLimits, FreezeAsync, cancel) is null ? tree : null;
             }
 
             tree.Update(isFrozen: false, cancel);
@@ -119,15 +119,19 @@ internal sealed class CachedBackup(BackupWriter writer, BackupTaskSpec task, str
 
         DurableFile.FlushAll(source);
         var isTaken = false;
-        var why = await FreezeAsync(stop => Task.Run(() => isTaken = Subvolumes.TrySnapshot(source, snapshot), stop), cancel);
+        var why = await FreezeAsync(
+            hooks!.PauseLimits[0],
+            stop => Task.Run(() => isTaken = Subvolumes.TrySnapshot(source, snapshot), stop),
+            cancel
+        );
         return why is null && isTaken;
     }
 
     /// <summary>The backup gets the time of the freeze, because it may still have to wait for the repository.</summary>
-    private Task<string?> FreezeAsync(Func<CancellationToken, Task> work, CancellationToken cancel)
+    private Task<string?> FreezeAsync(TimeSpan limit, Func<CancellationToken, Task> work, CancellationToken cancel)
     {
         _dataTimeMs = writer.Now().ToUnixTimeMilliseconds();
-        return hooks!.FreezeAsync(work, cancel);
+        return hooks!.FreezeAsync(limit, work, cancel);
     }
 
     private bool Fits(string folder, bool hasCopy)

@@ -9,35 +9,28 @@ namespace Pryvd.Backup.Snapshots;
 /// snapshot folder is backed up.
 /// </summary>
 /// <param name="home">The instance's data folder.</param>
-/// <param name="freeze">Runs an action while writes are blocked. Returns why the freeze ended early, or null.</param>
-internal sealed class SnapshotBackup(
-    BackupWriter writer,
-    BackupTaskSpec task,
-    string home,
-    Func<Func<CancellationToken, Task>, CancellationToken, Task<string?>> freeze
-)
+internal sealed class SnapshotBackup(BackupWriter writer, BackupTaskSpec task, string home, IBackupHooks hooks)
 {
     private const int MaxAttempts = 3;
+    private const long MaxSpareBytes = 2L << 30;
 
     /// <returns>A summary of the backup, or the reason why no snapshot could be taken and nothing was stored.</returns>
     /// <exception cref="ResticException">The repository did not accept the backup.</exception>
     public async Task<(string? Saved, string Why)> RunAsync(CancellationToken cancel)
     {
-        // During a long upload, the snapshot keeps every block that the instance overwrites or deletes.
-        using var freeSpace = new FreeSpaceGuard(home, SourceState.MinFreeBytesDuringTransfer(home), cancel);
         for (var attempt = 1; attempt <= MaxAttempts; attempt++)
         {
             try
             {
-                if ((await TrySubvolumeAsync(freeSpace.Token) ?? await TryOnceAsync(freeSpace.Token)) is { } outcome)
+                if ((await TrySubvolumeAsync(cancel) ?? await TryOnceAsync(cancel)) is { } outcome)
                 {
                     return outcome;
                 }
             }
-            catch (OperationCanceledException) when (freeSpace.AbortReason is not null)
+            catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
             {
                 Subvolumes.StartReclaim(home);
-                return (null, "the disk ran short of space, so the snapshot was deleted");
+                return (null, "the disk ran short of space, so the snapshot was deleted. Free space on that disk");
             }
             catch (IOException failure)
             {
@@ -46,6 +39,16 @@ internal sealed class SnapshotBackup(
         }
 
         return (null, "files that were expected to stay unchanged were modified during the backup");
+    }
+
+    /// <summary>
+    /// Returns the space that a copy leaves free. It may use the reserve that other copies leave alone, because it lasts only for
+    /// the backup, and is deleted as soon as the instances need the space.
+    /// </summary>
+    private static long MinFreeBytes(DataDisk disk)
+    {
+        var spare = Math.Clamp(disk.TotalSize / 100, TreeCopy.SpareBytes, MaxSpareBytes);
+        return Math.Clamp(disk.AvailableFreeSpace / 2, FreeSpaceGuard.MinFreeBytes, spare);
     }
 
     /// <summary>Backs up from a Btrfs snapshot, which is created instantly and needs no extra space.</summary>
@@ -57,13 +60,12 @@ internal sealed class SnapshotBackup(
             return null;
         }
 
-        var (copy, isTaken) = ($"{task.Beside}/home", false);
+        // During a long upload, the snapshot keeps every block that the instance overwrites or deletes.
+        using var freeSpace = new FreeSpaceGuard(home, SourceState.MinFreeBytesDuringTransfer(home), cancel);
+        var copy = $"{task.Beside}/home";
         try
         {
-            CreateFolder();
-            DurableFile.FlushAll(home);
-            var why = await freeze(stop => Task.Run(() => isTaken = Subvolumes.TrySnapshot(home, copy), stop), cancel);
-            if (why is not null || !isTaken)
+            if (!await TakeSubvolumeAsync(copy, freeSpace.Token))
             {
                 return null;
             }
@@ -75,14 +77,35 @@ internal sealed class SnapshotBackup(
                 DurableFile.Delete(task.Before);
             }
 
-            var tagged = task with { Tags = [.. task.Tags, StoredBackup.PointInTimeTag] };
-            return ((await writer.RunAsync(tagged, copy, parentId: null, cancel)).Summary, "");
+            return ((await writer.RunAsync(task, copy, parentId: null, freeSpace.Token)).Summary, "");
         }
         finally
         {
             DirectoryTree.Delete(copy);
             DirectoryTree.Delete(task.Beside);
         }
+    }
+
+    private async Task<bool> TakeSubvolumeAsync(string copy, CancellationToken cancel)
+    {
+        foreach (var limit in hooks.PauseLimits)
+        {
+            DirectoryTree.Delete(copy);
+            CreateFolder();
+            DurableFile.FlushAll(home);
+            var isTaken = false;
+            var why = await hooks.FreezeAsync(
+                limit,
+                stop => Task.Run(() => isTaken = Subvolumes.TrySnapshot(home, copy), stop),
+                cancel
+            );
+            if (why is null)
+            {
+                return isTaken;
+            }
+        }
+
+        return false;
     }
 
     private void CreateFolder()
@@ -96,6 +119,9 @@ internal sealed class SnapshotBackup(
     /// instead.</returns>
     private async Task<(string? Saved, string Why)?> TryOnceAsync(CancellationToken cancel)
     {
+        var disk = new DataDisk(home);
+        var minFreeBytes = MinFreeBytes(disk);
+        using var freeSpace = new FreeSpaceGuard(home, Math.Min(minFreeBytes, disk.AvailableFreeSpace) / 2, cancel);
         var copy = $"{task.Beside}/home";
         SavedResult? saved = null;
         IReadOnlySet<ulong> files;
@@ -107,18 +133,19 @@ internal sealed class SnapshotBackup(
             var tree = new TreeCopy(home, copy, DateTimeOffset.UtcNow, before?.Ended)
             {
                 SavedIdentities = before?.Files ?? new HashSet<ulong>(),
+                MinFreeBytes = minFreeBytes,
             };
-            if (await tree.TakeAsync(freeze, cancel) is { } why)
+            if (await tree.TakeAsync(hooks.PauseLimits, hooks.FreezeAsync, freeSpace.Token) is { } why)
             {
                 return (null, why);
             }
 
             (files, var hasReusedIdentity) = tree.Identities();
             var parent = hasReusedIdentity ? null : before?.Copy;
-            saved = await writer.RunAsync(task with { Tags = [.. task.Tags, StoredBackup.PointInTimeTag] }, copy, parent, cancel);
+            saved = await writer.RunAsync(task, copy, parent, freeSpace.Token);
             if (tree.HasModifiedLink())
             {
-                await writer.ForgetAsync(saved.Copy, cancel);
+                await writer.DiscardAsync(saved.Copy);
                 return null;
             }
         }

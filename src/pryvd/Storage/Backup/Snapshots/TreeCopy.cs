@@ -22,17 +22,13 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
     /// </summary>
     private static readonly TimeSpan ColdAge = TimeSpan.FromDays(7);
 
-    /// <summary>
-    /// Minimum disk space that is left free for the node's log and state. On a large disk, 10 % of the disk is left free instead,
-    /// so that the instances can keep writing.
-    /// </summary>
-    private const long SpareBytes = 256L << 20;
+    /// <summary>Disk space for the node's log and state.</summary>
+    public const long SpareBytes = 256L << 20;
 
     /// <summary>Estimated memory use per tracked file.</summary>
     private const int BytesPerEntry = 600;
 
     private const long NanosPerMilli = 1_000_000;
-    private const int MaxFreezes = 3;
     private const int MaxLivePasses = 5;
 
     /// <summary>
@@ -63,6 +59,9 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
     /// <summary>False for a copy that outlasts the backup. It would otherwise change with the source.</summary>
     public bool UsesHardLinks { get; init; } = true;
 
+    /// <summary>The disk space that the copy leaves to the instances. By default, that is a tenth of the disk.</summary>
+    public long MinFreeBytes { get; init; } = Math.Max(SpareBytes, new DriveInfo(copy).TotalSize / 10);
+
     /// <summary>Whether an update has modified the copy.</summary>
     public bool HasChanged { get; private set; }
 
@@ -77,15 +76,17 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
     }
 
     /// <summary>Brings the copy up to date. The last changes are copied while the instance is frozen.</summary>
+    /// <param name="pauseLimits">The time limit of each attempt.</param>
     /// <param name="freeze">Runs an action while writes are blocked. Returns why the freeze ended early, or null.</param>
     /// <returns>Null if the copy is consistent; otherwise the reason why not.</returns>
     public async Task<string?> TakeAsync(
-        Func<Func<CancellationToken, Task>, CancellationToken, Task<string?>> freeze,
+        IEnumerable<TimeSpan> pauseLimits,
+        Func<TimeSpan, Func<CancellationToken, Task>, CancellationToken, Task<string?>> freeze,
         CancellationToken cancel
     )
     {
         string? why = null;
-        for (var attempt = 1; attempt <= MaxFreezes; attempt++)
+        foreach (var limit in pauseLimits)
         {
             var started = 0L;
             for (
@@ -98,7 +99,7 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
                 Update(isFrozen: false, cancel);
             }
 
-            why = await freeze(stop => Task.Run(() => Update(isFrozen: true, stop), stop), cancel);
+            why = await freeze(limit, stop => Task.Run(() => Update(isFrozen: true, stop), stop), cancel);
             if (why is null)
             {
                 break;
@@ -283,13 +284,12 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
             return;
         }
 
-        var disk = new DriveInfo(copy);
-        _freeBytes = Math.Max(0, disk.AvailableFreeSpace - Math.Max(SpareBytes, disk.TotalSize / 10));
+        _freeBytes = Math.Max(0, new DriveInfo(copy).AvailableFreeSpace - MinFreeBytes);
         if (bytes > _freeBytes)
         {
             throw new IOException(
-                "there is not enough space on the disk to copy the recently written files; "
-                    + $"{Quantities.FormatApproximateSize(bytes - _freeBytes)} more are needed"
+                "there is not enough space on the disk to copy the recently written files. "
+                    + $"Free at least {Quantities.FormatApproximateSize(bytes - _freeBytes)} more"
             );
         }
     }

@@ -1,6 +1,5 @@
 using Pryvd.Agent.Runner;
 using Pryvd.Backup;
-using Pryvd.Commands;
 using Pryvd.Hosting;
 using Pryvd.Model;
 using Pryvd.Model.Components;
@@ -113,14 +112,6 @@ internal sealed class BackupProcessRunner(AgentContext context)
         if (lastLine.Length == 0)
         {
             return JobProcess.DescribeOrThrow(exit);
-        }
-
-        if (exit.ExitCode == BackupProcess.InconsistentExitCode)
-        {
-            request.ResultCode = WorkResult.InconsistentBackup;
-            return State.Cluster is { ClusterVersion: >= FeatureVersions.ReplyWording }
-                ? lastLine
-                : lastLine.Replace(BackupSettings.Inconsistent, LegacyPhrases.InconsistentBackup, StringComparison.Ordinal);
         }
 
         if (exit.ExitCode == BackupProcess.NoSpaceExitCode)

@@ -151,20 +151,16 @@ internal sealed class BackupWork(AgentContext context, BackupProcessRunner runne
         }
 
         var pauseLimit = TimeSpan.FromMilliseconds(context.Session.Store.Read().State.Settings.PauseLimitMs);
-        return await _writes.PrepareAsync(assignment, pauseLimit, cancel) is { } hooks
-            ? new PreparedBackup(
-                home,
-                backupRequest with
-                {
-                    Beside = context.Self.Paths.Staging(assignment.Instance, job),
-                    Before = context.Self.Paths.LastBackupInfo(assignment.Instance),
-                    IsWritten = hooks.Before is null,
-                }
-            )
-            {
-                Hooks = hooks,
-            }
-            : new PreparedBackup(home, backupRequest);
+        var hooks = await _writes.PrepareAsync(assignment, pauseLimit, cancel);
+        var runs = await context.Driver.ListAsync(cancel);
+        backupRequest = backupRequest with
+        {
+            Beside = context.Self.Paths.Staging(assignment.Instance, job),
+            Before = context.Self.Paths.LastBackupInfo(assignment.Instance),
+            IsWritten = hooks.Before is null,
+            IsStopped = hooks.Before is null && !runs.Any(run => run.Instance.Parent == assignment.Instance && run.End is null),
+        };
+        return new PreparedBackup(home, backupRequest) { Hooks = hooks with { AllowsLongPause = true } };
     }
 
     private async Task<PreparedBackup> SaveStateAsync(Job job, CancellationToken cancel)

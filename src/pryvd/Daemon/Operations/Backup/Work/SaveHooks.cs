@@ -24,6 +24,9 @@ internal sealed partial record SaveHooks(string Instance, string Data, ReadyHook
     /// <summary>Linux limits the length of an environment variable.</summary>
     private const int MaxVariableLength = 120_000;
 
+    /// <summary>The longest pause that the guard allows.</summary>
+    private static readonly TimeSpan LongPauseLimit = TimeSpan.FromMinutes(1);
+
     /// <summary>The hook that always runs at the end, even after a failure, or null.</summary>
     public ReadyHook? After { get; init; }
 
@@ -38,6 +41,14 @@ internal sealed partial record SaveHooks(string Instance, string Data, ReadyHook
     /// </summary>
     [JsonPropertyName("Moment")]
     public TimeSpan PauseLimit { get; init; } = TimeSpan.FromMilliseconds(SettingRule.PauseLimitMs.Default);
+
+    /// <summary>Whether a longer pause follows if <see cref="PauseLimit"/> is too short. Frequent backups try again instead.</summary>
+    public bool AllowsLongPause { get; init; }
+
+    /// <inheritdoc cref="IBackupHooks.PauseLimits"/>
+    [JsonIgnore]
+    public IReadOnlyList<TimeSpan> PauseLimits =>
+        AllowsLongPause ? [PauseLimit, LongPauseLimit] : [PauseLimit, PauseLimit, PauseLimit];
 
     /// <summary>Writes resume after this time, even if the backup repository hangs. Null if writes are not frozen.</summary>
     [JsonPropertyName("Longest")]
@@ -103,11 +114,18 @@ internal sealed partial record SaveHooks(string Instance, string Data, ReadyHook
     /// </summary>
     /// <param name="work">The function that finishes copying the files. It is cancelled when the pause limit is reached.</param>
     /// <returns>Why the copied files are not a consistent snapshot, or null if they are consistent.</returns>
-    public async Task<string?> HoldAsync(IDriver driver, Func<CancellationToken, Task> work, CancellationToken cancel)
+    public async Task<string?> HoldAsync(
+        IDriver driver,
+        TimeSpan limit,
+        Func<CancellationToken, Task> work,
+        CancellationToken cancel
+    )
     {
         try
         {
-            return Before is null ? await PauseProcessesAsync(driver, work, cancel) : await FreezeAsync(driver, work, cancel);
+            return Before is null
+                ? await PauseProcessesAsync(driver, limit, work, cancel)
+                : await FreezeAsync(driver, limit, work, cancel);
         }
         catch (DriverException failure)
         {
@@ -115,11 +133,16 @@ internal sealed partial record SaveHooks(string Instance, string Data, ReadyHook
         }
     }
 
-    private async Task<string?> FreezeAsync(IDriver driver, Func<CancellationToken, Task> work, CancellationToken cancel)
+    private async Task<string?> FreezeAsync(
+        IDriver driver,
+        TimeSpan limit,
+        Func<CancellationToken, Task> work,
+        CancellationToken cancel
+    )
     {
         try
         {
-            return await RunBeforeHookAsync(driver, cancel) ?? await RunWithinPauseLimitAsync(work, cancel);
+            return await RunBeforeHookAsync(driver, cancel) ?? await RunWithinPauseLimitAsync(limit, work, cancel);
         }
         finally
         {
@@ -127,15 +150,20 @@ internal sealed partial record SaveHooks(string Instance, string Data, ReadyHook
         }
     }
 
-    private async Task<string?> PauseProcessesAsync(IDriver driver, Func<CancellationToken, Task> work, CancellationToken cancel)
+    private async Task<string?> PauseProcessesAsync(
+        IDriver driver,
+        TimeSpan limit,
+        Func<CancellationToken, Task> work,
+        CancellationToken cancel
+    )
     {
         _ = InstanceId.TryParse(Instance, out var instance);
-        var pause = await driver.FreezeAsync(instance, PauseLimit, cancel);
+        var pause = await driver.FreezeAsync(instance, limit, cancel);
         string? timeoutError;
         FreezeResult time;
         try
         {
-            timeoutError = await RunWithinPauseLimitAsync(work, cancel);
+            timeoutError = await RunWithinPauseLimitAsync(limit, work, cancel);
         }
         finally
         {
@@ -146,10 +174,14 @@ internal sealed partial record SaveHooks(string Instance, string Data, ReadyHook
     }
 
     /// <returns>An error message if the pause limit was exceeded, otherwise null.</returns>
-    private async Task<string?> RunWithinPauseLimitAsync(Func<CancellationToken, Task> work, CancellationToken cancel)
+    private async Task<string?> RunWithinPauseLimitAsync(
+        TimeSpan limit,
+        Func<CancellationToken, Task> work,
+        CancellationToken cancel
+    )
     {
         using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        lifetime.CancelAfter(PauseLimit);
+        lifetime.CancelAfter(limit);
         try
         {
             await work(lifetime.Token);
@@ -157,8 +189,9 @@ internal sealed partial record SaveHooks(string Instance, string Data, ReadyHook
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
+            var advice = limit < LongPauseLimit ? $" ({SettingRule.PauseLimitMs.Key}). Raise the limit, or keep" : ". Keep";
             return $"the latest writes of {Instance} could not be copied within the pause limit of "
-                + $"{JobMessages.Time(PauseLimit)} ({SettingRule.PauseLimitMs.Key}). Raise the limit, or keep the data on Btrfs "
+                + $"{JobMessages.Time(limit)}{advice} the data on Btrfs "
                 + "with 'pryvd node use-btrfs'. Btrfs takes instant snapshots, but can halve a busy database's throughput";
         }
     }
@@ -191,11 +224,13 @@ internal sealed partial record SaveHooks(string Instance, string Data, ReadyHook
 /// <summary>Runs the hooks of a <see cref="SaveHooks"/> record with a given process driver.</summary>
 internal sealed class SaveHooksRunner(SaveHooks hooks, IDriver driver) : IBackupHooks
 {
+    public IReadOnlyList<TimeSpan> PauseLimits => hooks.PauseLimits;
+
     public Task<string> DuringAsync(Func<CancellationToken, Task<string>> save, CancellationToken cancel) =>
         hooks.DuringAsync(driver, save, cancel);
 
-    public Task<string?> FreezeAsync(Func<CancellationToken, Task> work, CancellationToken cancel) =>
-        hooks.HoldAsync(driver, work, cancel);
+    public Task<string?> FreezeAsync(TimeSpan limit, Func<CancellationToken, Task> work, CancellationToken cancel) =>
+        hooks.HoldAsync(driver, limit, work, cancel);
 }
 
 /// <summary>A hook command that is ready to run, in serializable form.</summary>

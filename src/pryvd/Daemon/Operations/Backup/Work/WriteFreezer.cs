@@ -27,15 +27,12 @@ internal sealed class WriteFreezer(AgentPaths paths, HookRunner hooks, IDriver d
 
     /// <summary>Prepares the hooks for the process that backs up an instance.</summary>
     /// <param name="pauseLimit">Maximum time for which writes may be paused while a copy is finished.</param>
-    /// <returns>The hooks, or null if the instance is not running and therefore has no writes to freeze.</returns>
     /// <exception cref="WorkException">A hook could not be prepared.</exception>
-    public async Task<SaveHooks?> PrepareAsync(Assignment assignment, TimeSpan pauseLimit, CancellationToken cancel)
+    public async Task<SaveHooks> PrepareAsync(Assignment assignment, TimeSpan pauseLimit, CancellationToken cancel)
     {
         if (!await CanRunHookAsync(assignment, HookNames.Freeze, cancel))
         {
-            return (await driver.ListAsync(cancel)).Any(run => run.Instance.Parent == assignment.Instance && run.End is null)
-                ? new SaveHooks($"{assignment.Instance}", paths.Data, null) { PauseLimit = pauseLimit }
-                : null;
+            return new SaveHooks($"{assignment.Instance}", paths.Data, null) { PauseLimit = pauseLimit };
         }
 
         try
