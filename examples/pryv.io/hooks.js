@@ -19,7 +19,8 @@ const WORK = '.user-';
 if (cluster.isWorker) {
   watchWrites();
 } else if (path.basename(process.argv[1] ?? '') === 'master.js') {
-  fs.rmSync(socket, { force: true });
+  // After fs.rmSync on a socket, Node.js 24 no longer resolves the links in node_modules.
+  if (fs.existsSync(socket)) fs.unlinkSync(socket);
   // Delete temporary folders left by hooks that were running when the core exited.
   for (const left of fs.readdirSync(home).filter(name => name.startsWith(WORK))) fs.rmSync(path.join(home, left), { recursive: true, force: true });
   http.createServer(answer).listen(socket);
