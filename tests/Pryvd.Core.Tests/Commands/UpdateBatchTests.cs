@@ -7,6 +7,8 @@ namespace Pryvd.Tests.Commands;
 /// <summary>Components that are applied together, and the versions that a rollback returns to.</summary>
 public sealed class UpdateBatchTests
 {
+    private static readonly CheckSpec Check = new("check", CheckKind.Command, "", "", ["true"], 1_000, 500, 3, 1, 0);
+
     private readonly MemoryRecords _records = ComponentCommandBuilder.Cluster().WithLatestVersion();
     private long _nowMs = Make.StartMs;
 
@@ -51,6 +53,48 @@ public sealed class UpdateBatchTests
     }
 
     [Fact]
+    public void A_wrong_check_rolls_back_no_component_of_an_update_that_has_ended()
+    {
+        Put(Web("new"), Worker("new"));
+        Step("finish", "web");
+        Step("finish", "worker");
+        Put(Worker("new") with { Checks = [Check] });
+        RollBack("worker");
+
+        Assert.Equal("new", Get("web").Spec.Command[0]);
+    }
+
+    [Fact]
+    public void Changed_checks_begin_with_a_new_deadline_and_without_the_failure_of_the_previous_ones()
+    {
+        _records.Apply(ComponentCommandBuilder.Status("id1", _records.Assigned("worker", 0), "crash_loop").At(_nowMs));
+        _nowMs += 3_600_000;
+        Put(Worker("old") with { Checks = [Check] });
+        Decide("update", "worker");
+
+        var assignment = _records.Assigned("worker", 0);
+        Assert.Equal(InstanceState.Starting, _records.State.Running.StatusOf(assignment)!.State);
+        Assert.False(UpdateDeadline.HasPassed(_records.State, _nowMs, assignment.Spec, assignment));
+    }
+
+    [Fact]
+    public void A_rollback_ends_the_pause_of_the_update()
+    {
+        Put(Worker("new"));
+        _records.Apply(Make.Envelope(envelope => envelope.ChangeComponent = new() { Name = "worker", Paused = true }));
+        var write = new ComponentWrite
+        {
+            Name = "worker",
+            SpecJson = SpecJson.Write(Worker("old")),
+            Returns = true,
+        };
+        Assert.True(Get("worker").Update.IsPaused);
+        _records.Apply(Make.Envelope(envelope => envelope.PutComponent = new PutComponent { Writes = { write } }));
+
+        Assert.Equal((3, false), (Get("worker").Version, Get("worker").Update.IsPaused));
+    }
+
+    [Fact]
     public void A_rollback_after_a_failed_release_returns_to_the_process_that_is_still_running()
     {
         Put(Web("new"));
@@ -89,15 +133,17 @@ public sealed class UpdateBatchTests
     private void Decide(string action, string name, string node = "")
     {
         var decision = ComponentCommandBuilder.Decision(_records, action, name, 0, node);
-        Assert.Empty(_records.Apply(ComponentCommandBuilder.Decide(decision)).Refused);
+        Assert.Empty(_records.Apply(ComponentCommandBuilder.Decide(decision).At(_nowMs)).Refused);
     }
 
-    private void RollBack(string name)
+    private void RollBack(string name) => Step("roll_back", name);
+
+    private void Step(string action, string name)
     {
         var step = new UpdateStep
         {
             Component = name,
-            Action = "roll_back",
+            Action = action,
             Reason = "it failed",
             ComponentVersion = Get(name).Version,
             ToVersion = 1,

@@ -42,6 +42,8 @@ internal sealed class PlanScript
                 return Execute(() => _world.RequestRollingRestart(tokens[1]));
             case "promote":
                 return Execute(() => _world.SetUpdate(tokens[1], update => update with { Stage = UpdateStage.Promoted }));
+            case "rollback":
+                return Execute(() => _world.RollBack(tokens[1], Number(tokens[2])));
             case "home":
                 return Execute(() => _world.AddHome(tokens[1], Id(tokens[2])));
             case "users":

@@ -144,6 +144,9 @@ internal sealed class PlanWorld
     public void PutComponent(ComponentSpec spec, bool stopped = false, bool deleting = false) =>
         PutComponent(spec, stopped, deleting, isRollback: false);
 
+    public void RollBack(string component, long version) =>
+        PutComponent(State.Running.Versions.Find(component, version)!.Spec, stopped: false, deleting: false, isRollback: true);
+
     public void SetUpdate(string component, Func<UpdateState, UpdateState> change) =>
         Put(State.Running.Components[component], change);
 
@@ -425,12 +428,7 @@ internal sealed class PlanWorld
                 Put(component with { Approved = 0 }, update => update with { Stage = UpdateStage.None });
                 break;
             default:
-                PutComponent(
-                    State.Running.Versions.Find(step.Component, step.RollbackVersion)!.Spec,
-                    stopped: false,
-                    deleting: false,
-                    isRollback: true
-                );
+                RollBack(step.Component, step.RollbackVersion);
                 SetFate(component, VersionOutcome.Failed);
                 SetUpdate(step.Component, update => update with { Failed = component.Version, Reason = step.Reason });
                 break;

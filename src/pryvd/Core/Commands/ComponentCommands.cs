@@ -325,7 +325,7 @@ internal static class ComponentCommands
             SpecJson = specJson,
             Version = lastVersion + 1,
             RunVersion = runVersion,
-            Batch = old is not null && !isRollback && (old.Update.IsTrial || old.RunVersion == runVersion) ? old.Batch : 0,
+            Batch = old is not null && !isRollback && StaysInBatch(transaction.State, old, spec, runVersion) ? old.Batch : 0,
             Stopped = old?.Stopped ?? (isRollback && deleted is { Stopped: true }),
             StoppedParts = PartStops.Retain(old, spec),
             Deleting = false,
@@ -356,6 +356,12 @@ internal static class ComponentCommands
                 transaction.State.Cluster!.ClusterVersion >= FeatureVersions.AutomaticRollback
             ),
         };
+        if (isRollback && transaction.State.Cluster.ClusterVersion >= FeatureVersions.ResumingRollbacks)
+        {
+            // The pause was meant for the version that is taken back. It would leave the instances on that version.
+            item = item with { Update = item.Update with { IsPaused = false } };
+        }
+
         if (transaction.State.Cluster.ClusterVersion >= FeatureVersions.ApprovedVersions)
         {
             item = ApprovedVersions.Keep(transaction.State.Running, old, item);
@@ -365,6 +371,14 @@ internal static class ComponentCommands
         item = Change(transaction, old, item, "component.put");
         DerivedComponents.Follow(transaction, item, isRollback);
         return item;
+    }
+
+    /// <summary>A change that begins a new trial leaves its batch, so that its failure rolls back no earlier deploy.</summary>
+    private static bool StaysInBatch(ClusterState state, Component old, ComponentSpec spec, long runVersion)
+    {
+        var triesChecks =
+            state.Cluster!.ClusterVersion >= FeatureVersions.CheckTrials && !old.Spec.Checks.SequenceEqual(spec.Checks);
+        return old.Update.IsTrial || (old.RunVersion == runVersion && !triesChecks);
     }
 
     public static Component Change(StateTransaction transaction, Component? old, Component item, string kind)

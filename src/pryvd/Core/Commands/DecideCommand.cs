@@ -397,8 +397,38 @@ internal static partial class DecideCommand
             next = next with { Wanted = false, Unchanged = Assignment.NoParts };
         }
 
+        if (
+            transaction.State.Cluster!.ClusterVersion >= FeatureVersions.CheckTrials
+            && component.RunVersion == old.RunVersion
+            && !old.Spec.Checks.SequenceEqual(component.Spec.Checks)
+        )
+        {
+            next = next with { VersionAssignedMs = transaction.TimeMs };
+            ForgetFailedChecks(transaction, old);
+        }
+
         transaction.Change(old, WithReason(ScheduledRuns.Updated(transaction, old, next), decision), "instance.updated");
         return null;
+    }
+
+    /// <summary>A status does not name the checks that it comes from, so an earlier failure would count against the new ones.</summary>
+    private static void ForgetFailedChecks(StateTransaction transaction, Assignment assignment)
+    {
+        if (
+            transaction.State.Running.StatusOf(assignment) is
+            { State: InstanceState.CrashLoop or InstanceState.Backoff or InstanceState.Unhealthy } status
+        )
+        {
+            var awaited = status with
+            {
+                State = InstanceState.Starting,
+                Detail = StatusReason.ChecksAwaited.Sentence(),
+                ReportedNote = StatusReason.ChecksAwaited,
+                SinceMs = transaction.TimeMs,
+                Changed = transaction.Index,
+            };
+            transaction.Put(Model.Rows.Tables.InstanceStatuses, awaited);
+        }
     }
 
     private static string? Verify(StateTransaction transaction, Decision decision, Component component, Assignment old)

@@ -97,4 +97,8 @@ public static class FeatureVersions
     internal const uint RoleSwaps = 9;
     public const uint StandbyChecks = 9;
     public const uint YieldingJobs = 9;
+
+    // Release 0.10
+    internal const uint CheckTrials = 10;
+    internal const uint ResumingRollbacks = 10;
 }

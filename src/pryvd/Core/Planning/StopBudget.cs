@@ -119,10 +119,19 @@ internal sealed class StopBudget(ClusterState state, long nowMs)
         {
             AbsenceKind.Temporary => !isLenient || absence.Duration < MaxForcedWait,
             AbsenceKind.Failed => !isLenient,
+            AbsenceKind.Unproven => !isLenient && AwaitsProof(state.Running.Assignments.Find(absence.Instance)!, component, kind),
+            _ => false,
+        };
 
-            // An update has its own rules for how long it watches a new version.
-            AbsenceKind.Unproven when !isLenient => kind == StopKind.Move
-                || (kind == StopKind.Restart && !state.Running.Assignments.Find(absence.Instance)!.IsRestartPending(component)),
+    /// <summary>Whether a stop waits until another instance has been healthy for <c>healthy_for</c>.</summary>
+    private static bool AwaitsProof(Assignment other, Component component, StopKind kind) =>
+        kind switch
+        {
+            StopKind.Move => true,
+            StopKind.Restart => !other.IsRestartPending(component),
+
+            // An update has its own rules for how long it watches a new version. A rollback is no trial.
+            StopKind.Update => component.Update.Stage == UpdateStage.Returning && other.RunVersion == component.RunVersion,
             _ => false,
         };
 

@@ -45,7 +45,11 @@ internal sealed record Trial(ClassifiedInstance Item, TrialResult Result, string
 
         if (!builder.Input.Running.IsHealthyAndCurrent(assignment))
         {
-            return EvaluateUnhealthy(builder, item, assignment, status);
+            // A failure of the previous checks may be recorded after the instance has got the new ones.
+            var trial = EvaluateUnhealthy(builder, item, assignment, status);
+            return trial.Result == TrialResult.Failed && isChecksOnly && !HasReported(builder, assignment)
+                ? new Trial(item, TrialResult.Trying, $"waiting for the next report about {item.Instance}")
+                : trial;
         }
 
         if (isChecksOnly && (status?.Reason == StatusReason.ChecksAwaited || !HasReported(builder, assignment)))

@@ -142,6 +142,73 @@ public sealed class FailingInstanceTests
         Assert.Equal(InstanceState.Healthy, world.Status(Core0)!.State);
     }
 
+    [Theory]
+    [InlineData(1_000, 5)]
+    [InlineData(11_000, 5)]
+    [InlineData(15_000, 2)]
+    [InlineData(90_000, 2)]
+    public void An_instance_that_always_exits_before_it_is_healthy_is_a_crash_loop_however_long_it_runs(int runMs, int runs)
+    {
+        var world = new World();
+        world.Assign(Core0, (_, index) => Make.Assignment(Core0, index, Make.Spec("core") with { Checks = [Check("alive")] }));
+        for (var run = 1; run <= runs; run++)
+        {
+            RunUntilStarted(world);
+            world.RunFor(runMs);
+            world.Crash(world.Run(Core0)!, 2);
+            Assert.Equal(run == runs ? InstanceState.CrashLoop : InstanceState.Backoff, world.Status(Core0)!.State);
+        }
+    }
+
+    [Fact]
+    public void Slow_crashes_of_an_instance_that_was_healthy_are_no_crash_loop()
+    {
+        var world = new World();
+        world.Assign(Core0, (_, index) => Make.Assignment(Core0, index, Make.Spec("core") with { Checks = [Check("alive")] }));
+        for (var run = 1; run <= 6; run++)
+        {
+            RunUntilStarted(world);
+            world.Deliver(new AgentEvent.HealthChanged(Core0, world.Run(Core0)!.Run, true, ""));
+            world.RunFor(20_000);
+            world.Crash(world.Run(Core0)!, 2);
+            Assert.Equal(InstanceState.Backoff, world.Status(Core0)!.State);
+        }
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_failure_of_the_previous_checks_does_not_count_against_corrected_ones(bool restartsUnhealthy)
+    {
+        var world = new World();
+        var spec = Make.Spec("core") with
+        {
+            Checks = [Check("wrong")],
+            Restart = RestartPolicy.Default with { Unhealthy = restartsUnhealthy },
+        };
+        world.Assign(Core0, (_, index) => Make.Assignment(Core0, index, spec));
+        RunUntilStarted(world);
+        world.Deliver(new AgentEvent.HealthChanged(Core0, world.Run(Core0)!.Run, false, "HTTP status 404"));
+        Assert.Equal(InstanceState.Unhealthy, world.Status(Core0)!.State);
+
+        world.Assign(Core0, (old, _) => old! with { SpecVersion = 2, Spec = spec with { Checks = [Check("corrected")] } });
+        world.RunAllEffects();
+        world.RunFor(100);
+
+        Assert.Equal(InstanceState.Starting, world.Status(Core0)!.State);
+        Assert.NotNull(world.Run(Core0));
+    }
+
+    private static CheckSpec Check(string name) => new(name, CheckKind.Command, "", "", ["true"], 1_000, 500, 3, 1, 120_000);
+
+    private static void RunUntilStarted(World world)
+    {
+        for (var deadline = world.Now + 60_000; world.Run(Core0) is null && world.Now < deadline; )
+        {
+            world.RunFor(100);
+        }
+    }
+
     [Fact]
     public void An_instance_that_exits_before_its_failed_checks_stop_it_is_reported_with_its_exit_code()
     {

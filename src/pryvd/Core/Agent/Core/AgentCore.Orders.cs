@@ -227,8 +227,8 @@ public sealed partial class AgentCore
     }
 
     /// <summary>
-    /// Applies changed health check definitions to a running instance. The instance retains its health status until the new
-    /// checks return a result.
+    /// Applies changed health check definitions to a running instance. A healthy instance stays healthy until the new checks
+    /// return a result. Failures of the previous checks are forgotten, because they say nothing about the new ones.
     /// </summary>
     private InstanceRuntime ApplyCheckChange(InstanceRuntime runtime, Assignment previous, Assignment assignment)
     {
@@ -245,13 +245,27 @@ public sealed partial class AgentCore
             return isUnchecked ? runtime with { Health = new HealthResult(old.Run, true, "") } : runtime;
         }
 
-        var unwatched = StopChecks(runtime) with { AdoptedRun = null };
+        var unwatched = StopChecks(runtime) with
+        {
+            AdoptedRun = null,
+            Health = null,
+            CheckError = "",
+            StoppedUnhealthy = null,
+            Status = runtime.Status is { State: InstanceState.CrashLoop or InstanceState.Backoff or InstanceState.Unhealthy }
+                ? runtime.Status with
+                {
+                    State = InstanceState.Starting,
+                    Detail = "",
+                    ReasonCode = StatusReason.None,
+                }
+                : runtime.Status,
+        };
+        _reporting = _reporting with { IsUrgent = true };
         if (!assignment.Spec.IsProbed || runtime.Current is not { } run)
         {
-            return unwatched with { Health = null };
+            return unwatched;
         }
 
-        _reporting = _reporting with { IsUrgent = true };
         return runtime.Status is { State: InstanceState.Healthy }
             ? unwatched with
             {

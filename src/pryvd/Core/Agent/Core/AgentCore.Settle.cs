@@ -235,7 +235,8 @@ public sealed partial class AgentCore
             _hasPartChanged |= assignment.Parent is not null || assignment.IsRelease || assignment.Spec.StartsFirst;
         }
 
-        _instances[runtime.Instance] = runtime with { Status = status };
+        var healthyRun = step.State == InstanceState.Healthy ? run?.Run : null;
+        _instances[runtime.Instance] = runtime with { Status = status, HealthyRun = healthyRun ?? runtime.HealthyRun };
     }
 
     /// <summary>Reported under the number of the version that fixes it, such a failure would get the fix rolled back.</summary>

@@ -361,15 +361,25 @@ public sealed partial class AgentCore
         var policy = runtime.Assignment?.Spec.Restart ?? RestartPolicy.Default;
         _instances[runtime.Instance] = StopChecks(runtime).WithEnd(run) with
         {
-            Crashes = wasExpected
-                ? runtime.Crashes
-                : runtime.Crashes.Crashed(
-                    run,
-                    policy,
-                    runtime.StoppedUnhealthy is { WasHealthy: false } unhealthy && unhealthy.Run == run.Run
-                ),
+            Crashes = wasExpected ? runtime.Crashes : runtime.Crashes.Crashed(run, policy, WasNeverHealthy(runtime, run)),
         };
         Log(!wasExpected, $"{runtime.Instance}: process #{run.Run} ended: {DescribeExit(run.End!)}.");
+    }
+
+    /// <summary>Whether a process that has crashed, or that its checks have stopped, was meant to become healthy and never did.</summary>
+    private static bool WasNeverHealthy(InstanceRuntime runtime, DriverInstance run)
+    {
+        if (runtime.StoppedUnhealthy is { } unhealthy && unhealthy.Run == run.Run)
+        {
+            return !unhealthy.WasHealthy;
+        }
+
+        return runtime.Assignment is { Spec.Schedule: null } assignment
+            && !RunOnce.AppliesTo(assignment.Spec)
+            && runtime.IsUpToDate(run)
+            && run.End!.Cause != RunEndCause.Lost
+            && runtime.HealthyRun != run.Run
+            && runtime.AdoptedRun != run.Run;
     }
 
     /// <summary>

@@ -29,28 +29,32 @@ public sealed record CrashHistory(int Streak, ImmutableArray<long> RecentCrashes
     /// <summary>Creates the history of an instance that was already in a crash loop when the daemon restarted.</summary>
     public static CrashHistory Looping(RestartPolicy policy) => new(policy.LoopCrashes, [], true, 0);
 
-    /// <summary>Number of consecutive starts that never passed their health checks.</summary>
+    /// <summary>Number of slow starts that failed since a process was last healthy.</summary>
     public int NeverHealthy { get; init; }
 
     /// <summary>Total number of crashes.</summary>
     public int Failures { get; init; }
 
     /// <summary>Returns the history with one more crash.</summary>
-    /// <param name="wasNeverHealthy">Whether the process was stopped because its health checks never passed.</param>
+    /// <param name="wasNeverHealthy">Whether the process ended before it was ever healthy.</param>
     public CrashHistory Crashed(DriverInstance run, RestartPolicy policy, bool wasNeverHealthy = false)
     {
         var end = run.End!.EndedBootMs;
-        var neverHealthy = wasNeverHealthy ? NeverHealthy + 1 : 0;
+
+        // A program that exits at once is often only waiting for its database, so it gets the normal number of attempts.
+        var isSlow = run.End.Cause == RunEndCause.Stopped || end - run.StartedBootMs >= StableAfterMs(policy);
+        var neverHealthy = wasNeverHealthy ? NeverHealthy + (isSlow ? 1 : 0) : 0;
         var survivedWindow = !wasNeverHealthy && end - run.StartedBootMs >= policy.LoopWindowMs;
         var streak = survivedWindow ? 1 : Streak + 1;
         ImmutableArray<long> recent =
         [
             .. RecentCrashes.Append(end).Where(at => at > end - policy.LoopWindowMs).TakeLast(policy.LoopCrashes),
         ];
+        var neverStarts = neverHealthy >= MaxNeverHealthy || (wasNeverHealthy && streak >= policy.LoopCrashes);
         return new CrashHistory(
             streak,
             recent,
-            (IsLoop && !survivedWindow) || recent.Length >= policy.LoopCrashes || neverHealthy >= MaxNeverHealthy,
+            (IsLoop && !survivedWindow) || recent.Length >= policy.LoopCrashes || neverStarts,
             end + Backoff.Delay(streak, policy.FirstDelayMs, policy.LastDelayMs)
         )
         {

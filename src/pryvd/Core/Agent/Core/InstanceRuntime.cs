@@ -116,6 +116,9 @@ public sealed partial record InstanceRuntime(InstanceId Instance)
 
     public HealthResult? Health { get; init; }
 
+    /// <summary>Id of the last process that was reported as healthy.</summary>
+    internal long? HealthyRun { get; init; }
+
     /// <summary>The reason why the health checks of a starting process have not passed yet.</summary>
     public string CheckError { get; init; } = "";
 

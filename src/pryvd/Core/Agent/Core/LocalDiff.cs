@@ -324,11 +324,8 @@ public static class LocalDiff
         var policy = runtime.Assignment!.Spec.Restart;
         var stableAt = run.StartedBootMs + CrashHistory.StableAfterMs(policy);
         var health = runtime.Health is { } last && last.Run == run.Run ? last : null;
-        if (
-            runtime.Crashes.IsLoop
-            && health is not { Healthy: false }
-            && (nowMs < stableAt || (runtime.Crashes.NeverHealthy > 0 && health is null))
-        )
+        var mustPassChecks = runtime.Crashes.NeverHealthy > 0 && runtime.Assignment.Spec.IsProbed && health is null;
+        if (runtime.Crashes.IsLoop && health is not { Healthy: false } && (nowMs < stableAt || mustPassChecks))
         {
             return LocalStep.Status(InstanceState.CrashLoop, DescribeLastExit(runtime), nowMs < stableAt ? stableAt : null);
         }

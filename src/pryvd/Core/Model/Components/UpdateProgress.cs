@@ -87,7 +87,8 @@ public sealed record UpdateProgress(UpdatePhase Phase, string Detail)
             return failed.Length > 0 ? new UpdateProgress(UpdatePhase.RolledBack, failed) : None;
         }
 
-        if (HaltReason(running, component, updated) is { } haltReason && !WillRollBack(running, component))
+        var tried = updated.Where(assignment => assignment.Spec.Checks.SequenceEqual(component.Spec.Checks));
+        if (HaltReason(running, component, tried) is { } haltReason && !WillRollBack(running, component))
         {
             return new UpdateProgress(UpdatePhase.Halted, haltReason);
         }
