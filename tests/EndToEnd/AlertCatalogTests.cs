@@ -119,7 +119,7 @@ public sealed class AlertCatalogTests(ITestOutputHelper output) : AlertClusterTe
                 Fix = () => Task.Run(disk.FreeSpace),
             },
             new("job_waiting", "job", $"job/{job}") { Fix = () => RunAsync("job", "cancel", job) },
-            new("no_second_copy", "standby", "cluster/standbys") { Fix = () => RunAsync("var", "set", "pryvd.standby=0s") },
+            new("no_second_copy", "standby", "component/db") { Fix = () => RunAsync("var", "set", "pryvd.standby=0s") },
             new("single_voter", "cluster", "cluster/voters")
             {
                 Fix = async () => (await (await Nodes.StartAsync()).JoinAsync(first, await TestCluster.TokenAsync(first))).Ok(),

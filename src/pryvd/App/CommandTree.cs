@@ -248,12 +248,19 @@ internal static class CommandTree
         Noun("event", "The history of changes in the cluster", EventList.Create(globals), EventWatch.Create(globals));
 
     private static Verb Alerts(GlobalOptions globals) =>
-        Noun("alert", "Active and past alerts", AlertList.Create(globals), AlertAcknowledge.Create(globals));
+        Noun(
+            "alert",
+            "Active and past alerts",
+            AlertList.Create(globals),
+            AlertAcknowledge.Create(globals),
+            AlertAccept.Create(globals)
+        );
 
     private static Verb Notifications(GlobalOptions globals) =>
         Noun(
             "notify",
             "Receivers of alert notifications",
+            NotifyAdd.Create(globals),
             NotifyList.Create(globals),
             NotifyTest.Create(globals),
             NotifySilence.Create(globals)

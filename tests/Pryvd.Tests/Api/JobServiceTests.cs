@@ -33,10 +33,7 @@ public sealed class JobServiceTests(OneNode cluster) : IClassFixture<OneNode>
         var draining = (await Node.Nodes.GetNodeAsync(new GetNodeRequest { Node = "n1" }, TestCalls.WithDeadline)).Node;
         Assert.Equal(("draining", false), (draining.State, draining.Drained));
 
-        // The node has no agent, so it is also reported as unreachable after the dead timeout.
-        var notice = Assert.Single(NodeStatus.Create(Node.Host).Notices, text =>
-            !text.StartsWith("n1 does not report", StringComparison.Ordinal)
-        );
+        var notice = Assert.Single(NodeStatus.Create(Node.Host).Needs, alert => alert.Kind == "job").Text;
         Assert.Contains($"Job {id} (drain) is running", notice, StringComparison.Ordinal);
 
         using var watch = Node.Jobs.WatchJob(new WatchJobRequest { Id = id }, TestCalls.WithDeadline);

@@ -130,6 +130,15 @@ internal static class AlertSituations
             {
                 Vars = world.State.Vars.Remove(world.State.Vars.Find(new VarName(VarScope.Cluster, SettingRule.Standby.Key))!),
             },
+        ["no_backups"] = With(world => AcceptAllBut(world, AlertCode.NoBackups.Name)),
+        ["no_receiver"] = With(world => AcceptAllBut(world, AlertCode.NoReceiver.Name)),
+        ["no_host_failover"] = With(world =>
+        {
+            var site = TestSpec.Create("proxy", 2) with { Routes = [new RouteSpec("shop.example", "http")] };
+            world.PutComponent(site);
+            world.Settle();
+            AcceptAllBut(world, AlertCode.NoHostFailover.Name);
+        }),
         ["disk_problem"] = With(world => world.SetCondition("n1", new(NodeConditionKind.DiskFull, "The disk of n1 is full."))),
         ["node_certificate_expiring"] = Change(node =>
             node with
@@ -279,8 +288,12 @@ internal static class AlertSituations
         world.AddNode("n2", new NodeCapacity(8_000, 8_000));
         world.AddNode("n3", new NodeCapacity(8_000, 8_000));
         world.Set(SettingRule.Standby.Key, "\"0s\"");
+        AcceptAllBut(world, AlertCode.NoSecondCopy.Name);
         return world;
     }
+
+    private static void AcceptAllBut(PlanWorld world, string code) =>
+        world.Set(AcceptedAlerts.Key, $"\"{string.Join(' ', AcceptedAlerts.Codes.Except([code]))}\"");
 
     /// <summary>Returns the state in a situation, or the healthy state if the situation is null.</summary>
     public static ClusterState StateOf(string? situation) =>

@@ -225,6 +225,11 @@ public sealed record SettingRule(string Key, long Default, long Minimum, long Ma
             return Silence.Validate(json);
         }
 
+        if (clusterVersion >= AcceptedAlerts.Since && name.Key == AcceptedAlerts.Key)
+        {
+            return AcceptedAlerts.Validate(json);
+        }
+
         if (clusterVersion >= NamespaceSetting.Since && NamespaceSetting.IsKey(name.Key))
         {
             return NamespaceSetting.Validate(name.Key, json);
@@ -272,6 +277,11 @@ public sealed record SettingRule(string Key, long Default, long Minimum, long Ma
         if (key == Silence.Key)
         {
             return Silence.Since;
+        }
+
+        if (key == AcceptedAlerts.Key)
+        {
+            return AcceptedAlerts.Since;
         }
 
         if (BackupSettings.IsKey(key))

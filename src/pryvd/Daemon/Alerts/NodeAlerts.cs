@@ -84,11 +84,11 @@ internal static class NodeAlerts
             .Concat(StrandedUsers.Collect(cluster))
             .Concat(CredentialAlerts.Collect(cluster, nowMs))
             .Concat(DataProtectionAlerts.From(cluster, nowMs, downtime))
-            .Concat(StandbyAlerts.Collect(cluster))
             .Concat(TakeoverAlerts.Collect(cluster, nowMs))
             .Concat(UpgradeAlerts.Collect(cluster))
             .Concat(InstanceAlerts.Collect(cluster, nowMs, downtime))
-            .Concat(DegradedServiceAlerts.Collect(cluster, nowMs, downtime));
+            .Concat(DegradedServiceAlerts.Collect(cluster, nowMs, downtime))
+            .Concat(MissingProtectionAlerts.Collect(cluster));
 
     private static string NameOf(ClusterState cluster, string node) => cluster.Nodes.Find(new NodeId(node))?.Name ?? node;
 

@@ -191,7 +191,7 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop, NodeHost host
         reply.Notes.AddRange(OmittedRoutes.FindWarnings(desired.State, space));
         reply.Notes.AddRange(Network.ShortNameClashes.FindWarnings(input.State, desired.State));
         reply.Notes.AddRange(specs.Select(spec => NetworkAlerts.NoteFor(input.State, spec)).OfType<string>());
-        reply.Notes.AddRange(StandbyAlerts.ForNewComponents(input.State, specs));
+        reply.Notes.AddRange(MissingProtectionAlerts.ForNewComponents(input.State, specs));
         reply.Notes.AddRange(
             specs
                 .Where(spec => NeedsNoLease(input.Running, spec))

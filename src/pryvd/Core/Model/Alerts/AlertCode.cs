@@ -617,9 +617,36 @@ public sealed record AlertCode(
         "no_second_copy",
         NoticeKind.Standby,
         AlertSeverity.Warning,
-        "Data exists on only one machine, and there are no backups.",
-        "The data is lost if its disk fails.",
+        "A project has data but no standby, although another node could keep one.",
+        "If that machine is lost, {name} stays down, and loses all writes that no backup has.",
+        "pryvd component show {name}"
+    );
+
+    internal static readonly AlertCode NoBackups = Register(
+        "no_backups",
+        NoticeKind.Backup,
+        AlertSeverity.Warning,
+        "Projects have data, and backups are not set up.",
+        "Data that is deleted or damaged, or lost with its machines, cannot be restored.",
         "pryvd backup setup --help"
+    );
+
+    internal static readonly AlertCode NoReceiver = Register(
+        "no_receiver",
+        NoticeKind.Message,
+        AlertSeverity.Warning,
+        "The cluster runs projects, and has no receiver for alerts.",
+        "A failure stays unnoticed until someone looks at the status.",
+        "pryvd notify add --help"
+    );
+
+    internal static readonly AlertCode NoHostFailover = Register(
+        "no_host_failover",
+        NoticeKind.Cluster,
+        AlertSeverity.Warning,
+        "Routes have host names, and neither a delegated name nor a command keeps their addresses up to date.",
+        "Unless a load balancer or a floating address is in front, the sites fail with that machine.",
+        "pryvd dns enable --help"
     );
 
     public static readonly AlertCode StandbyOutdated = Register(

@@ -44,8 +44,8 @@ internal sealed class ReceiverCalls(NodeHost host, LeaderCalls leader, RunComman
         {
             throw Errors.NotFound(
                 $"There is no data loss or ended incident for '{Model.Clip.To(unknown, Model.Names.MaxName)}'; nothing "
-                    + "was changed. Other alerts end when their cause is fixed, and 'pryvd notify silence' stops their "
-                    + "notifications."
+                    + "was changed. Other alerts end when their cause is fixed. 'pryvd notify silence' stops their "
+                    + "notifications, and 'pryvd alert accept' ends one about a missing protection."
             );
         }
 
