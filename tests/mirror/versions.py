@@ -9,6 +9,7 @@ from pair import PORT, Pair, run, until
 
 WELCOME, ACKNOWLEDGEMENT, RESUME, CHANGES, OFFER = 1, 2, 16, 21, 23
 RELEASED_KINDS, WRITE, UNKNOWN = 0x1FFE, 6, 63
+ALL_KINDS, UNKNOWN_INTENTS = 2**64 - 1, 2**63 - 1
 
 
 def send(link: ssl.SSLSocket, kind: int, body: bytes = b"") -> None:
@@ -41,13 +42,14 @@ def test_a_sender_streams_only_to_a_receiver_with_all_its_kinds(base: Path, _: i
         pair.sync()
         position = pair.open()["Status"]["Position"]
         welcome, context = struct.pack("<qq", pair.record["Stream"], position), create_context(pair, ssl.PROTOCOL_TLS_SERVER)
+        place = welcome + struct.pack("<q", UNKNOWN_INTENTS)
         server.settimeout(60)
         pair.connect(Port=PORT + 1)
         with context.wrap_socket(server.accept()[0], server_side=True) as link:
-            send(link, WELCOME, welcome)
-            assert [receive(link)[0] for _ in range(2)] == [OFFER, RESUME], "a receiver of 0.8 names no kinds"
+            send(link, WELCOME, welcome + struct.pack("<Q", ALL_KINDS) + place)
+            assert [receive(link)[0] for _ in range(2)] == [OFFER, RESUME]
         with context.wrap_socket(server.accept()[0], server_side=True) as link:
-            send(link, WELCOME, welcome + struct.pack("<Q", RELEASED_KINDS & ~(1 << WRITE)))
+            send(link, WELCOME, welcome + struct.pack("<Q", RELEASED_KINDS & ~(1 << WRITE)) + place)
             until("the idle sender leaves sync", lambda: not pair.record["InSync"], seconds=20)
             assert "too old" in pair.configure()["Error"]
             (pair.home / "file").write_text("new")

@@ -113,7 +113,7 @@ public sealed class InstanceAlertsTests
             Nodes = world.State.Nodes.Put(
                 node with
                 {
-                    ReportedWarnings = NodeWarnings.From([new NodeWarning(NodeWarningKind.Cloned, "10.0.0.9:7411")]),
+                    Warnings = NodeWarnings.From([new NodeWarning(NodeWarningKind.Cloned, "10.0.0.9:7411")]),
                 }
             ),
         };

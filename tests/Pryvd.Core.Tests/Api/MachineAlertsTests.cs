@@ -16,7 +16,7 @@ public sealed class MachineAlertsTests
         var world = new PlanWorld();
         world.AddNode("n1", new NodeCapacity(8_000, 8_000));
         var warning = new NodeWarning(NodeWarningKind.StandbyMissing, "db/0") { Detail = "the disk is too small" };
-        var row = NodeRow.Write(world.Node("n1") with { ReportedWarnings = NodeWarnings.From([warning]) });
+        var row = NodeRow.Write(world.Node("n1") with { Warnings = NodeWarnings.From([warning]) });
         var state = world.State with { Nodes = world.State.Nodes.Put(NodeRow.Read("n1", Encoding.UTF8.GetString(row))) };
 
         Assert.Equal(
@@ -43,7 +43,7 @@ public sealed class MachineAlertsTests
                 Nodes = state.Nodes.Put(
                     node with
                     {
-                        ReportedWarnings = tags,
+                        Warnings = tags,
                         Certificate = node.Certificate with { NotAfterMs = long.MaxValue },
                     }
                 ),

@@ -1,4 +1,5 @@
 using Pryvd.Backup;
+using Pryvd.Commands;
 using Pryvd.Model;
 
 namespace Pryvd.Tests.Backup;
@@ -108,7 +109,7 @@ public sealed class BackupScheduleTests
     public void An_invalid_setting_is_rejected_with_an_example(string key, string json, string reason) =>
         Assert.Contains(
             reason,
-            SettingRule.Validate(new VarName(VarScope.Cluster, key), json, secret: false, BackupSettings.Since),
+            SettingWrites.Validate(new VarName(VarScope.Cluster, key), json, secret: false, CommandVersions.Known),
             StringComparison.Ordinal
         );
 

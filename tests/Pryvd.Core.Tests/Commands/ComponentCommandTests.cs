@@ -60,8 +60,6 @@ public sealed class ComponentCommandTests
                 Command = ["/bin/core", "${var.smtp.host}"],
             }
         );
-        Assert.Equal(2u, CommandVersions.RequiredBy(put));
-        Assert.Equal(1u, CommandVersions.RequiredBy(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core"))));
 
         var filed = ComponentCommandBuilder.Put(
             ComponentCommandBuilder.Spec("core") with
@@ -69,7 +67,6 @@ public sealed class ComponentCommandTests
                 Files = [new FileSpec("a", "b", FileSpec.DefaultMode, null, FileChange.Nothing, "", [])],
             }
         );
-        Assert.Equal(2u, CommandVersions.RequiredBy(filed));
         Assert.Contains("not in canonical form", _records.Apply(filed).Message, StringComparison.Ordinal);
 
         // In version 1, the cluster's variables are not among the known names.
@@ -88,7 +85,6 @@ public sealed class ComponentCommandTests
         Ok(ComponentCommandBuilder.Put(ComponentCommandBuilder.Spec("core")));
         Ok(ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "place", "core", 0, "n1")));
         var restart = ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_records, "restart", "core", 0));
-        Assert.Equal(2u, CommandVersions.RequiredBy(restart));
         Assert.Equal(
             "'restart' is not a valid action; expected place, update, stop, start or remove",
             Assert.Single(_records.Apply(restart).Refused).Reason

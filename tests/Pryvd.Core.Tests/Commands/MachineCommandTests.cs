@@ -15,7 +15,7 @@ public sealed class MachineCommandTests
     public MachineCommandTests()
     {
         var bootstrap = Make.Bootstrap();
-        bootstrap.BootstrapCluster.ClusterVersion = SourceSetting.Since;
+        bootstrap.BootstrapCluster.ClusterVersion = FeatureVersions.SettingGroups;
         Ok(bootstrap);
         Ok(Make.Set("cluster", "pryvd.discovery.hosts", Source));
     }
@@ -127,13 +127,11 @@ public sealed class MachineCommandTests
     [Theory]
     [InlineData("pryvd.discovery.hosts", Source)]
     [InlineData("pryvd.retire_after_minutes", "60")]
-    public void Nodes_of_the_first_release_never_see_the_new_settings(string key, string value)
+    public void A_log_of_the_first_release_refuses_later_settings(string key, string value)
     {
         var first = new MemoryRecords();
         first.Apply(Make.Bootstrap());
 
-        Assert.Equal(SourceSetting.Since, CommandVersions.RequiredBy(Make.Set("cluster", key, value)));
-        Assert.Equal(CommandVersions.First, CommandVersions.RequiredBy(Make.Set("cluster", "pryvd.voters", "5")));
         Assert.Equal(
             $"there is no setting {key}; settings are pryvd.events.max_count, pryvd.events.max_age_hours, pryvd.voters, "
                 + "pryvd.members, pryvd.raft.heartbeat_ms, pryvd.raft.election_ms, pryvd.history.max_versions, "

@@ -143,14 +143,14 @@ public sealed class NamespaceRuleTests
     }
 
     [Fact]
-    public void A_scheduled_container_is_confined_and_needs_the_newest_nodes()
+    public void A_scheduled_container_is_accepted()
     {
         _world.Ok(Set(Staging));
         var job = Put(Staging, "schedule: '@daily'\nparts: { job: { image: app, run: once } }");
 
         _world.Ok(job);
 
-        Assert.Equal(FeatureVersions.ScheduledParts, CommandVersions.RequiredBy(job));
+        Assert.Contains("_staging_shop", _world.State.Running.Components.Keys);
     }
 
     [Fact]

@@ -109,7 +109,7 @@ internal sealed class PlanScript
                 score: Number(options.GetValueOrDefault("score", "100")),
                 role: Enum.Parse<NodeRole>(options.GetValueOrDefault("role", "auto"), ignoreCase: true),
                 host: options.GetValueOrDefault("host", "10.0.0.1"),
-                knows: uint.Parse(options.GetValueOrDefault("knows", "4"), CultureInfo.InvariantCulture)
+                knows: Pryvd.Commands.CommandVersions.Known
             )
         );
 

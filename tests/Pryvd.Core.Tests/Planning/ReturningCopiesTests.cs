@@ -115,16 +115,6 @@ public sealed class ReturningCopiesTests
         Assert.Equal("new", ChosenAfter(3));
     }
 
-    [Fact]
-    public void A_drained_node_gives_its_standby_away_while_a_node_runs_the_previous_release()
-    {
-        _world.AddNode("new", new NodeCapacity(8_000, 8_000), knows: 8);
-        SetStandby("old");
-        _world.SetState("old", NodeState.Draining);
-
-        Assert.Equal("new", ChosenAfter(1));
-    }
-
     [Theory]
     [InlineData(JobState.Running, null)]
     [InlineData(JobState.Failed, "new")]

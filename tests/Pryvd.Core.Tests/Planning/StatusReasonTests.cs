@@ -2,7 +2,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Tests.Planning;
 
-/// <summary>M13: the exact status texts that nodes of version 0.2 write and parse.</summary>
+/// <summary>Statuses that were stored without a reason code keep their meaning.</summary>
 public sealed class StatusReasonTests
 {
     [Theory]
@@ -16,18 +16,6 @@ public sealed class StatusReasonTests
         Assert.Equal(sentence, reason.Sentence());
         Assert.Equal(StatusReason.None, LegacyStatusText.Decode($"{sentence}!"));
     }
-
-    [Theory]
-    [InlineData($"file a.conf {StatusReasons.PreviousFileInUse}: no variable 'x'", StatusReason.FormerFile)]
-    [InlineData($"file a.conf: {StatusReasons.TemplateRefused}too long", StatusReason.TemplateRefused)]
-    [InlineData($"{StatusReasons.CannotRestart}variable x is not set", StatusReason.CannotRestart)]
-    [InlineData($"version 2 is being prepared: {StatusReasons.Releasing}", StatusReason.Releasing)]
-    [InlineData($"version 2 {StatusReasons.FailedPermanently}, version 1 keeps running", StatusReason.GivenUp)]
-    [InlineData($"port 80 {StatusReasons.PortTaken} nginx", StatusReason.PortTaken)]
-    [InlineData(StatusReasons.DeletesRemovedUsers, StatusReason.DeletingRemovedUsers)]
-    [InlineData($"{StatusReasons.HasRemovedUsers}disk full", StatusReason.RemovedUsersRemain)]
-    public void An_older_node_recognizes_the_note_in_the_legacy_wording(string detail, StatusReason reason) =>
-        Assert.Equal(reason, LegacyStatusText.Decode(LegacyStatusText.Encode(detail)));
 
     [Theory]
     [InlineData("", StatusReason.None)]

@@ -23,7 +23,6 @@ public sealed class HookSpecTests
         );
         Assert.Equal(SpecJson.Write(spec), SpecJson.Write(SpecJson.Read(SpecJson.Write(spec))));
         Assert.Equal(RuntimeSpec.Fingerprint(spec), RuntimeSpec.Fingerprint(Files.One("component: a\ncommand: [/bin/a]")));
-        Assert.Equal(2u, SpecVersions.RequiredVersion(SpecJson.Write(spec), 9));
     }
 
     [Theory]

@@ -56,19 +56,10 @@ public sealed class SpecFilesTests
         Assert.Equal(SpecJson.Write(spec), SpecJson.Write(SpecJson.Read(SpecJson.Write(spec))));
         Assert.Equal(SpecJson.Write(spec), SpecJson.Write(Files.One(SpecYaml.Format(spec))));
         Assert.Equal(0, Files.One("component: a\nschedule: \"@daily\"\ncommand: [/bin/a]\n").Restart.Retries);
-        Assert.Equal(
-            3u,
-            SpecVersions.RequiredVersion(
-                SpecJson.Write(
-                    Files.One("component: a\ncommand: [/bin/a]\nports: { http: auto }\nroutes: { \"{user}.example\": http }\n")
-                ),
-                9
-            )
-        );
     }
 
     [Fact]
-    public void Custom_unit_settings_are_kept_and_need_nodes_of_this_release()
+    public void Custom_unit_settings_are_kept()
     {
         const string file =
             "component: a\ncommand: [/bin/a]\ndriver: systemd\nrun: each_boot\nunit: { PrivateTmp: true, ReadWritePaths: [/a, \"/b ${var.folder}\"] }\n";
@@ -82,7 +73,6 @@ public sealed class SpecFilesTests
         Assert.Equal(["folder"], ClusterVariables.KeysOf(spec));
         Assert.Equal(SpecJson.Write(spec), SpecJson.Write(SpecJson.Read(SpecJson.Write(spec))));
         Assert.Equal(SpecJson.Write(spec), SpecJson.Write(Files.One(SpecYaml.Format(spec))));
-        Assert.Equal(4u, SpecVersions.RequiredVersion(SpecJson.Write(spec), 9));
     }
 
     [Theory]
@@ -114,10 +104,6 @@ public sealed class SpecFilesTests
         const string file = "component: web\ncommand: [/usr/bin/web]\n";
         var (with, without) = (Files.One(file), Files.One(file + "backup: false\n"));
         Assert.Equal((true, false), (with.Backup, SpecJson.Read(SpecJson.Write(without)).Backup));
-        Assert.Equal(
-            (1u, 2u),
-            (SpecVersions.RequiredVersion(SpecJson.Write(with), 9), SpecVersions.RequiredVersion(SpecJson.Write(without), 9))
-        );
         Assert.Equal(RuntimeSpec.Fingerprint(with), RuntimeSpec.Fingerprint(without));
     }
 
@@ -253,11 +239,9 @@ public sealed class SpecFilesTests
         );
         Assert.Equal(["/a", "/b/c"], Image("image: redis:7\ndata: [/a, /b/c]\nlimits: { memory: 64MiB }\n").Image!.Data);
         Assert.Equal(SpecJson.Write(spec), SpecJson.Write(SpecJson.Read(SpecJson.Write(spec))));
-        Assert.Equal(2u, SpecVersions.RequiredVersion(SpecJson.Write(spec), 9));
         var grouped = Image("image: redis:7\nuser: 1000:www\n");
         Assert.Equal(("1000", "www", "1000:www"), (grouped.User, grouped.Image!.Group, grouped.UserAndGroup));
         Assert.Equal(SpecJson.Write(grouped), SpecJson.Write(SpecJson.Read(SpecJson.Write(grouped))));
-        Assert.Equal(3u, SpecVersions.RequiredVersion(SpecJson.Write(grouped), 9));
     }
 
     [Theory]

@@ -125,4 +125,36 @@ public sealed class UpgradeChecksTests
         };
 
     private static MachineSurvey Survey(string output) => new(output, DateTimeOffset.UnixEpoch);
+
+    [Theory]
+    [InlineData("0.9.0", "0.10.0-1", "guard mirror")]
+    [InlineData("0.10.0", "0.10.0-1", "")]
+    [InlineData("0.9.0", "0.9.1-1", "")]
+    public void Outdated_processes_are_named_before_the_first_node_gets_the_next_release(
+        string second,
+        string package,
+        string named
+    )
+    {
+        var status = new StatusReply
+        {
+            Needs =
+            {
+                new Need { Code = "guard_outdated", Text = "guard" },
+                new Need { Code = "reboot_required", Text = "reboot" },
+                new Need { Code = "mirror_outdated", Text = "mirror" },
+            },
+        };
+        Node[] nodes = [new() { Version = "0.9.0" }, new() { Version = second }];
+
+        Assert.Equal(named, string.Join(' ', UpgradeChecks.OutdatedProcesses(status, nodes, package)));
+    }
+
+    [Fact]
+    public void Versions_are_compared_by_their_numbers()
+    {
+        Assert.False(UpgradeChecks.SkipsRelease(new Node { Version = "0.9.0" }, "0.10.0-1"));
+        Assert.True(UpgradeChecks.SkipsRelease(new Node { Version = "0.8.0" }, "0.10.0-1"));
+        Assert.True(MachineChecks.VersionOf("0.9.0-1") < MachineChecks.VersionOf("0.10.0~git20270101.abc-1"));
+    }
 }

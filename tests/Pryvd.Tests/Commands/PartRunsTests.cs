@@ -79,12 +79,8 @@ public sealed class PartRunsTests
     }
 
     [Fact]
-    public void The_key_needs_the_newest_nodes_and_is_exported()
+    public void The_key_is_exported()
     {
-        Assert.Equal(
-            FeatureVersions.ScheduledParts,
-            SpecVersions.RequiredVersion(SpecJson.Write(Instance.Spec), CommandVersions.Known)
-        );
         Assert.Contains(SpecDiff.Create(null, Instance.Spec).DisplayFields, field => field.Path == "parts.cron.schedule");
     }
 

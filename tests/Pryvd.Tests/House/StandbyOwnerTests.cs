@@ -10,14 +10,11 @@ public sealed class StandbyOwnerTests
     [InlineData("/Operations", "IsMirrored")]
     public void Only_the_owner_and_the_conversion_of_old_images_know_the_kinds(string folder, string word) =>
         Assert.DoesNotContain(FilesWith(Daemon + folder, word), path =>
-            !path.Contains("/Standbys/", StringComparison.Ordinal) && !path.Contains("/Agent/Storage/", StringComparison.Ordinal)
+            !path.Contains("/Standbys/", StringComparison.Ordinal) && !path.Contains("/Migrations/", StringComparison.Ordinal)
         );
 
-    [Theory]
-    [InlineData("Stopwatch")]
-    [InlineData("AgentContext")]
-    public void The_owner_has_one_clock_and_only_its_own_dependencies(string word) =>
-        Assert.Empty(FilesWith($"{Daemon}/Standbys", word));
+    [Fact]
+    public void The_owner_has_only_its_own_dependencies() => Assert.Empty(FilesWith($"{Daemon}/Standbys", "AgentContext"));
 
     private static IEnumerable<string> FilesWith(string folder, string word) =>
         Repository.Sources(folder).Where(path => File.ReadAllText(path).Contains(word, StringComparison.Ordinal));

@@ -26,7 +26,7 @@ public sealed class CatchUpNameTests
                 earlier.Operate(150);
             }
 
-            var listing = new TreeListing(root, changes: null).All().ToList();
+            var listing = ListAll(root);
             using var sender = new Sender(root, random);
             sender.Operate(random.Next(3) * 5);
             StandbyModel? standby = null;
@@ -35,13 +35,25 @@ public sealed class CatchUpNameTests
                 standby = sender.TryCatchUp(listing, knowsChanges);
             }
 
-            var expected = new StandbyModel([.. new TreeListing(root, changes: null).All()]);
+            var expected = new StandbyModel(ListAll(root));
             var differences = expected
                 .Describe()
                 .Except(standby.Describe())
                 .Concat(standby.Describe().Except(expected.Describe()));
             Assert.True(!differences.Any(), $"seed {seed}:\n{string.Join('\n', differences)}");
         }
+    }
+
+    private static List<ListedFile> ListAll(Descriptor root)
+    {
+        var listing = new TreeListing(root, changes: null);
+        List<ListedFile> files = [listing.Root];
+        for (var next = 0; next < files.Count; next++)
+        {
+            files.AddRange(files[next].Kind.IsFolder ? listing.EntriesOf(files[next].Path) : []);
+        }
+
+        return files;
     }
 
     private sealed class Sender : IDisposable
@@ -87,7 +99,6 @@ public sealed class CatchUpNameTests
         {
             using var plan = _nodes.Plan = new CatchUpPlan(_nodes, Stream, _outbox.Restart())
             {
-                Listing = new StandbyListing(listing[0], all: null),
                 Filter = knowsChanges ? _nodes.Log.Watch(new StreamPlace(Stream, Position: 0, Intents: 0))! : null,
             };
             Assert.Equal(knowsChanges, plan.Filter is not null);

@@ -258,7 +258,7 @@ public sealed class AlertLifecycleTests
         var one = StateOf("data_left_behind");
         var node = one.Nodes.Active.Single(node => node.Warnings.Any());
         var warnings = NodeWarnings.From([.. node.Warnings, new NodeWarning(NodeWarningKind.ClockWrong, "behind")]);
-        var both = one with { Nodes = one.Nodes.Put(node with { ReportedWarnings = warnings }) };
+        var both = one with { Nodes = one.Nodes.Put(node with { Warnings = warnings }) };
         var rig = new AlertRig(one);
         foreach (var (state, seconds, messages) in new[] { (one, 120, 1), (both, 30, 1), (one, 120, 1), (both, 120, 2) })
         {

@@ -362,12 +362,7 @@ internal static class AlertSituations
         world => world.State with { Nodes = world.State.Nodes.Put(change(world.Node("n1"))) };
 
     private static Func<PlanWorld, ClusterState> Warn(NodeWarningKind kind, string subject) =>
-        Change(node =>
-            node with
-            {
-                ReportedWarnings = NodeWarnings.From([new NodeWarning(kind, subject, Make.StartMs + DayMs)]),
-            }
-        );
+        Change(node => node with { Warnings = NodeWarnings.From([new NodeWarning(kind, subject, Make.StartMs + DayMs)]) });
 
     private static Func<PlanWorld, ClusterState> WithNetwork(Func<PlanWorld, ClusterState> situation) =>
         world => situation(world) with { Cluster = new NetworkWorld().State.Cluster };

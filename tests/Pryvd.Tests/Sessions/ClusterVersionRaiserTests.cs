@@ -18,7 +18,7 @@ public sealed class ClusterVersionRaiserTests
     private readonly List<Case> _written = [];
 
     [Theory]
-    [InlineData(CommandVersions.First, "conflict")]
+    [InlineData(CommandVersions.Floor, "conflict")]
     [InlineData(CommandVersions.Known, "ok")]
     public async Task A_raise_waits_for_a_node_that_is_being_admitted_and_may_be_older(uint knows, string code)
     {
@@ -32,6 +32,7 @@ public sealed class ClusterVersionRaiserTests
                 }
             )
         );
+        _records.Apply(Make.Envelope(envelope => envelope.RaiseClusterVersion = new() { Version = CommandVersions.Floor }));
         _records.Apply(Make.Token("t2"));
         var raise = new ClusterVersionRaiser(
             () => _records.State,
@@ -39,10 +40,10 @@ public sealed class ClusterVersionRaiserTests
             WriteAsync
         );
         var older = Make.Node("n2", "id2", "2", 2);
-        older.CommandVersion = CommandVersions.First;
+        older.CommandVersion = CommandVersions.Floor;
 
         var admitted = raise.ProposeAsync(Make.Admit("t2", older));
-        var set = raise.ProposeAsync(Make.Set("cluster", "pryvd.retire_after_minutes", "1440"));
+        var set = raise.ProposeAsync(NewestCommand());
         Assert.Equal([Case.AdmitNode], _written);
         _logAccepts.SetResult();
         await admitted.WaitAsync(Within.DefaultTimeout);
@@ -59,9 +60,42 @@ public sealed class ClusterVersionRaiserTests
                 }
             )
         );
-        var again = await raise.ProposeAsync(Make.Set("cluster", "pryvd.retire_after_minutes", "1440"));
+        var again = await raise.ProposeAsync(NewestCommand());
         Assert.Equal(code, ((CommandReply)again.Result!).Code);
     }
+
+    [Fact]
+    public async Task The_first_command_raises_an_old_cluster_to_the_floor_although_a_dead_node_is_older()
+    {
+        _records.Apply(Make.Token("t2"));
+        _records.Apply(Make.Admit("t2", Make.Node("n2", "id2", "2", 2)));
+        _logAccepts.SetResult();
+        var raise = new ClusterVersionRaiser(
+            () => _records.State,
+            () => Task.FromResult<LogIndex?>(_records.Applied),
+            WriteAsync
+        );
+        var report = Make.Envelope(envelope =>
+            envelope.ReportNode = new ReportNode
+            {
+                NodeId = "id1",
+                Address = "10.0.0.1:7411",
+                CommandVersion = CommandVersions.Known,
+            }
+        );
+
+        Assert.True(raise.AppliesTo(report));
+        Assert.Equal("ok", ((CommandReply)(await raise.ProposeAsync(report)).Result!).Code);
+
+        Assert.Equal(CommandVersions.Floor, _records.State.Cluster!.ClusterVersion);
+        Assert.False(raise.AppliesTo(Make.Set("cluster", "pryvd.standby.max_round_trip_ms", "20")));
+        Assert.Equal("0.1", _records.State.Nodes.Find("n2")!.Version);
+        Assert.Equal("conflict", ((CommandReply)(await raise.ProposeAsync(NewestCommand())).Result!).Code);
+    }
+
+    /// <summary>A value that no release lists needs the newest command set.</summary>
+    private static CommandEnvelope NewestCommand() =>
+        Make.Envelope(envelope => envelope.Decide = new Decide { Decisions = { new Decision { Action = "a_new_one" } } });
 
     /// <summary>Simulates a log that blocks writes until the test releases it.</summary>
     private async Task<ProposalResult> WriteAsync(CommandEnvelope command)

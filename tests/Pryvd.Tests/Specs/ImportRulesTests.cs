@@ -85,7 +85,7 @@ public sealed class ImportRulesTests
     [InlineData("ports: ['7001-7100:7001-7100']")]
     [InlineData("volumes: [/run/docker.sock:/run/docker.sock], labels: [MANY]")]
     [InlineData("command: [sh, -c, LONG]")]
-    public void A_large_project_is_accepted_and_requires_nodes_that_accept_it(string settings)
+    public void A_large_project_is_accepted(string settings)
     {
         var project = Import(
             settings
@@ -93,8 +93,7 @@ public sealed class ImportRulesTests
                 .Replace("LONG", new string('a', 10_000), StringComparison.Ordinal)
         );
 
-        Assert.Equal(5u, SpecVersions.RequiredVersion(SpecJson.Write(SpecOf(project)), 5));
-        Assert.True(SpecVersions.RequiredVersion(SpecJson.Write(SpecOf(Import("ports: ['80:80']"))), 5) < 5);
+        Assert.True(SpecJson.IsReleased(SpecJson.Write(SpecOf(project))));
     }
 
     [Theory]

@@ -258,9 +258,10 @@ internal sealed class ComponentRun
             }
         );
 
-    /// <summary>Makes all nodes report the given command version (by default the newest), and raises the cluster to it.</summary>
-    public void RaiseVersion(uint version = CommandVersions.Known)
+    /// <summary>Makes all nodes report the newest command version, and raises the cluster to it.</summary>
+    public void RaiseVersion()
     {
+        const uint version = CommandVersions.Known;
         foreach (var node in State.Newest.Nodes.Active.ToList())
         {
             Commit(
@@ -438,7 +439,7 @@ internal sealed class ComponentRun
                     AuthorityCertificate = ByteString.CopyFromUtf8("a"),
                     WrappedKeys = ByteString.CopyFromUtf8("w"),
                     RecoveryPublicKey = ByteString.CopyFromUtf8("r"),
-                    ClusterVersion = 1,
+                    ClusterVersion = CommandVersions.Floor,
                 },
             },
             1
@@ -501,7 +502,7 @@ internal sealed class ComponentRun
             Datacenter = "dc1",
             Role = "auto",
             Version = "0.1.0",
-            CommandVersion = 1,
+            CommandVersion = CommandVersions.Floor,
             SealingKey = ByteString.CopyFromUtf8("s"),
             Certificate = new CertificateRecord
             {

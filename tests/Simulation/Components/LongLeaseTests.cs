@@ -177,20 +177,10 @@ public sealed class LongLeaseTests
         Assert.Empty(run.State.Newest.Running.Assignments.All);
     }
 
-    [Fact]
-    public void Leases_stay_short_while_a_node_of_the_previous_release_could_become_the_leader()
-    {
-        var run = CreateRun(1, version: FeatureVersions.LongLeases - 1);
-        IsolateHome(run);
-        run.Advance(5_000);
-
-        Assert.Empty(run.Running(Db));
-    }
-
-    private static ComponentRun CreateRun(ulong seed, double drift = 0.1, uint version = CommandVersions.Known)
+    private static ComponentRun CreateRun(ulong seed, double drift = 0.1)
     {
         var run = new ComponentRun(seed, 3, drift, isCalm: true) { StepMs = 10, Writes = true };
-        run.RaiseVersion(version);
+        run.RaiseVersion();
         run.Put(Spec);
         run.Advance(20_000);
         return run;

@@ -139,17 +139,6 @@ public sealed class PromiseTests
     }
 
     [Fact]
-    public void There_are_no_promises_while_a_node_of_the_previous_release_could_become_the_leader()
-    {
-        var run = CreateRun(1, nodes: 3, version: FeatureVersions.Promises - 1);
-
-        run.Nodes.ToList().ForEach(node => node.KillDaemon());
-        run.Advance(DeadMs);
-
-        Assert.Empty(run.Nodes.SelectMany(node => node.Alive));
-    }
-
-    [Fact]
     [Trait("Length", "Slow")]
     public void Promises_never_run_an_instance_twice()
     {
@@ -217,13 +206,12 @@ public sealed class PromiseTests
         int nodes,
         ComponentSpec? spec = null,
         double drift = 0.1,
-        int oldGuards = 0,
-        uint version = CommandVersions.Known
+        int oldGuards = 0
     )
     {
         var run = new ComponentRun(seed, nodes, drift, isCalm: true) { StepMs = 10, HasPromises = true };
         run.Nodes.Take(oldGuards).ToList().ForEach(node => node.HasOldGuard = true);
-        run.RaiseVersion(version);
+        run.RaiseVersion();
         run.Advance(3_000);
         run.Put(spec ?? Spec);
         run.Advance(12_000);

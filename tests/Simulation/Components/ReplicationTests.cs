@@ -24,48 +24,29 @@ public sealed class ReplicationTests(ITestOutputHelper output)
         var writes = 0L;
         for (var seed = 1UL; seed <= ComponentSeeds.Count(Seeds); seed++)
         {
-            writes += RunScenario(seed, CommandVersions.Known, CutPowerToSome);
+            writes += RunScenario(seed, CutPowerToSome);
         }
 
         output.WriteLine($"{writes} writes");
     }
-
-    /// <summary>
-    /// Proves that the test above can fail: without a record of which followers are in sync, the first replicas to return take
-    /// over without the others.
-    /// </summary>
-    [Fact]
-    public void A_cluster_that_cannot_record_its_followers_loses_acknowledged_writes() =>
-        Assert.Contains(
-            "others were acknowledged",
-            Assert
-                .ThrowsAny<SimulationException>(() =>
-                    Enumerable
-                        .Range(1, (int)Seeds)
-                        .ToList()
-                        .ForEach(seed => RunScenario((ulong)seed, FeatureVersions.InSyncFollowers - 1, CutPowerToSome))
-                )
-                .Message,
-            StringComparison.Ordinal
-        );
 
     [Fact]
     public void No_write_is_lost_that_a_returning_follower_acknowledged_just_before_a_power_failure()
     {
         for (var seed = 1UL; seed <= 8; seed++)
         {
-            RunScenario(seed, CommandVersions.Known, CutPowerWhileOneReturns, rounds: 1);
+            RunScenario(seed, CutPowerWhileOneReturns, rounds: 1);
         }
     }
 
     /// <returns>The number of writes made.</returns>
-    private static long RunScenario(ulong seed, uint version, Action<ComponentRun> fault, int rounds = 6)
+    private static long RunScenario(ulong seed, Action<ComponentRun> fault, int rounds = 6)
     {
         var run = new ComponentRun(seed, 3 + (int)(seed % 3), drift: 0.02, isCalm: true);
         run.Replication = new SimReplication(run);
         try
         {
-            run.RaiseVersion(version);
+            run.RaiseVersion();
             run.Put(Spec);
             run.Advance(12_000);
             for (var i = 0; i < rounds; i++)

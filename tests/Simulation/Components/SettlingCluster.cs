@@ -23,10 +23,10 @@ internal sealed class SettlingCluster
     private readonly List<string> _history = [];
 
     /// <param name="hasStandbys">Whether the cluster gives standbys to components that do not ask for them.</param>
-    public SettlingCluster(ulong seed, bool hasStandbys, uint version = CommandVersions.Known)
+    public SettlingCluster(ulong seed, bool hasStandbys)
     {
         Run = new ComponentRun(seed, 3, drift: 0, isCalm: true) { StepMs = 100, Writes = true };
-        Run.RaiseVersion(version);
+        Run.RaiseVersion();
         Commit(
             new CommandEnvelope
             {
@@ -119,9 +119,7 @@ internal sealed class SettlingCluster
             var isIdle =
                 assignment is { Wanted: false, Spec.Schedule: not null }
                 || RunOnce.IsDone(assignment, state.Running.StatusOf(assignment));
-            var mayHaveStandby =
-                state.Cluster!.ClusterVersion < FeatureVersions.StandbyRemoval
-                || Standbys.IntervalMs(state.Settings, assignment.Spec) > 0;
+            var mayHaveStandby = Standbys.IntervalMs(state.Settings, assignment.Spec) > 0;
             Require(assignment.SpecVersion == component.Version, "an instance is outdated");
             Require(isIdle || state.Running.IsHealthyAndCurrent(assignment), "an instance is not healthy");
             Require(isIdle || component.Update.Stage == UpdateStage.None, "the update does not end");

@@ -71,20 +71,6 @@ public sealed class SettlingTests
         Assert.True(cluster.Apply(SpecEdits.Edit(file, "parts", $"{{ {parts} }}")));
     }
 
-    [Fact]
-    public void A_standby_that_older_nodes_cannot_remove_stays_until_they_are_upgraded()
-    {
-        var file = SpecEdits.Parse(SpecEdits.Files["stateful"]);
-        var cluster = new SettlingCluster(1, hasStandbys: true, FeatureVersions.StandbyRemoval - 1);
-        Assert.True(cluster.Apply(file));
-        Assert.True(cluster.Apply(SpecEdits.Edit(file, "home", "anywhere")));
-        Assert.NotNull(cluster.Run.State.Newest.Running.Assignments.All.Single().Standby);
-
-        cluster.Run.RaiseVersion();
-        cluster.Settle();
-        Assert.Null(cluster.Run.State.Newest.Running.Assignments.All.Single().Standby);
-    }
-
     /// <summary>SIM_COMPONENT_SEEDS sets the number of seeds.</summary>
     [Fact]
     [Trait("Length", "Slow")]

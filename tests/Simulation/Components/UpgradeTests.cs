@@ -17,14 +17,7 @@ public sealed class UpgradeTests
 
     [Theory]
     [Trait("Length", "Slow")]
-    [InlineData(9u)]
-    [InlineData(8u)]
-    [InlineData(7u)]
-    [InlineData(6u)]
-    [InlineData(5u)]
-    [InlineData(4u)]
-    [InlineData(3u)]
-    [InlineData(2u)]
+    [InlineData(CommandVersions.Floor)]
     public void No_command_of_the_newer_version_reaches_a_node_that_does_not_know_it(uint from)
     {
         for (var seed = 1ul; seed <= ComponentSeeds.Count(Seeds); seed++)
@@ -111,7 +104,7 @@ public sealed class UpgradeTests
     /// <returns>The highest version that any of the commands needs for its full effect.</returns>
     private static uint TryAll(ComponentRun run, SeededRandom random)
     {
-        var needed = CommandVersions.First;
+        var needed = CommandVersions.Floor;
         var isMixed = run.Nodes.Any(node => node.CommandVersion < CommandVersions.Known);
         foreach (
             var command in CommandEnvelope

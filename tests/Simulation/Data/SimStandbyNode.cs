@@ -197,7 +197,7 @@ internal sealed class SimStandbyNode(DataRun run, DataMachine machine)
         {
             var tree = folder.Next;
             new FolderImage(folder.Mirrored).WriteTo(folder.TreeOf(tree));
-            folder.KeepPreUpdateCopy(version.Value, StandbySchedule.ReplacesPreUpdateCopy(round.State, round.Assignment), tree);
+            folder.KeepPreUpdateCopy(version.Value, tree);
         }
 
         if (round.IsRequested)
@@ -232,7 +232,7 @@ internal sealed class SimStandbyNode(DataRun run, DataMachine machine)
 
         if (StandbySchedule.VersionToKeep(round.State, round.Assignment, Registry.Find(instance)?.PreUpdate) is { } version)
         {
-            folder.KeepPreUpdateCopy(version, StandbySchedule.ReplacesPreUpdateCopy(round.State, round.Assignment));
+            folder.KeepPreUpdateCopy(version);
             Registry.RequestRounds(instance, rounds: 1);
         }
 

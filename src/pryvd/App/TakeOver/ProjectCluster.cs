@@ -103,10 +103,7 @@ internal sealed class ProjectCluster(Call call, string component, ComponentFiles
         // Wait until the cluster no longer shows the status from before the restart.
         for (
             var end = Deadline.In(FailureTimeout);
-            !end.IsExpired
-                && (await ComponentChange.Get(call, component)).Instances.Any(instance =>
-                    AwaitsData(instance.Note, instance.Detail)
-                );
+            !end.IsExpired && (await ComponentChange.Get(call, component)).Instances.Any(instance => AwaitsData(instance.Note));
 
         )
         {
@@ -114,14 +111,8 @@ internal sealed class ProjectCluster(Call call, string component, ComponentFiles
         }
     }
 
-    /// <summary>
-    /// Whether the status says that an instance, or one of its programs, is waiting for the compose project's data. Nodes of
-    /// release 0.4 send no reason code, so their status text is checked instead.
-    /// </summary>
-    private static bool AwaitsData(string note, string detail) =>
-        note.Length > 0
-            ? note == StatusReason.AwaitingTakeOver.Word()
-            : LegacyStatusText.Decode(detail) == StatusReason.AwaitingTakeOver;
+    /// <summary>Whether the status says that an instance, or one of its programs, is waiting for the compose project's data.</summary>
+    private static bool AwaitsData(string note) => note == StatusReason.AwaitingTakeOver.Word();
 
     /// <summary>Waits until the instance has everything it needs to start, except for the compose project's data.</summary>
     private async Task UntilReadyAsync()
@@ -141,8 +132,8 @@ internal sealed class ProjectCluster(Call call, string component, ComponentFiles
             List<(string State, bool AwaitsData)> processes = instance switch
             {
                 null => [],
-                { PartStates.Count: 0 } => [(instance.State, AwaitsData(instance.Note, instance.Detail))],
-                _ => [.. instance.PartStates.Select(part => (part.State, AwaitsData(part.Note, part.Detail)))],
+                { PartStates.Count: 0 } => [(instance.State, AwaitsData(instance.Note))],
+                _ => [.. instance.PartStates.Select(part => (part.State, AwaitsData(part.Note)))],
             };
             if (processes.Count > 0 && processes.TrueForAll(process => process.AwaitsData))
             {

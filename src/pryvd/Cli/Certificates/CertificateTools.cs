@@ -15,7 +15,7 @@ internal sealed class CertificateTools(Call call, CertificateFiles files, string
 {
     /// <summary>
     /// Other servers answer these requests too, mostly with a redirect. Only the proxy answers 204. A withdrawn proxy fails
-    /// <c>/alive</c>, but still serves challenges. Proxies of release 0.8 have no <c>/running</c>.
+    /// <c>/alive</c>, but still serves challenges.
     /// </summary>
     public bool IsRouted(string host, int retries) =>
         StatusOf($"http://{host}/alive", retries) switch

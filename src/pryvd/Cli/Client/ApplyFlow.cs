@@ -159,15 +159,7 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
             folders?.Require(plan);
         }
 
-        if (!plan.SingleServices && (Start?.Change is not null || files.Files.Any(file => file.KeptServices.Count > 0)))
-        {
-            throw ProjectServices.NeedsUpgrade();
-        }
-
-        // A daemon of 0.5 ignores the field, and would replace the components of the default namespace.
-        return Namespace.Length > 0 && plan.Components.Any(diff => NamespaceName.OfComponent(diff.Name) != Namespace)
-            ? throw CliException.Failed("Nothing was changed, because this cluster has no namespaces.", "upgrade it to pryvd 0.6")
-            : files.Secrets.RemoveResolvedWaits(plan);
+        return files.Secrets.RemoveResolvedWaits(plan);
     }
 
     /// <summary>Returns null unless a compose project is applied alone.</summary>

@@ -64,13 +64,6 @@ internal sealed class ComponentFollow(Call call, params IReadOnlyCollection<stri
                 // The daemon is restarting or the node's role in the cluster is changing. After reconnecting, the stream sends
                 // all components again.
             }
-            catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
-            {
-                throw CliException.Failed(
-                    "The change continues in the cluster, but the daemon is older than this program and cannot report its progress.",
-                    "check with 'pryvd component show', or use --detach to skip waiting"
-                );
-            }
 
             if (_current is not null && await isDone(_current))
             {

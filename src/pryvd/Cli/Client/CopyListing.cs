@@ -79,8 +79,7 @@ internal sealed class CopyListing(Call call)
         }
         catch (RpcException failure) when (failure.StatusCode != StatusCode.Cancelled)
         {
-            // The remaining data copies could not be listed, for example because a version 0.4 daemon does not support listing
-            // them. Do not fail the command, because the purge has already been committed.
+            // The command does not fail, because the purge has already been committed.
             Report.Note(call.Terminal, "the remaining copies could not be listed; 'pryvd data list' shows them.");
             return;
         }

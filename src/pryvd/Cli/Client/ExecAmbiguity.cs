@@ -36,16 +36,9 @@ internal static class ExecAmbiguity
 
     private static async Task<bool> IsNamespaceAsync(Call call, string name)
     {
-        try
-        {
-            // The read is stale because 'exec' must work without a leader.
-            var reply = await NamespaceList.ReadAsync(call, new ReadMode { Stale = true });
-            return reply.Namespaces.Any(space => space.Name == name);
-        }
-        catch (RpcException old) when (old.StatusCode == StatusCode.Unimplemented)
-        {
-            return false;
-        }
+        // The read is stale because 'exec' must work without a leader.
+        var reply = await NamespaceList.ReadAsync(call, new ReadMode { Stale = true });
+        return reply.Namespaces.Any(space => space.Name == name);
     }
 
     private static CliException Refusal(string option, string name, string instance)

@@ -97,7 +97,7 @@ internal sealed record ExistingProject(IReadOnlyList<Var> Vars, IReadOnlyList<Co
         }
         catch (Exception failure) when (failure is CliException or RpcException && !call.Stop.IsCancellationRequested) { }
 
-        // Before version 0.4, a data folder was named after the last segment of its source path.
+        // In an old deployment, a data folder is named after the last segment of its source path.
         if (
             project.Folders.FirstOrDefault(folder => folder.IsPath && Path.GetFileName(folder.Source) != folder.Home) is
             { } folder

@@ -87,11 +87,7 @@ internal sealed class FileArchive(Action<string> reportSkipped, CancellationToke
         };
         if (header.PlainFile)
         {
-            archive.Add(
-                entry,
-                input,
-                header.HasBytes ? header.Bytes : throw new InvalidDataException("this needs pryvd 0.8 on the node")
-            );
+            archive.Add(entry, input, header.Bytes);
             Count(header.Bytes);
         }
         else

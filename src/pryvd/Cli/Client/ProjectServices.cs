@@ -17,9 +17,6 @@ internal sealed class ProjectServices(Call call, string project)
     /// <summary>How long a node may fail to start a container before the command gives up.</summary>
     private static readonly TimeSpan FailureGracePeriod = TimeSpan.FromSeconds(15);
 
-    public static CliException NeedsUpgrade() =>
-        CliException.Failed("This needs pryvd 0.8 on all nodes. Nothing was changed.", "see 'pryvd cluster upgrade --help'");
-
     public static bool HasExited(Part container) => container.State is "done" or ComponentFormatter.GaveUp;
 
     public static IReadOnlyList<string> NamesIn(Component component) =>

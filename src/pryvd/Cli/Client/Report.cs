@@ -22,7 +22,7 @@ internal static class Report
         if (withJson && failure.Message != "")
         {
             // Print the error as JSON on an extra line of standard error. Standard output is reserved for results, and the
-            // existing text lines must keep the format that they had before release 0.5.
+            // text lines are the same with and without JSON.
             var error = new JsonObject
             {
                 ["code"] = failure.Code,

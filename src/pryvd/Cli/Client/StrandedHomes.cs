@@ -70,9 +70,7 @@ internal sealed class StrandedHomes
                 ? null
                 : (await Pages.All(DaemonCall!, new ListComponentsRequest()))
                     .Components.SelectMany(component => component.Instances)
-                    .FirstOrDefault(instance =>
-                        Operations.LostData.HasNewerData(instance) && Lost.Any(lost => lost.Id == instance.Id)
-                    );
+                    .FirstOrDefault(instance => instance.NewerData && Lost.Any(lost => lost.Id == instance.Id));
         var others = Lost.Count > 1 ? " 'pryvd component list' shows the other instances without data." : "";
         return recoverable is null ? FromBackup : $" {recoverable.Id} has no data now: {recoverable.Detail}.{others}";
     }

@@ -10,7 +10,7 @@ internal static class TargetNames
 {
     /// <summary>Returns the one instance of a project or a service. The id of an instance is returned unchanged.</summary>
     /// <exception cref="CliException">
-    /// The name stands for no instance, or for several. The exit code is the one that 0.6 has for anything but an instance's id.
+    /// The name stands for no instance, or for several.
     /// </exception>
     public static async Task<string> InstanceAsync(Call call, string name, ReadMode? mode = null)
     {

@@ -15,7 +15,7 @@ internal sealed class UserEvacuation(Call call, string component)
         {
             return [.. (await CountsAsync()).Where(item => OrdinalOf(item.Instance) >= count)];
         }
-        catch (RpcException failure) when (failure.StatusCode is StatusCode.Unimplemented or StatusCode.PermissionDenied)
+        catch (RpcException failure) when (failure.StatusCode == StatusCode.PermissionDenied)
         {
             return [];
         }

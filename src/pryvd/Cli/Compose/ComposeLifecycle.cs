@@ -134,11 +134,6 @@ internal static class ComposeLifecycle
 
             if (await FindAsync(project) is { } current)
             {
-                if (!current.SingleServices)
-                {
-                    throw ProjectServices.NeedsUpgrade();
-                }
-
                 await grace.ApplyAsync(project, current.Component, ProjectServices.NamesIn(current.Component));
                 await new VolumeRemover(project).RemoveAsync(current.Component, call.Value(yes));
             }
@@ -214,7 +209,7 @@ internal static class ComposeLifecycle
         };
         if (start.Change is { } change)
         {
-            await ChangeAsync(project, current, change);
+            await project.Services.ChangeAsync(change);
         }
 
         await start.StartProjectAsync();
@@ -241,14 +236,11 @@ internal static class ComposeLifecycle
         }
 
         var services = selected.Intersect(ProjectServices.NamesIn(current.Component)).ToList();
-        await ChangeAsync(project, current, new ServiceChange { Stop = { services } });
+        await project.Services.ChangeAsync(new ServiceChange { Stop = { services } });
         await project.Services.WaitStoppedAsync(services);
         Print(project, "stopped", services);
         return ExitCode.Done;
     }
-
-    private static Task<WriteReply> ChangeAsync(LocalProject project, GetComponentReply current, ServiceChange change) =>
-        current.SingleServices ? project.Services.ChangeAsync(change) : throw ProjectServices.NeedsUpgrade();
 
     private static async Task<GetComponentReply?> FindAsync(LocalProject project)
     {

@@ -78,10 +78,6 @@ internal static class ComposeRun
         return noun.With(program.AddTo(verb), async (call, project) =>
         {
             var order = program.Read(project);
-            if (order.Environment.Count > 0 && !(await project.RequireDeployedAsync()).SingleServices)
-            {
-                throw ProjectServices.NeedsUpgrade();
-            }
 
             if (call.Value(index) is not (null or 1) and var copy)
             {
@@ -114,11 +110,6 @@ internal static class ComposeRun
             var isAlone = current is null && needed.Count + project.Select().Count == 0;
             await deployer.DeployAsync(isAlone ? [service] : needed, needed);
             current = await project.RequireDeployedAsync();
-        }
-
-        if (!current.SingleServices)
-        {
-            throw ProjectServices.NeedsUpgrade();
         }
 
         if (current.Component.Stopped)

@@ -84,13 +84,7 @@ internal sealed class FileRefresher
             if (obstacle is null)
             {
                 var files = await converted.ToRefreshAsync(named, deployed);
-                var plan = await new ApplyFlow(project.Call, files).Plan();
-                if (plan.RefreshesFiles)
-                {
-                    return (files, plan);
-                }
-
-                obstacle = "that needs pryvd 0.9 on all nodes";
+                return (files, await new ApplyFlow(project.Call, files).Plan());
             }
         }
         catch (Exception failure)

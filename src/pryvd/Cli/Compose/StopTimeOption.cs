@@ -64,7 +64,7 @@ internal sealed class StopTimeOption
         try
         {
             using var exec = new ExecClient(call) { Input = Stream.Null, Output = Stream.Null };
-            return await exec.RunAsync(order, hasTerminal: false) == 0 ? null : "its node needs pryvd 0.9 for that";
+            return await exec.RunAsync(order, hasTerminal: false) == 0 ? null : "its node could not change the setting";
         }
         catch (RpcException failure) when (!call.Stop.IsCancellationRequested)
         {

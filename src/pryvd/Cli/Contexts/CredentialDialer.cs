@@ -93,7 +93,7 @@ internal sealed class CredentialDialer : IDisposable
             throw CliException
                 .Failed(
                     $"Cannot connect to {_node}: {reason}.",
-                    $"check that the node runs pryvd 0.6 or newer, and that its TCP port {_node.Port} is open to this machine"
+                    $"check that the node runs pryvd, and that its TCP port {_node.Port} is open to this machine"
                 )
                 .WithCode(ErrorCodes.DaemonUnreachable);
         }

@@ -87,17 +87,7 @@ internal sealed record DataTarget(string Name, string Folder, string? OwnPath)
             );
         }
 
-        try
-        {
-            return await LiveFolder.ReadAsync(project.Call, project.Name, Folder, measures);
-        }
-        catch (RpcException failure) when (failure.StatusCode == StatusCode.Unimplemented)
-        {
-            throw CliException.Failed(
-                "This needs pryvd 0.9 on the project's node and on this one.",
-                "see 'pryvd cluster upgrade --help'"
-            );
-        }
+        return await LiveFolder.ReadAsync(project.Call, project.Name, Folder, measures);
     }
 
     /// <param name="chosen">The value of the option, or null.</param>

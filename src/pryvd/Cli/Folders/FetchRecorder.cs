@@ -47,7 +47,7 @@ internal sealed class FetchRecorder(Call call, string service)
                 record.Update("", files.Select(item => (item.Name, (FetchedFile?)new FetchedFile(item.File.Fingerprint, id))));
             }
         }
-        catch (RpcException failure) when (failure.StatusCode is StatusCode.NotFound or StatusCode.Unimplemented)
+        catch (RpcException failure) when (failure.StatusCode == StatusCode.NotFound)
         {
             // The source is no compose project, so no deploy sends these files.
         }

@@ -78,15 +78,10 @@ internal sealed class OutgoingFolder(Call call, AppliedProject project, Imported
             }
         }
         catch (RpcException failure)
-            when (failure.StatusCode
-                    is StatusCode.Unimplemented
-                        or StatusCode.FailedPrecondition
-                        or StatusCode.PermissionDenied
-                        or StatusCode.Unavailable
-            )
+            when (failure.StatusCode is StatusCode.FailedPrecondition or StatusCode.PermissionDenied or StatusCode.Unavailable)
         {
-            // A deploy may be the repair of an outage, and must also work during an upgrade.
-            Obstacle = failure.StatusCode == StatusCode.Unimplemented ? "a node needs pryvd 0.9 for that" : failure.Status.Detail;
+            // A deploy may be the repair of an outage.
+            Obstacle = failure.Status.Detail;
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {

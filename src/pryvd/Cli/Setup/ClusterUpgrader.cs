@@ -14,7 +14,7 @@ namespace Pryvd.Cli.Setup;
 /// package. It uses only ssh and calls that the previous release has.
 /// </summary>
 /// <param name="ignored">The components that need not be healthy.</param>
-/// <param name="isForced">Whether a daemon is restarted although the cluster could lose its quorum.</param>
+/// <param name="isForced">Whether a daemon is restarted although the cluster could lose its quorum, or a process is too old.</param>
 internal sealed class ClusterUpgrader(
     Call call,
     MachineSetup setup,
@@ -105,6 +105,11 @@ internal sealed class ClusterUpgrader(
                     old.Name,
                     $"{alike.Key.Package.Path} does not run beside this node's pryvd {old.Version}. Upgrade one release at a time."
                 );
+            }
+
+            foreach (var outdated in isForced ? [] : UpgradeChecks.OutdatedProcesses(status, await NodesAsync(), version))
+            {
+                setup.AddProblem(status.Cluster, $"{outdated} Do that before the upgrade, or add --force.");
             }
 
             pending.AddRange(alike.Where(node => !UpgradeChecks.IsUpToDate(node.Survey, version)));

@@ -2,6 +2,7 @@ using Pryv.Consensus;
 using Pryv.Consensus.Membership;
 using Pryv.V1;
 using Pryvd.Health;
+using Pryvd.Model.Alerts;
 using NodeRole = Pryvd.Model.NodeRole;
 
 namespace Pryvd.Cli.Setup;
@@ -42,12 +43,23 @@ internal static class UpgradeChecks
     public static bool IsDowngrade(MachineSurvey machine, string packageVersion) =>
         MachineChecks.VersionOf(packageVersion) < MachineChecks.VersionOf(machine.PackageVersion);
 
-    /// <summary>A release runs only beside the one before it. A version below 0.1 is a development build.</summary>
+    /// <summary>A release runs only beside the one before it. A development build has no minor version.</summary>
     public static bool SkipsRelease(Node node, string packageVersion)
     {
         var (running, next) = (MachineChecks.VersionOf(node.Version), MachineChecks.VersionOf(packageVersion));
         return running.Major == next.Major && running >= new Version(0, 1) && next.Minor > running.Minor + 1;
     }
+
+    /// <summary>
+    /// Names the guards and mirrors that are older than their daemons, which the next release does not work with. Once a node runs
+    /// that release, its processes are expected to be older, and the first run of the command has made this check.
+    /// </summary>
+    public static IEnumerable<string> OutdatedProcesses(StatusReply status, IEnumerable<Node> nodes, string packageVersion) =>
+        nodes.All(node => MachineChecks.VersionOf(node.Version) < MachineChecks.VersionOf(packageVersion))
+            ? status
+                .Needs.Where(need => need.Code == AlertCode.GuardOutdated.Name || need.Code == AlertCode.MirrorOutdated.Name)
+                .Select(need => need.Text)
+            : [];
 
     /// <summary>Returns a program's version as its daemon reports it, without the suffix that names the commit.</summary>
     public static string ReleaseOf(string programVersion) => programVersion.Split('-', '+')[0];

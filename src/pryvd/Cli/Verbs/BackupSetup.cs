@@ -235,8 +235,6 @@ internal static class BackupSetup
             ProbeTimeout
         );
 
-        // Before 0.8, a node takes a URL for a folder that it lacks.
-        probe.Unknown.Add(probe.Missing);
         if (probe.Unknown.Count > 0)
         {
             Report.Note(

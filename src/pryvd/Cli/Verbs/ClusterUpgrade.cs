@@ -42,7 +42,6 @@ internal static class ClusterUpgrade
             var upgrader = new ClusterUpgrader(call, setup, options, call.Value(ignore) ?? [], call.Value(force));
             var (upgraded, snapshot) = await upgrader.RunAsync();
 
-            // The recovery file that 0.5 saved has only the recovery key.
             call.AffectsRecoveryFile = true;
             call.Output.Print(
                 new JsonObject { ["upgraded"] = JsonText.Array(upgraded, name => name), ["snapshot"] = snapshot },

@@ -74,25 +74,8 @@ internal static class HttpsStatus
         }
     }
 
-    private static async Task<GetHttpsStatusReply> ReadAsync(Call call)
-    {
-        try
-        {
-            return await call.Read(options => call.Daemon.Routes.GetHttpsStatusAsync(new GetHttpsStatusRequest(), options));
-        }
-        catch (RpcException old) when (old.StatusCode is StatusCode.Unimplemented or StatusCode.PermissionDenied)
-        {
-            // A node of 0.6 refuses a method that it does not know to a credential.
-            var proxies = (await ComponentChange.Get(call, FrontDoorFile.Proxy)).Instances;
-            var certificates = CertificateStatus.Parse(await FrontDoorState.VariableAsync(call, CertificateStatus.Key) ?? "");
-            return new GetHttpsStatusReply
-            {
-                Proxies = proxies.Count,
-                HealthyProxies = proxies.Count(proxy => proxy.State == "healthy"),
-                Certificates = { certificates.Select(name => name.ToProto()) },
-            };
-        }
-    }
+    private static Task<GetHttpsStatusReply> ReadAsync(Call call) =>
+        call.Read(options => call.Daemon.Routes.GetHttpsStatusAsync(new GetHttpsStatusRequest(), options));
 
     /// <summary>
     /// Returns the host names from the last certificate check, plus the host names of any routes added since then.

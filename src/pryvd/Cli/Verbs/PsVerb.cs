@@ -45,7 +45,7 @@ internal static class PsVerb
         });
     }
 
-    /// <returns>The JSON is that of 'component list', for which 'ps' stood until 0.6.</returns>
+    /// <returns>The JSON is that of 'component list'.</returns>
     private static async Task<(List<Component>, ReadInfo, JsonObject)> ReadAllAsync(Call call, ReadMode mode)
     {
         var list = await Pages.All(call, new ListComponentsRequest { Mode = mode });
@@ -63,7 +63,7 @@ internal static class PsVerb
                 : listed;
     }
 
-    /// <returns>The JSON is that of 'component show', for which 'ps NAME' stood until 0.6.</returns>
+    /// <returns>The JSON is that of 'component show'.</returns>
     private static async Task<(List<Component>, ReadInfo, JsonObject)> ReadOneAsync(Call call, string name, ReadMode mode)
     {
         var reply = await ComponentShow.ReadAsync(call, name, mode);

@@ -14,7 +14,7 @@ internal static class DataProtectionAlerts
 
     /// <summary>
     /// How long the data loss alert stays active after a failover. The loss is also recorded as an incident that stays open until
-    /// acknowledged, unless a node still runs version 0.4.
+    /// acknowledged.
     /// </summary>
     private static readonly TimeSpan DataLossRetention = TimeSpan.FromDays(1);
 

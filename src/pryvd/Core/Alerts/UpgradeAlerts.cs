@@ -9,35 +9,12 @@ internal static class UpgradeAlerts
 {
     private const int MaxListedNames = 10;
 
-    /// <summary>The features that each version of the Raft command format added, named as in the manual.</summary>
-    private static readonly (uint Since, string News)[] News =
-    [
-        (
-            FeatureVersions.Jobs,
-            "users, jobs such as moves and rolls, backups, replicas, containers, rendered files, discovery sources, "
-                + "and updates with canaries, pauses and rollbacks"
-        ),
-        (FeatureVersions.InSyncFollowers, "failover only to replicas that have all acknowledged writes"),
-        (
-            FeatureVersions.Standbys,
-            "standbys, alert notifications, and automatic rollback of failed versions even if their file has no 'update' key"
-        ),
-        (
-            FeatureVersions.LongLeases,
-            "sticky and redirecting routes, alerts and rollbacks for failed requests, "
-                + "leases that keep instances with a standby running during a short network outage"
-        ),
-    ];
-
     public static IEnumerable<Notice> Collect(ClusterState state) =>
         Versions(state)
             .Select(text => new Notice(AlertCode.MixedVersions, "cluster/versions", text) { IsTransient = true })
             .Concat(Guards(state).Select(text => new Notice(AlertCode.GuardOutdated, "cluster/guards", text)));
 
-    /// <summary>
-    /// If nodes run different versions, lists the nodes by version, and the features that are unavailable until all nodes are
-    /// upgraded.
-    /// </summary>
+    /// <summary>If nodes run different versions, lists the nodes by version.</summary>
     public static IEnumerable<string> Versions(ClusterState state)
     {
         var versions = state
@@ -50,21 +27,8 @@ internal static class UpgradeAlerts
             return [];
         }
 
-        var (oldest, newest) = (
-            state.Nodes.Active.Min(node => node.CommandVersion),
-            state.Nodes.Active.Max(node => node.CommandVersion)
-        );
-        var waiting = News.Where(item =>
-                item.Since > oldest && item.Since <= newest && item.Since > state.Cluster?.ClusterVersion
-            )
-            .Select(item => item.News)
-            .ToList();
         var all = string.Join("; ", versions.Select(group => $"pryvd {group.Key} on {ListNames([.. group])}"));
-        var advice =
-            waiting.Count > 0
-                ? $"These features become available when all nodes run the newest version: {string.Join("; ", waiting)}."
-                : "Upgrade the older ones.";
-        return [$"The nodes have different versions: {all}. " + $"{advice}"];
+        return [$"The nodes have different versions: {all}. Upgrade the older ones."];
     }
 
     /// <summary>

@@ -31,7 +31,7 @@ public sealed record ArchivedLog(string Id, string Series, string Batch, DateTim
 
     public DeployedVersion? Version { get; init; }
 
-    /// <summary>Null for snapshots from before 0.7, which are assumed to have no gap.</summary>
+    /// <summary>Null for old snapshots, which are assumed to have no gap.</summary>
     public WalCoverage? Wal { get; init; }
 
     /// <summary>Returns the versions that have written to a backup's log and are newer than the backup.</summary>

@@ -27,7 +27,7 @@ internal sealed class BackupSeries
     {
         _rules = rules;
 
-        // Sort by id as well, so that the order is deterministic. Backups from before 0.7 are dated in whole seconds.
+        // Sort by id as well, so that the order is deterministic. Old backups are dated in whole seconds.
         var ordered = copies.OrderBy(copy => (copy.Time, copy.Millisecond)).ThenBy(copy => copy.Id, StringComparer.Ordinal);
         Newest = ordered.Last();
         _entries =

@@ -123,7 +123,7 @@ public sealed partial record BackupTaskSpec
     public string Schedule { get; init; } = "";
 
     /// <summary>
-    /// The instances that exist in the cluster. Null if this backup task was created by a daemon older than 0.5.
+    /// The instances that exist in the cluster. Null if the task does not need them.
     /// </summary>
     public BackupSubjects? Subjects { get; init; }
 

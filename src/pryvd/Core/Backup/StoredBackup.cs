@@ -69,7 +69,7 @@ public sealed record StoredBackup(
     /// <summary>When the database began to write this backup. Only set with <see cref="Series"/>.</summary>
     public DateTimeOffset Started { get; init; }
 
-    /// <summary>The position in bytes from which this backup needs the archived log. Null for backups from before 0.7.</summary>
+    /// <summary>The position in bytes from which this backup needs the archived log. Null if the backup does not say.</summary>
     public long? LogFrom { get; init; }
 
     /// <summary>Whether the archived log continues beyond <see cref="LogUntil"/>, after a gap.</summary>
@@ -134,7 +134,7 @@ public sealed record StoredBackup(
             return true;
         }
 
-        // Backups before 0.7 do not name their project, but only a generated component archives a log.
+        // Old backups do not name their project, but only a generated component archives a log.
         var project = Project.Length == 0 && Series.Length > 0 ? MemberNames.ProjectOf(Component) : Project;
         return name.Split('/') is [var named, var service]
             ? named == project && MemberNames.Create(project, service) == Component

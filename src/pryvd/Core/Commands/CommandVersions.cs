@@ -16,39 +16,22 @@ public static class CommandVersions
     public const uint Known = 10;
 
     /// <summary>
-    /// The version that a new cluster starts with, so that nodes of the first release can join. It is raised when a command first
-    /// needs a higher one.
+    /// The command set of the previous release. A new cluster starts with it, a leader raises an older cluster to it before any other
+    /// command, and nodes with an older one cannot join. Code outside this folder therefore never asks for an earlier version.
     /// </summary>
-    public const uint First = 1;
+    public const uint Floor = Known - 1;
 
-    /// <summary>
-    /// Returns the lowest cluster version that can apply the command. This is the highest version that any of its fields, values,
-    /// settings or component keys needs.
-    /// </summary>
-    public static uint RequiredBy(CommandEnvelope command) =>
-        Math.Max(
-            FieldVersions.RequiredBy(command),
-            command.CommandCase switch
-            {
-                Case.SetVars => command.SetVars.Writes.Aggregate(First, (needs, write) =>
-                    Math.Max(needs, IsNamespace(write.Scope) ? SinceOfScope(write.Scope) : SettingRule.SinceOf(write.Key))
-                ),
-                Case.DeleteVars => command.DeleteVars.Deletes.Aggregate(First, (needs, delete) =>
-                    Math.Max(needs, IsNamespace(delete.Scope) ? SinceOfScope(delete.Scope) : First)
-                ),
-                Case.PutComponent => command.PutComponent.Writes.Aggregate(First, (needs, write) =>
-                    Math.Max(needs, SpecVersions.RequiredVersion(write.SpecJson, Known))
-                ),
-                Case.PutJob when command.PutJob.Job?.Kind == Model.Jobs.Drills.Kind => FeatureVersions.Drills,
-                _ => First,
-            }
-        );
-
-    /// <summary>
-    /// The oldest command set version that can share a cluster with this release. Older clusters must upgrade to an intermediate
-    /// release first.
-    /// </summary>
-    public const uint MinCompatible = Known - 1;
+    /// <summary>Returns the lowest cluster version that can apply the command with all its fields, values, settings and keys.</summary>
+    public static uint RequiredBy(CommandEnvelope command)
+    {
+        var isReleased = command.CommandCase switch
+        {
+            Case.SetVars => command.SetVars.Writes.All(write => SettingWrites.IsReleased(write.Key)),
+            Case.PutComponent => command.PutComponent.Writes.All(write => SpecJson.IsReleased(write.SpecJson)),
+            _ => true,
+        };
+        return isReleased ? FieldVersions.RequiredBy(command) : Known;
+    }
 
     /// <summary>
     /// Returns the cluster version at which the command also has its optional effects. For example, only newer versions keep a
@@ -58,7 +41,7 @@ public static class CommandVersions
         command.CommandCase is Case.PutComponent or Case.DeleteComponent or Case.DeleteNamespace or Case.RemoveUsers
         || command.PutJob is { Users.Count: > 0 }
         || ChangesHistory(command)
-            ? Math.Max(Known, RequiredBy(command))
+            ? Known
             : RequiredBy(command);
 
     /// <summary>
@@ -67,11 +50,6 @@ public static class CommandVersions
     /// </summary>
     private static bool ChangesHistory(CommandEnvelope command) =>
         command.Decide?.Decisions.Any(decision => decision.Action is DecideCommand.StandbyAction or "remove") == true;
-
-    private static bool IsNamespace(string scope) => scope.StartsWith("namespace/", StringComparison.Ordinal);
-
-    private static uint SinceOfScope(string ofNamespace) =>
-        ofNamespace.EndsWith('*') ? FeatureVersions.SharedVariables : FeatureVersions.Namespaces;
 
     /// <summary>Returns a node that does not support the version, or null if all do.</summary>
     public static Node? FindNodeBehind(ClusterState state, uint version) =>

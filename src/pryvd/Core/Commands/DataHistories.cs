@@ -12,9 +12,6 @@ namespace Pryvd.Commands;
 /// </summary>
 public static class DataHistories
 {
-    /// <summary>Whether all nodes run a release that can record the history of an instance's data.</summary>
-    public static bool AreKnown(ClusterState state) => CommandVersions.FindNodeBehind(state, FeatureVersions.DataHistory) is null;
-
     /// <summary>
     /// Builds the record that an operator replaced the instance's data. The cluster then treats the new data as unrelated to all
     /// earlier copies.

@@ -14,7 +14,7 @@ public static class DataRollbacks
     /// Whether the cluster state records the data snapshots that are taken before updates. False for log entries from before
     /// cluster version 5.
     /// </summary>
-    public static bool AreRecorded(ClusterState state) => state.Cluster?.ClusterVersion >= FeatureVersions.DataRollbackRecords;
+    internal static bool AreRecorded(ClusterState state) => state.Cluster?.ClusterVersion >= FeatureVersions.DataRollbackRecords;
 
     /// <summary>Returns the component version that last used the instance's data.</summary>
     public static long DataVersionOf(Assignment assignment) =>

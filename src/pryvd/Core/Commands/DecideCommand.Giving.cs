@@ -193,7 +193,7 @@ internal static partial class DecideCommand
         transaction.State.Cluster!.ClusterVersion >= FeatureVersions.RoleSwaps
         && transaction.State.Nodes.Find(id) is { IsUnresponsive: false } node
         && node.Changed.Value == decidedFrom
-        && Standbys.StaysWhileDrained(transaction.State, old, node);
+        && Standbys.StaysWhileDrained(old, node);
 
     /// <summary>
     /// Promotes the follower and demotes the old primary in one log entry, so there is always exactly one primary.

@@ -12,6 +12,7 @@ public static class FeatureVersions
     public const uint RenderedFiles = 2;
     public const uint Replicas = 2;
     public const uint RollingRestarts = 2;
+    public const uint SettingGroups = 2;
     public const uint StatusPerRun = 2;
     public const uint TimeCorrection = 2;
     public const uint UpdateVerification = 2;
@@ -30,6 +31,7 @@ public static class FeatureVersions
     public const uint PartialRestarts = 4;
     public const uint PortReassignment = 4;
     public const uint QuietCopyCounts = 4;
+    public const uint Receivers = 4;
     public const uint RestartOnFileChange = 4;
     public const uint Standbys = 4;
     public const uint UserTombstones = 4;

@@ -27,14 +27,14 @@ internal static class FieldVersions
         FieldRule[] Children
     )
     {
-        public bool AffectsVersion => Since > CommandVersions.First || ValueVersions is not null || Children.Length > 0;
+        public bool AffectsVersion => Since > CommandVersions.Floor || ValueVersions is not null || Children.Length > 0;
     }
 
     public static uint RequiredBy(CommandEnvelope command)
     {
         if (!Commands.TryGetValue((int)command.CommandCase, out var rule))
         {
-            return CommandVersions.First;
+            return CommandVersions.Floor;
         }
 
         return rule.Children.Length == 0 ? rule.Since : RequiredBy(rule, command);
@@ -46,7 +46,7 @@ internal static class FieldVersions
         var isSet = rule.Field.HasPresence ? rule.Field.Accessor.HasValue(message) : IsSet(value);
         if (!isSet)
         {
-            return CommandVersions.First;
+            return CommandVersions.Floor;
         }
 
         if (rule.ValueVersions is { } values)
@@ -65,7 +65,7 @@ internal static class FieldVersions
 
     private static uint RequiredByChildren(FieldRule rule, IMessage message)
     {
-        var needs = CommandVersions.First;
+        var needs = CommandVersions.Floor;
         foreach (var part in rule.Children)
         {
             needs = Math.Max(needs, RequiredBy(part, message));
@@ -94,7 +94,7 @@ internal static class FieldVersions
         var values = options?.GetExtension(CommandExtensions.Words);
         return new FieldRule(
             field,
-            Math.Max(options?.GetExtension(CommandExtensions.Since) ?? 0, CommandVersions.First),
+            Math.Max(options?.GetExtension(CommandExtensions.Since) ?? 0, CommandVersions.Floor),
             values is not { Count: > 0 }
                 ? null
                 : values

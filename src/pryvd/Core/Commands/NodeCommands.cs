@@ -135,7 +135,7 @@ internal static class NodeCommands
             Version = command.Version,
             CommandVersion = command.CommandVersion,
             ReportedTags = tags,
-            ReportedWarnings = NodeWarnings.From(command.Warnings.Select(ReadWarning).OfType<NodeWarning>()),
+            Warnings = NodeWarnings.From(command.Warnings.Select(ReadWarning).OfType<NodeWarning>()),
             Condition = NodeRow.ReadCondition(command.Trouble, command.TroubleText),
         };
         if (

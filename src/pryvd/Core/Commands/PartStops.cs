@@ -12,9 +12,6 @@ namespace Pryvd.Commands;
 /// </summary>
 internal static class PartStops
 {
-    public static bool AreSupported(ClusterState state) =>
-        CommandVersions.FindNodeBehind(state, FeatureVersions.SingleServices) is null;
-
     /// <summary>Makes an operator's start of a whole component also start the services that were stopped one by one.</summary>
     public static ChangeComponent IncludeInStart(ClusterState state, ChangeComponent command)
     {

@@ -29,7 +29,7 @@ internal static class VarWrites
                 return badName;
             }
 
-            if (CheckValue(name, write, transaction.State.Cluster?.ClusterVersion ?? CommandVersions.First) is { } badValue)
+            if (CheckValue(name, write, transaction.State.Cluster?.ClusterVersion ?? 1) is { } badValue)
             {
                 return badValue;
             }
@@ -218,7 +218,7 @@ internal static class VarWrites
             );
         }
 
-        return IsSetting(name) && SettingRule.Validate(name, write.Json.ToStringUtf8(), isSecret, clusterVersion) is { } error
+        return IsSetting(name) && SettingWrites.Validate(name, write.Json.ToStringUtf8(), isSecret, clusterVersion) is { } error
             ? Reply.Invalid(error)
             : null;
     }

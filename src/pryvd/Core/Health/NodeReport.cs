@@ -41,7 +41,7 @@ public sealed record NodeReport
     /// <summary>Whether a mirrored standby on the node would refuse writes for lack of space.</summary>
     internal bool LacksStandbySpace { get; init; }
 
-    /// <summary>Null for a node of release 0.8, and until a daemon has looked at its disks.</summary>
+    /// <summary>Null until the daemon has looked at its disks.</summary>
     internal NodeSpace? Space { get; init; }
 
     public HomeList Homes { get; init; } = HomeList.Empty;

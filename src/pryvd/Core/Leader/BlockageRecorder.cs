@@ -25,11 +25,6 @@ internal sealed class BlockageRecorder
     public List<Step> Observe(PlanInput input, Plan plan)
     {
         var steps = new List<Step>();
-        if (CommandVersions.FindNodeBehind(input.State, FeatureVersions.OverlappingOperations) is not null)
-        {
-            return steps;
-        }
-
         var blockages = plan
             .Waits.Where(wait => wait.NeedsOperator)
             .Select(wait => BlockageOf(input.State, wait))

@@ -6,7 +6,7 @@ namespace Pryvd.Leader;
 internal static class DecisionMessages
 {
     /// <summary>
-    /// Leaves out the decisions that a listed node could not apply, such as a lost node of an old release. One such decision would
+    /// Leaves out the decisions that a listed node could not apply, such as a lost node of the previous release. One such decision would
     /// get the whole command rejected, and with it every failover.
     /// </summary>
     public static IEnumerable<Planning.Decision> SupportedBy(Model.ClusterState state, IEnumerable<Planning.Decision> decisions)

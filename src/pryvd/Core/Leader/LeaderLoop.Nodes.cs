@@ -97,7 +97,6 @@ public sealed partial class LeaderLoop
         if (
             _verdicts.Count == 0
             && _state.Nodes.Active.FirstOrDefault(node => node.State == NodeState.Maintenance && HasChanged(node)) is { } changed
-            && CommandVersions.FindNodeBehind(_state, FeatureVersions.OverlappingOperations) is null
         )
         {
             var (state, isSilent) = (changed.State.Word(), !changed.IsSilent);
@@ -118,10 +117,7 @@ public sealed partial class LeaderLoop
     /// <summary>Silence shows a failure only if a leader would have received the announcement of a shutdown.</summary>
     private bool MayHaveShutDown(StateVerdict verdict)
     {
-        if (
-            verdict.To is not (NodeState.Unreachable or NodeState.Dead)
-            || CommandVersions.FindNodeBehind(_state, FeatureVersions.PossibleShutdowns) is not null
-        )
+        if (verdict.To is not (NodeState.Unreachable or NodeState.Dead))
         {
             return false;
         }

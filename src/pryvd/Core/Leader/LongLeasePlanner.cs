@@ -14,12 +14,6 @@ internal static class LongLeasePlanner
     /// <summary>Returns the changes that are due, or null if there are none.</summary>
     public static SetLongLeases? Plan(PlanInput input)
     {
-        // A node of 0.5 could become the leader, and would not wait for a long lease.
-        if (CommandVersions.FindNodeBehind(input.State, FeatureVersions.LongLeases) is not null)
-        {
-            return null;
-        }
-
         var changes = input.Running.Assignments.All.Select(assignment => FindChange(input, assignment)).OfType<LongLeaseRecord>();
         var command = new SetLongLeases { Leases = { changes.Take(MaxPerCommand) } };
         return command.Leases.Count > 0 ? command : null;

@@ -73,8 +73,7 @@ internal sealed class PromiseGroupPlanner(PlanInput input, IReadOnlySet<NodeId> 
             command.Removed[group.Holder.Value] = group.Index;
         }
 
-        // A node of 0.6 could become the leader, and would not wait for promises.
-        if (_promisers.Length >= _majority && CommandVersions.FindNodeBehind(input.State, FeatureVersions.Promises) is null)
+        if (_promisers.Length >= _majority)
         {
             command.Opened.Add(input.State.Nodes.Active.Where(MayOpen).Take(MaxChangesOfOneKind).Select(CreateRecord));
         }

@@ -150,7 +150,7 @@ internal static class ReportReader
     }
 
     public static StatusReason ReasonOf(StatusRecord status) =>
-        ComponentEnumNames.TryParse<StatusReason>(status.Note, out var reason) ? reason : LegacyStatusText.Decode(status.Detail);
+        ComponentEnumNames.TryParse<StatusReason>(status.Note, out var reason) ? reason : StatusReason.None;
 
     private static NodeSpace Read(SpaceReport space)
     {

@@ -37,9 +37,6 @@ public sealed partial record BackupSettings
     /// </summary>
     public const string Inconsistent = "not a point-in-time copy, so it may be inconsistent";
 
-    /// <summary>The cluster version that introduced these settings.</summary>
-    public const uint Since = 2;
-
     /// <summary>
     /// Default retention policy of a new repository. It also determines how long the data of deleted users remains in backups.
     /// </summary>

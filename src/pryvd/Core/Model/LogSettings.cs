@@ -14,9 +14,6 @@ public static class LogSettings
     /// </summary>
     public const string SendToKey = Prefix + "send_to";
 
-    /// <summary>The cluster version that introduced these settings.</summary>
-    public const uint Since = 2;
-
     /// <summary>Returns the value of <see cref="SendToKey"/>, or null if it is not set.</summary>
     public static string? SendTo(VarTable vars) =>
         vars.Find(new VarName(VarScope.Cluster, SendToKey)) is { IsSecret: false } item ? ExtraVar.Unquote(item.Json) : null;

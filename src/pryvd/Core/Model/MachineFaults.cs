@@ -14,7 +14,7 @@ internal static class MachineFaults
 
     /// <summary>A node reports only its worst fault.</summary>
     public static NodeWarning? Find(Node? node) =>
-        node?.ReportedWarnings.FirstOrDefault(warning => warning.Kind == NodeWarningKind.MachineFault);
+        node?.Warnings.FirstOrDefault(warning => warning.Kind == NodeWarningKind.MachineFault);
 
     public static bool CannotStoreData(Node node) => Find(node)?.Subject is Disk or Space;
 }

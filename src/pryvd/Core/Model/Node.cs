@@ -60,13 +60,8 @@ public sealed record Node
     /// <summary>Tags that the node reports. Tags assigned by the cluster take precedence.</summary>
     public required TagSet ReportedTags { get; init; }
 
-    /// <summary>
-    /// The warnings that the node reports. Before command set version 5, this list is empty and warnings are encoded as tags.
-    /// </summary>
-    public NodeWarnings ReportedWarnings { get; init; } = NodeWarnings.Empty;
-
-    public IEnumerable<NodeWarning> Warnings =>
-        ReportedWarnings.Count > 0 ? ReportedWarnings : LegacyWarningTags.Decode(ReportedTags);
+    /// <summary>The warnings that the node reports.</summary>
+    public NodeWarnings Warnings { get; init; } = NodeWarnings.Empty;
 
     public required string Version { get; init; }
 

@@ -18,7 +18,7 @@ public sealed record SettingRule(string Key, long Default, long Minimum, long Ma
 
     public static readonly SettingRule EventsMaxAgeHours = new("pryvd.events.max_age_hours", 168, 1, 720);
 
-    public static readonly SettingRule AuditMaxAgeDays = new("pryvd.audit.max_age_days", 365, 1, 3_650) { Since = 6 };
+    public static readonly SettingRule AuditMaxAgeDays = new("pryvd.audit.max_age_days", 365, 1, 3_650);
 
     public static readonly SettingRule Voters = new("pryvd.voters", 3, 3, 5, OddOnly: true);
 
@@ -45,59 +45,50 @@ public sealed record SettingRule(string Key, long Default, long Minimum, long Ma
 
     public static readonly SettingRule FailoverParallel = new("pryvd.failover.parallel", 10, 1, 1_000);
 
-    public static readonly SettingRule ComponentVersions = new("pryvd.component.max_versions", 10, 2, 100) { Since = 2 };
+    public static readonly SettingRule ComponentVersions = new("pryvd.component.max_versions", 10, 2, 100);
 
     /// <summary>How long a deleted component can be restored with its data.</summary>
-    public static readonly SettingRule DeletedHours = new("pryvd.component.deleted_hours", 168, 1, 87_600) { Since = 4 };
+    public static readonly SettingRule DeletedHours = new("pryvd.component.deleted_hours", 168, 1, 87_600);
 
     /// <summary>
     /// How long a node that rejoins retains the old data of instances that failed over to other nodes. 0 retains the data
     /// forever.
     /// </summary>
-    public static readonly SettingRule OrphanedDataHours = new("pryvd.left_data_hours", 720, 0, 87_600) { Since = 4 };
+    public static readonly SettingRule OrphanedDataHours = new("pryvd.left_data_hours", 720, 0, 87_600);
 
     /// <summary>
     /// Nodes that have been dead for this many minutes are removed from the cluster (retired). 0 disables this.
     /// </summary>
-    public static readonly SettingRule RetireAfterMinutes = new("pryvd.retire_after_minutes", 0, 0, 525_600) { Since = 2 };
+    public static readonly SettingRule RetireAfterMinutes = new("pryvd.retire_after_minutes", 0, 0, 525_600);
 
     /// <summary>Minutes after which a dead node is retired if its discovery source no longer lists it. 0 disables this.</summary>
-    public static readonly SettingRule RetireMissingAfterMinutes = new("pryvd.retire_missing_after_minutes", 0, 0, 525_600)
-    {
-        Since = 5,
-    };
+    public static readonly SettingRule RetireMissingAfterMinutes = new("pryvd.retire_missing_after_minutes", 0, 0, 525_600);
 
     /// <summary>
     /// Maximum number of users per hour whose data is moved off nodes that are short of resources. 0 disables these moves. The
     /// value cannot exceed the number of jobs kept in the job history.
     /// </summary>
-    public static readonly SettingRule UserMovesPerHour = new("pryvd.users.moves_per_hour", 0, 0, 100) { Since = 2 };
+    public static readonly SettingRule UserMovesPerHour = new("pryvd.users.moves_per_hour", 0, 0, 100);
 
     /// <summary>
     /// Maximum number of instances per hour that are moved off nodes that are short of resources. 0 disables these moves.
     /// </summary>
-    public static readonly SettingRule InstanceMovesPerHour = new("pryvd.instances.moves_per_hour", 0, 0, 100) { Since = 2 };
+    public static readonly SettingRule InstanceMovesPerHour = new("pryvd.instances.moves_per_hour", 0, 0, 100);
 
     /// <summary>Size and age limits for the logs on a node with the 'logs' role.</summary>
-    public static readonly SettingRule LogsMaxSizeMb = new(LogSettings.Prefix + "max_size_mb", 1_024, 1, 100_000_000)
-    {
-        Since = LogSettings.Since,
-    };
+    public static readonly SettingRule LogsMaxSizeMb = new(LogSettings.Prefix + "max_size_mb", 1_024, 1, 100_000_000);
 
-    public static readonly SettingRule LogsMaxAgeHours = new(LogSettings.Prefix + "max_age_hours", 336, 1, 87_600)
-    {
-        Since = LogSettings.Since,
-    };
+    public static readonly SettingRule LogsMaxAgeHours = new(LogSettings.Prefix + "max_age_hours", 336, 1, 87_600);
 
     /// <summary>
     /// Maximum time for which an instance's processes may be paused while the last changes to its files are copied.
     /// </summary>
-    public static readonly SettingRule PauseLimitMs = new("pryvd.hold_ms", 1_000, 10, 60_000) { Since = 4 };
+    public static readonly SettingRule PauseLimitMs = new("pryvd.hold_ms", 1_000, 10, 60_000);
 
     /// <summary>
     /// How often each instance's data is copied to a standby node, unless the component sets its own interval. 0 means never.
     /// </summary>
-    public static readonly SettingRule Standby = new("pryvd.standby", 0, 0, Standbys.MaxIntervalMs) { Since = 4, IsTime = true };
+    public static readonly SettingRule Standby = new("pryvd.standby", 0, 0, Standbys.MaxIntervalMs) { IsTime = true };
 
     /// <summary>
     /// How long a node must be unresponsive before its instances with <c>home: standby</c> fail over to the standby copies of
@@ -105,7 +96,6 @@ public sealed record SettingRule(string Key, long Default, long Minimum, long Ma
     /// </summary>
     public static readonly SettingRule StandbyAfter = new("pryvd.standby.after", 120_000, 0, Standbys.MaxIntervalMs)
     {
-        Since = 4,
         IsTime = true,
     };
 
@@ -113,29 +103,25 @@ public sealed record SettingRule(string Key, long Default, long Minimum, long Ma
     /// How long a node keeps older snapshots of a standby copy; 0 keeps none. Works only on file systems that let copies share
     /// disk blocks.
     /// </summary>
-    public static readonly SettingRule StandbyHistoryHours = new("pryvd.standby.history_hours", 24, 0, 168) { Since = 5 };
+    public static readonly SettingRule StandbyHistoryHours = new("pryvd.standby.history_hours", 24, 0, 168);
 
     /// <summary>Flushes do not wait for a continuous standby that is further away. With 0, they never wait.</summary>
-    public static readonly SettingRule StandbyMaxRoundTrip = new("pryvd.standby.max_round_trip_ms", 10, 0, 500) { Since = 8 };
+    public static readonly SettingRule StandbyMaxRoundTrip = new("pryvd.standby.max_round_trip_ms", 10, 0, 500);
 
     /// <summary>How often each standby and its source are read and compared with their hashes. 0 means never.</summary>
-    public static readonly SettingRule Scrub = new("pryvd.standby.scrub", WeekMs, 0, 3 * WeekMs) { Since = 6, IsTime = true };
+    public static readonly SettingRule Scrub = new("pryvd.standby.scrub", WeekMs, 0, 3 * WeekMs) { IsTime = true };
 
     /// <summary>The most that a scrub reads, in MiB per second.</summary>
-    public static readonly SettingRule ScrubRateMb = new("pryvd.standby.scrub_rate_mb", 32, 1, 10_000) { Since = 6 };
+    public static readonly SettingRule ScrubRateMb = new("pryvd.standby.scrub_rate_mb", 32, 1, 10_000);
 
     /// <summary>How often each component's newest backup is started as an isolated clone. 0 means never.</summary>
-    public static readonly SettingRule RestoreTest = new("pryvd.backup.test", 0, 0, 3 * WeekMs) { Since = 6, IsTime = true };
+    public static readonly SettingRule RestoreTest = new("pryvd.backup.test", 0, 0, 3 * WeekMs) { IsTime = true };
 
     /// <inheritdoc cref="BackupSettings.IsAppendOnly"/>
-    public static readonly SettingRule AppendOnly = new("pryvd.backup.append_only", 0, 0, 1) { Since = 8 };
+    public static readonly SettingRule AppendOnly = new("pryvd.backup.append_only", 0, 0, 1);
 
     /// <summary>How long an alert must last before receivers are notified.</summary>
-    public static readonly SettingRule AlertsAfter = new("pryvd.alerts.after", 60_000, 1_000, 600_000)
-    {
-        Since = 6,
-        IsTime = true,
-    };
+    public static readonly SettingRule AlertsAfter = new("pryvd.alerts.after", 60_000, 1_000, 600_000) { IsTime = true };
 
     public static readonly IReadOnlyList<SettingRule> All =
     [
@@ -172,130 +158,11 @@ public sealed record SettingRule(string Key, long Default, long Minimum, long Ma
         StandbyMaxRoundTrip,
     ];
 
-    /// <summary>The cluster version that introduced this setting.</summary>
-    public uint Since { get; private init; } = 1;
-
     /// <summary>True if the value is a duration written with a unit, such as 5m. It is represented in milliseconds.</summary>
     private bool IsTime { get; init; }
 
     /// <summary>The text shown for a default that is not a fixed number.</summary>
     private string? DefaultText { get; init; }
-
-    /// <summary>Returns an error message if a write to a setting is invalid, otherwise null.</summary>
-    /// <param name="clusterVersion">
-    /// The cluster's current version. The error message names only settings that exist in this version, because the message is
-    /// replicated to older nodes too.
-    /// </param>
-    public static string? Validate(VarName name, string json, bool secret, uint clusterVersion)
-    {
-        var isBackupSetting = clusterVersion >= BackupSettings.Since && BackupSettings.IsKey(name.Key);
-        if (isBackupSetting && name.Scope == VarScope.Cluster)
-        {
-            return secret ? null : BackupSettings.Validate(name.Key, json);
-        }
-
-        if (
-            secret
-            && name.Scope == VarScope.Cluster
-            && clusterVersion >= ReceiverSetting.Since
-            && ReceiverSetting.IsKey(name.Key)
-        )
-        {
-            // An encrypted value cannot be checked here. It was validated before it was encrypted.
-            return null;
-        }
-
-        if (name.Scope != VarScope.Cluster || secret)
-        {
-            return $"{name.Key} is a setting of the cluster: set it in scope cluster, not as a secret";
-        }
-
-        if (clusterVersion >= LogSettings.Since && name.Key == LogSettings.SendToKey)
-        {
-            return LogSettings.Validate(json);
-        }
-
-        if (clusterVersion >= ReceiverSetting.Since && ReceiverSetting.IsKey(name.Key))
-        {
-            return ReceiverJson.Validate(json) is { } receiverError ? $"{name.Key} {receiverError}" : null;
-        }
-
-        if (clusterVersion >= Silence.Since && name.Key == Silence.Key)
-        {
-            return Silence.Validate(json);
-        }
-
-        if (clusterVersion >= AcceptedAlerts.Since && name.Key == AcceptedAlerts.Key)
-        {
-            return AcceptedAlerts.Validate(json);
-        }
-
-        if (clusterVersion >= NamespaceSetting.Since && NamespaceSetting.IsKey(name.Key))
-        {
-            return NamespaceSetting.Validate(name.Key, json);
-        }
-
-        var hasSources = clusterVersion >= SourceSetting.Since;
-        if (hasSources && SourceSetting.IsKey(name.Key))
-        {
-            return SourceJson.Validate(json) is { } error ? $"{name.Key} {error}" : null;
-        }
-
-        var known = All.Where(rule => rule.Since <= clusterVersion).ToList();
-        var receivers = clusterVersion >= ReceiverSetting.Since ? $"{ReceiverSetting.Prefix}NAME, " : "";
-        var prefixes = hasSources
-            ? $", {SourceSetting.Prefix}NAME, {receivers}{LogSettings.SendToKey} and {BackupSettings.Prefix}*"
-            : "";
-        return known.Find(rule => rule.Key == name.Key) is { } rule
-            ? rule.Validate(json)
-            : $"there is no setting {name.Key}; settings are {string.Join(", ", known.Select(other => other.Key))}{prefixes}";
-    }
-
-    /// <summary>Returns the cluster version that introduced a setting, or 1 for any other variable.</summary>
-    public static uint SinceOf(string key)
-    {
-        if (!key.StartsWith(Settings.Prefix, StringComparison.Ordinal))
-        {
-            return 1;
-        }
-
-        if (SourceSetting.IsKey(key))
-        {
-            return SourceSetting.Since;
-        }
-
-        if (ReceiverSetting.IsKey(key))
-        {
-            return ReceiverSetting.Since;
-        }
-
-        if (NamespaceSetting.IsKey(key))
-        {
-            return NamespaceSetting.Since;
-        }
-
-        if (key == Silence.Key)
-        {
-            return Silence.Since;
-        }
-
-        if (key == AcceptedAlerts.Key)
-        {
-            return AcceptedAlerts.Since;
-        }
-
-        if (BackupSettings.IsKey(key))
-        {
-            return BackupSettings.Since;
-        }
-
-        if (key == LogSettings.SendToKey)
-        {
-            return LogSettings.Since;
-        }
-
-        return All.FirstOrDefault(rule => rule.Key == key)?.Since ?? 1;
-    }
 
     public long Read(VarTable vars) => Find(vars) ?? Default;
 
@@ -303,7 +170,7 @@ public sealed record SettingRule(string Key, long Default, long Minimum, long Ma
     public long? Find(VarTable vars) =>
         vars.Find(new VarName(VarScope.Cluster, Key)) is { } set && TryParse(set.Json, out var value) ? value : null;
 
-    private string? Validate(string json)
+    internal string? Validate(string json)
     {
         if (TryParse(json, out _))
         {

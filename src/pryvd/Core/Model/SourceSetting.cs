@@ -10,9 +10,6 @@ public sealed record SourceSetting
 
     public const int MaxSources = 32;
 
-    /// <summary>The cluster version that introduced discovery sources.</summary>
-    public const uint Since = 2;
-
     public required string Name { get; init; }
 
     public required SourceKind Kind { get; init; }

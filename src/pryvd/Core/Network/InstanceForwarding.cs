@@ -19,13 +19,9 @@ internal sealed class InstanceForwarding(ClusterState state, IReadOnlyList<Servi
 
     public IReadOnlyList<ServiceContainer> Containers => containers;
 
-    /// <summary>
-    /// Whether the subnet has room for alternate addresses, and the rules take effect in all containers. Below cluster version 6
-    /// the node could still be downgraded to a daemon that does not know the alternate slot.
-    /// </summary>
+    /// <summary>Whether the subnet has room for alternate addresses, and the rules take effect in all containers.</summary>
     public bool SupportsAlternates =>
-        state.Cluster?.ClusterVersion >= FeatureVersions.ContainerForwarding
-        && UsesNodeKernel
+        UsesNodeKernel
         && (2 * Assignment.Spec.PartProcesses.Count()) + ReservedAddresses <= uint.MaxValue >> containers[0].Endpoint.PrefixBits;
 
     /// <summary>The containers in the alternate slot that must receive the connections to their regular ports.</summary>

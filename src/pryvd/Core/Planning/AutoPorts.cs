@@ -20,11 +20,11 @@ internal static class AutoPorts
     )
     {
         var settings = state.Settings;
-        var copies = state.Cluster?.ClusterVersion >= FeatureVersions.CopyPorts ? CopyPorts.For(spec) : [];
+
         var allocated = new SortedDictionary<string, int>(StringComparer.Ordinal);
         var taken = spec.Ports.Where(port => port.Fixed is not null).Select(port => port.Fixed!.Value).ToHashSet();
         var next = Math.Max(settings.PortsFirst, after + 1);
-        foreach (var port in StandIns.WithSparePorts(spec).Concat(copies))
+        foreach (var port in StandIns.WithSparePorts(spec).Concat(CopyPorts.For(spec)))
         {
             if (
                 port.Fixed is { } number

@@ -73,7 +73,7 @@ internal sealed class CopySpace(PlanInput input)
 
     private string? FindShortage(NodeId node, Assignment assignment, DataSize needed, string purpose = "")
     {
-        if (!Standbys.WantsMirror(input.State, assignment.Spec) || SpaceOf(node) is not { } space)
+        if (!Standbys.WantsMirror(assignment.Spec) || SpaceOf(node) is not { } space)
         {
             return null;
         }
@@ -100,7 +100,7 @@ internal sealed class CopySpace(PlanInput input)
     /// <summary>Until the data has been measured, everything on its disk is the upper bound.</summary>
     private DataSize SizeOf(Assignment assignment)
     {
-        if (!Standbys.WantsMirror(input.State, assignment.Spec) || SpaceOf(assignment.Node) is not { } space)
+        if (!Standbys.WantsMirror(assignment.Spec) || SpaceOf(assignment.Node) is not { } space)
         {
             return default;
         }

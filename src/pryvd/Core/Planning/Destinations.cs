@@ -111,7 +111,6 @@ public static class Destinations
             || standbyNode.Id != requested
             || !CopyPolicy.AcceptsFailover(standbyNode)
             || !FailoverJob.IsUnderWay(state, assignment)
-            || state.Cluster is not { ClusterVersion: >= FeatureVersions.FailoverToDrainedNodes }
         )
         {
             return input;

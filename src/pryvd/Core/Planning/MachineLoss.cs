@@ -277,8 +277,7 @@ public sealed class MachineLoss(ClusterState state, IReadOnlyList<NodeId> voters
     }
 
     private bool AddsMirror(ComponentSpec member, Assignment? assignment) =>
-        Standbys.WantsMirror(state, member)
-        && (assignment is not { HomeMade: true } || !Standbys.IsContinuous(SpecOf(assignment)));
+        Standbys.WantsMirror(member) && (assignment is not { HomeMade: true } || !Standbys.IsContinuous(SpecOf(assignment)));
 
     private bool IsMirrored(ComponentSpec member, Assignment? assignment) =>
         AddsMirror(member, assignment)

@@ -142,7 +142,7 @@ internal static class MovePlanner
     }
 
     private static StopHold? FindHoldForSpace(PlanInput input, Assignment assignment) =>
-        Standbys.WantsMirror(input.State, assignment.Spec) && Destinations.Choose(input, assignment, null) is { Node: null } none
+        Standbys.WantsMirror(assignment.Spec) && Destinations.Choose(input, assignment, null) is { Node: null } none
             ? new StopHold($"the instance cannot be moved: {none.Error}", NeedsOperator: true)
             : null;
 

@@ -22,7 +22,7 @@ public static partial class ReplacedSecrets
     }
 
     /// <summary>
-    /// Releases before 0.7 did not record which secrets they stored. Returns the keys under which earlier versions of the project
+    /// An old record of a project does not list its secrets. Returns the keys under which earlier versions of the project
     /// used the secrets that its files have now.
     /// </summary>
     public static IEnumerable<string> FindEarlier(IEnumerable<string> keys, IEnumerable<ComponentSpec> history) =>

@@ -20,7 +20,7 @@ internal static class ReturningCopies
         && (
             RollJob.IsUpdating(input.State, node)
             || node is { MayHaveShutDown: true, StateOnReturn: NodeState.Ready }
-            || Standbys.StaysWhileDrained(input.State, assignment, node)
+            || Standbys.StaysWhileDrained(assignment, node)
         )
         && !IsAwayTooLong(input, node);
 
@@ -29,7 +29,7 @@ internal static class ReturningCopies
     /// <summary>Whether the node is out of service, but runs and has a copy that can continue as the standby.</summary>
     public static bool IsDrainedWithCopy(PlanInput input, Assignment assignment, Node node) =>
         node.State is NodeState.Draining or NodeState.Maintenance
-        && Standbys.StaysWhileDrained(input.State, assignment, node)
+        && Standbys.StaysWhileDrained(assignment, node)
         && input.View.Find(node.Id) is not null
         && input.View.SilenceOf(node.Id, input.Now) < input.Timing.Suspect
         && (node.Id == assignment.History.PreviousStandby || node.Id == CopyPolicy.FindFormerHome(input.State, assignment)?.Id);

@@ -401,42 +401,9 @@ internal static class RollingUpdate
             return null;
         }
 
-        var copy = builder.Input.StandbyOf(assignment);
-        if (AutomaticSwitchovers.PrecedesRestart(builder.Input.State, assignment))
-        {
-            return "an updated follower takes over first";
-        }
-
-        if (
-            DataRollbacks.AreRecorded(builder.Input.State)
-            && !DataRollbackScheduler.IsDue(builder.Input.State, item.Component, assignment, copy)
-        )
-        {
-            return DataGates.StopDelay(builder.Input, item.Component, assignment);
-        }
-
-        // A stored update that began below cluster version 5 has no record of its copy.
-        if (Standbys.NeedsPreUpdateCopy(item.Component, assignment) && copy?.PreUpdate?.Version != item.Component.Version)
-        {
-            const string copying = "the instance's data is being copied so that the update can be rolled back";
-            if (assignment.Standby is null)
-            {
-                return $"{copying}; no other node has a standby of the instance yet";
-            }
-
-            return copy is { Error.Length: > 0 } ? $"{copying}: {copy.Error}" : copying;
-        }
-
-        if (!DataRollbackScheduler.IsDue(builder.Input.State, item.Component, assignment, copy))
-        {
-            return null;
-        }
-
-        return DataRollbackScheduler.LastFailedJob(builder.Input.State, item.Component, assignment) is { } job
-            ? $"job {job.Id} failed to restore the instance's data from before the update ({job.Message}). The restore is "
-                + "retried every 10 minutes. To roll back without restoring the data, run 'pryvd component rollback "
-                + $"{item.Component.Name}'"
-            : "the instance's data is being restored to its state before the update";
+        return AutomaticSwitchovers.PrecedesRestart(builder.Input.State, assignment)
+            ? "an updated follower takes over first"
+            : DataGates.StopDelay(builder.Input, item.Component, assignment);
     }
 
     private static void Change(NodeSlot slot, Action<NodeSlot> change)

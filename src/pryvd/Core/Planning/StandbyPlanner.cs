@@ -268,16 +268,6 @@ internal static class StandbyPlanner
             return false;
         }
 
-        // Older command sets refuse to remove the standby of a spec that cannot have one, so the decision would repeat for ever.
-        if (
-            assignment.Standby is not null
-            && !Standbys.AreSupported(assignment.Spec)
-            && CommandVersions.FindNodeBehind(input.State, FeatureVersions.StandbyRemoval) is not null
-        )
-        {
-            return false;
-        }
-
         var isWanted = Standbys.IntervalMs(input.State.Settings, assignment.Spec) > 0;
         return assignment.Standby is null
             ? isWanted && ReturningCopies.FindAwaited(input, assignment) is null

@@ -12,7 +12,7 @@ internal static class Tags
     public const string Datacenter = NodeTags.Datacenter;
     public const string Node = NodeTags.Node;
 
-    /// <summary>A node of release 0.8 sends the tags of its plugins only to the leader, so they are only in the slot.</summary>
+    /// <summary>The slot has the tags of a node's plugins before the node's record has them.</summary>
     public static string? ValueOf(NodeSlot slot, string key) =>
         NodeTags.ValueOf(slot.Node, key) switch
         {

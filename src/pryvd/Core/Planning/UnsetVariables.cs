@@ -30,7 +30,7 @@ internal static class UnsetVariables
                     yield return new PlanWait(
                         instance,
                         Bucket.Wait,
-                        $"{LegacyPhrases.UnsetVariables} {node.Name}: {string.Join(", ", unset)}; set {HowToSet(unset)}"
+                        $"not set for it on node {node.Name}: {string.Join(", ", unset)}; set {HowToSet(unset)}"
                     )
                     {
                         UnsetVariables = unset,

@@ -57,7 +57,6 @@ internal static class VersionChoice
         && assignment.SpecVersion != item.Component.Version
         && assignment.Spec.IsReplicated == item.Component.Spec.IsReplicated
         && input.Running.Versions.Find(item.Component.Name, assignment.SpecVersion)?.Outcome != VersionOutcome.Failed
-        && CommandVersions.FindNodeBehind(input.State, FeatureVersions.ApprovedVersions) is null
             ? ApprovedVersions.Of(item.Component, assignment)
             : null;
 }

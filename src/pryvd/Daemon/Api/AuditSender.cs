@@ -8,7 +8,6 @@ using Pryvd.Model;
 using Pryvd.Rpc;
 using Pryvd.Sessions;
 using Actor = Pryvd.Model.Actor;
-using Node = Pryvd.Model.Node;
 
 namespace Pryvd.Api;
 
@@ -21,21 +20,11 @@ internal sealed class AuditSender(NodeHost host, ClusterSession session, LeaderC
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>The ids of the queued records that each voter has received.</summary>
-    private readonly Dictionary<NodeId, HashSet<long>> _copied = [];
-
-    /// <summary>Whether records can enter the state without raising the cluster version.</summary>
-    public static bool IsReplicated(ClusterState state) => state.Cluster?.ClusterVersion >= FeatureVersions.AuditRecords;
-
     public static void Register(LeaderCalls calls, NodeHost host) =>
         calls.Register<RecordAudit, WriteReply>(Method, async (command, actor, _) =>
         {
             var session = host.RequireSession();
             var state = session.Store.Read().State;
-            if (!IsReplicated(state))
-            {
-                throw Errors.Conflict("Audit records are stored from cluster version 6 on.");
-            }
 
             command.Untrusted = state.Nodes.FindActive(actor.Node)?.MayOperate() != true;
             foreach (var entry in command.Entries)
@@ -72,11 +61,14 @@ internal sealed class AuditSender(NodeHost host, ClusterSession session, LeaderC
                 continue;
             }
 
-            var state = session.Store.Read().State;
-            var wasSent = await (IsReplicated(state) ? TryAsync(() => CommitAsync(pending)) : CopyToVotersAsync(state, pending));
-            if (wasSent)
+            try
             {
+                await CommitAsync(pending);
                 await Task.WhenAny(session.Ended, Task.Delay(BatchDelay, host.Clock));
+            }
+            catch (RpcException failure)
+            {
+                host.Logger.LogDebug("Audit records stay on this node for now: {Reason}", failure.Status.Detail);
             }
 
             await Task.WhenAny(session.Ended, changed, Task.Delay(RetryInterval, host.Clock));
@@ -95,60 +87,6 @@ internal sealed class AuditSender(NodeHost host, ClusterSession session, LeaderC
                 CancellationToken.None
             );
             host.Audit.Remove(batch);
-        }
-    }
-
-    /// <summary>Returns whether any voter received a record.</summary>
-    private async Task<bool> CopyToVotersAsync(ClusterState state, List<AuditEntry> pending)
-    {
-        if (state.Nodes.Find(new NodeId(session.NodeId))?.MayOperate() != true)
-        {
-            return false;
-        }
-
-        var own = pending.FindAll(entry => entry.Node == session.NodeName);
-        var copies =
-            from node in state.Nodes.Active
-            where !node.IsUnresponsive
-            where node.Id.Value != session.NodeId && session.IsVoter(node.Id.Value)
-            select CopyAsync(node, own);
-        return (await Task.WhenAll(copies)).Contains(true);
-    }
-
-    private async Task<bool> CopyAsync(Node voter, List<AuditEntry> own)
-    {
-        _copied.TryAdd(voter.Id, []);
-        var copied = _copied[voter.Id];
-        var missing = own.FindAll(entry => !copied.Contains(entry.Id));
-        if (missing.Count == 0)
-        {
-            return false;
-        }
-
-        copied.IntersectWith(own.Select(entry => entry.Id));
-        return await TryAsync(async () =>
-        {
-            foreach (var batch in missing.Chunk(AuditCommands.MaxEntries))
-            {
-                await session
-                    .Channels.Client(voter.Id.Value, voter.Address)
-                    .PutAuditAsync(new RecordAudit { Entries = { batch } }, deadline: DateTime.UtcNow + CallTimeout);
-                copied.UnionWith(batch.Select(entry => entry.Id));
-            }
-        });
-    }
-
-    private async Task<bool> TryAsync(Func<Task> send)
-    {
-        try
-        {
-            await send();
-            return true;
-        }
-        catch (RpcException failure)
-        {
-            host.Logger.LogDebug("Audit records stay on this node for now: {Reason}", failure.Status.Detail);
-            return false;
         }
     }
 }

@@ -81,19 +81,10 @@ internal sealed class AuditService(NodeHost host, Reads reads) : Audit.AuditBase
         entry.Subject.Split(' ', ',').Any(word => NamespaceName.OfSubject(word) == space)
         || entry.Subject.Split(' ', '/').Any(word => NamespaceName.IsQualified(word) && NamespaceName.OfComponent(word) == space);
 
-    private static IEnumerable<string> NotesOf(ClusterState state)
-    {
-        if (!AuditSender.IsReplicated(state))
-        {
-            yield return "records are not in backups yet, and only voters have those of other nodes. This ends with the first "
-                + "'pryvd component apply' after all nodes run 0.6. Nodes of 0.5 record nothing.";
-        }
-
-        foreach (var ring in state.AuditRings.Values.Where(ring => ring.IsFull))
-        {
-            yield return $"only the newest {ring.Capacity} '{ring.Name}' records are kept.";
-        }
-    }
+    private static IEnumerable<string> NotesOf(ClusterState state) =>
+        state
+            .AuditRings.Values.Where(ring => ring.IsFull)
+            .Select(ring => $"only the newest {ring.Capacity} '{ring.Name}' records are kept.");
 
     private static (long TimeMs, long Id) PositionOf(AuditEntry entry) => (entry.TimeMs, entry.Id);
 

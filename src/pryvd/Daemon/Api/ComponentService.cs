@@ -76,10 +76,9 @@ internal sealed class ComponentService(
             context,
             Caller.Identify(context, host.RequireSession().NodeName)
         );
-        plan.RefreshesFiles =
-            Commands.CommandVersions.FindNodeBehind(host.RequireStore().Read().State, Commands.FeatureVersions.RefreshedFiles)
-                is null;
-        plan.SingleServices = PartStops.AreSupported(host.RequireStore().Read().State);
+
+        // The command line of 0.9 still asks for these two.
+        (plan.RefreshesFiles, plan.SingleServices) = (true, true);
         IEnumerable<string> paths = Caller.GrantOf(context) is { IsRestricted: true } ? [] : request.NodePaths;
         await new MachineInspection(host).AddToAsync(plan, specs, paths, context.CancellationToken);
         return plan;
@@ -166,7 +165,7 @@ internal sealed class ComponentService(
         {
             Component = shown,
             Info = info,
-            SingleServices = PartStops.AreSupported(view.State),
+            SingleServices = true,
             File = request.WithFile ? SpecYaml.Format(component.Spec) : "",
             AfterDelete = VersionMessages.AfterDelete(view.State, new DeleteComponent { Name = name }),
             MachineLoss = { loss.Describe(component.Spec) },
@@ -408,9 +407,7 @@ internal sealed class ComponentService(
                     Name = spec.Name,
                     SpecJson = SpecJson.Write(spec),
                     IfVersion = component.Version,
-                    Scales =
-                        CommandVersions.FindNodeBehind(host.RequireStore().Read().State, FeatureVersions.ApprovedVersions)
-                            is null,
+                    Scales = true,
                 },
             },
         };

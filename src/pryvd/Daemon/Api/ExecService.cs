@@ -46,12 +46,6 @@ internal sealed class ExecService(NodeHost host, AuditLog audit, ArtifactService
         var session = host.RequireSession();
         InstanceNode.RequireOperator(session);
         var state = session.Store.Read().State;
-        if ((request.NewContainer is not null || request.Environment.Count > 0) && !PartStops.AreSupported(state))
-        {
-            throw Errors.Conflict(
-                "A new container or additional variables need pryvd 0.8 on all nodes. Upgrade the cluster first."
-            );
-        }
 
         var (instance, node) = request switch
         {

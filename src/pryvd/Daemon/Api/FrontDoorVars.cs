@@ -76,9 +76,7 @@ internal static class FrontDoorVars
             return $"{name.Key} protects nothing until the namespace {space} has a route for {host}.{known}";
         }
 
-        return CommandVersions.FindNodeBehind(state, FeatureVersions.NamespaceLogins) is { } node
-            ? $"The proxy on {node.Name} ignores {name.Key}, and serves the site without a login, until that node is upgraded."
-            : null;
+        return null;
     }
 
     private static bool IsNetwork(string text) => IPAddress.TryParse(text, out _) || IPNetwork.TryParse(text, out _);

@@ -30,7 +30,7 @@ internal static class NodeMessages
         };
         message.Duties.Add(Duties.ForNode(node).Select(duty => duty.Word()));
         var tags = node.ReportedTags.Without([EncryptionTag.Key]).With(node.Tags);
-        message.Tags.Add(LegacyWarningTags.Hide(DiskCopies.StripInternalTags(tags)).Items.ToDictionary());
+        message.Tags.Add(DiskCopies.StripInternalTags(tags).Items.ToDictionary());
         var isEncrypted = node.EffectiveTags.Items.GetValueOrDefault(EncryptionTag.Key) == EncryptionTag.Yes;
         message.DiskEncrypted = isEncrypted ? EncryptionTag.Yes : EncryptionTag.No;
         return message;

@@ -57,14 +57,9 @@ internal static class PublicAddresses
         };
     }
 
-    /// <exception cref="RpcException">A node is too old, none has an address, or port 53 is taken.</exception>
+    /// <exception cref="RpcException">No node has an address, or port 53 is taken.</exception>
     public static async Task RequireEnableAsync(ClusterState state, CancellationToken cancel)
     {
-        if (CommandVersions.FindNodeBehind(state, FeatureVersions.PublicDns) is { } old)
-        {
-            throw Refusal($"A delegated name needs pryvd 0.9 on all nodes, and {old.Name} runs {old.Version}.");
-        }
-
         var nodes = state
             .Nodes.Active.Where(node => node.Role != NodeRole.Witness)
             .Select(PublicNode.Of)

@@ -70,7 +70,6 @@ internal static class RestorePointRequests
         return await source.ConnectAsync(RestorePointStream.Kind.Name, Stream.Null, Stream.Null, cancel) switch
         {
             { Exit: not null } => null,
-            { Failure.StatusCode: StatusCode.Unimplemented } => $"{node.Name} needs pryvd 0.8 for that",
             { Failure: { } failure } when !cancel.IsCancellationRequested =>
                 $"on {node.Name}, {ConnectionFailure.Reason(failure)}",
             _ => $"{node.Name} did not finish in time",

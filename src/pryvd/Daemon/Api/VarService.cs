@@ -217,10 +217,7 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
         return new SetVars { Writes = { writes } };
     }
 
-    /// <summary>
-    /// Marks each write to an existing secret as secret before the request goes to the leader. A leader that runs pryvd 0.3 would
-    /// otherwise store the new value as plain text.
-    /// </summary>
+    /// <summary>Marks each write to an existing secret as secret.</summary>
     /// <returns>Informational messages for the caller.</returns>
     private static IReadOnlyList<string> KeepSecrets(SetVarsRequest request, List<VarName> names, ReadView view)
     {

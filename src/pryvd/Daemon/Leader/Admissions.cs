@@ -155,7 +155,7 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentLeaderLo
     /// <summary>The command compares only with the cluster version, which stays low until a newer feature is used.</summary>
     internal static void RequireCompatible(NodeRecord record)
     {
-        if (record.CommandVersion < CommandVersions.MinCompatible)
+        if (record.CommandVersion < CommandVersions.Floor)
         {
             throw Errors.Conflict(
                 $"The node runs pryvd {CommandVersions.ReleaseOf(record.CommandVersion)}, which is too old for this cluster. Install "

@@ -11,9 +11,7 @@ namespace Pryvd.Leader;
 /// </param>
 internal sealed class PressureTracker(TimeSpan minDuration)
 {
-    /// <summary>
-    /// The reason text of every rebalancing job starts with this prefix. A leader of release 0.4 uses it to recognize these jobs.
-    /// </summary>
+    /// <summary>The start of the reason of every rebalancing job.</summary>
     public const string Cause = "relief: ";
 
     private const long HourMs = 3_600_000;
@@ -57,10 +55,5 @@ internal sealed class PressureTracker(TimeSpan minDuration)
     public static int CountMovesInLastHour(ClusterState state, string kind) =>
         Moves(state).Count(job => job.Kind == kind && state.PastMs(job.StartedMs) > state.TimeMs - HourMs);
 
-    /// <summary>
-    /// Returns the rebalancing jobs. Jobs started by release 0.4 lack the rebalancing flag and are identified by the prefix of
-    /// their cause text.
-    /// </summary>
-    private static IEnumerable<Job> Moves(ClusterState state) =>
-        state.Jobs.Values.Where(job => job.Get(Rebalancing) || job.Cause.StartsWith(Cause, StringComparison.Ordinal));
+    private static IEnumerable<Job> Moves(ClusterState state) => state.Jobs.Values.Where(job => job.Get(Rebalancing));
 }

@@ -26,11 +26,6 @@ internal sealed class PurgeSweeper(MemberSession session)
 
     public async Task RunAsync(ClusterState state)
     {
-        if (CommandVersions.FindNodeBehind(state, FeatureVersions.CompletePurges) is not null)
-        {
-            return;
-        }
-
         var components = state.UserCounts.Keys.Select(instance => instance.Component).Distinct().ToList();
         _cursors.Keys.Except(components).ToList().ForEach(name => _cursors.Remove(name));
         foreach (var component in components.Where(name => state.Running.EmptyFrom(name) > 0))

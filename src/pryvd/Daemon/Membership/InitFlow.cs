@@ -45,7 +45,7 @@ internal static class InitFlow
             AuthorityCertificate = ByteString.CopyFrom(authority.Certificate.RawData),
             WrappedKeys = ByteString.CopyFrom(clusterKeys.WrapFor(recovery.PublicKey, clusterId)),
             RecoveryPublicKey = ByteString.CopyFrom(recovery.PublicKey),
-            ClusterVersion = CommandVersions.First,
+            ClusterVersion = CommandVersions.Floor,
         };
         bootstrap.Vars.AddRange(vars);
 

@@ -105,13 +105,7 @@ internal sealed class NodeInfoReporter(
         }
 
         var (tags, warnings, condition) = (TagsOf(node), CurrentWarnings(), ConditionOf(node));
-        if (!(session.Store.Read().State.Cluster?.ClusterVersion >= FeatureVersions.NodeWarnings))
-        {
-            // Below cluster version 5, warnings are stored as tags. A warning must not raise the version.
-            (tags, warnings) = (With(tags, LegacyWarningTags.Encode(warnings)), NodeWarnings.Empty);
-        }
-
-        if (IsCurrent(node, tags) && node.ReportedWarnings.Equals(warnings) && node.Condition == condition)
+        if (IsCurrent(node, tags) && node.Warnings.Equals(warnings) && node.Condition == condition)
         {
             return;
         }
@@ -150,7 +144,7 @@ internal sealed class NodeInfoReporter(
         );
 
         // Until the plugins have run, their recorded tags stay, so that a restart of the daemon displaces no instance.
-        return NodeTags.WithPlugins(tags, pluginTags() ?? LegacyWarningTags.Hide(node.ReportedTags).Items);
+        return NodeTags.WithPlugins(tags, pluginTags() ?? node.ReportedTags.Items);
     }
 
     private NodeWarnings CurrentWarnings() =>

@@ -266,13 +266,6 @@ internal sealed class PeerService(NodeHost host, LeaderCalls leader, ArtifactSto
         return host.Workloads.TestNetworkAsync(request, context.CancellationToken);
     }
 
-    public override Task<PutAuditReply> PutAudit(RecordAudit request, ServerCallContext context)
-    {
-        access.RequireOperator(context, request);
-        host.Audit.Merge(request.Entries);
-        return Task.FromResult(new PutAuditReply());
-    }
-
     public override Task<Pryv.V1.TestProgramsReply> TestPrograms(Pryv.V1.TestProgramsRequest request, ServerCallContext context)
     {
         access.RequireOperator(context, request);

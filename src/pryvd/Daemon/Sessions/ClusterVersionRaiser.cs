@@ -27,17 +27,14 @@ internal sealed class ClusterVersionRaiser(
     /// Whether the command needs a higher cluster version and must therefore be proposed through this class. This is rare.
     /// </summary>
     public bool AppliesTo(CommandEnvelope command) =>
-        (
-            CommandVersions.PreferredBy(command) is > CommandVersions.First and var wanted
-            && wanted > (state().Cluster?.ClusterVersion ?? wanted)
-        ) || BringsOlderNode(command);
+        CommandVersions.PreferredBy(command) > state().Cluster?.ClusterVersion || BringsOlderNode(command);
 
     public async Task<ProposalResult> ProposeAsync(CommandEnvelope command)
     {
         await _lock.WaitAsync();
         try
         {
-            if (BringsOlderNode(command))
+            if (BringsOlderNode(command) && !VersionFloor.IsBelow(state()))
             {
                 return await propose(command);
             }
@@ -45,6 +42,15 @@ internal sealed class ClusterVersionRaiser(
             if (await confirm() is null)
             {
                 return new ProposalResult(ProposalStatus.NotLeader, LogIndex.Zero, null, "leadership was lost");
+            }
+
+            foreach (var step in VersionFloor.CommandsFor(state()))
+            {
+                step.Actor = command.Actor;
+                if (await propose(step) is { Status: not ProposalStatus.Applied } failed)
+                {
+                    return failed;
+                }
             }
 
             return await RaiseAsync(command) ?? await propose(command);

@@ -18,7 +18,7 @@ internal static class LastLeaderFile
     public static long? Read(DataFolder folder, ClusterState state)
     {
         var file = new FileInfo(folder.LastLeaderPath);
-        if (!IsKept(state) || !file.Exists)
+        if (!file.Exists)
         {
             return null;
         }
@@ -29,12 +29,9 @@ internal static class LastLeaderFile
     public static PeriodicTask Periodic(MemberSession session) =>
         new("recording the last contact with a leader", Interval, () => Update(session)) { DelaysFirstRun = true };
 
-    /// <summary>Release 0.5 does not write the file below cluster version 5, so a gap proves nothing there.</summary>
-    private static bool IsKept(ClusterState state) => state.Cluster is { ClusterVersion: >= FeatureVersions.OldDiskRecords };
-
     private static void Update(MemberSession session)
     {
-        if (session.LeaderSilence is not { } silence || silence > Interval || !IsKept(session.Store.Read().State))
+        if (session.LeaderSilence is not { } silence || silence > Interval)
         {
             return;
         }

@@ -75,7 +75,7 @@ internal static class StartCheck
         if (state.Nodes.Find(self)?.CommandVersion < CommandVersions.Known)
         {
             var outdated = state
-                .Nodes.Active.Where(node => node.Id != self && node.CommandVersion < CommandVersions.MinCompatible)
+                .Nodes.Active.Where(node => node.Id != self && node.CommandVersion < CommandVersions.Floor)
                 .Select(node => new Member(MemberId.None, node.Id.Value, node.Address, MemberRole.Learner))
                 .Take(Configuration.MaxMembers);
             using var channels = CreateChannels(context);
@@ -237,10 +237,10 @@ internal static class StartCheck
                 }
             })
         );
-        if (answers.FirstOrDefault(answer => answer?.CommandVersion < CommandVersions.MinCompatible) is { } older)
+        if (answers.FirstOrDefault(answer => answer?.CommandVersion < CommandVersions.Floor) is { } older)
         {
             var (oldest, present) = (
-                CommandVersions.ReleaseOf(CommandVersions.MinCompatible),
+                CommandVersions.ReleaseOf(CommandVersions.Floor),
                 CommandVersions.ReleaseOf(CommandVersions.Known)
             );
             throw new SessionException(

@@ -30,11 +30,6 @@ internal sealed class StandbyScrubber(StandbyManager standbys)
     public static IEnumerable<NodeWarning> Warnings(StandbyContext context, IEnumerable<DataCopy> copies)
     {
         var state = context.State;
-        if (!(state.Cluster?.ClusterVersion >= FeatureVersions.NodeWarnings))
-        {
-            yield break;
-        }
-
         foreach (var group in copies.Where(copy => copy.Instance is not null).GroupBy(copy => copy.Instance!.Value))
         {
             var standby = new StandbyFolder(context.Paths.Standby(group.Key));

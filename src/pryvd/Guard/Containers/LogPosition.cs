@@ -37,13 +37,6 @@ internal sealed class LogPosition(string path, TimeProvider clock)
             (_time, _copiedAtTime) = (time, count);
         }
 
-        // If the saved timestamp lies in the future, subtract the time zone offset. Release 0.2 saved podman's local times as if
-        // they were UTC.
-        if (_time.Length == SecondCharacters && SecondOf(_time) > clock.GetUtcNow())
-        {
-            _time = Text(SecondOf(_time) - clock.LocalTimeZone.GetUtcOffset(clock.GetUtcNow()));
-        }
-
         return this;
     }
 

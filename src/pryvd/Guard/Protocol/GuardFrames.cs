@@ -19,20 +19,8 @@ internal static class GuardFrames
     /// </summary>
     public const int Version = 11;
 
-    /// <summary>The oldest protocol version, that of release 0.4, with which the daemon starts instances and commands.</summary>
-    public const int MinVersion = 7;
-
-    /// <summary>The first protocol version that can run a cloned component isolated from the network.</summary>
-    public const int WithIsolation = 8;
-
-    /// <summary>The first protocol version that gives bridges the names by which the firewall isolates namespaces.</summary>
-    public const int WithNamespaces = 9;
-
-    /// <summary>The first protocol version with which guards extend leases by promises.</summary>
-    public const int WithPromises = 10;
-
-    /// <summary>The first protocol version that connects a session to the main process of a container.</summary>
-    public const int WithAttach = 11;
+    /// <summary>The protocol version of the previous release. The daemon starts no instance or command with an older guard.</summary>
+    public const int MinVersion = 11;
 
     public static byte[] Encode(IMessage message)
     {

@@ -5,7 +5,7 @@ namespace Pryvd.Specs.Compose;
 
 /// <summary>
 /// Works out a compose project's data folders from the component already in the cluster. This is needed when the saved volume
-/// mapping lacks a folder: either version 0.4 created it, or the project was applied as a converted component file.
+/// mapping lacks a folder: the project may have been applied as a converted component file.
 /// </summary>
 /// <param name="versions">See <see cref="ComposeEnvironment.Versions"/>.</param>
 internal sealed partial class ExistingFolders(IReadOnlyList<ComponentSpec> versions)
@@ -139,8 +139,8 @@ internal sealed partial class ExistingFolders(IReadOnlyList<ComponentSpec> versi
                 && part.Folders[target] == outer + target[above.TrimEnd('/').Length..]
             );
 
-    // Matches the number that tells apart data folders with the same name. Before version 0.4, folders were named after the last
-    // segment of their path, so names could repeat.
+    // Matches the number that tells apart data folders with the same name. In old deployments, folders are named after the last
+    // segment of their path, so names can repeat.
     [GeneratedRegex("-[0-9]+$", RegexOptions.CultureInvariant)]
     private static partial Regex NumericSuffix();
 }

@@ -3,14 +3,14 @@ namespace Pryvd.Mirror.Files;
 /// <summary>Paths within a mirrored folder, such as "a/b". The empty path is the folder itself.</summary>
 internal static class TreePath
 {
-    /// <summary>Release 0.8 takes every name with this start for that of an unnamed file.</summary>
-    public const string LegacyUnnamedPrefix = ".pryvd-unnamed-";
+    /// <summary>A scrub leaves out every name with this start, because old standbys have unnamed files without the random part.</summary>
+    public const string ReservedPrefix = ".pryvd-unnamed-";
 
     /// <summary>
     /// Files that were opened with O_TMPFILE have such a name on the standby, until they are linked or closed. The random part keeps
     /// it apart from the names of services.
     /// </summary>
-    public const string UnnamedPrefix = LegacyUnnamedPrefix + "9c41e7b2d05a4f68b3d7-";
+    public const string UnnamedPrefix = ReservedPrefix + "9c41e7b2d05a4f68b3d7-";
 
     public static string Join(string folder, string name) => folder.Length == 0 ? name : $"{folder}/{name}";
 

@@ -26,7 +26,7 @@ internal sealed record BatchPlan(Checkpoint End)
     /// <summary>Deleted files that the history keeps.</summary>
     public List<string> Trashed { get; init; } = [];
 
-    /// <summary>One for each of the <see cref="Patches"/>. A plan of release 0.8 has none.</summary>
+    /// <summary>One for each of the <see cref="Patches"/>. An old stored plan has none.</summary>
     public List<SpaceChange> Spaces { get; init; } = [];
 
     public static BatchPlan Decode(ref ByteReader reader) =>

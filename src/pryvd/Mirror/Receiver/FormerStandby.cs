@@ -68,11 +68,6 @@ internal static class FormerStandby
     private static Descriptor? OpenBase(string tree)
     {
         using var work = Descriptor.OpenPath(tree + StandbyStore.WorkSuffix, Posix.Folder);
-        var folder = work.TryOpen(HistoryBase.FolderName, Posix.Folder);
-
-        // A sender of release 0.8 has this lock until the base is complete.
-        folder?.WaitForLock();
-        folder?.Unlock();
-        return folder;
+        return work.TryOpen(HistoryBase.FolderName, Posix.Folder);
     }
 }

@@ -15,7 +15,7 @@ internal sealed class History(Descriptor folder) : IDisposable
     private const string TreeName = "tree";
     private const string DeletedName = "deleted";
 
-    /// <summary>Marks the files in a trash that had further names. Release 0.8 reads such a name as a number too.</summary>
+    /// <summary>Marks the files in a trash that had further names.</summary>
     private const string LinkedPrefix = "0";
 
     /// <summary>A pinned point gives way just before the standby would refuse changes, which is at one reserve.</summary>

@@ -39,7 +39,7 @@ internal sealed class ReceiverSession(Standby standby, Link link)
     private long _catchUpTimeMs;
     private long? _scrubId;
     private bool _holdsTree;
-    private bool _hasOffer;
+
     private long _flushedAtMs;
     private long _spaceCheckedAt;
     private double _throttleMs;
@@ -92,10 +92,9 @@ internal sealed class ReceiverSession(Standby standby, Link link)
     {
         standby.RequireUsable();
 
-        // A sender of release 0.8 makes no offer.
-        if (kind is MessageKind.Resume or MessageKind.ListFiles or MessageKind.OpenTree)
+        if (kind is MessageKind.Resume or MessageKind.OpenTree)
         {
-            (standby.Mismatch, standby.SenderSkipsUnreadable) = (null, _hasOffer);
+            standby.Mismatch = null;
             if (_phase is null && (standby.Store.State is { IsCatchingUp: true } or { IsComplete: false }))
             {
                 standby.Use(standby.Store.DiscardCatchUp);
@@ -106,16 +105,16 @@ internal sealed class ReceiverSession(Standby standby, Link link)
         {
             case MessageKind.Offer when _phase is null:
                 standby.Mismatch = ChangeKinds.Decode(ref body).FindMismatch(ChangeKinds.Known);
-                _hasOffer = true;
+
                 break;
             case MessageKind.Resume when _phase is null && ResumableStream != 0:
                 (_phase, standby.IsUnverified) = (ReceiverPhase.Applying, false);
                 NoteIntents(body);
                 Acknowledge(flushes: true);
                 break;
-            case MessageKind.ListFiles or MessageKind.OpenTree when _phase is null && !_holdsTree:
+            case MessageKind.OpenTree when _phase is null && !_holdsTree:
                 _listing = OpenTree(StreamPlace.Decode(ref body));
-                SendFiles(kind == MessageKind.ListFiles ? _listing.All() : [_listing.Root]);
+                SendFiles([_listing.Root]);
                 break;
             case MessageKind.ListFolder when _holdsTree:
                 SendFiles(_listing!.EntriesOf(body.ReadText()));
@@ -134,10 +133,6 @@ internal sealed class ReceiverSession(Standby standby, Link link)
                 }
 
                 standby.Use(() => standby.Store.BeginCatchUp(_catchUp.Start));
-                if (!body.Read<bool>())
-                {
-                    ReleaseTree();
-                }
 
                 Acknowledge(flushes: false);
                 break;

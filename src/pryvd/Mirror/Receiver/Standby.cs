@@ -80,9 +80,6 @@ internal sealed class Standby
     /// <inheritdoc cref="StandbyStatus.IsUnverified"/>
     public bool IsUnverified { get; set; } = true;
 
-    /// <summary>Whether the sender's catch-up leaves out unreadable blocks. That of release 0.8 ends at the first one.</summary>
-    public bool SenderSkipsUnreadable { get; set; }
-
     public Backlog Backlog { get; } = new();
 
     public double BacklogMs => Backlog.TimeToApplyMs(Store.BacklogBytes, Backlog.Files);
@@ -294,7 +291,7 @@ internal sealed class Standby
         Backlog.OnApplied(bytes, files, Environment.TickCount64 - _appliedAtMs);
 
         var result = Store.Scrub.Result == previous ? null : Store.Scrub.Result;
-        if (result?.Unreadable > 0 ? SenderSkipsUnreadable : result?.Differences > 0)
+        if (result?.Unreadable > 0 || result?.Differences > 0)
         {
             if (Store.Scrub.DifferingPath is { } path)
             {

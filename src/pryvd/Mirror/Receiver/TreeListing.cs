@@ -10,10 +10,6 @@ internal sealed class TreeListing(Descriptor tree, ChangeSet? changes)
 {
     public ListedFile Root => Describe("", new FileKind(FileType.Folder), tree);
 
-    /// <summary>Everything, with parents before their entries.</summary>
-    public IEnumerable<ListedFile> All() =>
-        tree.Walk().Select(entry => Describe(entry.Path, entry.Parent, entry.Name)).Prepend(Root);
-
     public IEnumerable<ListedFile> EntriesOf(string path)
     {
         using var folder = tree.OpenFolder(path);

@@ -10,7 +10,7 @@ internal sealed class BlockRepair(Link link, BlockingCollection<byte[]> replies,
 {
     private const int TimeoutMs = 10_000;
 
-    /// <summary>A receiver of release 0.8 does not answer, and a late answer must not be taken for the next.</summary>
+    /// <summary>A late answer must not be taken for the next.</summary>
     private bool _isUnanswered;
 
     /// <returns>Whether the block is readable again.</returns>

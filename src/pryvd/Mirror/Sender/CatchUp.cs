@@ -43,32 +43,29 @@ internal sealed class CatchUp(
     private CatchUpPlan Plan => nodes.Plan!;
 
     /// <param name="place">The state of the standby's data, if it knows one.</param>
-    /// <param name="listsFolders">False for a receiver of release 0.8.</param>
-    public void Begin(StreamPlace place, bool listsFolders)
+    public void Begin(StreamPlace place)
     {
-        var listing = listsFolders
-            ? StandbyListing.Open(link, Receive, nodes.Log.FindOrigin())
-            : StandbyListing.ReadAll(link, Receive);
+        var root = StandbyListing.Open(link, Receive, nodes.Log.FindOrigin());
         nodes.Log.FlushEarlierWrites();
         lock (nodes.Gate)
         {
             nodes.Plan = new CatchUpPlan(nodes, outbox.Stream, outbox.Restart())
             {
-                Listing = listing,
-                Filter = nodes.Log.Watch(listing.Root.Changes is null ? place : null),
+                Filter = nodes.Log.Watch(root.Changes is null ? place : null),
             };
-            Plan.Add(new FileToCompare(nodes.Root, listing.Root));
+            Plan.Add(new FileToCompare(nodes.Root, root));
         }
 
         MirrorLog.Write($"The standby needs a catch-up. Comparing {(Plan.Filter is null ? "all" : "the changed")} files.");
-        link.Send(Link.Begin(MessageKind.BeginCatchUp).Write(outbox.Stream).Write(Plan.Start).Write(listing.NeedsHold));
+        // A receiver of 0.9 reads whether it must hold its tree.
+        link.Send(Link.Begin(MessageKind.BeginCatchUp).Write(outbox.Stream).Write(Plan.Start).Write(true));
         outbox.StartSending(Plan.Start);
     }
 
     /// <summary>Works through the plan, which an earlier connection may have begun.</summary>
     public void Finish()
     {
-        var folders = new FolderComparison(nodes, outbox, Plan, path => Plan.Listing.List(path, link, Receive));
+        var folders = new FolderComparison(nodes, outbox, Plan, path => StandbyListing.List(path, link, Receive));
         for (var holdsTree = true; ; )
         {
             outbox.Progress = Plan.Progress;

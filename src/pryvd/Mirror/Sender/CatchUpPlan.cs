@@ -48,8 +48,6 @@ internal sealed class CatchUpPlan(NodeTable nodes, long stream, long start) : ID
 
     public long Start => start;
 
-    public required StandbyListing Listing { get; init; }
-
     /// <summary>Null if everything must be compared.</summary>
     public required ContentFilter? Filter { get; init; }
 

@@ -119,7 +119,7 @@ internal sealed class SenderSession(NodeTable nodes, Outbox outbox, Link link, T
     /// <param name="rest">The standby's place, and the stream, start and position of a catch-up that it has kept.</param>
     private void Start(long stream, long position, ChangeKinds receiver, ByteReader rest)
     {
-        var place = StreamPlace.Decode(ref rest);
+        var place = rest.Read<StreamPlace>();
         link.Send(Link.Begin(MessageKind.Offer).Write(ChangeKinds.Known.Bits));
         if (ChangeKinds.Known.FindMismatch(receiver) is { } mismatch)
         {
@@ -150,9 +150,7 @@ internal sealed class SenderSession(NodeTable nodes, Outbox outbox, Link link, T
         else
         {
             nodes.Plan?.Dispose();
-            StartCatchUp(catchUp =>
-                catchUp.Begin(place ?? new(stream, position, StreamPlace.UnknownIntents), listsFolders: place is not null)
-            );
+            StartCatchUp(catchUp => catchUp.Begin(place));
         }
 
         _threads.Add(Threads.Start("send", () => Guard(Send)));

@@ -20,7 +20,7 @@ internal enum ChangeKind : byte
     Zero = 8,
     SetMetadata = 9,
 
-    /// <summary>Sets the modification time, and reserves space for the range, if any. Release 0.8 ignores the range.</summary>
+    /// <summary>Sets the modification time, and reserves space for the range, if any.</summary>
     Touch = 10,
 
     /// <summary>The data is the sender's hash from <see cref="ScrubHashes"/>, or empty if it could not read the range.</summary>

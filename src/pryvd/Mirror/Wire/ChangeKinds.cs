@@ -8,11 +8,7 @@ internal readonly record struct ChangeKinds(ulong Bits)
     /// <summary>The kinds that this program sends and applies.</summary>
     public static readonly ChangeKinds Known = Create(Enum.GetValues<ChangeKind>());
 
-    /// <summary>The kinds of release 0.8, which does not name them.</summary>
-    private static readonly ChangeKinds Implied = Create(Enum.GetValues<ChangeKind>().Where(kind => kind <= ChangeKind.EndScrub));
-
-    /// <summary>Reads the last field of a message, which may be absent.</summary>
-    public static ChangeKinds Decode(ref ByteReader reader) => reader.Rest.IsEmpty ? Implied : new(reader.Read<ulong>());
+    public static ChangeKinds Decode(ref ByteReader reader) => new(reader.Read<ulong>());
 
     /// <summary>Returns why a sender with these kinds cannot stream to a receiver, or null if it can.</summary>
     public string? FindMismatch(ChangeKinds receiver) =>

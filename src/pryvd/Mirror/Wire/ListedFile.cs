@@ -3,7 +3,7 @@ using Pryvd.Mirror.Files;
 
 namespace Pryvd.Mirror.Wire;
 
-/// <summary>One name in the standby's folder at the start of a catch-up. Release 0.8 sends only the parameters.</summary>
+/// <summary>One name in the standby's folder at the start of a catch-up.</summary>
 internal sealed record ListedFile(string Path, FileKind Kind, ulong Inode, long Size, UInt128 MetadataHash)
 {
     public string Name => TreePath.Split(Path).Name;
@@ -27,7 +27,7 @@ internal sealed record ListedFile(string Path, FileKind Kind, ulong Inode, long 
     public static List<ListedFile> DecodeAll(ByteReader reader)
     {
         var files = reader.ReadList(Decode);
-        foreach (var file in reader.Rest.IsEmpty ? [] : files)
+        foreach (var file in files)
         {
             (file.Born, file.Modified) = (reader.Read<long>(), reader.ReadTime());
             (file.HasLinks, file.IsReplaced) = (reader.Read<bool>(), reader.Read<bool>());

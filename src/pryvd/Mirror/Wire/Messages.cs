@@ -33,9 +33,6 @@ internal enum MessageKind : byte
     /// <summary>From the sender: the stream continues at the position of the welcome. The number of intents follows.</summary>
     Resume = 16,
 
-    /// <summary>From the sender, if either end is of release 0.8: asks for all files, to prepare a catch-up.</summary>
-    ListFiles = 17,
-
     /// <summary>From the sender: the stream's id, its next position, and whether hashes will be requested.</summary>
     BeginCatchUp = 18,
 

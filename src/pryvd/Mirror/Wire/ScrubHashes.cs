@@ -22,6 +22,6 @@ internal static class ScrubHashes
     /// <summary>The order of the names does not matter.</summary>
     public static UInt128 HashNames(IEnumerable<string> names) =>
         names
-            .Where(name => !name.StartsWith(TreePath.LegacyUnnamedPrefix, StringComparison.Ordinal))
+            .Where(name => !name.StartsWith(TreePath.ReservedPrefix, StringComparison.Ordinal))
             .Aggregate(UInt128.Zero, (sum, name) => sum + XxHash128.HashToUInt128(Posix.Name(name)));
 }

@@ -20,17 +20,11 @@ internal static class CopiedHome
     /// <exception cref="IOException">The folder could not be created.</exception>
     public static string CreateStaging(AgentPaths paths, InstanceId instance, long job)
     {
-        var (copy, legacyPath) = (paths.Copied(instance, job), paths.Staging(instance, job));
+        var copy = paths.Copied(instance, job);
         var privateParent = Path.GetDirectoryName(copy)!;
         foreach (var folder in new[] { paths.Homes, Path.GetDirectoryName(privateParent)!, privateParent })
         {
             DurableFile.CreateFolder(folder);
-        }
-
-        // A version 0.2 daemon may have started this transfer in a different folder. Move the data to the current location.
-        if (Directory.Exists(legacyPath) && !Directory.Exists(copy))
-        {
-            CopyStore.Rename(legacyPath, copy);
         }
 
         // The link lets an operator watch the progress of the transfer from the "homes" folder.

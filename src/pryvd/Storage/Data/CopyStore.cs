@@ -13,7 +13,7 @@ namespace Pryvd.Agent.Data;
 /// </summary>
 internal static class CopyStore
 {
-    /// <summary>Name suffix of a folder whose deletion has started. pryvd 0.4 also deletes folders with this suffix.</summary>
+    /// <summary>Name suffix of a folder whose deletion has started.</summary>
     public const string TrashSuffix = ".purged-";
 
     /// <summary>Serializes renames. Callers also hold this lock while they check a precondition for a rename.</summary>

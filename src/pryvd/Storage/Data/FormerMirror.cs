@@ -15,7 +15,7 @@ internal sealed record FormerMirror(string Path)
 {
     public const string ParentName = ".history";
 
-    /// <summary>Release 0.8 would take a history that a sender continues for one of its own, so such a tree has another name.</summary>
+    /// <summary>The name of a tree whose history a sender continues.</summary>
     private const string PromotedName = "promoted";
 
     /// <summary>The tree, which is missing if it was promoted.</summary>
@@ -42,7 +42,7 @@ internal sealed record FormerMirror(string Path)
         }
     }
 
-    /// <summary>Whether a sender of release 0.8 has begun a copy of the promoted tree, and not finished it.</summary>
+    /// <summary>Whether the <see cref="HistoryBase"/> of the promoted tree was begun, and not finished.</summary>
     public bool HasUnfinishedBase =>
         Directory.Exists($"{Work}/{HistoryBase.FolderName}")
         && !File.Exists($"{Work}/{HistoryBase.FolderName}/{HistoryBase.IndexName}");

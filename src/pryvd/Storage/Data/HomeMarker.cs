@@ -47,8 +47,8 @@ internal sealed partial record HomeMarker(
     public Owner? Before { get; init; }
 
     /// <summary>
-    /// Whether the files in the folder belong to the component's Unix user. pryvd 0.3 and earlier changed only the owner of the
-    /// folder, not of its files.
+    /// Whether the files in the folder belong to the component's Unix user. Otherwise only the folder
+    /// itself may.
     /// </summary>
     public bool IsGiven { get; init; }
 
@@ -66,7 +66,7 @@ internal sealed partial record HomeMarker(
 
     /// <summary>
     /// The folder holds no data of users who were removed up to this Raft log position (see
-    /// <see cref="Model.Users.UserTombstone.RemovedAt"/>). Empty if unknown, as in files written by version 0.3.
+    /// <see cref="Model.Users.UserTombstone.RemovedAt"/>). Empty if unknown.
     /// </summary>
     public string Left
     {

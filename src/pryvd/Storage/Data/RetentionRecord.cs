@@ -5,7 +5,7 @@ namespace Pryvd.Agent.Data;
 
 /// <summary>
 /// A file next to an unused data folder that says how long to keep the folder. If the folder has a marker file, the expiry time
-/// goes there instead, because version 0.4 reads it from there.
+/// goes there instead.
 /// </summary>
 /// <param name="Inode">The folder's inode number, so that the record does not apply to a later folder with the same name.</param>
 internal sealed partial record RetentionRecord(ulong Inode, RetentionTerms Terms)

@@ -143,7 +143,7 @@ internal sealed partial record StandbyFolder(string Path)
     public LockFile AcquireLock() =>
         LockFile.TryAcquire($"{Work}/lock", out _) ?? throw new IOException("the previous standby sync is still running");
 
-    /// <summary>Returns the checksum of a tree, or null if release 0.5 wrote the tree.</summary>
+    /// <summary>Returns the checksum of a tree, or null if its content was not recorded.</summary>
     public CopyChecksum? ChecksumOf(string tree, CopyContent? content)
     {
         if (content is null)
@@ -246,12 +246,8 @@ internal sealed partial record StandbyFolder(string Path)
 
     /// <summary>Keeps the standby's latest complete snapshot as a record of the data from before a component update.</summary>
     /// <param name="version">The component version that is about to be deployed.</param>
-    /// <param name="hasRun">
-    /// Whether the previous component version ran successfully. If not, the snapshot from before the earlier update is kept
-    /// instead, if there is one.
-    /// </param>
     /// <param name="tree">The tree with that snapshot, if the complete one keeps changing.</param>
-    public void KeepPreUpdateCopy(long version, bool hasRun, string? tree = null)
+    public void KeepPreUpdateCopy(long version, string? tree = null)
     {
         lock (Gate)
         {
@@ -260,13 +256,7 @@ internal sealed partial record StandbyFolder(string Path)
                 Write(
                     complete with
                     {
-                        Kept =
-                            complete.Kept is { } older && !hasRun
-                                ? older with
-                                {
-                                    Version = version,
-                                }
-                                : new PreUpdateCopy(tree ?? complete.Tree, complete.MomentMs, version, complete.Content),
+                        Kept = new PreUpdateCopy(tree ?? complete.Tree, complete.MomentMs, version, complete.Content),
                     }
                 );
             }
@@ -463,14 +453,14 @@ internal sealed record CompleteCopy(string Tree, long MomentMs, int HeldMs, long
     /// <summary>The Raft log index at which the standby node was chosen, as known when the sync started.</summary>
     public long Term { get; init; }
 
-    /// <summary>Null if release 0.5 or a mirror wrote the copy.</summary>
+    /// <summary>Null for a mirror, and for an old copy without a checksum.</summary>
     public CopyContent? Content { get; init; }
 
     /// <inheritdoc cref="StandbyCopy.ConfirmedMs"/>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public long? ConfirmedMs { get; init; }
 
-    /// <summary>How a <see cref="Kept"/> point is stored. Release 0.8 would take its placeholder for the data.</summary>
+    /// <summary>A <see cref="Kept"/> point is stored under this name, because its tree is only a placeholder.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public PreUpdateCopy? KeptPoint { get; init; }
 

@@ -32,15 +32,15 @@ public sealed class BackupFailoverTests
         Assert.Equal(Home, NodeIf(node => node with { State = NodeState.Dead }));
         Assert.Equal(
             Home,
-            NodeIf(node => node with { ReportedWarnings = NodeWarnings.From([new(NodeWarningKind.StandbyOutdated, "wiki/0")]) })
+            NodeIf(node => node with { Warnings = NodeWarnings.From([new(NodeWarningKind.StandbyOutdated, "wiki/0")]) })
         );
         Assert.Equal(
             Home,
-            NodeIf(node => node with { ReportedWarnings = NodeWarnings.From([new(NodeWarningKind.StandbyMissing, "wiki/0")]) })
+            NodeIf(node => node with { Warnings = NodeWarnings.From([new(NodeWarningKind.StandbyMissing, "wiki/0")]) })
         );
         Assert.Equal(
             Standby,
-            NodeIf(node => node with { ReportedWarnings = NodeWarnings.From([new(NodeWarningKind.StandbyOutdated, "other/0")]) })
+            NodeIf(node => node with { Warnings = NodeWarnings.From([new(NodeWarningKind.StandbyOutdated, "other/0")]) })
         );
 
         NodeId? NodeIf(Func<Node, Node> change) => FrequentBackupSchedule.NodeOf(With(Standby, change), _wiki);

@@ -14,16 +14,13 @@ public sealed class StandbyFolderTests : IDisposable
         var standby = new StandbyFolder(Path.Combine(_folder.Path, "homes/db/0.standby"));
         standby.Create();
         Round(standby, "a");
-        standby.KeepPreUpdateCopy(2, hasRun: true);
+        standby.KeepPreUpdateCopy(2);
         Round(standby, "b");
         Round(standby, "c");
         Assert.Equal(new PreUpdateCopy("a", 1, 2), standby.Complete!.Kept);
         Assert.Equal((standby.TreeOf("a"), null), (standby.PreUpdateTreeOf(1), standby.PreUpdateTreeOf(2)));
 
-        // The previous version never ran successfully, so its data is not a rollback target.
-        standby.KeepPreUpdateCopy(3, hasRun: false);
-        Assert.Equal(new PreUpdateCopy("a", 1, 3), standby.Complete.Kept);
-        standby.KeepPreUpdateCopy(4, hasRun: true);
+        standby.KeepPreUpdateCopy(4);
         Assert.Equal(new PreUpdateCopy("c", 1, 4), standby.Complete.Kept);
 
         standby.ReleasePreUpdateCopy();

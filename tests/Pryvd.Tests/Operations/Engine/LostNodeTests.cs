@@ -69,9 +69,6 @@ public sealed class LostNodeTests
         Assert.Contains("'pryvd component adopt core/0 --from n1:homes/core/0.moved-1'", Job.Message, StringComparison.Ordinal);
         var shown = Pryvd.Api.ComponentMessages.ToProto(_records.State, Core);
         Assert.True(shown.NewerData);
-
-        // The CLI of release 0.4 has only the text.
-        Assert.True(LegacyPhrases.SaysNewerData(shown.Detail));
     }
 
     /// <summary>The copy is retained for a day, or longer if its node reports so. A later backup supersedes it.</summary>
@@ -83,8 +80,8 @@ public sealed class LostNodeTests
         var later = _records.State with { TimeMs = _records.State.TimeMs + LostHome.DefaultRetentionMs };
         Assert.Equal("", LostHome.PreviousCopyAdvice(later, Core));
 
-        var tags = LegacyWarningTags.Encode([new NodeWarning(NodeWarningKind.DataLeftBehind, "core/0.moved-1")]);
-        later = later with { Nodes = later.Nodes.Put(later.Nodes.FindActive("n1")! with { ReportedTags = tags }) };
+        var warnings = NodeWarnings.From([new NodeWarning(NodeWarningKind.DataLeftBehind, "core/0.moved-1")]);
+        later = later with { Nodes = later.Nodes.Put(later.Nodes.FindActive("n1")! with { Warnings = warnings }) };
         Assert.NotEqual("", LostHome.PreviousCopyAdvice(later, Core));
         Assert.Equal(
             "",

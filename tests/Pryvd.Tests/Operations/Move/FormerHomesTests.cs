@@ -329,7 +329,7 @@ public sealed class FormerHomesTests : IDisposable
         standby.Create();
         Directory.CreateDirectory(standby.TreeOf("a"));
         standby.MarkComplete(new CompleteCopy("a", 1, 0));
-        standby.KeepPreUpdateCopy(2, hasRun: true);
+        standby.KeepPreUpdateCopy(2);
         var records = Commands.ComponentCommandBuilder.Cluster();
         records.Apply(Commands.ComponentCommandBuilder.Put(Commands.ComponentCommandBuilder.Spec("core")));
         var (component, assignment) = (records.State.Running.Components["core"], InitialAssignment with { HomeMade = true });

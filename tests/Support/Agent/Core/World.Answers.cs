@@ -218,13 +218,11 @@ internal sealed partial class World
                 new LogIndex(++Applied)
             )
             {
-                ReportedNote = status.Note.Length > 0 ? Pryvd.Leader.ReportReader.ReasonOf(status) : StatusReason.None,
+                ReportedNote = Pryvd.Leader.ReportReader.ReasonOf(status),
                 Served = ServedPorts.Parse(status.Served),
                 FailedParts = status.FailedParts,
             };
 
-            // Whatever the agent reports, a node of 0.4 must read the same note from the legacy wording.
-            Assert.Equal(LegacyStatusText.Decode(LegacyStatusText.Encode(status.Detail)), _recorded[instance].Reason);
             if (
                 status.HomeMade
                 && _assignments.TryGetValue(instance, out var assignment)

@@ -234,7 +234,7 @@ internal sealed partial class World
         )
         {
             All = _elsewhere,
-            RecordsNotes = true,
+
             Unverified = Unverified,
             SucceededSteps = SucceededSteps,
         };

@@ -43,7 +43,7 @@ public sealed partial class AgentCore
         }
     }
 
-    /// <summary>Completes the hashes of a process that version 0.5 started, so that a key rotation does not restart it.</summary>
+    /// <summary>Completes the hashes of a process that was started without the stable one, so that a key rotation does not restart it.</summary>
     private void RecordStableStartHash(InstanceRuntime runtime, Configuration configuration)
     {
         if (

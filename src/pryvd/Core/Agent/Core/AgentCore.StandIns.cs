@@ -78,8 +78,7 @@ public sealed partial class AgentCore
 
     /// <summary>Whether processes of the new version can be started while the previous version is still running.</summary>
     private bool CanOverlap(InstanceRuntime runtime) =>
-        _assignments.RecordsNotes
-        && !(runtime.Assignment!.Previous is { HasOtherParts: true } && MainProcesses(runtime).Any(RunsOtherVersion))
+        !(runtime.Assignment!.Previous is { HasOtherParts: true } && MainProcesses(runtime).Any(RunsOtherVersion))
         && !UnfinishedSteps(runtime).Any(step => NeedsChangedPart(step, acceptsStandIns: false));
 
     /// <summary>

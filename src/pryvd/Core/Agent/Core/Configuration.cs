@@ -13,10 +13,7 @@ public sealed record Configuration
     /// </summary>
     public const string StartKey = "";
 
-    /// <summary>
-    /// Like <see cref="StartKey"/>, but this hash stays the same when secrets are encrypted with a new key. Version 0.5 records
-    /// and compares only the other hash.
-    /// </summary>
+    /// <summary>Like <see cref="StartKey"/>, but this hash stays the same when secrets are encrypted with a new key.</summary>
     internal const string StableStartKey = "/start";
 
     /// <summary>Key in <see cref="ContentHashes"/> for the role of a replica. It cannot collide with a file path.</summary>

@@ -38,12 +38,6 @@ public sealed record NodeAssignments(
     );
 
     /// <summary>
-    /// Whether instance statuses in the cluster state can include a machine-readable reason code. Requires version 5 of the Raft
-    /// command set.
-    /// </summary>
-    public bool RecordsNotes { get; init; }
-
-    /// <summary>
     /// Instances that must not start yet, because this node's disk may have been restored from an outdated image.
     /// </summary>
     public ImmutableHashSet<InstanceId> Unverified { get; init; } = [];
@@ -111,7 +105,6 @@ public sealed record NodeAssignments(
                     )
                     .Select(program => program.Instance),
             ],
-            RecordsNotes = state.Cluster?.ClusterVersion >= Commands.FeatureVersions.StatusReasons,
         };
     }
 

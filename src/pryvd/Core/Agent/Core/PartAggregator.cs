@@ -93,7 +93,7 @@ internal static class PartAggregator
     private static bool HasFailed(Assignment part, InstanceStatus status, string detail) =>
         status.FailedParts.Length > 0
             ? status.FailedParts.Split(' ').Contains(part.Instance.Part)
-            : !Model.LegacyPhrases.IsWaitingPart(detail);
+            : LegacyStatusText.SaysPartFailed(detail);
 
     /// <summary>
     /// Extracts one program's status from the instance's combined status text (see <see cref="DescribePart"/>). Empty if the text

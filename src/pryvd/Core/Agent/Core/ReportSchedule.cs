@@ -146,12 +146,7 @@ public sealed record ReportSchedule(
         );
         report.Positions.Add(all.Where(f => f is { Assignment: not null, Position: not null }).Select(Position));
         var ours = all.Where(f => f.Assignment is not null).ToList();
-        report.Statuses.Add(
-            ours.Select(runtime => orders.RecordsNotes ? runtime : WithLegacyStatus(runtime))
-                .Where(DiffersFromRecord)
-                .Take(MaxStatuses)
-                .Select(Record)
-        );
+        report.Statuses.Add(ours.Where(DiffersFromRecord).Take(MaxStatuses).Select(Record));
         report.Claims.Add(ours.Where(runtime => IsClaimed(runtime, isListed)).Select(runtime => Claim(runtime, isListed)));
         return report;
     }
@@ -217,24 +212,6 @@ public sealed record ReportSchedule(
             FailedParts = runtime.Status.FailedParts,
             EndedRuns = { runtime.EndedRuns },
         };
-
-    /// <summary>
-    /// Adds the reason to the status text as a fixed phrase, because the state has no field for it below cluster version 5.
-    /// </summary>
-    private static InstanceRuntime WithLegacyStatus(InstanceRuntime runtime)
-    {
-        runtime = runtime with
-        {
-            Status = runtime.Status is { } own ? own with { Served = ServedPorts.None, FailedParts = "" } : null,
-        };
-        if (runtime.Status is not { ReasonCode: not StatusReason.None } status)
-        {
-            return runtime;
-        }
-
-        var detail = Model.Clip.To(LegacyStatusText.Encode(status.Detail), LocalStatus.MaxDetail);
-        return runtime with { Status = status with { Detail = detail, ReasonCode = StatusReason.None } };
-    }
 
     private static PositionReport Position(InstanceRuntime runtime)
     {

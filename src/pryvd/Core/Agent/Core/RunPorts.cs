@@ -9,7 +9,7 @@ internal static class RunPorts
 {
     /// <summary>
     /// Starts the keys in <see cref="InstanceRuntime.NotifiedHashes"/> that record the ports of a part's additional container. A
-    /// container that was started before cluster version 6 publishes none, even after it has been assigned some.
+    /// container that was started without them publishes none, even after it has been assigned some.
     /// </summary>
     private const string KeyPrefix = "/port/";
 

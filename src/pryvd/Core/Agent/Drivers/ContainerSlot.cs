@@ -6,7 +6,7 @@ namespace Pryvd.Agent.Drivers;
 /// </summary>
 public enum ContainerSlot
 {
-    /// <summary>The process is not a container, or its guard is older than 0.6.</summary>
+    /// <summary>The process is not a container.</summary>
     None = 0,
 
     Regular = 1,

@@ -608,7 +608,7 @@ public sealed record AlertCode(
         "snapshot_storage_failed",
         NoticeKind.Standby,
         AlertSeverity.Warning,
-        "A node cannot mount, grow or empty an image in which release 0.7 stored data.",
+        "A node cannot mount, grow or empty a Btrfs image in which an earlier release stored data.",
         "The data of {name} is unavailable, has no room to grow, or stays in the slower image.",
         "pryvd component show {name}"
     );

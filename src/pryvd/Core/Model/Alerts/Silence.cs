@@ -13,8 +13,6 @@ public static class Silence
 {
     public const string Key = Settings.Prefix + "silence";
 
-    public const uint Since = ReceiverSetting.Since;
-
     public const string Everything = "*";
 
     public const int MaxNames = 100;

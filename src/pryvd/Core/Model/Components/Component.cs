@@ -66,7 +66,7 @@ public sealed record Component
     /// </summary>
     public long Batch { get; init; }
 
-    /// <summary>Log index at which the component was created, or 0 if that was before cluster version 6.</summary>
+    /// <summary>Log index at which the component was created, or 0 if that was not recorded.</summary>
     public long Created { get; init; }
 
     /// <summary>True if the release hook of the current version has yet to run.</summary>

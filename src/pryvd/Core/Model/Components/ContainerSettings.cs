@@ -1,4 +1,3 @@
-using System.Text.Json;
 using System.Text.RegularExpressions;
 
 namespace Pryvd.Model.Components;
@@ -40,15 +39,6 @@ public static class ContainerSettings
     public static bool UseNodeKernel(IReadOnlyDictionary<string, IReadOnlyList<string>> settings) =>
         settings.GetValueOrDefault("runtime") is null or ["runc" or "crun" or "nvidia"];
 
-    /// <summary>Returns true if nodes that run pryvd 0.3 accept all of the stored container settings.</summary>
-    internal static bool AreLegacyCompatible(JsonElement stored) =>
-        stored
-            .EnumerateObject()
-            .All(setting =>
-                All.FirstOrDefault(known => known.Name == setting.Name) is not { } known
-                || setting.Value.EnumerateArray().All(text => known.IsLegacyCompatible(text.GetString() ?? ""))
-            );
-
     public static readonly IReadOnlyList<ContainerSetting> All =
     [
         new(
@@ -64,10 +54,7 @@ public static class ContainerSettings
             "^[A-Za-z0-9][A-Za-z0-9._-]{0,252}$",
             "a host name",
             "Host name of the container (default: the name of the part)."
-        )
-        {
-            LegacyPattern = "^[A-Za-z0-9.-]+$",
-        },
+        ),
         new(
             "extra_hosts",
             ContainerSettingKind.List,
@@ -90,10 +77,7 @@ public static class ContainerSettings
             "Host files and folders to mount in the container, such as /run/docker.sock:/run/docker.sock. They do not "
                 + "move with the instance. With rslave the container also sees file systems that are mounted at that path "
                 + "later."
-        )
-        {
-            LegacyPattern = "^/[^:]*:/[^:]+(:ro)?$",
-        },
+        ),
         new(
             "tmpfs",
             ContainerSettingKind.List,
@@ -135,10 +119,7 @@ public static class ContainerSettings
             "^(all|[0-9]{1,3}|device=[A-Za-z0-9._/=-]+(,[A-Za-z0-9._/=-]+)*)$",
             "all, a number, or device=ID,ID",
             "GPUs for the container: all, a count, or specific ones, such as device=0,2."
-        )
-        {
-            LegacyPattern = "^(all|[0-9]{1,3})$",
-        },
+        ),
         new(
             "cap_add",
             ContainerSettingKind.List,
@@ -160,10 +141,7 @@ public static class ContainerSettings
             "^[a-z]",
             "an option such as no-new-privileges:true",
             "Security options of the engine, such as no-new-privileges:true."
-        )
-        {
-            LegacyPattern = "^(?!systempaths)[a-z]",
-        },
+        ),
         new(
             "privileged",
             ContainerSettingKind.Flag,
@@ -199,10 +177,7 @@ public static class ContainerSettings
             "^(?!pryvd\\.)[^=]+(=|$)",
             "NAME=VALUE",
             "Container labels, for programs that query the engine. They may reference cluster variables."
-        )
-        {
-            LegacyPattern = @"^(?!.*\$\{var\.)",
-        },
+        ),
         new(ReadOnlyData, ContainerSettingKind.List, "^/", "a path such as /srv/files", "Data paths that are mounted read-only."),
         new(
             Shares,
@@ -332,14 +307,5 @@ public enum ContainerSettingKind
 /// <param name="Description">Help text.</param>
 public sealed record ContainerSetting(string Name, ContainerSettingKind Kind, string Pattern, string Expected, string Description)
 {
-    /// <summary>
-    /// The stricter pattern that applies below cluster version 4. Empty if there is none.
-    /// </summary>
-    public string LegacyPattern { get; init; } = "";
-
     public bool Matches(string text) => Regex.IsMatch(text, Pattern, RegexOptions.CultureInvariant);
-
-    /// <summary>Returns true if nodes of version 0.3 also accept the value.</summary>
-    public bool IsLegacyCompatible(string text) =>
-        text.Length <= LegacyLimits.ArgumentCharacters && Regex.IsMatch(text, LegacyPattern, RegexOptions.CultureInvariant);
 }

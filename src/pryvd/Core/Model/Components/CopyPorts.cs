@@ -23,7 +23,7 @@ internal static class CopyPorts
             Fixed = null,
         };
 
-    /// <summary>Returns the ports that a decision must assign. Before cluster version 6, copies got no ports.</summary>
+    /// <summary>Returns the ports that a decision must assign. Old log entries give the copies no ports.</summary>
     public static IReadOnlyList<PortSpec> ExpectedIn(IReadOnlyDictionary<string, int> assigned, ComponentSpec spec) =>
         [.. StandIns.WithSparePorts(spec), .. For(spec).Where(port => assigned.ContainsKey(port.Name))];
 

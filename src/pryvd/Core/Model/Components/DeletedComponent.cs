@@ -42,7 +42,7 @@ public sealed record DeletedComponent(string Name, long Version, LogIndex Delete
 public enum DataRetention
 {
     /// <summary>
-    /// The data is kept until an operator deletes it, as in pryvd 0.3 and earlier. It is never deleted without notice.
+    /// The data is kept until an operator deletes it. It is never deleted without notice.
     /// </summary>
     Stays,
 

@@ -59,14 +59,14 @@ public sealed record InstanceStatus(
 )
 {
     /// <summary>
-    /// The machine-readable code that the node reported with the status text. Nodes report no code below cluster version 5.
+    /// The machine-readable code that the node reported with the status text. Old rows have none.
     /// </summary>
     public StatusReason ReportedNote { get; init; }
 
     public ServedPorts Served { get; init; } = ServedPorts.None;
 
     /// <summary>
-    /// The instance's services that have failed and are not retried, separated by spaces. Always empty before cluster version 5.
+    /// The instance's services that have failed and are not retried, separated by spaces. Empty in old rows.
     /// </summary>
     public string FailedParts { get; init; } = "";
 

@@ -69,7 +69,7 @@ public static class LostHome
             state.TimeMs - state.PastMs(job.ChangedMs) < (job.Get(Job.Keep) ?? DefaultRetentionMs)
             || IsStillRetained(assignment, job, node)
         )
-            ? $"Node {node.Name} {LegacyPhrases.PreviousCopy}: 'pryvd component adopt {assignment.Instance} --from "
+            ? $"Node {node.Name} still has it as it was when it moved away: 'pryvd component adopt {assignment.Instance} --from "
                 + $"{node.Name}:{Homes}{assignment.Instance}.moved-{job.Id}' continues with that data. "
             : "";
 
@@ -90,7 +90,7 @@ public static class LostHome
 
     private static string StandbyAdvice(ClusterState state, Assignment assignment) =>
         StandbyNodeOf(state, assignment) is { } node
-            ? $"'pryvd component failover {assignment.Instance}' {LegacyPhrases.Standby} {node.Name} and loses "
+            ? $"'pryvd component failover {assignment.Instance}' lets it go on with its standby on node {node.Name} and loses "
                 + $"{StandbyLoss.Describe(assignment)}, "
             : "";
 

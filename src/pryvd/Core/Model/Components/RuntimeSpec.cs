@@ -12,7 +12,7 @@ public static class RuntimeSpec
     /// Returns a fingerprint of the spec's runtime settings. Specs with equal fingerprints start identical processes.
     /// </summary>
     /// <param name="withFiles">
-    /// Whether to include files whose change requires a restart. False for log entries from before cluster version 4.
+    /// Whether to include files whose change requires a restart. False for old log entries.
     /// </param>
     public static string Fingerprint(ComponentSpec spec, bool withFiles = false) =>
         SpecJson.Write(

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Pryvd.Model.Rows;
 using Pryvd.Model.Schema;
 
@@ -10,4 +11,18 @@ public static class SpecJson
 
     /// <summary>Parses the output of <see cref="Write"/>. Any other input throws <see cref="RowDamageException"/>.</summary>
     public static ComponentSpec Read(string json) => RowReader.Read("spec", json, SpecFields.Table.Load);
+
+    /// <summary>Whether the previous release can read the spec. Invalid JSON counts as readable, because it is rejected anyway.</summary>
+    public static bool IsReleased(string json)
+    {
+        try
+        {
+            using var spec = JsonDocument.Parse(json);
+            return SpecFields.Table.IsReleased(spec.RootElement);
+        }
+        catch (Exception failure) when (failure is JsonException or InvalidOperationException)
+        {
+            return true;
+        }
+    }
 }

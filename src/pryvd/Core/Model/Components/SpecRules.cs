@@ -43,9 +43,6 @@ public static partial class SpecRules
         "SIGSYS",
     ];
 
-    /// <summary>Returns true if nodes older than version 0.4 also accept the signal.</summary>
-    public static bool IsCommonSignal(string name) => Signals.Contains(name, StringComparer.Ordinal);
-
     /// <summary>
     /// Returns true if the signal may be used to stop a component. Real-time signals are allowed, because an init process in a
     /// container stops on SIGRTMIN+3.

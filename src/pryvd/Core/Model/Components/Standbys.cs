@@ -19,9 +19,6 @@ public static class Standbys
     /// <summary>The TCP port on which a node receives mirrored writes, unless it is in use.</summary>
     public const int MirrorPort = 7414;
 
-    private const uint MirrorVersion = 8;
-    private const uint DrainedStandbyVersion = 9;
-
     /// <summary>A mirror protects nothing while its standby is dead, so it soon gets another one.</summary>
     private static readonly TimeSpan MirrorReplacementDelay = TimeSpan.FromSeconds(15);
 
@@ -41,12 +38,7 @@ public static class Standbys
 
     public static bool IsContinuous(ComponentSpec spec) => spec.StandbyMs == Continuous;
 
-    /// <summary>Continuous standbys sync snapshots for as long as a node runs release 0.7.</summary>
-    public static bool AreMirrored(ClusterState state) =>
-        state.Cluster?.ClusterVersion >= MirrorVersion || state.Nodes.Active.All(node => node.CommandVersion >= MirrorVersion);
-
-    public static bool WantsMirror(ClusterState state, ComponentSpec spec) =>
-        IsContinuous(spec) && AreSupported(spec) && AreMirrored(state);
+    public static bool WantsMirror(ComponentSpec spec) => IsContinuous(spec) && AreSupported(spec);
 
     /// <summary>Returns how long a standby's node may be dead before the standby moves to another node.</summary>
     public static TimeSpan ReplacementDelay(ClusterState state, Assignment assignment) =>
@@ -56,11 +48,10 @@ public static class Standbys
     /// Whether the node is drained or in maintenance, and may have the instance's standby nevertheless. Most drains end after a
     /// reboot, so moving a mirror's data would leave it unprotected for longer. A cordon asks for that move.
     /// </summary>
-    internal static bool StaysWhileDrained(ClusterState state, Assignment assignment, Node node) =>
+    internal static bool StaysWhileDrained(Assignment assignment, Node node) =>
         assignment.History.Sync.IsMirrored
         && !node.Cordoned
-        && (node.IsUnresponsive ? node.StateOnReturn : node.State) is NodeState.Draining or NodeState.Maintenance
-        && state.Nodes.Active.All(other => other.CommandVersion >= DrainedStandbyVersion);
+        && (node.IsUnresponsive ? node.StateOnReturn : node.State) is NodeState.Draining or NodeState.Maintenance;
 
     /// <summary>Whether the latest spec of the component asks for a continuous standby.</summary>
     public static bool IsContinuous(ClusterState state, string component) =>
@@ -108,14 +99,4 @@ public static class Standbys
             is { StandbyMs: Continuous, StandbyAfterMs: null }
             ? TimeSpan.Zero
             : FailoverDelay(state, assignment);
-
-    /// <summary>
-    /// Returns true if the instance's data must be snapshotted for a possible rollback before the instance is updated.
-    /// </summary>
-    /// <param name="component">The component with the new version.</param>
-    /// <param name="assignment">The instance's current assignment.</param>
-    public static bool NeedsPreUpdateCopy(Component component, Assignment assignment) =>
-        component is { Update.IsTrial: true, Spec.EffectiveUpdatePolicy.RollsBackData: true }
-        && assignment is { HomeMade: true, Spec.EffectiveUpdatePolicy.RollsBackData: true }
-        && assignment.RunVersion != component.RunVersion;
 }

@@ -43,7 +43,7 @@ public sealed record JobDecision(InstanceId Instance, string Action, string Reas
     /// <summary>For a move, the port numbers on the target node.</summary>
     public IReadOnlyDictionary<string, int> Ports { get; init; } = new SortedDictionary<string, int>(StringComparer.Ordinal);
 
-    /// <summary>For a failover: when the standby copy of the data was taken. Set only from cluster version 5 on.</summary>
+    /// <summary>For a failover: when the standby copy of the data was taken.</summary>
     public long CopySnapshotTimeMs { get; init; }
 
     public required long ComponentVersion { get; init; }

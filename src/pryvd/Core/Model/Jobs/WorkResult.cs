@@ -15,7 +15,7 @@ public sealed record WorkResult(string Id, WorkState State, string Detail)
     internal const string DamagedRepository = "damaged_repository";
 
     /// <summary>
-    /// A code that gives the job more detail about the result. Usually empty, and always empty from nodes running 0.4.
+    /// A code that gives the job more detail about the result. Usually empty.
     /// </summary>
     public string Code { get; init; } = "";
 }

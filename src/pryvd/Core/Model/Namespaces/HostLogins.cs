@@ -18,7 +18,7 @@ internal static class HostLogins
     /// <summary>Returns null if the key is not that of a login.</summary>
     public static string? HostOf(string key) => key.StartsWith(Prefix, StringComparison.Ordinal) ? key[Prefix.Length..] : null;
 
-    /// <summary>Ignores an oversized value, which 0.6 stored without checking or using it.</summary>
+    /// <summary>Ignores an oversized value, which may have been stored before logins were checked.</summary>
     public static ExtraVar? Find(ClusterState state, string space, string key)
     {
         var login = VarResolution

@@ -10,8 +10,6 @@ internal sealed record NamespaceSetting(string Name)
 {
     public const string Prefix = Settings.Prefix + "namespace.";
 
-    public const uint Since = 6;
-
     private const long MaxExpiresMs = 100_000_000_000_000;
 
     public static readonly ImmutableSortedDictionary<string, NamespaceSetting> None = ImmutableSortedDictionary.Create<

@@ -25,10 +25,6 @@ public static partial class PostgresImage
 
     public static bool IsDatabase(PartSpec part) => MajorOf(part) > 0 && DataMountsOf(part).Any();
 
-    /// <summary>Whether the part has its volume where only timescaledb-ha keeps its data, which 0.6 does not know.</summary>
-    public static bool UsesTimescaleFolder(PartSpec part) =>
-        !part.Environment.ContainsKey(DataVariable) && part.Folders.Keys.Any(path => IsWithin(path, TimescaleRoot));
-
     /// <summary>Records the major version if the image's name does not tell it, as with <c>postgres:latest</c>.</summary>
     public static T WithMajor<T>(T process, ImageConfig config)
         where T : ProcessSpec =>

@@ -14,9 +14,6 @@ public sealed record ReceiverSetting
 
     public const int MaxReceivers = 32;
 
-    /// <summary>The first cluster version that supports notification receivers.</summary>
-    public const uint Since = 4;
-
     public required string Name { get; init; }
 
     public required ReceiverType Type { get; init; }

@@ -54,7 +54,7 @@ public static class NodeRow
             OldDisk = row.Has("disk_ms")
                 ? new OldDisk(row.Number("disk_ms"), row.Number("disk_since_ms"), row.Index("disk_since"))
                 : null,
-            ReportedWarnings = row.Has("warnings") ? NodeWarnings.From(row.Objects("warnings", ReadWarning)) : NodeWarnings.Empty,
+            Warnings = row.Has("warnings") ? NodeWarnings.From(row.Objects("warnings", ReadWarning)) : NodeWarnings.Empty,
             Condition = ReadCondition(row.OptionalText("trouble"), row.OptionalText("trouble_text")),
         });
 
@@ -89,7 +89,7 @@ public static class NodeRow
             .OptionalText("trouble_text", node.Condition?.Text ?? "");
 
     private static CanonicalJson WithWarnings(CanonicalJson row, Node node) =>
-        node.ReportedWarnings.Count == 0 ? row : row.Objects("warnings", node.ReportedWarnings.Select(Write));
+        node.Warnings.Count == 0 ? row : row.Objects("warnings", node.Warnings.Select(Write));
 
     private static CanonicalJson Write(NodeWarning warning) =>
         new CanonicalJson()

@@ -16,7 +16,7 @@ internal static class BundleCodec
             (b, source) => b with { Source = source },
             "the folder or file to send, relative to the component file",
             Field<BundleSpec>.Required,
-            since: 5
+            isReleased: true
         )
         .Add(
             "mount",
@@ -25,7 +25,7 @@ internal static class BundleCodec
             (b, mount) => b with { Mount = mount },
             "the path in the container",
             Field<BundleSpec>.Required,
-            since: 5
+            isReleased: true
         )
         .Add(
             "sha256",
@@ -33,7 +33,7 @@ internal static class BundleCodec
             b => b.Sha256,
             (b, sha256) => b with { Sha256 = sha256 },
             "hash of content that the cluster already stores, as written by `pryvd component export`",
-            since: 5
+            isReleased: true
         )
-        .AddStored("size", Codecs.Size, b => b.Size, (b, size) => b with { Size = size }, since: 5);
+        .AddStored("size", Codecs.Size, b => b.Size, (b, size) => b with { Size = size }, isReleased: true);
 }

@@ -9,8 +9,6 @@ namespace Pryvd.Model.Schema;
 internal static class CheckCodecs
 {
     private const int SecondMs = SpecLimits.SecondMs;
-    private const int LegacyMaxTimeoutMs = 10 * 60 * SecondMs;
-    private const int LegacyMaxFailures = 100;
 
     private static readonly ValueSchema PortName = new StringSchema("the name of a port");
 
@@ -32,12 +30,12 @@ internal static class CheckCodecs
         )
         .Add(
             "startup",
-            Codecs.Time.WithLegacyMax(SpecLimits.HourMs),
+            Codecs.Time,
             c => c.StartupMs,
             (c, ms) => c with { StartupMs = ms },
             "time after a start during which failures do not count",
             stored: "startup_ms",
-            always: 1
+            isAlwaysStored: true
         );
 
     /// <summary>
@@ -57,7 +55,7 @@ internal static class CheckCodecs
             "consecutive failed attempts after which verification fails",
             "consecutive attempts that must pass"
         )
-        .AddStored("startup_ms", Codecs.Time, c => c.StartupMs, (c, ms) => c with { StartupMs = ms }, always: 1);
+        .AddStored("startup_ms", Codecs.Time, c => c.StartupMs, (c, ms) => c with { StartupMs = ms }, isAlwaysStored: true);
 
     /// <summary>The keys of a check that may replace those of an image's HEALTHCHECK.</summary>
     public static readonly ObjectSchema Timing = new([
@@ -157,17 +155,23 @@ internal static class CheckCodecs
         }
 
         return codec
-            .AddStored("name", Codecs.Word, c => c.Name, (c, name) => c with { Name = name }, always: 1)
+            .AddStored("name", Codecs.Word, c => c.Name, (c, name) => c with { Name = name }, isAlwaysStored: true)
             .AddStored(
                 "kind",
-                Codecs.Choice<CheckKind>("process tcp http grpc command", fourth: "https"),
+                Codecs.Choice<CheckKind>("process tcp http grpc command https"),
                 c => c.Kind,
                 (c, kind) => c with { Kind = kind },
-                always: 1
+                isAlwaysStored: true
             )
-            .AddStored("port", Codecs.Word, c => c.Port, (c, port) => c with { Port = port }, always: 1)
-            .AddStored("path", Codecs.Word, c => c.Path, (c, text) => c with { Path = text }, always: 1)
-            .AddStored("command", Codecs.Arguments, c => c.Command, (c, command) => c with { Command = command }, always: 1);
+            .AddStored("port", Codecs.Word, c => c.Port, (c, port) => c with { Port = port }, isAlwaysStored: true)
+            .AddStored("path", Codecs.Word, c => c.Path, (c, text) => c with { Path = text }, isAlwaysStored: true)
+            .AddStored(
+                "command",
+                Codecs.Arguments,
+                c => c.Command,
+                (c, command) => c with { Command = command },
+                isAlwaysStored: true
+            );
     }
 
     private static RecordCodec<CheckSpec> AddTimingKeys(
@@ -179,29 +183,29 @@ internal static class CheckCodecs
         codec
             .Add(
                 "every",
-                Codecs.Time.WithLegacyMax(SpecLimits.HourMs),
+                Codecs.Time,
                 c => c.IntervalMs,
                 (c, ms) => c with { IntervalMs = ms },
                 "interval between checks",
                 stored: "interval_ms",
-                always: 1
+                isAlwaysStored: true
             )
             .Add(
                 "timeout",
-                Codecs.Time.WithLegacyMax(LegacyMaxTimeoutMs),
+                Codecs.Time,
                 c => c.TimeoutMs,
                 (c, ms) => c with { TimeoutMs = ms },
                 timeout,
                 stored: "timeout_ms",
-                always: 1
+                isAlwaysStored: true
             )
             .Add(
                 "failures",
-                Codecs.Number(1, SpecLimits.CheckFailures).WithLegacyMax(LegacyMaxFailures),
+                Codecs.Number(1, SpecLimits.CheckFailures),
                 c => c.Failures,
                 (c, count) => c with { Failures = count },
                 failures,
-                always: 1
+                isAlwaysStored: true
             )
             .Add(
                 "successes",
@@ -209,6 +213,6 @@ internal static class CheckCodecs
                 c => c.Successes,
                 (c, count) => c with { Successes = count },
                 successes,
-                always: 1
+                isAlwaysStored: true
             );
 }

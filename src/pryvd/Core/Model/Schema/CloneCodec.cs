@@ -15,7 +15,7 @@ internal static class CloneCodec
             (s, name) => s with { Of = name },
             "the original component",
             Field<CloneSpec>.Required,
-            since: 5
+            isReleased: true
         )
         .Add(
             "isolated",
@@ -23,7 +23,7 @@ internal static class CloneCodec
             s => s.IsIsolated,
             (s, isIsolated) => s with { IsIsolated = isIsolated },
             "whether the clone is prevented from opening connections and from writing outside its own folders",
-            since: 5
+            isReleased: true
         )
         .Add(
             "primary",
@@ -31,7 +31,7 @@ internal static class CloneCodec
             s => s.IsPrimary,
             (s, isPrimary) => s with { IsPrimary = isPrimary },
             "whether the clone gets the environment variables of a primary replica; set if the original has replicas",
-            since: 5
+            isReleased: true
         )
         .Add(
             "ports",
@@ -39,6 +39,6 @@ internal static class CloneCodec
             s => s.Ports,
             (s, ports) => s with { Ports = ports },
             "the ports on which an isolated clone listens inside its private network",
-            since: 5
+            isReleased: true
         );
 }

@@ -69,27 +69,23 @@ internal static class Codecs
     );
 
     /// <summary>The interval of a standby in milliseconds: null if unspecified, 0 for <c>none</c>, or <c>continuous</c>.</summary>
-    public static readonly FieldCodec<int?> StandbyInterval = new WidenedCodec<int?>(
-        new ScalarCodec<int?>(
-            new EitherSchema(new DurationSchema(), new KeywordSchema(["none", Standbys.ContinuousWord])),
-            text =>
-                text switch
-                {
-                    Standbys.ContinuousWord => Standbys.Continuous,
-                    _ => Quantities.TryMilliseconds(text, out var ms) ? ms : 0,
-                },
-            ms =>
-                ms switch
-                {
-                    null or 0 => "none",
-                    Standbys.Continuous => Standbys.ContinuousWord,
-                    _ => Quantities.Time(ms.Value),
-                },
-            (row, name) => row.IsNull(name) ? null : row.Int(name),
-            (row, name, ms) => _ = ms is { } some ? row.Number(name, some) : row.Null(name)
-        ),
-        stored => stored.GetInt64() != Standbys.Continuous,
-        since: 7
+    public static readonly FieldCodec<int?> StandbyInterval = new ScalarCodec<int?>(
+        new EitherSchema(new DurationSchema(), new KeywordSchema(["none", Standbys.ContinuousWord])),
+        text =>
+            text switch
+            {
+                Standbys.ContinuousWord => Standbys.Continuous,
+                _ => Quantities.TryMilliseconds(text, out var ms) ? ms : 0,
+            },
+        ms =>
+            ms switch
+            {
+                null or 0 => "none",
+                Standbys.Continuous => Standbys.ContinuousWord,
+                _ => Quantities.Time(ms.Value),
+            },
+        (row, name) => row.IsNull(name) ? null : row.Int(name),
+        (row, name, ms) => _ = ms is { } some ? row.Number(name, some) : row.Null(name)
     );
 
     /// <summary>A duration in milliseconds, or null if the key is absent.</summary>
@@ -185,21 +181,8 @@ internal static class Codecs
         );
 
     /// <summary>Creates the codec for an enum value written as a keyword.</summary>
-    /// <param name="first">Keywords supported since version 0.1.</param>
-    /// <param name="second">Keywords added in 0.2.</param>
-    /// <param name="third">Keywords added in 0.3.</param>
-    /// <param name="fourth">Keywords added in 0.4.</param>
-    /// <param name="fifth">Keywords added in 0.5.</param>
-    /// <param name="sixth">Keywords added in 0.6.</param>
-    public static FieldCodec<T> Choice<T>(
-        string first = "",
-        string second = "",
-        string third = "",
-        string fourth = "",
-        string fifth = "",
-        string sixth = "",
-        string seventh = ""
-    )
+    /// <param name="released">The keywords of the previous release, separated by spaces. Any other needs the newest cluster version.</param>
+    public static FieldCodec<T> Choice<T>(string released = "")
         where T : struct, Enum =>
         new ScalarCodec<T>(
             new KeywordSchema(ComponentEnumNames.All<T>()),
@@ -209,7 +192,7 @@ internal static class Codecs
             (row, name, value) => row.Text(name, ComponentEnumNames.WordOf(value))
         )
         {
-            Known = new ValuesByRelease(first, second, third, fourth, fifth, sixth, seventh),
+            Released = released,
         };
 
     private static ScalarCodec<int> Amount(ValueSchema schema, Func<string, int> read, Func<int, string> write) =>

@@ -46,8 +46,7 @@ internal class ListCodec<T>(RecordCodec<T> item, string description) : FieldCode
     public override bool IsSame(IReadOnlyList<T> one, IReadOnlyList<T> other) =>
         one.Count == other.Count && one.Zip(other).All(pair => item.IsSame(pair.First, pair.Second));
 
-    public override uint RequiredVersion(JsonElement stored, uint newest) =>
-        stored.EnumerateArray().Aggregate(1u, (needs, one) => Math.Max(needs, item.RequiredVersion(one, newest)));
+    public override bool IsReleased(JsonElement stored) => stored.EnumerateArray().All(item.IsReleased);
 }
 
 /// <summary>The codec for a map of named values, stored sorted by name.</summary>
@@ -55,8 +54,8 @@ internal class ListCodec<T>(RecordCodec<T> item, string description) : FieldCode
 /// <param name="schema">The schema of the whole map.</param>
 internal sealed class MapCodec<T>(FieldCodec<T> value, ValueSchema schema) : FieldCodec<IReadOnlyDictionary<string, T>>
 {
-    /// <summary>If the map allows only certain keys: which keys each pryvd release supports.</summary>
-    public ValuesByRelease? Known { get; init; }
+    /// <summary>If the keys are keywords, those of the previous release, separated by spaces.</summary>
+    public string? Released { get; init; }
 
     public override ValueSchema Schema => schema;
 
@@ -86,15 +85,8 @@ internal sealed class MapCodec<T>(FieldCodec<T> value, ValueSchema schema) : Fie
     public override bool IsSame(IReadOnlyDictionary<string, T> one, IReadOnlyDictionary<string, T> other) =>
         one.Count == other.Count && one.All(item => other.TryGetValue(item.Key, out var same) && value.IsSame(item.Value, same));
 
-    public override uint RequiredVersion(JsonElement stored, uint newest) =>
-        stored
-            .EnumerateObject()
-            .Aggregate(1u, (needs, item) =>
-                Math.Max(
-                    needs,
-                    Math.Max(Known?.RequiredVersion(item.Name, newest) ?? 1, value.RequiredVersion(item.Value, newest))
-                )
-            );
+    public override bool IsReleased(JsonElement stored) =>
+        stored.EnumerateObject().All(item => Released?.Split(' ').Contains(item.Name) != false && value.IsReleased(item.Value));
 
     /// <summary>If a name occurs twice, the last value wins.</summary>
     private static SortedDictionary<string, T> Sorted(IEnumerable<KeyValuePair<string, T>> items)
@@ -136,8 +128,7 @@ internal sealed class OptionalCodec<T>(RecordCodec<T> codec) : FieldCodec<T?>
     public override bool IsSame(T? one, T? other) =>
         one is null || other is null ? ReferenceEquals(one, other) : codec.IsSame(one, other);
 
-    public override uint RequiredVersion(JsonElement stored, uint newest) =>
-        stored.ValueKind == JsonValueKind.Null ? 1 : codec.RequiredVersion(stored, newest);
+    public override bool IsReleased(JsonElement stored) => stored.ValueKind == JsonValueKind.Null || codec.IsReleased(stored);
 }
 
 /// <summary>

@@ -5,9 +5,6 @@ namespace Pryvd.Model.Schema;
 /// <summary>The file and storage format of a component's artifact, container image and rendered files.</summary>
 internal static class ContentCodecs
 {
-    /// <summary>The maximum number of data paths below cluster version 4.</summary>
-    private const int LegacyMaxDataPaths = 16;
-
     private static readonly SchemaKey Sha256 = new(
         "sha256",
         new StringSchema("64 hexadecimal digits"),
@@ -69,28 +66,22 @@ internal static class ContentCodecs
     public static readonly RecordCodec<ArtifactRef> Artifact = new RecordCodec<ArtifactRef>(
         new ArtifactRef("", 0, ArtifactFormat.File, "")
     )
-        .AddStored("sha256", Codecs.Word, a => a.Sha256, (a, sha256) => a with { Sha256 = sha256 }, always: 1)
-        .AddStored("size", Codecs.Size, a => a.Size, (a, size) => a with { Size = size }, always: 1)
+        .AddStored("sha256", Codecs.Word, a => a.Sha256, (a, sha256) => a with { Sha256 = sha256 }, isAlwaysStored: true)
+        .AddStored("size", Codecs.Size, a => a.Size, (a, size) => a with { Size = size }, isAlwaysStored: true)
         .AddStored(
             "format",
-            Codecs.Choice<ArtifactFormat>("file tar_gz zip", "image"),
+            Codecs.Choice<ArtifactFormat>("file tar_gz zip image"),
             a => a.Format,
             (a, format) => a with { Format = format },
-            always: 1
+            isAlwaysStored: true
         )
-        .AddStored("name", Codecs.Word, a => a.Name, (a, name) => a with { Name = name }, always: 1);
+        .AddStored("name", Codecs.Word, a => a.Name, (a, name) => a with { Name = name }, isAlwaysStored: true);
 
     public static readonly RecordCodec<ImageSpec> Image = new RecordCodec<ImageSpec>(new ImageSpec("", "", []))
-        .AddStored("name", Codecs.Word, i => i.Name, (i, name) => i with { Name = name }, always: 2)
-        .AddStored("id", Codecs.Word, i => i.Id, (i, id) => i with { Id = id }, always: 2)
-        .AddStored(
-            "data",
-            new WidenedCodec<IReadOnlyList<string>>(Codecs.Arguments, paths => paths.GetArrayLength() <= LegacyMaxDataPaths),
-            i => i.Data,
-            (i, data) => i with { Data = data },
-            always: 2
-        )
-        .AddStored("group", Codecs.TextOrNone(), i => i.Group, (i, group) => i with { Group = group }, since: 3);
+        .AddStored("name", Codecs.Word, i => i.Name, (i, name) => i with { Name = name }, isAlwaysStored: true)
+        .AddStored("id", Codecs.Word, i => i.Id, (i, id) => i with { Id = id }, isAlwaysStored: true)
+        .AddStored("data", Codecs.Arguments, i => i.Data, (i, data) => i with { Data = data }, isAlwaysStored: true)
+        .AddStored("group", Codecs.TextOrNone(), i => i.Group, (i, group) => i with { Group = group }, isReleased: true);
 
     public static readonly RecordCodec<FileSpec> File = new RecordCodec<FileSpec>(
         new FileSpec("", "", FileSpec.DefaultMode, null, FileChange.Nothing, "", [])
@@ -105,7 +96,7 @@ internal static class ContentCodecs
             (f, path) => f with { Path = path },
             "path within the instance's files folder, `PRYVD_FILES`",
             Field<FileSpec>.Required,
-            always: 2
+            isAlwaysStored: true
         )
         .AddKey(
             "template",
@@ -121,8 +112,14 @@ internal static class ContentCodecs
             (file, _) => file.IsText ? YamlNodes.From(file.Template) : null,
             "literal content: inline text, or a file"
         )
-        .AddStored("template", Codecs.Word, f => f.Template, (f, template) => f with { Template = template }, always: 2)
-        .Add("mode", Codecs.Mode, f => f.Mode, (f, mode) => f with { Mode = mode }, "file permissions", always: 2)
+        .AddStored(
+            "template",
+            Codecs.Word,
+            f => f.Template,
+            (f, template) => f with { Template = template },
+            isAlwaysStored: true
+        )
+        .Add("mode", Codecs.Mode, f => f.Mode, (f, mode) => f with { Mode = mode }, "file permissions", isAlwaysStored: true)
         .Add(
             "owner",
             Codecs.TextOrNone(),
@@ -130,7 +127,7 @@ internal static class ContentCodecs
             (f, owner) => f with { Owner = owner },
             "user that owns the file",
             "the user that the instance runs as",
-            since: 2
+            isReleased: true
         )
         .AddKey(
             "on_change",
@@ -142,21 +139,21 @@ internal static class ContentCodecs
         )
         .AddStored(
             "on_change",
-            Codecs.Choice<FileChange>("", "nothing signal command restart"),
+            Codecs.Choice<FileChange>("nothing signal command restart"),
             f => f.OnChange,
             (f, change) => f with { OnChange = change },
-            always: 2
+            isAlwaysStored: true
         )
-        .AddStored("signal", Codecs.Word, f => f.Signal, (f, signal) => f with { Signal = signal }, since: 2)
-        .AddStored("command", Codecs.Arguments, f => f.Command, (f, command) => f with { Command = command }, since: 2)
-        .AddStored("text", Codecs.Flag, f => f.IsText, (f, isText) => f with { IsText = isText }, since: 3)
+        .AddStored("signal", Codecs.Word, f => f.Signal, (f, signal) => f with { Signal = signal }, isReleased: true)
+        .AddStored("command", Codecs.Arguments, f => f.Command, (f, command) => f with { Command = command }, isReleased: true)
+        .AddStored("text", Codecs.Flag, f => f.IsText, (f, isText) => f with { IsText = isText }, isReleased: true)
         .Add(
             "mount",
             Codecs.Text("a path in the container"),
             f => f.Mount,
             (f, mount) => f with { Mount = mount },
             "containers only: path at which the file is also mounted, such as /etc/nginx/nginx.conf",
-            since: 3
+            isReleased: true
         )
         .Add(
             "written",
@@ -165,7 +162,7 @@ internal static class ContentCodecs
             (f, isWritten) => f with { IsWritten = isWritten },
             "container [parts](parts.md) only: whether the container writes to the file. A writable file is created once "
                 + "and is then part of the instance's data. `path` must name an entry of `data`",
-            since: 4
+            isReleased: true
         );
 
     /// <summary>

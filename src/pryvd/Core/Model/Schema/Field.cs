@@ -35,9 +35,6 @@ internal sealed class Field<T>
     /// <summary>The field's name in the stored JSON, or empty if its value is stored in other fields.</summary>
     public string StoredName { get; init; } = "";
 
-    /// <summary>The release that introduced the field, or 0 for the upcoming release.</summary>
-    public uint Since { get; init; }
-
     /// <summary>True if the field can change without restarting the instance.</summary>
     public bool IsHotReloadable { get; init; }
 
@@ -57,7 +54,8 @@ internal sealed class Field<T>
     /// <summary>A function that returns the record with this field reset to its default.</summary>
     public Func<T, T> Reset { get; init; } = record => record;
 
-    public Func<JsonElement, uint, uint> RequiredVersion { get; init; } = (_, _) => 1;
+    /// <summary>Whether the previous release knows the field, and can read this stored value of it.</summary>
+    public Func<JsonElement, bool> IsReleased { get; init; } = _ => false;
 
     /// <summary>Converts help text to one sentence without Markdown, for the JSON Schema and for error messages.</summary>
     public static string Description(string meaning, string defaultText)

@@ -28,11 +28,8 @@ internal abstract class FieldCodec<T>
 
     public virtual bool IsSame(T one, T other) => EqualityComparer<T>.Default.Equals(one, other);
 
-    /// <summary>
-    /// Returns the lowest cluster version that can read the stored value. A value that no published release knows needs the
-    /// newest version.
-    /// </summary>
-    public virtual uint RequiredVersion(JsonElement stored, uint newest) => 1;
+    /// <summary>Whether the previous release can read the stored value.</summary>
+    public virtual bool IsReleased(JsonElement stored) => true;
 }
 
 /// <summary>The codec for a single keyword, number or string.</summary>
@@ -47,8 +44,8 @@ internal sealed class ScalarCodec<T>(
     /// <summary>If true, the value is always written without quotes.</summary>
     public bool IsPlain { get; init; }
 
-    /// <summary>If the value is one of a fixed set of keywords, lists the keywords that each pryvd release supports.</summary>
-    public ValuesByRelease? Known { get; init; }
+    /// <summary>If the value is a keyword, the keywords of the previous release, separated by spaces.</summary>
+    public string? Released { get; init; }
 
     public override ValueSchema Schema => schema;
 
@@ -60,42 +57,5 @@ internal sealed class ScalarCodec<T>(
 
     public override void Store(CanonicalJson row, string name, T value) => store(row, name, value);
 
-    public override uint RequiredVersion(JsonElement stored, uint newest) =>
-        Known?.RequiredVersion(stored.GetString() ?? "", newest) ?? 1;
-}
-
-/// <summary>
-/// Allowed values, grouped by the release that introduced them. A value that is not listed needs the newest release.
-/// </summary>
-/// <param name="first">The values supported since version 0.1.</param>
-/// <param name="second">The allowed values that pryvd 0.2 added.</param>
-/// <param name="third">The allowed values that pryvd 0.3 added.</param>
-/// <param name="fourth">The allowed values that pryvd 0.4 added.</param>
-/// <param name="fifth">The allowed values that pryvd 0.5 added.</param>
-/// <param name="sixth">The allowed values that pryvd 0.6 added.</param>
-internal sealed class ValuesByRelease(
-    string first,
-    string second = "",
-    string third = "",
-    string fourth = "",
-    string fifth = "",
-    string sixth = "",
-    string seventh = ""
-)
-{
-    private readonly string[][] _releases =
-    [
-        first.Split(' '),
-        second.Split(' '),
-        third.Split(' '),
-        fourth.Split(' '),
-        fifth.Split(' '),
-        sixth.Split(' '),
-        seventh.Split(' '),
-    ];
-
-    public uint RequiredVersion(string value, uint newest) =>
-        Array.FindIndex(_releases, values => values.Contains(value, StringComparer.Ordinal)) is >= 0 and var release
-            ? (uint)release + 1
-            : newest;
+    public override bool IsReleased(JsonElement stored) => Released?.Split(' ').Contains(stored.GetString()) != false;
 }

@@ -23,7 +23,7 @@ internal sealed class PartListCodec(RecordCodec<ComponentSpec> table) : FieldCod
     public override bool IsSame(IReadOnlyList<PartSpec> one, IReadOnlyList<PartSpec> other) =>
         one.Count == other.Count && (one.SequenceEqual(other) || _list.IsSame(ToComponents(one), ToComponents(other)));
 
-    public override uint RequiredVersion(JsonElement stored, uint newest) => _list.RequiredVersion(stored, newest);
+    public override bool IsReleased(JsonElement stored) => _list.IsReleased(stored);
 
     private static List<PartSpec> ToParts(IReadOnlyList<ComponentSpec> specs) => [.. specs.Select(spec => new PartSpec(spec))];
 

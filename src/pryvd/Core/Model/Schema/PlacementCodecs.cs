@@ -79,7 +79,7 @@ internal static class PlacementCodecs
             "key of the tag; datacenter, group and node count as tags. If no other key is set, the node must have the tag, with any value",
             Field<TagConstraint>.Required,
             "key",
-            always: 1
+            isAlwaysStored: true
         )
         .AddKey(
             "is",
@@ -102,49 +102,49 @@ internal static class PlacementCodecs
             (c, _) => c is { Not: true, Values.Count: 0 } ? YamlNodes.From(true) : null,
             "`true`: the node must not have the tag at all"
         )
-        .AddStored("values", Codecs.Arguments, c => c.Values, (c, values) => c with { Values = values }, always: 1)
-        .AddStored("not", Codecs.Flag, c => c.Not, (c, isNegated) => c with { Not = isNegated }, always: 1);
+        .AddStored("values", Codecs.Arguments, c => c.Values, (c, values) => c with { Values = values }, isAlwaysStored: true)
+        .AddStored("not", Codecs.Flag, c => c.Not, (c, isNegated) => c with { Not = isNegated }, isAlwaysStored: true);
 
     public static readonly FieldCodec<IReadOnlyList<PortSpec>> Ports = new NamedListCodec<PortSpec>(
         new RecordCodec<PortSpec>(new PortSpec("", null))
-            .AddStored("name", Codecs.Word, p => p.Name, (p, name) => p with { Name = name }, always: 1)
+            .AddStored("name", Codecs.Word, p => p.Name, (p, name) => p with { Name = name }, isAlwaysStored: true)
             .AddStored(
                 "fixed",
                 Codecs.NumberOrNone(1, SpecLimits.MaxPort),
                 p => p.Fixed,
                 (p, number) => p with { Fixed = number },
-                always: 1
+                isAlwaysStored: true
             )
-            .AddStored("part", Codecs.Word, p => p.Part, (p, part) => p with { Part = part }, since: 3)
+            .AddStored("part", Codecs.Word, p => p.Part, (p, part) => p with { Part = part }, isReleased: true)
             .AddStored(
                 "inside",
                 Codecs.NumberOrNone(1, SpecLimits.MaxPort),
                 p => p.Inside,
                 (p, number) => p with { Inside = number },
-                since: 3
+                isReleased: true
             )
-            .AddStored("local", Codecs.Flag, p => p.IsLocal, (p, isLocal) => p with { IsLocal = isLocal }, since: 3)
+            .AddStored("local", Codecs.Flag, p => p.IsLocal, (p, isLocal) => p with { IsLocal = isLocal }, isReleased: true)
             .AddStored(
                 "protocol",
-                Codecs.Choice<PortProtocol>(third: "tcp udp both"),
+                Codecs.Choice<PortProtocol>("tcp udp both"),
                 p => p.Protocol,
                 (p, protocol) => p with { Protocol = protocol },
-                since: 3
+                isReleased: true
             )
-            .AddStored("address", Codecs.Word, p => p.Address, (p, address) => p with { Address = address }, since: 4)
+            .AddStored("address", Codecs.Word, p => p.Address, (p, address) => p with { Address = address }, isReleased: true)
             .AddStored(
                 "internal",
                 Codecs.NumberOrNone(1, SpecLimits.MaxPort),
                 p => p.Internal,
                 (p, number) => p with { Internal = number },
-                since: 5
+                isReleased: true
             )
             .AddStored(
                 "exposure",
-                Codecs.Choice<PortExposure>(fifth: "default public private", seventh: AllNodes),
+                Codecs.Choice<PortExposure>($"default public private {AllNodes}"),
                 p => p.Exposure,
                 (p, value) => p with { Exposure = value },
-                since: 5
+                isReleased: true
             ),
         new MapSchema(Port, "a map of port names to auto or a number"),
         ReadPort,
@@ -153,22 +153,28 @@ internal static class PlacementCodecs
 
     public static readonly FieldCodec<IReadOnlyList<RouteSpec>> Routes = new NamedListCodec<RouteSpec>(
         new RecordCodec<RouteSpec>(new RouteSpec("", ""))
-            .AddStored("host", Codecs.Word, r => r.Host, (r, host) => r with { Host = host }, always: 1)
-            .AddStored("port", Codecs.Word, r => r.Port, (r, port) => r with { Port = port }, always: 1)
+            .AddStored("host", Codecs.Word, r => r.Host, (r, host) => r with { Host = host }, isAlwaysStored: true)
+            .AddStored("port", Codecs.Word, r => r.Port, (r, port) => r with { Port = port }, isAlwaysStored: true)
             .AddStored(
                 "to_followers",
                 Codecs.Flag,
                 r => r.ToFollowers,
                 (r, toFollowers) => r with { ToFollowers = toFollowers },
-                since: 2
+                isReleased: true
             )
-            .AddStored("path", Codecs.Word, r => r.Path, (r, path) => r with { Path = path }, since: 3)
+            .AddStored("path", Codecs.Word, r => r.Path, (r, path) => r with { Path = path }, isReleased: true)
             // Flag routes whose host is a pattern, so that they are not sent to older nodes. Those would treat the pattern as a
             // literal host name.
-            .AddStored("pattern", Codecs.Flag, r => HostPattern.IsPattern(r.Host), (r, _) => r, since: 3)
-            .AddStored("private", Codecs.Flag, r => r.IsPrivate, (r, isPrivate) => r with { IsPrivate = isPrivate }, since: 5)
-            .AddStored("sticky", Codecs.Flag, r => r.IsSticky, (r, isSticky) => r with { IsSticky = isSticky }, since: 6)
-            .AddStored("redirect", Codecs.Word, r => r.Redirect, (r, host) => r with { Redirect = host }, since: 6),
+            .AddStored("pattern", Codecs.Flag, r => HostPattern.IsPattern(r.Host), (r, _) => r, isReleased: true)
+            .AddStored(
+                "private",
+                Codecs.Flag,
+                r => r.IsPrivate,
+                (r, isPrivate) => r with { IsPrivate = isPrivate },
+                isReleased: true
+            )
+            .AddStored("sticky", Codecs.Flag, r => r.IsSticky, (r, isSticky) => r with { IsSticky = isSticky }, isReleased: true)
+            .AddStored("redirect", Codecs.Word, r => r.Redirect, (r, host) => r with { Redirect = host }, isReleased: true),
         new MapSchema(Route, "a map of host names to port names"),
         ReadRoute,
         route => (route.Host + route.Path, WriteRoute(route))

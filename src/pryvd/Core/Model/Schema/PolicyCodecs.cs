@@ -19,7 +19,7 @@ internal static class PolicyCodecs
             "cores that one instance needs",
             "0: not counted",
             "cpu_millis",
-            always: 1
+            isAlwaysStored: true
         )
         .Add(
             "memory",
@@ -29,7 +29,7 @@ internal static class PolicyCodecs
             "memory that one instance needs",
             "0: not counted",
             "memory_mb",
-            always: 1
+            isAlwaysStored: true
         );
 
     public static readonly RecordCodec<ResourceLimits> Limits = new RecordCodec<ResourceLimits>(ResourceLimits.None)
@@ -41,7 +41,7 @@ internal static class PolicyCodecs
             "maximum number of cores",
             "0: no limit",
             "cpu_millis",
-            always: 1
+            isAlwaysStored: true
         )
         .Add(
             "memory",
@@ -51,7 +51,7 @@ internal static class PolicyCodecs
             "maximum memory; the instance is killed if it uses more",
             "0: no limit",
             "memory_mb",
-            always: 1
+            isAlwaysStored: true
         )
         .Add(
             "tasks",
@@ -60,7 +60,7 @@ internal static class PolicyCodecs
             (l, tasks) => l with { Tasks = tasks },
             "maximum number of processes and threads",
             "0, which uses the driver's default limit",
-            always: 1
+            isAlwaysStored: true
         );
 
     public static readonly RecordCodec<RestartPolicy> Restart = new RecordCodec<RestartPolicy>(RestartPolicy.Default)
@@ -71,7 +71,7 @@ internal static class PolicyCodecs
             (r, ms) => r with { FirstDelayMs = ms, LastDelayMs = Math.Max(ms, r.LastDelayMs) },
             "delay before the first restart after a crash; it doubles with each crash",
             stored: "first_delay_ms",
-            always: 1
+            isAlwaysStored: true
         )
         .Add(
             "last_delay",
@@ -80,7 +80,7 @@ internal static class PolicyCodecs
             (r, ms) => r with { LastDelayMs = ms },
             "maximum delay",
             stored: "last_delay_ms",
-            always: 1
+            isAlwaysStored: true
         )
         .Add(
             "loop_crashes",
@@ -88,7 +88,7 @@ internal static class PolicyCodecs
             r => r.LoopCrashes,
             (r, crashes) => r with { LoopCrashes = crashes },
             "number of crashes within the window that counts as a crash loop",
-            always: 1
+            isAlwaysStored: true
         )
         .Add(
             "loop_window",
@@ -97,7 +97,7 @@ internal static class PolicyCodecs
             (r, ms) => r with { LoopWindowMs = ms },
             "the time window in which crashes are counted",
             stored: "loop_window_ms",
-            always: 1
+            isAlwaysStored: true
         )
         .Add(
             "unhealthy",
@@ -105,7 +105,7 @@ internal static class PolicyCodecs
             r => r.Unhealthy,
             (r, unhealthy) => r with { Unhealthy = unhealthy },
             "whether an instance that fails its checks is restarted, as after a crash",
-            always: 1
+            isAlwaysStored: true
         )
         .Add(
             "retries",
@@ -114,27 +114,27 @@ internal static class PolicyCodecs
             (r, retries) => r with { Retries = retries },
             "run-once components only: how often a failed run is retried",
             "unlimited; 0 with a schedule",
-            since: 3
+            isReleased: true
         );
 
     public static readonly RecordCodec<StopPolicy> Stop = new RecordCodec<StopPolicy>(StopPolicy.Default)
         .Add(
             "signal",
-            new WidenedCodec<string>(Codecs.Text("a signal"), signal => SpecRules.IsCommonSignal(signal.GetString() ?? "")),
+            Codecs.Text("a signal"),
             s => s.Signal,
             (s, signal) => s with { Signal = signal },
             "signal that asks the instance to stop",
             "SIGTERM, or the image's stop signal",
-            always: 1
+            isAlwaysStored: true
         )
         .Add(
             "grace",
-            Codecs.Time.WithLegacyMax(SpecLimits.HourMs),
+            Codecs.Time,
             s => s.GraceMs,
             (s, ms) => s with { GraceMs = ms },
             "time after which the instance is killed",
             stored: "grace_ms",
-            always: 1
+            isAlwaysStored: true
         );
 
     public static readonly RecordCodec<LogPolicy> Logs = new RecordCodec<LogPolicy>(LogPolicy.Default)
@@ -145,7 +145,7 @@ internal static class PolicyCodecs
             (l, bytes) => l with { FileBytes = bytes },
             "maximum size of one log file",
             stored: "file_bytes",
-            always: 1
+            isAlwaysStored: true
         )
         .Add(
             "files",
@@ -153,7 +153,7 @@ internal static class PolicyCodecs
             l => l.Files,
             (l, files) => l with { Files = files },
             "how many files are kept",
-            always: 1
+            isAlwaysStored: true
         );
 
     public static readonly RecordCodec<ScheduleSpec> Schedule = new RecordCodec<ScheduleSpec>(
@@ -169,7 +169,7 @@ internal static class PolicyCodecs
             (s, at) => s with { At = at },
             "minute, hour, day, month and weekday, in cron syntax",
             Field<ScheduleSpec>.Required,
-            always: 3
+            isAlwaysStored: true
         )
         .Add(
             "zone",
@@ -177,7 +177,7 @@ internal static class PolicyCodecs
             s => s.Zone,
             (s, zone) => s with { Zone = zone },
             "the time zone of the schedule",
-            always: 3
+            isAlwaysStored: true
         );
 
     public static readonly RecordCodec<PrepareStep> Prepare = new RecordCodec<PrepareStep>(
@@ -193,7 +193,7 @@ internal static class PolicyCodecs
             (p, command) => p with { Command = command },
             "program and arguments",
             Field<PrepareStep>.Required,
-            always: 1
+            isAlwaysStored: true
         )
         .Add(
             "timeout",
@@ -202,7 +202,7 @@ internal static class PolicyCodecs
             (p, ms) => p with { TimeoutMs = ms },
             "timeout after which the command is killed",
             stored: "timeout_ms",
-            always: 1
+            isAlwaysStored: true
         );
 
     public static readonly RecordCodec<HookSpec> Hook = new RecordCodec<HookSpec>(new HookSpec([], HookSpec.DefaultTimeoutMs))
@@ -216,7 +216,7 @@ internal static class PolicyCodecs
             (h, command) => h with { Command = command },
             "program and arguments",
             Field<HookSpec>.Required,
-            always: 2
+            isAlwaysStored: true
         )
         .Add(
             "timeout",
@@ -225,9 +225,9 @@ internal static class PolicyCodecs
             (h, ms) => h with { TimeoutMs = ms },
             "timeout after which the hook is killed and counts as failed",
             stored: "timeout_ms",
-            always: 2
+            isAlwaysStored: true
         )
-        .AddStored("part", Codecs.Word, h => h.Part, (h, part) => h with { Part = part }, since: 3);
+        .AddStored("part", Codecs.Word, h => h.Part, (h, part) => h with { Part = part }, isReleased: true);
 
     public static readonly RecordCodec<UpdatePolicy> Update = new RecordCodec<UpdatePolicy>(UpdatePolicy.Default)
         .Add(
@@ -236,7 +236,7 @@ internal static class PolicyCodecs
             u => u.Parallel,
             (u, parallel) => u with { Parallel = parallel },
             "how many instances are updated at a time",
-            always: 2
+            isAlwaysStored: true
         )
         .Add(
             "canary",
@@ -246,7 +246,7 @@ internal static class PolicyCodecs
             "how many instances get a new version first; the others wait until that version is verified, or promoted "
                 + "by an operator",
             "0; 1 with verify",
-            always: 2
+            isAlwaysStored: true
         )
         .Add(
             "healthy_for",
@@ -255,7 +255,7 @@ internal static class PolicyCodecs
             (u, ms) => u with { HealthyForMs = ms },
             "how long an instance must stay healthy before the next is updated",
             stored: "healthy_for_ms",
-            always: 2
+            isAlwaysStored: true
         )
         .Add(
             "deadline",
@@ -264,7 +264,7 @@ internal static class PolicyCodecs
             (u, ms) => u with { DeadlineMs = ms },
             "time within which an updated instance must become healthy, or the update fails",
             stored: "deadline_ms",
-            always: 2
+            isAlwaysStored: true
         )
         .Add(
             "rollback",
@@ -273,7 +273,7 @@ internal static class PolicyCodecs
             (u, scope) => u with { Rollback = scope != RollbackScope.Nothing, RollsBackData = scope == RollbackScope.Data },
             "whether a failed update is rolled back automatically; `data` also restores the data from before the "
                 + "update, which needs a [standby](standbys.md)",
-            always: 2
+            isAlwaysStored: true
         )
         .Add(
             "verify",
@@ -281,7 +281,7 @@ internal static class PolicyCodecs
             u => u.Verify,
             (u, verify) => u with { Verify = verify },
             "check that runs once on a healthy canary; the other instances are updated when the check passes",
-            since: 2
+            isReleased: true
         )
         .Add(
             "drain",
@@ -290,7 +290,7 @@ internal static class PolicyCodecs
             (u, ms) => u with { DrainMs = ms },
             "with `start_first`: how long the old process may finish its open requests after the new one has taken over",
             stored: "drain_ms",
-            since: 6
+            isReleased: true
         )
         .Add(
             "watch_requests",
@@ -299,7 +299,13 @@ internal static class PolicyCodecs
             (u, watches) => u with { WatchesRequests = watches },
             "whether a version is rolled back if clearly more of its requests get a server error",
             "true for a new compose project, otherwise false",
-            since: 6
+            isReleased: true
         )
-        .AddStored("rollback_data", Codecs.Flag, u => u.RollsBackData, (u, data) => u with { RollsBackData = data }, since: 4);
+        .AddStored(
+            "rollback_data",
+            Codecs.Flag,
+            u => u.RollsBackData,
+            (u, data) => u with { RollsBackData = data },
+            isReleased: true
+        );
 }

@@ -49,11 +49,8 @@ internal sealed class RecordCodec<T>(T empty) : FieldCodec<T>
     /// <param name="meaning">Help text in Markdown.</param>
     /// <param name="defaultDescription">Describes the default. If null, the default value itself is shown.</param>
     /// <param name="stored">The name in storage, if it differs from the key.</param>
-    /// <param name="always">From this pryvd release on, the field is stored even if it has its default value.</param>
-    /// <param name="since">
-    /// The first pryvd release that stores the field when it differs from the default. If neither 'since' nor 'always' is given,
-    /// the upcoming release is assumed.
-    /// </param>
+    /// <param name="isAlwaysStored">Whether the field is stored even with its default value. Only a released field can be.</param>
+    /// <param name="isReleased">Whether the previous release knows the field. Any other needs the newest cluster version.</param>
     /// <param name="isHotReloadable">True if the field can change without a restart. Any other change restarts instances.</param>
     /// <param name="scope">The sections of a file in which the key is allowed.</param>
     public RecordCodec<T> Add<TValue>(
@@ -64,8 +61,8 @@ internal sealed class RecordCodec<T>(T empty) : FieldCodec<T>
         string meaning,
         string? defaultDescription = null,
         string? stored = null,
-        uint always = 0,
-        uint since = 0,
+        bool isAlwaysStored = false,
+        bool isReleased = false,
         bool isHotReloadable = false,
         KeyScope scope = KeyScope.Process
     )
@@ -87,7 +84,7 @@ internal sealed class RecordCodec<T>(T empty) : FieldCodec<T>
                     Write = (record, other) => codec.Write(get(record), get(other)),
                 }
             )
-            .AddStored(stored ?? name, codec, get, set, always, since, isHotReloadable);
+            .AddStored(stored ?? name, codec, get, set, isAlwaysStored, isReleased, isHotReloadable);
     }
 
     /// <summary>Adds a component file key that has no stored field of its own. Its value is stored in other fields.</summary>
@@ -123,8 +120,8 @@ internal sealed class RecordCodec<T>(T empty) : FieldCodec<T>
         FieldCodec<TValue> codec,
         Func<T, TValue> get,
         Func<T, TValue, T> set,
-        uint always = 0,
-        uint since = 0,
+        bool isAlwaysStored = false,
+        bool isReleased = false,
         bool isHotReloadable = false
     )
     {
@@ -133,20 +130,20 @@ internal sealed class RecordCodec<T>(T empty) : FieldCodec<T>
             new Field<T>
             {
                 StoredName = name,
-                Since = always + since,
+
                 IsHotReloadable = isHotReloadable,
                 IsSame = IsSame,
                 Reset = record => set(record, get(empty)),
-                Load = (record, row) => always > 0 || row.Has(name) ? set(record, codec.Load(row, name)) : record,
+                Load = (record, row) => isAlwaysStored || row.Has(name) ? set(record, codec.Load(row, name)) : record,
                 Store = (record, row) =>
                 {
-                    if (always > 0 || !IsSame(record, empty))
+                    if (isAlwaysStored || !IsSame(record, empty))
                     {
                         codec.Store(row, name, get(record));
                     }
                 },
-                RequiredVersion = (stored, newest) =>
-                    stored.ValueKind == JsonValueKind.Null ? 1 : codec.RequiredVersion(stored, newest),
+                IsReleased = stored =>
+                    (isAlwaysStored || isReleased) && (stored.ValueKind == JsonValueKind.Null || codec.IsReleased(stored)),
             }
         );
     }
@@ -195,13 +192,10 @@ internal sealed class RecordCodec<T>(T empty) : FieldCodec<T>
     public override bool IsSame(T one, T other) =>
         ReferenceEquals(one, other) || _fields.TrueForAll(field => field.IsSame(one, other));
 
-    public override uint RequiredVersion(JsonElement stored, uint newest) =>
-        stored.EnumerateObject().Aggregate(1u, (required, item) => Math.Max(required, RequiredVersionOf(item, newest)));
-
-    private uint RequiredVersionOf(JsonProperty item, uint newest) =>
-        _fields.Find(field => field.StoredName == item.Name) is { Since: > 0 } known
-            ? Math.Max(known.Since, known.RequiredVersion(item.Value, newest))
-            : newest;
+    public override bool IsReleased(JsonElement stored) =>
+        stored
+            .EnumerateObject()
+            .All(item => _fields.Find(field => field.StoredName == item.Name)?.IsReleased(item.Value) == true);
 
     private void Store(CanonicalJson row, T value) => _fields.ForEach(field => field.Store(value, row));
 

@@ -19,12 +19,11 @@ internal static class SpecFields
     private const string EachBoot = "each_boot";
     private const string Parts = "parts";
 
-    private const string ContainerSettingsOfFourth =
-        "read_only_data shares tty stdin_open domainname dns_search dns_opt cpuset cpu_shares memswap_limit "
+    private const string ReleasedContainerSettings =
+        "entrypoint working_dir hostname extra_hosts dns machine tmpfs shm_size ulimits sysctls devices gpus cap_add cap_drop "
+        + "group_add security_opt privileged read_only init ipc pid labels "
+        + "read_only_data shares tty stdin_open domainname dns_search dns_opt cpuset cpu_shares memswap_limit "
         + "mem_swappiness oom_score_adj device_cgroup_rules runtime cgroup_parent cgroup userns_mode uts storage_opt";
-
-    /// <summary>The maximum number of environment variables below cluster version 4.</summary>
-    private const int LegacyMaxVariables = 256;
 
     private static readonly string[] ContentKeys = ["artifact", "image"];
 
@@ -118,7 +117,7 @@ internal static class SpecFields
                 "the component's name: letters, digits and `._-`, at most 63 characters",
                 Required,
                 "name",
-                always: 1,
+                isAlwaysStored: true,
                 scope: KeyScope.Component
             )
             .AddKey(
@@ -135,17 +134,17 @@ internal static class SpecFields
                 Codecs.Number(0, ComponentSpec.MaxCount),
                 s => s.Count,
                 (s, count) => s with { Count = count },
-                always: 1,
+                isAlwaysStored: true,
                 isHotReloadable: true
             )
             .Add(
                 "driver",
-                Codecs.Choice<Driver>("process systemd", "container"),
+                Codecs.Choice<Driver>("process systemd container"),
                 s => s.Driver,
                 (s, driver) => s with { Driver = driver },
                 "how instances are started and supervised: `process`, `systemd` or `container`, [see drivers.md](drivers.md#drivers)",
                 "`process`, or `container` with an `image`",
-                always: 1
+                isAlwaysStored: true
             )
             .AddKey(
                 "artifact",
@@ -162,7 +161,7 @@ internal static class SpecFields
                 new OptionalCodec<ArtifactRef>(ContentCodecs.Artifact),
                 s => s.Artifact,
                 (s, artifact) => s with { Artifact = artifact },
-                always: 1
+                isAlwaysStored: true
             )
             .AddKey(
                 "image",
@@ -182,7 +181,7 @@ internal static class SpecFields
                 new OptionalCodec<ImageSpec>(ContentCodecs.Image),
                 s => s.Image,
                 (s, image) => s with { Image = image },
-                since: 2
+                isReleased: true
             )
             .AddKey(
                 "data",
@@ -202,7 +201,7 @@ internal static class SpecFields
                     + "`./x` is in the artifact, `/x` is on the machine, and a bare name is searched in the standard "
                     + "directories",
                 "the image's command; required without an image",
-                always: 1
+                isAlwaysStored: true
             )
             .AddKey(
                 ContainerSettings.Entrypoint,
@@ -236,18 +235,15 @@ internal static class SpecFields
                 (s, prepare) => s with { Prepare = prepare },
                 "commands that run once for each version on each node, in the unpacked artifact. They do not run again "
                     + "after a rollback. Each is a list, or `{ command, timeout }` (5m)",
-                always: 1
+                isAlwaysStored: true
             )
             .Add(
                 "environment",
-                new WidenedCodec<IReadOnlyDictionary<string, string>>(
-                    new MapCodec<string>(Codecs.Word, new MapSchema(new StringSchema("a text"), "a map of names to strings")),
-                    all => all.EnumerateObject().Count() <= LegacyMaxVariables
-                ),
+                new MapCodec<string>(Codecs.Word, new MapSchema(new StringSchema("a text"), "a map of names to strings")),
                 s => s.Environment,
                 (s, environment) => s with { Environment = environment },
                 "environment variables, in addition to those that [the cluster sets](environment.md#variables-of-an-instance)",
-                always: 1
+                isAlwaysStored: true
             )
             .Add(
                 "files",
@@ -255,7 +251,7 @@ internal static class SpecFields
                 s => s.Files,
                 (s, files) => s with { Files = files },
                 "files that are rendered from templates, and rendered again when their inputs change, [see environment.md](environment.md#files)",
-                since: 2
+                isReleased: true
             )
             .Add(
                 "bundles",
@@ -264,7 +260,7 @@ internal static class SpecFields
                 (s, bundles) => s with { Bundles = bundles },
                 "with `image`: local folders and files that are sent to the nodes and mounted in the container, [see "
                     + "environment.md](environment.md#bundles)",
-                since: 5
+                isReleased: true
             )
             .Add(
                 "ports",
@@ -273,7 +269,7 @@ internal static class SpecFields
                 (s, ports) => s with { Ports = ports },
                 "port names, each with a number or `auto` to let the cluster assign a number, or with `{ node, "
                     + "internal, public }` for the [private network](network.md#ports)",
-                always: 1,
+                isAlwaysStored: true,
                 scope: KeyScope.Component
             )
             .AddKey(
@@ -308,7 +304,7 @@ internal static class SpecFields
                 HealthChecks,
                 s => s.Checks,
                 (s, checks) => s with { Checks = checks },
-                always: 1,
+                isAlwaysStored: true,
                 isHotReloadable: true
             )
             .Add(
@@ -318,7 +314,7 @@ internal static class SpecFields
                 (s, resources) => s with { Resources = resources },
                 "resources that one instance needs: `cpu` in cores (`0.5`) or millicores (`500m`), and `memory` (`256MiB`)",
                 "not counted",
-                always: 1
+                isAlwaysStored: true
             )
             .Add(
                 "limits",
@@ -327,7 +323,7 @@ internal static class SpecFields
                 (s, limits) => s with { Limits = limits },
                 "resource limits for one instance: `cpu`, `memory` and `tasks`. Needs `driver: systemd` or an `image`",
                 "the driver's default limits",
-                since: 1
+                isReleased: true
             )
             .Add(
                 "constraints",
@@ -336,7 +332,7 @@ internal static class SpecFields
                 (s, constraints) => s with { Constraints = constraints },
                 "which nodes are eligible, [see below](#constraints)",
                 "all",
-                always: 1,
+                isAlwaysStored: true,
                 isHotReloadable: true,
                 scope: KeyScope.Component
             )
@@ -347,19 +343,19 @@ internal static class SpecFields
                 (s, spread) => s with { Spread = spread },
                 "failure domains to spread instances across, widest first: `datacenter`, `group` or a tag key. Within "
                     + "a domain, instances are always spread over nodes",
-                always: 1,
+                isAlwaysStored: true,
                 isHotReloadable: true,
                 scope: KeyScope.Component
             )
             .Add(
                 "home",
-                Codecs.Choice<HomePolicy>("wait anywhere", "move", fourth: "standby"),
+                Codecs.Choice<HomePolicy>("wait anywhere move standby"),
                 s => s.Home,
                 (s, home) => s with { Home = home },
                 "what an instance does when its node is dead: `wait` for the node, which has its data, fail over to "
                     + "its [`standby`](standbys.md), or start `anywhere` with an empty folder. `move` is like `wait`, "
                     + "but a drain moves the instance with its data",
-                always: 1,
+                isAlwaysStored: true,
                 scope: KeyScope.Component
             )
             .Add(
@@ -370,7 +366,7 @@ internal static class SpecFields
                 "never run an instance on two nodes at once, even briefly. With `home: anywhere` or `standby` the "
                     + "instance needs a lease, and is stopped on its old node before it starts elsewhere. Use `false` for a "
                     + "service that keeps no data, such as a web server. Such a service keeps running without a leader",
-                always: 1,
+                isAlwaysStored: true,
                 scope: KeyScope.Component
             )
             .Add(
@@ -383,7 +379,7 @@ internal static class SpecFields
                     + "checks. An instance that fails its checks is restarted too, unless `unhealthy: false`. `retries` is "
                     + "how often a run-once instance is retried after a failure",
                 "as stated; `retries`: unlimited, 0 with a `schedule`",
-                always: 1,
+                isAlwaysStored: true,
                 isHotReloadable: true
             )
             .Add(
@@ -395,7 +391,7 @@ internal static class SpecFields
                     + "main process of a container. Processes that still run after `grace` (10s) are killed. No process is "
                     + "killed earlier, even if a start script such as `npm start` exits first",
                 AsStated,
-                always: 1,
+                isAlwaysStored: true,
                 isHotReloadable: true
             )
             .AddKey(
@@ -408,14 +404,14 @@ internal static class SpecFields
                     + "restored. A file with a hard link outside the data folder is not changed",
                 "the daemon's user, or the image's user"
             )
-            .AddStored("user", Codecs.TextOrNone(), s => s.User, (s, user) => s with { User = user }, always: 1)
+            .AddStored("user", Codecs.TextOrNone(), s => s.User, (s, user) => s with { User = user }, isAlwaysStored: true)
             .Add(
                 "capabilities",
                 Codecs.WordList("a list of capabilities"),
                 s => s.Capabilities,
                 (s, names) => s with { Capabilities = [.. names.Select(Capabilities.Normalize)] },
                 "Linux capabilities for a `user` other than root: `[NET_BIND_SERVICE]` for ports below 1024. A container uses `cap_add` instead",
-                since: 3
+                isReleased: true
             )
             .Add(
                 "priority",
@@ -423,7 +419,7 @@ internal static class SpecFields
                 s => s.Priority,
                 (s, priority) => s with { Priority = priority },
                 "0 to 100; components with a higher priority are placed first",
-                always: 1,
+                isAlwaysStored: true,
                 isHotReloadable: true,
                 scope: KeyScope.Component
             )
@@ -433,7 +429,7 @@ internal static class SpecFields
                 s => s.Routes,
                 (s, routes) => s with { Routes = routes },
                 "[host names](routes.md), each with the name of a port, or `{ port, role: follower }` to read from [replicas](replicas.md)",
-                always: 1,
+                isAlwaysStored: true,
                 isHotReloadable: true,
                 scope: KeyScope.Component
             )
@@ -444,7 +440,7 @@ internal static class SpecFields
                 (s, logs) => s with { Logs = logs },
                 "output that is kept on the node: `files` (4) of `file_size` (16MiB)",
                 AsStated,
-                always: 1
+                isAlwaysStored: true
             )
             .Add(
                 "update",
@@ -453,7 +449,7 @@ internal static class SpecFields
                 (s, update) => s with { Update = update },
                 "how a new version replaces the previous one, [see updates.md](updates.md#updates)",
                 "one instance at a time; a version that fails is rolled back automatically",
-                since: 2,
+                isReleased: true,
                 isHotReloadable: true,
                 scope: KeyScope.Component
             )
@@ -466,18 +462,13 @@ internal static class SpecFields
                     ])
                 )
                 {
-                    Known = new ValuesByRelease(
-                        "",
-                        "freeze thaw export import verify delete follow promote demote position backup check_restore",
-                        "users",
-                        "release",
-                        seventh: "anonymize"
-                    ),
+                    Released =
+                        "freeze thaw export import verify delete follow promote demote position backup check_restore users release anonymize",
                 },
                 s => s.Hooks,
                 (s, hooks) => s with { Hooks = hooks },
                 "commands that run during moves, replication and backups of the component's data, [see hooks.md](hooks.md)",
-                since: 2,
+                isReleased: true,
                 isHotReloadable: true
             )
             .Add(
@@ -486,7 +477,7 @@ internal static class SpecFields
                 s => s.Replicas,
                 (s, replicas) => s with { Replicas = replicas },
                 "copies of each instance on different nodes, 1 to 5: a primary and followers that can take over, [see replicas.md](replicas.md)",
-                since: 2,
+                isReleased: true,
                 scope: KeyScope.Component
             )
             .Add(
@@ -495,7 +486,7 @@ internal static class SpecFields
                 s => s.Traffic,
                 (s, traffic) => s with { Traffic = traffic },
                 "for a proxy: the access log in its data folder, with one JSON line per request, for [`pryvd traffic`](https.md#traffic-of-proxies)",
-                since: 2,
+                isReleased: true,
                 isHotReloadable: true,
                 scope: KeyScope.Component
             )
@@ -505,7 +496,7 @@ internal static class SpecFields
                 s => s.Backup,
                 (s, backup) => s with { Backup = backup },
                 "whether cluster-wide backups include the component's data. `pryvd backup create NAME` always backs it up",
-                since: 2,
+                isReleased: true,
                 isHotReloadable: true,
                 scope: KeyScope.Component
             )
@@ -519,18 +510,18 @@ internal static class SpecFields
                     + "node and are moved, backed up and updated together",
                 scope: KeyScope.Component
             )
-            .AddStored(Parts, new PartListCodec(table), s => s.Parts, (s, parts) => s with { Parts = parts }, since: 3)
+            .AddStored(Parts, new PartListCodec(table), s => s.Parts, (s, parts) => s with { Parts = parts }, isReleased: true)
             .Add(
                 "after",
                 new MapCodec<PartStage>(
-                    Codecs.Choice<PartStage>(third: "running healthy done"),
+                    Codecs.Choice<PartStage>("running healthy done"),
                     new MapSchema(Codecs.Choice<PartStage>().Schema, "a map of part names to running, healthy or done")
                 ),
                 s => s.After,
                 (s, after) => s with { After = after },
                 "the stage that other parts must reach before this one starts: `running`, `healthy`, or `done` with `run: once`. Parts stop in reverse order",
                 "all parts start at once",
-                since: 3,
+                isReleased: true,
                 scope: KeyScope.Part
             )
             .AddKey(
@@ -550,38 +541,25 @@ internal static class SpecFields
                 (s, network) => s with { Network = network },
                 "for a container: `node` for the network of the node, `none`, or another part whose network it shares",
                 "the network of the instance",
-                since: 3,
+                isReleased: true,
                 scope: KeyScope.Part
             )
             .AddStored(
                 "folders",
-                new MapCodec<string>(
-                    new WidenedCodec<string>(Codecs.Word, name => !name.GetString()!.Contains('/', StringComparison.Ordinal)),
-                    Codecs.Word.Schema
-                ),
+                new MapCodec<string>(Codecs.Word, Codecs.Word.Schema),
                 s => s.Folders,
                 (s, folders) => s with { Folders = folders },
-                since: 3
+                isReleased: true
             )
             .AddStored(
                 "container",
-                new WidenedCodec<IReadOnlyDictionary<string, IReadOnlyList<string>>>(
-                    new MapCodec<IReadOnlyList<string>>(Codecs.Arguments, Codecs.Word.Schema)
-                    {
-                        Known = new ValuesByRelease(
-                            "",
-                            "",
-                            "entrypoint working_dir hostname extra_hosts dns machine tmpfs shm_size ulimits sysctls "
-                                + "devices gpus cap_add cap_drop group_add security_opt privileged read_only init ipc pid "
-                                + "labels",
-                            ContainerSettingsOfFourth
-                        ),
-                    },
-                    ContainerSettings.AreLegacyCompatible
-                ),
+                new MapCodec<IReadOnlyList<string>>(Codecs.Arguments, Codecs.Word.Schema)
+                {
+                    Released = ReleasedContainerSettings,
+                },
                 s => s.Container,
                 (s, container) => s with { Container = container },
-                since: 3
+                isReleased: true
             )
             .Add(
                 "names",
@@ -590,7 +568,7 @@ internal static class SpecFields
                 (s, names) => s with { Names = names },
                 "for a container: additional host names under which other parts reach it",
                 "only its own name",
-                since: 3,
+                isReleased: true,
                 scope: KeyScope.Part
             )
             .AddStored(
@@ -598,7 +576,7 @@ internal static class SpecFields
                 Codecs.Flag,
                 s => s.OnEachNode,
                 (s, isOnEach) => s with { OnEachNode = isOnEach },
-                since: 3,
+                isReleased: true,
                 isHotReloadable: true
             )
             .Add(
@@ -609,7 +587,7 @@ internal static class SpecFields
                 "when the component runs, in cron syntax: `\"0 3 * * *\"`, or "
                     + "`{ at: \"0 3 * * *\", zone: Europe/Paris }`, [see schedules.md](schedules.md#components-that-run-at-set-times)",
                 "the component runs continuously",
-                since: 3,
+                isReleased: true,
                 isHotReloadable: true,
                 scope: KeyScope.Component
             )
@@ -628,7 +606,7 @@ internal static class SpecFields
                 Codecs.StandbyInterval,
                 s => s.StandbyMs,
                 (s, ms) => s with { StandbyMs = ms },
-                since: 4,
+                isReleased: true,
                 isHotReloadable: true
             )
             .Add(
@@ -640,7 +618,7 @@ internal static class SpecFields
                 "the setting `pryvd.standby.after`",
                 isHotReloadable: true,
                 scope: KeyScope.Component,
-                since: 6
+                isReleased: true
             )
             .Add(
                 "standby_max_loss",
@@ -651,7 +629,7 @@ internal static class SpecFields
                 "an hour, or three standby intervals",
                 isHotReloadable: true,
                 scope: KeyScope.Component,
-                since: 9
+                isReleased: true
             )
             .Add(
                 "unit",
@@ -663,7 +641,7 @@ internal static class SpecFields
                 (s, unit) => s with { Unit = unit },
                 "with `driver: systemd`: additional settings for its unit, under systemd's own names, [see drivers.md](drivers.md#settings-of-units)",
                 scope: KeyScope.Component,
-                since: 4
+                isReleased: true
             )
             .AddStored(
                 EachBoot,
@@ -671,7 +649,7 @@ internal static class SpecFields
                 s => s.EachBoot,
                 (s, isEach) => s with { EachBoot = isEach },
                 isHotReloadable: true,
-                since: 4
+                isReleased: true
             )
             .Add(
                 "networks",
@@ -681,7 +659,7 @@ internal static class SpecFields
                 "names of shared networks. Containers of components that list the same network find each other by "
                     + "their short names, [see network.md](network.md#names)",
                 isHotReloadable: true,
-                since: 5
+                isReleased: true
             )
             .Add(
                 "address",
@@ -692,7 +670,7 @@ internal static class SpecFields
                     + "`172.20.0.5/24`. All addresses must be in the same network",
                 "assigned automatically, and stable",
                 scope: KeyScope.Part,
-                since: 4
+                isReleased: true
             )
             .Add(
                 "mtu",
@@ -703,7 +681,7 @@ internal static class SpecFields
                     + "node's is lower. A change takes effect when all containers of the instance have stopped",
                 "that of the node",
                 scope: KeyScope.Part,
-                since: 7
+                isReleased: true
             )
             .Add(
                 "stays_in",
@@ -714,11 +692,11 @@ internal static class SpecFields
                 "no restriction",
                 isHotReloadable: true,
                 scope: KeyScope.Component,
-                since: 4
+                isReleased: true
             )
             .Add(
                 "update_order",
-                Codecs.Choice<UpdateOrder>(fifth: "default stop_first start_first"),
+                Codecs.Choice<UpdateOrder>("default stop_first start_first"),
                 s => s.UpdateOrder,
                 (s, order) => s with { UpdateOrder = order },
                 "with `start_first`, the new version starts while the old one still runs, and gets the requests when "
@@ -726,7 +704,7 @@ internal static class SpecFields
                     + "stops first",
                 "`stop_first`",
                 isHotReloadable: true,
-                since: 5
+                isReleased: true
             )
             .Add(
                 "clone",
@@ -736,7 +714,7 @@ internal static class SpecFields
                 "set by `pryvd component clone`; the file of a clone must keep it, [see clones.md](clones.md)",
                 "not a clone",
                 scope: KeyScope.Component,
-                since: 5
+                isReleased: true
             )
             .Add(
                 "nodes",
@@ -746,7 +724,7 @@ internal static class SpecFields
                 "for a container without `data`: the number of nodes that run it, [see deploying.md](deploying.md#from-one-machine-to-three)",
                 isHotReloadable: true,
                 scope: KeyScope.Part,
-                since: 5
+                isReleased: true
             )
             .AddStored(
                 "owner",
@@ -754,7 +732,7 @@ internal static class SpecFields
                 s => s.Owner,
                 (s, owner) => s with { Owner = owner },
                 isHotReloadable: true,
-                since: 5
+                isReleased: true
             )
             .AddKey(
                 "replicas",
@@ -776,13 +754,13 @@ internal static class SpecFields
             )
             .Add(
                 "without_follower",
-                Codecs.Choice<WithoutFollower>(sixth: "continue refuse"),
+                Codecs.Choice<WithoutFollower>("continue refuse"),
                 s => s.WithoutFollower,
                 (s, choice) => s with { WithoutFollower = choice },
                 "with `replicas`: whether a primary without a working follower should `continue` alone or `refuse` to commit",
                 isHotReloadable: true,
                 scope: KeyScope.Part,
-                since: 6
+                isReleased: true
             )
             .Add(
                 "archive",
@@ -793,7 +771,7 @@ internal static class SpecFields
                     + "restored, [see postgres.md](postgres.md#without-replicas)",
                 isHotReloadable: true,
                 scope: KeyScope.Part,
-                since: 7
+                isReleased: true
             )
             .Add(
                 "cache",
@@ -804,7 +782,7 @@ internal static class SpecFields
                     + "node, [see postgres.md](postgres.md#the-other-services)",
                 isHotReloadable: true,
                 scope: KeyScope.Part,
-                since: 6
+                isReleased: true
             )
             .AddStored(
                 "postgres_major",
@@ -812,7 +790,7 @@ internal static class SpecFields
                 s => s.PostgresMajor,
                 (s, major) => s with { PostgresMajor = major },
                 isHotReloadable: true,
-                since: 6
+                isReleased: true
             )
             .AddStored(
                 "separate",
@@ -820,7 +798,7 @@ internal static class SpecFields
                 s => s.Separate,
                 (s, separate) => s with { Separate = separate },
                 isHotReloadable: true,
-                since: 6
+                isReleased: true
             )
             .Add(
                 "allow_from",
@@ -829,7 +807,7 @@ internal static class SpecFields
                 (s, names) => s with { AllowFrom = names },
                 "other namespaces that may connect, such as `[staging, pr-*]`, [see namespaces.md](namespaces.md#network)",
                 isHotReloadable: true,
-                since: 6
+                isReleased: true
             );
     }
 

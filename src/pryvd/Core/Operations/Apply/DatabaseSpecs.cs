@@ -73,20 +73,14 @@ internal sealed class DatabaseSpecs(ClusterState state, IEnumerable<Pryv.V1.Comp
     }
 
     /// <summary>Only a start shows whether a script passes the server's options on, and a database in use must not find out.</summary>
-    private string? FindStartObstacle(PartSpec part, ComponentSpec? current)
+    private static string? FindStartObstacle(PartSpec part, ComponentSpec? current)
     {
         var (program, old) = (
             PostgresImage.ProgramOf(part),
             current?.WithAllParts().Parts.FirstOrDefault(item => item.Name == part.Name)
         );
-        if (old is not null && PostgresImage.StartsThroughScript(part) && !program.SequenceEqual(PostgresImage.ProgramOf(old)))
-        {
-            return "its image has a command of its own, which pryvd does not try on existing data. Add 'command: postgres'";
-        }
-
-        var isFirst = (program.Length > 0 || PostgresImage.UsesTimescaleFolder(part)) && current?.HasDatabase(part.Name) != true;
-        return isFirst && CommandVersions.FindNodeBehind(state, FeatureVersions.PostgresWrappers) is { } node
-            ? $"an image with its own entry point or command needs pryvd 0.7 on all nodes, so upgrade node {node.Name} first"
+        return old is not null && PostgresImage.StartsThroughScript(part) && !program.SequenceEqual(PostgresImage.ProgramOf(old))
+            ? "its image has a command of its own, which pryvd does not try on existing data. Add 'command: postgres'"
             : null;
     }
 

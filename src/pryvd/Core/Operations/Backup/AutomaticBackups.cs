@@ -24,8 +24,7 @@ internal static class AutomaticBackups
             return null;
         }
 
-        var canYield = state.Cluster is { ClusterVersion: >= FeatureVersions.YieldingJobs };
-        var outdated = canYield ? FindOutdated(state).Where(name => IsDue(state, name, nowMs)) : [];
+        var outdated = FindOutdated(state).Where(name => IsDue(state, name, nowMs));
         var names = BackupJob.AwaitedByLogs(state, nowMs).Union(outdated).ToList();
 
         // The state is small and knows which data a restore has replaced, so it protects the restore while the data is uploaded.

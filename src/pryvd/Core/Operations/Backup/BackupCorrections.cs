@@ -13,11 +13,7 @@ internal static class BackupCorrections
 
     /// <summary>Whether the cluster may change its records. While it is being restored, they name the backups to restore.</summary>
     public static bool AreAllowed(ClusterState state) =>
-        state.Cluster
-            is {
-                ClusterVersion: >= FeatureVersions.BackupCorrections,
-                Restoration: null or { IsDrill: false, IsFinished: true }
-            };
+        state.Cluster is { Restoration: null or { IsDrill: false, IsFinished: true } };
 
     /// <summary>Compares the records with the repository.</summary>
     /// <param name="state">The state from before the repository was read.</param>
@@ -34,7 +30,7 @@ internal static class BackupCorrections
             var (endMs, dataMs) = (state.Backups.GetValueOrDefault(subject), RecordedBackups.DataMs(state, subject));
             var newestMs = usable[subject].Select(backup => backup.Time.ToUnixTimeMilliseconds()).DefaultIfEmpty().Max();
 
-            // Before 0.7 only the end of a backup was recorded.
+            // An old record has only the end of its backup.
             var isComparable = newestMs == 0 || state.Backups.ContainsKey(BackupSettings.DataKeyOf(subject));
             var hasVanished = isComparable && newestMs + ToleranceMs < dataMs;
             var hasReturned = endMs > setMs && dataMs == 0 && newestMs > 0;

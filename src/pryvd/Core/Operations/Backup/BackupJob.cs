@@ -101,7 +101,7 @@ public static class BackupJob
     private static bool HasUnsearchedDamage(ClusterState state) =>
         RepositoryDamage.LastUnreadableMs(state) is > 0 and var foundMs
         && !state.Jobs.Values.Any(job =>
-            job.StartedMs > foundMs && FindsChangedFiles(job) && ResultsOf(job).Contains(SavedResult)
+            job.StartedMs > foundMs && FindsChangedFiles(job) && job.Get(Results).Contains(SavedResult)
         );
 
     internal static bool FindsChangedFiles(Job job) => job.Kind == Name && job.Get(ReadsRepository);
@@ -120,7 +120,7 @@ public static class BackupJob
 
     /// <summary>The index is repaired once, before the job's first backup. That deletes the old index files.</summary>
     internal static bool RepairsIndexNow(Job job, ClusterState state) =>
-        IsRepair(job) && ResultsOf(job).All(result => result == FailedResult) && !BackupSettings.From(state.Vars).IsAppendOnly;
+        IsRepair(job) && job.Get(Results).All(result => result == FailedResult) && !BackupSettings.From(state.Vars).IsAppendOnly;
 
     /// <summary>Whether the cluster may delete from its repository, and no backup job is about to.</summary>
     public static bool AllowsUpkeep(ClusterState state) =>
@@ -376,9 +376,7 @@ public static class BackupJob
                 { State: WorkState.Done } result => Next(job, at, SavedResult, $"saved {DisplayName(name)}: {result.Detail}") with
                 {
                     Saved = UserOf(name) is null ? [name] : [],
-                    SavedDataMs = CommandVersions.FindNodeBehind(input.State, FeatureVersions.BackupDataTime) is null
-                        ? job.Get(BeganMs)
-                        : 0,
+                    SavedDataMs = job.Get(BeganMs),
                 },
                 { State: WorkState.Failed or WorkState.Lost } result => Skip(job, at, name, result.Detail),
                 _ when IsDeadOrRemoved(input, work.Node) => AwaitNode(job, input, at, name, NameOf(input, work.Node)),
@@ -462,7 +460,7 @@ public static class BackupJob
     private static StepResult End(Job job, string more)
     {
         var (names, failures) = (job.Get(SubjectNames), Lines(job, Failures));
-        var failed = ResultsOf(job).Count(result => result != SavedResult);
+        var failed = job.Get(Results).Count(result => result != SavedResult);
         return failed == 0
             ? new StepResult(StepOutcome.End, $"saved {JobMessages.Names([.. names.Select(DisplayName)])}{more}")
             : new StepResult(
@@ -500,26 +498,7 @@ public static class BackupJob
     private static bool StillExists(ClusterState state, string name) =>
         !InstanceId.TryParse(name, out var instance) || SourceAssignment(state, instance) is not null;
 
-    /// <summary>
-    /// Returns the results of the finished backups, one character each. Leaders before version 0.5 record only failure reasons,
-    /// so missing results are derived from those.
-    /// </summary>
-    private static string ResultsOf(Job job)
-    {
-        var recorded = job.Get(Results);
-        if (recorded.Length >= DoneCountOf(job))
-        {
-            return recorded;
-        }
-
-        var derived = job.Get(SubjectNames)
-            .Take(DoneCountOf(job))
-            .Skip(recorded.Length)
-            .Select(name => FailureOf(job, name) is null ? SavedResult : FailedResult);
-        return recorded + string.Concat(derived);
-    }
-
-    private static IEnumerable<(string Name, char Result)> Finished(Job job) => job.Get(SubjectNames).Zip(ResultsOf(job));
+    private static IEnumerable<(string Name, char Result)> Finished(Job job) => job.Get(SubjectNames).Zip(job.Get(Results));
 
     private static string? FailureOf(Job job, string name) =>
         Array
@@ -552,7 +531,7 @@ public static class BackupJob
     private static StepResult Next(Job job, int at, char result, string message) =>
         StepResult.Wait(message) with
         {
-            Job = (job with { Work = null, Subjects = [] }).With(Results, ResultsOf(job) + result).With(DoneCount, at + 1),
+            Job = (job with { Work = null, Subjects = [] }).With(Results, job.Get(Results) + result).With(DoneCount, at + 1),
         };
 
     private static StepResult Skip(Job job, int at, string name, string reason)

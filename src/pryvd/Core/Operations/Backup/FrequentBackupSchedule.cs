@@ -52,11 +52,7 @@ public static class FrequentBackupSchedule
             assignment is not { HomeMade: true, Spec: { KeepsData: true, Backup: true, IsReplicated: false, Cloned: null } }
             || spec.Hooks.ContainsKey(HookNames.Backup)
             || !(Standbys.IsContinuous(spec) || (DataSet.HasFiles(spec) && HasArchivedDatabase(state, spec.Name)))
-            || state.Cluster
-                is not {
-                    ClusterVersion: >= FeatureVersions.FrequentBackups,
-                    Restoration: null or { IsDrill: false, IsFinished: true }
-                }
+            || state.Cluster is not { Restoration: null or { IsDrill: false, IsFinished: true } }
             || BackupSettings.From(state.Vars).To.Length == 0
             || BackupJob.ResidencyViolation(state, $"{assignment.Instance}", assignment.Node) is not null
         )

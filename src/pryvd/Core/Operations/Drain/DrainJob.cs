@@ -176,10 +176,7 @@ public static class DrainJob
             ?? all.Where(assignment => assignment.Standby == node.Id)
                 .FirstOrDefault(assignment =>
                     CopyPolicy.IsHomeUnavailable(input.State, assignment)
-                    || (
-                        !Standbys.StaysWhileDrained(input.State, assignment, node)
-                        && input.DestinationOf(assignment, null).Node is not null
-                    )
+                    || (!Standbys.StaysWhileDrained(assignment, node) && input.DestinationOf(assignment, null).Node is not null)
                 );
     }
 

@@ -111,7 +111,7 @@ public sealed record StepInput
     /// data, before the instance starts.
     /// </summary>
     public IReadOnlyList<JobDecision> Replaced(Assignment assignment, string reason) =>
-        DataHistories.AreKnown(State) ? [Decide(assignment, JobDecision.Replace, reason)] : [];
+        [Decide(assignment, JobDecision.Replace, reason)];
 }
 
 /// <summary>The node that an instance can move to, or the reason why it cannot move.</summary>

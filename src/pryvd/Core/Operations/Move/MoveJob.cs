@@ -35,7 +35,7 @@ public static class MoveJob
     /// <summary>The move is rolled back before the instance stops if the last copy is expected to take longer than this.</summary>
     public static readonly JobField<long?> MaxDowntimeMs = JobField.OptionalInteger("max_downtime_ms");
 
-    /// <summary>How long the last copy is expected to take. Absent if the target runs release 0.5.</summary>
+    /// <summary>How long the last copy is expected to take. Absent until the target has estimated it.</summary>
     public static readonly JobField<long?> ExpectedDowntimeMs = JobField.OptionalInteger("expected_downtime_ms");
 
     private const string Name = "move";

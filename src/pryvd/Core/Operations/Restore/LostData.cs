@@ -14,17 +14,13 @@ public static class LostData
     public static string SubjectOf(Instance instance) =>
         InstanceId.TryParse(instance.Id, out var id) ? $"{id.First}" : instance.Id;
 
-    /// <summary>Whether the instance's node was removed, and another node may have data that is newer than the last backup.</summary>
-    public static bool HasNewerData(Instance instance) =>
-        instance.HasNewerData ? instance.NewerData : LegacyPhrases.SaysNewerData(instance.Detail);
-
     /// <summary>
     /// Describes data that is newer than the last backup, or returns null. The user must be warned, because a standby copy with
     /// that data is deleted soon after a restore.
     /// </summary>
     public static string? DescribeNewerData(Instance instance, Func<long, string> formatTime)
     {
-        if (HasNewerData(instance))
+        if (instance.NewerData)
         {
             return instance.Detail;
         }

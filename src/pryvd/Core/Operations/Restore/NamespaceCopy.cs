@@ -153,11 +153,6 @@ internal sealed class NamespaceCopy
 
     private string? FindObstacle()
     {
-        if (CommandVersions.FindNodeBehind(_state, FeatureVersions.NamespaceCopies) is { } old)
-        {
-            return $"all nodes need pryvd 0.7, so upgrade node {old.Name} first";
-        }
-
         if (Origins.Count == 0)
         {
             return $"{_from.Name} has no data";

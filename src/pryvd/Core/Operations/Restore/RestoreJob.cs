@@ -517,7 +517,7 @@ public static class RestoreJob
             if (hasFailed || (input.Waited > timeout && status?.Reason != StatusReason.DeletingRemovedUsers))
             {
                 return StartRollback(
-                    job.With(TriesEarlier, hasFailed && MayTryEarlierBase(job, input.State)),
+                    job.With(TriesEarlier, hasFailed && MayTryEarlierBase(job)),
                     $"the instance did not become healthy with the data of {NameOf(job)} "
                         + $"({status?.Detail ?? "its node has reported nothing"})"
                 );
@@ -527,11 +527,8 @@ public static class RestoreJob
         });
 
     /// <summary>An earlier base backup gives the same data if its archived log is replayed to the same time.</summary>
-    private static bool MayTryEarlierBase(Job job, ClusterState state) =>
-        RecoveryPoint.Parse(job.Get(Copy)).UntilMs is not null
-        && !IsNamespaceCopy(job)
-        && job.Get(FailedBases) < MaxFailedBases
-        && CommandVersions.FindNodeBehind(state, FeatureVersions.EarlierBaseBackups) is null;
+    private static bool MayTryEarlierBase(Job job) =>
+        RecoveryPoint.Parse(job.Get(Copy)).UntilMs is not null && !IsNamespaceCopy(job) && job.Get(FailedBases) < MaxFailedBases;
 
     /// <summary>
     /// Runs the post-restore hooks once the instance is running. A container's check hook cannot run earlier, because it runs

@@ -11,7 +11,6 @@ namespace Pryvd.Operations;
 /// </summary>
 public static class DataRollbackScheduler
 {
-    private static readonly JobField<long?> Failed = JobField.OptionalInteger("failed_version");
     private static readonly JobField<long?> ForVersion = JobField.OptionalInteger("for_version");
 
     /// <summary>
@@ -19,33 +18,14 @@ public static class DataRollbackScheduler
     /// </summary>
     private const long RetryMs = 600_000;
 
-    /// <summary>
-    /// Whether the instance's data still has to be rolled back, in a stored update that began below cluster version 5.
-    /// </summary>
-    /// <param name="component">The component that is rolled back to its previous version.</param>
-    /// <param name="copy">The status of the instance's standby copy.</param>
-    public static bool IsDue(ClusterState state, Component component, Assignment assignment, StandbyCopy? copy) =>
-        assignment.Rollback == RollbackData.None
-        && component.Update.Failed is > 0 and var failed
-        && assignment is { Wanted: true, Spec.EffectiveUpdatePolicy.RollsBackData: true }
-        && assignment.SpecVersion == failed
-        && copy?.PreUpdate is { } preUpdate
-        && (DataRollbacks.AreRecorded(state) ? preUpdate.Version == failed : preUpdate.Version <= failed)
-        && state.Running.Versions.Find(component.Name, preUpdate.Version) is not { Outcome: VersionOutcome.Ran }
-        && !JobsOf(state, assignment).Any(job => job.Get(Failed) == failed && job.State is JobState.Done or JobState.Cancelled);
-
     /// <summary>Whether the job was started for a rollback that an operator has since replaced with one that keeps the data.</summary>
     public static bool IsWaived(Job job, Assignment assignment) =>
         job.Get(ForVersion) is not null && assignment.Rollback.ReturnTo == 0;
 
-    /// <summary>Returns the restore jobs to start now.</summary>
-    public static IEnumerable<Job> Due(ClusterState state, Func<Assignment, StandbyCopy?> copyOf, long nowMs) =>
-        RecordedDue(state, copyOf, nowMs).Concat(UnrecordedDue(state, copyOf, nowMs));
-
     /// <summary>Returns where and when the instance's data was snapshotted before an update, or null if unknown.</summary>
     /// <param name="reported">
-    /// The status reported by the node that stores the standby copy. Needed only for snapshots taken while some node ran pryvd
-    /// 0.4.
+    /// The status reported by the node that stores the standby copy. Needed only for snapshots that the state has no
+    /// record of.
     /// </param>
     public static (NodeId Node, long MomentMs)? CopyOf(ClusterState state, Assignment assignment, StandbyCopy? reported)
     {
@@ -94,7 +74,8 @@ public static class DataRollbackScheduler
         && state.Running.Versions.Find(assignment.Instance.Component, assignment.Rollback.ReturnTo) is { } target
         && DataRollbacks.RunsSame(state, preUpdate.Version - 1, target.Spec);
 
-    private static IEnumerable<Job> RecordedDue(ClusterState state, Func<Assignment, StandbyCopy?> copyOf, long nowMs)
+    /// <summary>Returns the restore jobs to start now.</summary>
+    public static IEnumerable<Job> Due(ClusterState state, Func<Assignment, StandbyCopy?> copyOf, long nowMs)
     {
         foreach (var assignment in state.Running.Assignments.All.Where(item => item.Rollback.ReturnTo > 0))
         {
@@ -115,25 +96,6 @@ public static class DataRollbackScheduler
             }
         }
     }
-
-    private static IEnumerable<Job> UnrecordedDue(ClusterState state, Func<Assignment, StandbyCopy?> copyOf, long nowMs) =>
-        from component in state.Running.Components.Values
-        where component.Update.Failed > 0 && !component.Deleting
-        from assignment in state.Running.Assignments.ForComponent(component.Name)
-        where
-            IsDue(state, component, assignment, copyOf(assignment))
-            && !JobsOf(state, assignment)
-                .Any(job =>
-                    job.IsOpen || (job.Get(Failed) == component.Update.Failed && nowMs < state.PastMs(job.ChangedMs) + RetryMs)
-                )
-        select RestoreJob
-            .Create([assignment.Instance], RestoreJob.PreUpdate, isTest: false)
-            .With(Failed, component.Update.Failed);
-
-    /// <summary>Returns the last job that failed to roll back the instance's data, or null if none failed.</summary>
-    public static Job? LastFailedJob(ClusterState state, Component component, Assignment assignment) =>
-        JobsOf(state, assignment)
-            .LastOrDefault(job => job.State == JobState.Failed && job.Get(Failed) == component.Update.Failed);
 
     private static IEnumerable<Job> JobsOf(ClusterState state, Assignment assignment)
     {

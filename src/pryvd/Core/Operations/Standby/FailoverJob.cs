@@ -351,8 +351,7 @@ public static class FailoverJob
     {
         if (assignment.History.Sync.InSync)
         {
-            return promoted.Disproves(assignment.History.Sync)
-                && CommandVersions.FindNodeBehind(input.State, FeatureVersions.StandbyChecks) is null;
+            return promoted.Disproves(assignment.History.Sync);
         }
 
         return StandbyLoss.MaxMs(input.State, assignment) is not null && promoted.TimeMs < job.Get(ReportedMs);

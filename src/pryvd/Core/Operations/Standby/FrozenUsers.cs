@@ -30,11 +30,6 @@ public static class FrozenUsers
     /// </summary>
     public static StepResult? Thaw(Job failover, StepInput input, Assignment assignment, long standbyMs)
     {
-        if (CommandVersions.FindNodeBehind(input.State, FeatureVersions.ThawAfterFailover) is not null)
-        {
-            return null;
-        }
-
         var doneUpTo = failover.Get(DoneUpTo);
         var earlier = input.State.Jobs.Values.FirstOrDefault(job =>
             job.Id > doneUpTo && MayHaveFrozen(job, input, assignment, standbyMs)

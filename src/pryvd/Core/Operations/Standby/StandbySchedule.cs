@@ -73,7 +73,7 @@ public static class StandbySchedule
                     or InstanceState.Pending
                     or InstanceState.Fetching
                     or InstanceState.Preparing;
-        return MayCopy(state, assignment) && !(isStarting && Standbys.WantsMirror(state, assignment.Spec));
+        return MayCopy(state, assignment) && !(isStarting && Standbys.WantsMirror(assignment.Spec));
     }
 
     /// <summary>When the instance was recorded as stopped, in cluster time; null if it may be running.</summary>
@@ -92,11 +92,6 @@ public static class StandbySchedule
         )
         {
             return null;
-        }
-
-        if (!DataRollbacks.AreRecorded(state))
-        {
-            return Standbys.NeedsPreUpdateCopy(component, assignment) ? component.Version : null;
         }
 
         // Compare the spec versions, so that a "stopped" status left over from an earlier update does not count.
@@ -126,15 +121,6 @@ public static class StandbySchedule
         standby is { IsComplete: true }
         && !CopyPolicy.IsCurrent(assignment, standby)
         && Standbys.IntervalMs(state.Settings, assignment.Spec) > 0;
-
-    /// <summary>
-    /// Whether a new snapshot taken before an update replaces the one from an earlier update. Below cluster version 5, the state
-    /// does not record the decision, so the standby node makes it.
-    /// </summary>
-    public static bool ReplacesPreUpdateCopy(ClusterState state, Assignment assignment) =>
-        DataRollbacks.AreRecorded(state)
-        || state.Running.Versions.Find(assignment.Instance.Component, assignment.SpecVersion)
-            is not { Outcome: not VersionOutcome.Ran };
 
     /// <summary>
     /// Returns how long the instance may be paused while its last changes are copied to the standby. A stopped instance has a

@@ -23,7 +23,7 @@ public sealed partial record ProjectRecord(string Machine, string Folder, IReadO
 
     /// <summary>
     /// The keys of the secrets that were stored from the project's files. Only these are deleted when they have been replaced.
-    /// Null in a record from before 0.7.
+    /// Null in an old record.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IReadOnlyList<string>? Secrets { get; init; }

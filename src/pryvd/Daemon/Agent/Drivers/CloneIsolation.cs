@@ -37,20 +37,6 @@ internal sealed class CloneIsolation(AgentPaths paths)
     public static bool AppliesTo(IReadOnlyDictionary<string, string> environment) =>
         environment.ContainsKey(InstanceVariables.Isolated);
 
-    /// <exception cref="DriverException">
-    /// The guard process is too old and would ignore the request to isolate the clone.
-    /// </exception>
-    public static void RequireSupport(long guardVersion)
-    {
-        if (guardVersion < GuardFrames.WithIsolation)
-        {
-            throw new DriverException(
-                "The guard process of this node is older than its daemon and cannot isolate clones. Restart "
-                    + "pryvd-guard at a time when instances with automatic failover may be interrupted."
-            );
-        }
-    }
-
     /// <summary>
     /// Installs firewall rules that keep the containers of all isolated clones from reaching this node or other networks.
     /// </summary>
@@ -74,26 +60,6 @@ internal sealed class CloneIsolation(AgentPaths paths)
                 $"The clone is not started, because nft could not create the table '{Table}' that isolates it. "
                     + "Check that 'nft list ruleset' works on this node."
             );
-        }
-    }
-
-    /// <summary>
-    /// Creates a clone's network in place of the guard. A guard of release 0.5 fails to create it if podman uses CNI, but uses
-    /// a network that exists.
-    /// </summary>
-    /// <exception cref="DriverException">The engine rejected the request or did not answer.</exception>
-    public static void CreateNetwork(GuardFolder guard, StartRequest request)
-    {
-        var order = GuardMessages.RequestOf(request).StartContainer;
-        var name = UnitNames.For(guard).Container(request.Instance.Parent);
-        var network = new InstanceNetwork(new Engine(order.Engine), name, guard.GetOrCreateMarker()) { IsIsolated = true };
-        try
-        {
-            network.Ensure(order.Network, request.Instance.Component);
-        }
-        catch (GuardException failure)
-        {
-            throw new DriverException(failure.Message, failure);
         }
     }
 

@@ -62,17 +62,6 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
     public async Task<DriverInstance> StartAsync(StartRequest request, CancellationToken ct)
     {
         RequireSupported(await ConnectionAsync(ct));
-        if (
-            request.Container?.Network is not null
-            && NamespaceName.IsQualified(request.Instance.Component)
-            && (await ConnectionAsync(ct)).Version < GuardFrames.WithNamespaces
-        )
-        {
-            throw new DriverException(
-                "The guard process of this node is older than its daemon and cannot isolate namespaces. Restart "
-                    + "pryvd-guard at a time when instances with automatic failover may be interrupted."
-            );
-        }
 
         // Rejects line breaks, so that a variable value cannot inject additional settings into a systemd unit.
         if (request.Unit.FirstOrDefault(line => line.AsSpan().IndexOfAny("\0\n\r") >= 0 || line.EndsWith('\\')) is { } broken)
@@ -85,18 +74,10 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
         }
 
         var isolation = _isolation.For(request.Environment, request.ForwardedPorts);
-        if (isolation is not null)
-        {
-            CloneIsolation.RequireSupport((await ConnectionAsync(ct)).Version);
-        }
 
         if (isolation is not null && request.Container is { Network.Mode: "" })
         {
             await CloneIsolation.CloseNodeAsync(this, ct);
-            if (OtherRelease is not null)
-            {
-                await Task.Run(() => CloneIsolation.CreateNetwork(_folder, request), ct);
-            }
         }
 
         var reply = await CallAsync(() => GuardMessages.RequestOf(request, isolation), ct);
@@ -136,7 +117,7 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
         LeaseAsync(instance, run, leaseEndBootMs, shorten: true, ct);
 
     public async Task<PromiserState?> SetPromisesAsync(PromiseSettings settings, CancellationToken ct) =>
-        (await ConnectionAsync(ct)).Version < GuardFrames.WithPromises
+        (await ConnectionAsync(ct)).Version < GuardFrames.MinVersion
             ? null
             : (await CallAsync(() => new GuardRequest { Promises = settings }, ct)).Promiser;
 
@@ -181,17 +162,11 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
         return stranger.Pid == 0 ? null : $"{stranger.Program} (pid {stranger.Pid})";
     }
 
-    public async Task<bool> CanAttachAsync(CancellationToken ct) => (await ConnectionAsync(ct)).Version >= GuardFrames.WithAttach;
-
     public async Task<CommandExit?> RunAsync(CommandRequest command, CancellationToken ct)
     {
         var connection = await CommandsAsync(ct);
         RequireSupported(connection);
         var isolation = _isolation.For(command.Environment, []);
-        if (isolation is not null)
-        {
-            CloneIsolation.RequireSupport(connection.Version);
-        }
 
         var request = new GuardRequest { Command = GuardMessages.CommandOf(command) };
         request.Command.Isolation = isolation;

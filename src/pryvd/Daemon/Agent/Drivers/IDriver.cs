@@ -59,9 +59,6 @@ public interface IDriver
     /// </summary>
     Task<CommandExit?> RunAsync(CommandRequest request, CancellationToken ct);
 
-    /// <summary>Whether the driver supports <see cref="CommandRequest.Attaches"/>. A guard process of 0.7 does not.</summary>
-    Task<bool> CanAttachAsync(CancellationToken ct) => Task.FromResult(false);
-
     /// <summary>
     /// Freezes all processes of an instance. The processes resume when the caller thaws them, when the calling process exits, or
     /// when the timeout expires.

@@ -55,12 +55,6 @@ internal sealed class LazyDriver(IDriver inner, string folder) : IDriver
         return IsNeeded() ? await inner.RunAsync(request, ct) : null;
     }
 
-    public Task<bool> CanAttachAsync(CancellationToken ct)
-    {
-        _needed.TrySetResult();
-        return inner.CanAttachAsync(ct);
-    }
-
     public async Task<FrozenInstance> FreezeAsync(InstanceId instance, TimeSpan maxDuration, CancellationToken ct) =>
         IsNeeded()
             ? await inner.FreezeAsync(instance, maxDuration, ct)

@@ -104,7 +104,7 @@ internal sealed class ExecSessions
 
                 if (FindOneOff(context, instance, request) is var (parent, service))
                 {
-                    var isAttached = request.NewContainer is not null && await context.Driver.CanAttachAsync(cancel);
+                    var isAttached = request.NewContainer is not null;
                     using var container = new OneOffContainer(context, parent, service, request, isAttached);
                     var inside = await CopyCommand.ReplaceAsync(
                         context,

@@ -42,10 +42,7 @@ internal static class HostWarnings
             yield break;
         }
 
-        if (
-            context?.Probes.Fault is { } broken
-            && Commands.CommandVersions.FindNodeBehind(session.Store.Read().State, Commands.FeatureVersions.MachineFaults) is null
-        )
+        if (context?.Probes.Fault is { } broken)
         {
             yield return broken;
 
@@ -110,11 +107,7 @@ internal static class HostWarnings
         var (state, self) = (session.Store.Read().State, new NodeId(session.NodeId));
         session.Problems.RemoveWhere(warning => IsObsolete(state, self, warning));
 
-        // A warning must not raise the cluster version, and a report with an unknown one would be refused.
-        return session.Problems.Warnings.Where(warning =>
-            state.Cluster?.ClusterVersion >= Commands.FeatureVersions.DatabaseWarnings
-            || warning.Kind is not (NodeWarningKind.ReplayLagging or NodeWarningKind.CollationChanged)
-        );
+        return session.Problems.Warnings;
     }
 
     private static NodeWarning? CheckClock(TimeSpan offset) =>
@@ -147,7 +140,7 @@ internal static class HostWarnings
     private static NodeWarning WithError(ClusterSession session, NodeWarningKind kind, InstanceId instance, string error)
     {
         var warning = new NodeWarning(kind, $"{instance}") { Detail = Clip.AtWord(error, NodeWarning.MaxDetailLength) };
-        var recorded = session.Store.Read().State.Nodes.Find(new NodeId(session.NodeId))?.Warnings ?? [];
+        var recorded = session.Store.Read().State.Nodes.Find(new NodeId(session.NodeId))?.Warnings ?? NodeWarnings.Empty;
         return recorded.FirstOrDefault(old => WithoutNumbers(old) == WithoutNumbers(warning), warning);
 
         static NodeWarning WithoutNumbers(NodeWarning item) =>

@@ -10,7 +10,7 @@ namespace Pryvd.Agent.Images;
 /// a mount is later removed from the component file but the image declares a volume there, the container still finds its data.
 /// </summary>
 /// <param name="isTrusted">Whether the image's volumes may lie inside other mounted folders.</param>
-internal sealed class ContainerFolders(ContainerRequest container, ImageInfo image, bool isTrusted = true)
+internal sealed partial class ContainerFolders(ContainerRequest container, ImageInfo image, bool isTrusted = true)
 {
     /// <summary>
     /// Separates the two paths recorded for each mount: the folder that the component file implies, and the folder actually used.
@@ -147,21 +147,6 @@ internal sealed class ContainerFolders(ContainerRequest container, ImageInfo ima
         };
     }
 
-    /// <summary>Whether the instance's data folder predates the records that map container paths to subfolders.</summary>
-    private bool IsLegacyHome(string records)
-    {
-        var marker = $"{records}/legacy";
-        if (
-            !Directory.Exists(records)
-            && Directory.EnumerateFileSystemEntries(container.Home).Any(entry => !Path.GetFileName(entry).StartsWith('.'))
-        )
-        {
-            HomeState.Write(marker, []);
-        }
-
-        return File.Exists(marker);
-    }
-
     /// <summary>
     /// Returns the folder for a volume that only the image declares, not the component file. Normally this is a folder private to
     /// the container. If that does not exist yet, the data last mounted at the same path is reused, as in Docker Compose.
@@ -174,30 +159,6 @@ internal sealed class ContainerFolders(ContainerRequest container, ImageInfo ima
         }
 
         return lastUsed ?? (InsideOuterFolder(target) is { } inside && HasFiles(inside) ? inside : own);
-    }
-
-    /// <summary>
-    /// Returns the location of a named data folder, and moves its files out of the version 0.4 layout. That version did not mount
-    /// a folder nested in another data path, so its files ended up in the outer folder. They stay there if another container
-    /// shares the outer folder and might use them.
-    /// </summary>
-    private string LocateNamed(string target, string own, bool mayHaveLegacyData)
-    {
-        var wasMounted = own.LastIndexOf('/') > 0;
-        if (!mayHaveLegacyData || wasMounted || InsideOuterFolder(target) is not { } inside || !HasFiles(inside))
-        {
-            return own;
-        }
-
-        if (!inside.StartsWith($"{container.PartFolder}/", StringComparison.Ordinal))
-        {
-            return HasFiles(own) ? own : inside;
-        }
-
-        NodeImages.RequireNoLink(container.Home, own, target);
-        Merge(container.Home + inside, container.Home + own);
-        DurableFile.FlushAll(container.Home);
-        return own;
     }
 
     /// <summary>
@@ -220,28 +181,6 @@ internal sealed class ContainerFolders(ContainerRequest container, ImageInfo ima
     private static bool IsFolder(string root, string path) =>
         path.Length == 0
         || (IsFolder(root, path[..path.LastIndexOf('/')]) && FileStat.FromPath(root + path) is { IsFolder: true });
-
-    /// <summary>
-    /// Moves the contents of one folder into another. If a file exists in both, the newer one ends up in the destination folder
-    /// and the older one in the source folder.
-    /// </summary>
-    private static void Merge(string from, string to)
-    {
-        var (source, destination) = (FileStat.FromPath(from)!, FileStat.FromPath(to));
-        if (destination is null)
-        {
-            Rename(from, to);
-        }
-        else if (source.IsFolder && destination.IsFolder)
-        {
-            Directory.GetFileSystemEntries(from).ToList().ForEach(entry => Merge(entry, $"{to}/{Path.GetFileName(entry)}"));
-        }
-        else if (source.IsFile && destination.IsFile && File.GetLastWriteTimeUtc(from) > File.GetLastWriteTimeUtc(to))
-        {
-            Rename(to, $"{from}.older");
-            Rename(from, to);
-        }
-    }
 
     /// <summary>
     /// Creates a mount point in advance, because the container engine cannot create one inside a read-only mount.

@@ -6,7 +6,7 @@ using Pryvd.Sessions;
 
 namespace Pryvd.Agent.Images;
 
-/// <summary>Reports the images in use that were stored without a check: by pryvd 0.5, or directly through the API.</summary>
+/// <summary>Reports the images in use that were stored without a check, such as directly through the API.</summary>
 internal sealed class ImageAudit(ClusterSession session, ArtifactStore store)
 {
     private readonly Dictionary<string, bool> _isComplete = new(StringComparer.Ordinal);

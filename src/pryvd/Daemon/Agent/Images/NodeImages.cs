@@ -52,7 +52,7 @@ internal sealed class NodeImages(string? enginePath)
                 return false;
             }
 
-            // Release 0.6 loaded images without a name.
+            // The engine prunes an image that has no name.
             if (image.IsOurs && !OwnedImages.TagsOf(found).Any())
             {
                 Tag(Engine, image.Id);

@@ -45,7 +45,7 @@ internal sealed class PurgedOutput(AgentPaths paths, Func<ClusterState> readStat
                 return;
             }
 
-            // Output without a marker is from 0.6, and may belong to an instance that still runs.
+            // Output without a marker may belong to an instance that still runs.
             var marked = ReadMarker(folder);
             if (marked < current.EmptyFrom)
             {

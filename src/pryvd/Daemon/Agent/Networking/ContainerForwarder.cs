@@ -82,11 +82,9 @@ internal sealed class ContainerForwarder(ClusterSession session, NetworkTools to
             }
 
             lastError = error;
-            var isReported =
-                error.Length > 0 && session.Store.Read().State.Cluster?.ClusterVersion >= FeatureVersions.ContainerForwarding;
             session.Problems.Set(
                 ProblemKey,
-                isReported ? new NodeWarning(NodeWarningKind.ForwardingFailed) { Detail = error } : null
+                error.Length > 0 ? new NodeWarning(NodeWarningKind.ForwardingFailed) { Detail = error } : null
             );
             using var waiting = CancellationTokenSource.CreateLinkedTokenSource(stop);
             await Task.WhenAny(

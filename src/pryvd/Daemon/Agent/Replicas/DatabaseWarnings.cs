@@ -55,12 +55,6 @@ internal sealed class DatabaseWarnings(AgentContext context)
             yield return new NodeWarning(NodeWarningKind.CollationChanged, $"{instance.First}");
         }
 
-        // A warning must not raise the cluster version, and a report with an unknown one would be refused.
-        if (context.Session.Store.Read().State.Cluster is not { ClusterVersion: >= FeatureVersions.ReplicationWarnings })
-        {
-            yield break;
-        }
-
         if (
             database.Role == InstanceRole.Primary
             && ReplicaHomes.ReadReport(database, home, ReplicaFolders.NotReplicated) is { } lost

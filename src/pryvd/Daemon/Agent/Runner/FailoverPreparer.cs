@@ -94,9 +94,8 @@ internal sealed class FailoverPreparer(AgentContext context)
 
     private void ReportObstacles(ClusterState state, List<Assignment> standbys)
     {
-        var isSupported = state.Cluster?.ClusterVersion >= FeatureVersions.StandbyReadiness;
         var blocked = new HashSet<string>(StringComparer.Ordinal);
-        foreach (var assignment in standbys.Where(assignment => isSupported && assignment.Spec.Home == HomePolicy.Standby))
+        foreach (var assignment in standbys.Where(assignment => assignment.Spec.Home == HomePolicy.Standby))
         {
             if (FindObstacle(state, assignment) is { } obstacle)
             {

@@ -129,14 +129,6 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
         await RemoveDeletedReceiversAsync(state, items);
         FollowsProxies = _sessions.Values.Any(receiver => receiver.Setting?.AddressesOf == ServingNodes.Proxy);
 
-        // Write the alert history only if the cluster version already supports it. Raising the version just for this would
-        // prevent a downgrade.
-        var mayRecord = state.Cluster?.ClusterVersion >= FeatureVersions.Incidents;
-        if (items.Count == 0 && !mayRecord)
-        {
-            return;
-        }
-
         var startedAt = Stopwatch.GetTimestamp();
         var notices = NodeStatus.Notices(host);
         var silences = Silence.Read(state.Vars, session.Time.NowMs);
@@ -158,7 +150,7 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
 
         // Record incidents in the background. The write blocks while the disk is full, and must not delay the notification about
         // that full disk.
-        if (mayRecord && _recording.IsCompleted)
+        if (_recording.IsCompleted)
         {
             _recording = TryAsync(RecordIncidentsAsync);
         }

@@ -113,8 +113,7 @@ internal sealed class MirrorSenders(
     private ControlConnection? Connect(InstanceId instance) =>
         ControlConnection.TryOpen(MirrorMount.SocketIn(paths.MirrorSender(instance)));
 
-    private bool IsWanted(InstanceId instance) =>
-        Find(instance) is { } assignment && Standbys.WantsMirror(State, assignment.Spec);
+    private bool IsWanted(InstanceId instance) => Find(instance) is { } assignment && Standbys.WantsMirror(assignment.Spec);
 
     private async Task SuperviseAsync(CancellationToken cancel)
     {

@@ -80,7 +80,7 @@ internal sealed class MirroredStandby(StandbyContext context, InstanceId instanc
 
         if (isRequested || version is not null)
         {
-            await ServeRequestsAsync(isRequested, version, StandbySchedule.ReplacesPreUpdateCopy(state, assignment), cancel);
+            await ServeRequestsAsync(isRequested, version, cancel);
         }
 
         return RoundResult.Current;
@@ -166,9 +166,7 @@ internal sealed class MirroredStandby(StandbyContext context, InstanceId instanc
 
     private async Task<Promotion> CheckAsync(StandbyStatus status, long timeMs, CancellationToken cancel)
     {
-        var needsWitness =
-            status is { IsUnverified: true, Stream: not 0 }
-            && CommandVersions.FindNodeBehind(context.State, FeatureVersions.StandbyChecks) is null;
+        var needsWitness = status is { IsUnverified: true, Stream: not 0 };
         var known = needsWitness ? await context.Witnesses.AskAsync(instance, status.Stream, cancel) : status.Position;
         return Promotion.Check(timeMs, status.IsComplete ? status.Stream : 0, status.Position, known) with
         {
@@ -207,7 +205,7 @@ internal sealed class MirroredStandby(StandbyContext context, InstanceId instanc
     }
 
     /// <summary>Removes erased data from the tree and the journal, and keeps the point that an update waits for.</summary>
-    private async Task ServeRequestsAsync(bool isRequested, long? version, bool replacesCopy, CancellationToken cancel)
+    private async Task ServeRequestsAsync(bool isRequested, long? version, CancellationToken cancel)
     {
         using var hold = await context.Receiver.HoldAsync(instance, cancel);
         if (!hold.Status.IsUpToDate)
@@ -221,7 +219,7 @@ internal sealed class MirroredStandby(StandbyContext context, InstanceId instanc
             var tree = StandbyFolder.NameOfPoint(point);
             MirroredHistory.WritePlaceholder(hold.Tree, point, _folder.TreeOf(tree));
             DurableFile.Flush(_folder.Path);
-            _folder.KeepPreUpdateCopy(version.Value, replacesCopy, tree);
+            _folder.KeepPreUpdateCopy(version.Value, tree);
         }
 
         if (isRequested)

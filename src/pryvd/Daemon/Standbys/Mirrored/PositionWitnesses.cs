@@ -73,9 +73,7 @@ internal sealed class PositionWitnesses(ClusterSession session)
         Task.WhenAll(
             session
                 .Store.Read()
-                .State.Nodes.Active.Where(node =>
-                    node.Id.Value != session.NodeId && node.CommandVersion >= FeatureVersions.StandbyChecks
-                )
+                .State.Nodes.Active.Where(node => node.Id.Value != session.NodeId)
                 .OrderBy(node => node.Id.Value, StringComparer.Ordinal)
                 .Take(MaxWitnesses)
                 .Where(node => !node.IsUnresponsive)

@@ -61,7 +61,7 @@ internal sealed class SpaceMonitor(ClusterSession session, AgentPaths paths, IDr
     private void Check(CancellationToken cancel)
     {
         var state = session.Store.Read().State;
-        var mirrored = state.Running.Assignments.All.Where(assignment => Standbys.WantsMirror(state, assignment.Spec)).ToList();
+        var mirrored = state.Running.Assignments.All.Where(assignment => Standbys.WantsMirror(assignment.Spec)).ToList();
         var disk = FileSystem.SpaceOf(Directory.Exists(paths.Homes) ? paths.Homes : paths.Data);
         var ownDisks = FindOwnDisks(mirrored);
         var stored = (

@@ -30,7 +30,7 @@ internal sealed class SyncMonitor(ClusterSession session)
     {
         var wanted = state
             .Running.Assignments.On(new NodeId(session.NodeId))
-            .Where(assignment => assignment.HomeMade && Standbys.WantsMirror(state, assignment.Spec))
+            .Where(assignment => assignment.HomeMade && Standbys.WantsMirror(assignment.Spec))
             .ToList();
         _entries.Keys.Except(wanted.Select(item => item.Instance)).ToList().ForEach(ended => _entries.TryRemove(ended, out _));
         foreach (var assignment in wanted)
@@ -57,7 +57,6 @@ internal sealed class SyncMonitor(ClusterSession session)
         if (
             entry.Sender is not { } sender
             || LostHome.StandbyNodeOf(state, assignment) is not { State: not NodeState.Dead } standby
-            || !(state.Cluster?.ClusterVersion >= FeatureVersions.StandbyChecks)
         )
         {
             return null;

@@ -140,7 +140,7 @@ internal sealed class SyncedStandby(StandbyContext context, InstanceId instance)
 
         if (StandbySchedule.VersionToKeep(state, assignment, context.Registry.Find(instance)?.PreUpdate) is { } version)
         {
-            _folder.KeepPreUpdateCopy(version, hasRun: StandbySchedule.ReplacesPreUpdateCopy(state, assignment));
+            _folder.KeepPreUpdateCopy(version);
 
             // The standby copy and the snapshot for rollbacks now share one folder. Request another sync to give the standby copy
             // its own folder. Otherwise a failover would run the instance in the shared folder and overwrite the snapshot.

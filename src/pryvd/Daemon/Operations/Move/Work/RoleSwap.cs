@@ -25,11 +25,7 @@ internal sealed class RoleSwap(AgentContext context, Job job, HomeSource home)
     /// <summary>Returns whether the move can promote this node's standby. If so, the standby's journal has been applied.</summary>
     public async Task<bool> TryPrepareAsync(Assignment assignment, CancellationToken cancel)
     {
-        var isPossible =
-            assignment.Standby == context.Self.Node
-            && assignment.History.Sync.InSync
-            && !job.Get(MoveJob.Verify)
-            && CommandVersions.FindNodeBehind(context.Session.Store.Read().State, FeatureVersions.RoleSwaps) is null;
+        var isPossible = assignment.Standby == context.Self.Node && assignment.History.Sync.InSync && !job.Get(MoveJob.Verify);
         if (!isPossible || (await AskAsync(cancel)).Failure is not null)
         {
             return false;

@@ -116,7 +116,6 @@ internal sealed partial class PatchRestore(AgentContext context, Job job, Assign
         && job.Subjects.Length == 1
         && (source == assignment.Standby || source == context.Self.Node)
         && !RestoreWork.ChecksFolder(assignment)
-        && CommandVersions.FindNodeBehind(State, FeatureVersions.PatchRestores) is null
         && MountTable.Read().IsMirror(Home);
 
     /// <summary>A standby is behind for a moment after an earlier restore, and after the restart of a sender.</summary>

@@ -39,7 +39,7 @@ internal sealed class TakeOverHome(AgentPaths paths, string clusterId, InstanceI
         DurableFile.CreateFolder(Folder);
         new HomeMarker(clusterId, instance.ToString(), HomeMarker.NoAssignmentYet, now)
         {
-            FilledBy = LegacyStatusText.AwaitingTakeOver,
+            FilledBy = StatusReasons.AwaitingTakeOver,
         }.Write(Folder);
     }
 
@@ -53,7 +53,7 @@ internal sealed class TakeOverHome(AgentPaths paths, string clusterId, InstanceI
     {
         if (Directory.Exists(Folder) && HomeMarker.Read(Folder) is { } marker)
         {
-            (marker with { FilledBy = LegacyStatusText.AwaitingTakeOver }).Write(Folder);
+            (marker with { FilledBy = StatusReasons.AwaitingTakeOver }).Write(Folder);
         }
     }
 

@@ -231,10 +231,7 @@ internal sealed class UserBackups(AgentContext context, BackupProcessRunner back
 
     private Task<string> BackUpAsync(UserMove move, string folder, CancellationToken cancel)
     {
-        if (
-            context.Session.Store.Read().State.Cluster is { ClusterVersion: >= Commands.FeatureVersions.UserTombstones }
-            && context.Session.Store.Users.Get(move.From.Component, UserName.KeyOf(move.User)) is { } user
-        )
+        if (context.Session.Store.Users.Get(move.From.Component, UserName.KeyOf(move.User)) is { } user)
         {
             DurableFile.Write(
                 $"{Path.GetDirectoryName(FileIn(folder, move))}/{IdentityFile}",

@@ -1,17 +1,12 @@
 namespace Pryvd.Model.Components;
 
 /// <summary>
-/// Converts between status reason codes and the fixed phrases that older nodes search for in the status text. Statuses had no
-/// reason code before command set version 5. The phrases are part of the stored format of releases 0.1 to 0.4 and must never
-/// change.
+/// Reads the reason of a stored status from its text. Statuses had no reason code before command set 5, and the phrases below are
+/// part of the stored format of releases 0.1 to 0.4.
 /// </summary>
 public static class LegacyStatusText
 {
-    /// <summary>
-    /// The status text of an instance that waits for a compose project's data. The text is also stored in the data folder's
-    /// metadata file, from which release 0.4 copies it into the status.
-    /// </summary>
-    public const string AwaitingTakeOver = "'pryvd component take-over' copies it, or has given it up";
+    private const string AwaitingTakeOver = "'pryvd component take-over' copies it, or has given it up";
 
     private const string OutdatedFile = "could not be made anew, and stays as it was";
     private const string TemplateLimit = "its template does more than it may: ";
@@ -22,29 +17,9 @@ public static class LegacyStatusText
     private const string VersionFailed = "is given up";
     private const string PortTaken = "was chosen by the cluster, and is taken by";
 
-    private static readonly (string Current, string Legacy)[] Phrases =
-    [
-        (StatusReasons.PreviousFileInUse, OutdatedFile),
-        (StatusReasons.TemplateRefused, TemplateLimit),
-        (StatusReasons.CannotRestart, CannotRestart),
-        (StatusReasons.Releasing, Releasing),
-        (StatusReasons.DeletesRemovedUsers, DeletingUsers),
-        (StatusReasons.HasRemovedUsers, UsersRemain),
-        (StatusReasons.FailedPermanently, VersionFailed),
-        (StatusReasons.PortTaken, PortTaken),
-        (StatusReasons.AwaitingTakeOver, AwaitingTakeOver),
-    ];
-
-    /// <summary>Rewrites a status text with the phrases that nodes of release 0.4 search for.</summary>
-    public static string Encode(string detail)
-    {
-        foreach (var (current, legacy) in Phrases)
-        {
-            detail = detail.Replace(current, legacy, StringComparison.Ordinal);
-        }
-
-        return detail;
-    }
+    /// <summary>Whether the text about one part says that the part has failed, in a status that does not list its failed parts.</summary>
+    public static bool SaysPartFailed(string detail) =>
+        detail.Length > 0 && !detail.StartsWith("waits ", StringComparison.Ordinal);
 
     /// <summary>Derives the reason code from the text of a status that was recorded without a code.</summary>
     public static StatusReason Decode(string detail) =>

@@ -114,7 +114,6 @@ internal sealed class StorageManager(
             item.Standby == Self && Standbys.IsContinuous(item.Spec) && !item.History.Sync.IsMirrored
         );
         return storage.Exists
-            && Standbys.AreMirrored(state)
             && session.Context.Trust.IsVerified
             && (!receivesSnapshots || HasLocalInstance(storage.Component))
             && assignments.All(assignment => JobRules.OpenJobOn(state, assignment.Instance) is null);

@@ -174,7 +174,7 @@ internal sealed class SubvolumeConverter(AgentContext context)
         var state = context.Session.Store.Read().State;
         return state.Running.Assignments.Find(instance) is { Standby: not null, Wanted: true } assignment
             && assignment.Node == context.Self.Node
-            && !Standbys.WantsMirror(state, assignment.Spec)
+            && !Standbys.WantsMirror(assignment.Spec)
             && JobRules.OpenJobOn(state, instance) is null
             && !context.ExecSessions.AnyIn(instance);
     }
