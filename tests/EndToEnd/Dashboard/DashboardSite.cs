@@ -20,6 +20,8 @@ public sealed class DashboardSite(IMessageSink sink) : IAsyncLifetime
 
     public const string Token = "0123456789abcdef0123";
 
+    public const string ReadToken = "abcdef0123456789abcd";
+
     /// <summary>The limit for every step in the browser, which is slow on a busy machine.</summary>
     public static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
 
@@ -29,6 +31,8 @@ public sealed class DashboardSite(IMessageSink sink) : IAsyncLifetime
     public Node Leader => _nodes[0];
 
     public Node Follower => _nodes[1];
+
+    public IBrowser Browser => _browser!;
 
     public string Address { get; private set; } = "";
 
@@ -83,6 +87,9 @@ public sealed class DashboardSite(IMessageSink sink) : IAsyncLifetime
                     "--no-sandbox",
                     "--disable-gpu",
                     "--disable-dev-shm-usage",
+                    "--disable-quic",
+                    "--disable-background-networking",
+                    "--disable-component-update",
                     "--ignore-certificate-errors",
                     "--host-resolver-rules=\"MAP * ~NOTFOUND, EXCLUDE 127.0.0.1\"",
                 ],
@@ -97,7 +104,7 @@ public sealed class DashboardSite(IMessageSink sink) : IAsyncLifetime
             "--http-certificate",
             Write(node, "http.pem", Certificate(validDays)),
             "--http-token-file",
-            Write(node, "tokens", $"ann operate {Token}\n"),
+            Write(node, "tokens", $"ann operate {Token}\nbob read {ReadToken}\n"),
         ];
 
     public static async Task<IPage> OpenAsync(IBrowser browser)
@@ -109,7 +116,7 @@ public sealed class DashboardSite(IMessageSink sink) : IAsyncLifetime
     }
 
     /// <summary>Opens a new tab.</summary>
-    public Task<IPage> OpenAsync() => OpenAsync(_browser!);
+    public Task<IPage> OpenAsync() => OpenAsync(Browser);
 
     /// <summary>
     /// Waits for an enabled element and clicks it. Both happen in one script, because the page may redraw the element.

@@ -71,7 +71,7 @@ public sealed class DeadNodePageTests(ITestOutputHelper output) : AlertClusterTe
             page,
             "alert",
             "",
-            $@"Alerts\s+{home.Name}\s+dead\s[\s\S]*db is down since [^,]+, fails over in \d+ min\.\s+The cluster has no voter to spare"
+            $@"Alerts\s+{home.Name}\s+dead since \S+\s+db is down, because [\s\S]*will fail over to a standby in \d+ min\..*\s+The cluster has no voter to spare"
         );
         Assert.Equal(
             "1",

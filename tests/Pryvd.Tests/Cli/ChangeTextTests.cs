@@ -27,15 +27,15 @@ public sealed class ChangeTextTests
     )]
     [InlineData("{\"restart\":1}", "{\"restart\":2}", "restart 1 -> 2")]
     public void A_change_says_what_differs_and_no_more(string old, string now, string text) =>
-        Assert.Equal(text, ChangeText.Describe(old, now, isUntruncated: false));
+        Assert.Equal(text, Describe(old, now, isUntruncated: false));
 
     [Fact]
     public void A_long_change_is_truncated_only_on_a_terminal() =>
         Assert.Equal(
             (80, 502),
             (
-                ChangeText.Describe("", $"\"{new string('x', 500)}\"", isUntruncated: false).Length,
-                ChangeText.Describe("", $"\"{new string('x', 500)}\"", isUntruncated: true).Length
+                Describe("", $"\"{new string('x', 500)}\"", isUntruncated: false).Length,
+                Describe("", $"\"{new string('x', 500)}\"", isUntruncated: true).Length
             )
         );
 
@@ -57,6 +57,9 @@ public sealed class ChangeTextTests
     {
         var added = $$"""{"name":"web","spec":{"command":"{{new string('x', 500)}}"},"version":1}""";
 
-        Assert.Equal("+ name web, spec {…}, version 1", ChangeText.Describe("", added, isUntruncated: true));
+        Assert.Equal("+ name web, spec {…}, version 1", Describe("", added, isUntruncated: true));
     }
+
+    private static string Describe(string old, string now, bool isUntruncated) =>
+        ChangeText.Describe(new Pryv.V1.Event { Old = old, New = now }, isUntruncated);
 }

@@ -235,7 +235,7 @@ public sealed class ComponentVerbTests : IDisposable
             },
         });
         run = await CliRun.RunAsync(daemon, "component", "list");
-        Assert.Contains("core/1 on node n2 has lost its data: do this or that", run.Error.ToString(), StringComparison.Ordinal);
+        Assert.Contains("has lost its data on n2: do this or that", run.Error.ToString(), StringComparison.Ordinal);
     }
 
     /// <summary>The standby then starts over from the empty folder, so its data is soon lost too.</summary>
@@ -372,7 +372,7 @@ public sealed class ComponentVerbTests : IDisposable
             Components = { HealthyWaitTests.WithUpdate("halted", "web/0 is crash_loop", HealthyWaitTests.Web()) },
         });
         var run = await CliRun.RunAsync(daemon, "component", "list");
-        Assert.Contains("running, halted", run.Out.ToString(), StringComparison.Ordinal);
+        Assert.Contains("no instances, halted", run.Out.ToString(), StringComparison.Ordinal);
         Assert.Contains("the update of web is halted: web/0 is crash_loop", run.Error.ToString(), StringComparison.Ordinal);
     }
 

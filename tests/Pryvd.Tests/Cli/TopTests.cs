@@ -36,8 +36,8 @@ public sealed class TopTests
             n2     dead    a            0/1
 
             COMPONENTS
-            NAME   STATE        HEALTHY   VERSION   CORES   MEMORY
-            core   crash_loop   1/2       3         0.25    123 MB
+            NAME   STATE      HEALTHY   VERSION   CORES   MEMORY
+            core   degraded   1/2       3         0.25    123 MB
 
             """.ReplaceLineEndings("\n"),
             run.Out.ToString()
@@ -82,7 +82,7 @@ public sealed class TopTests
         var run = await CliRun.RunAsync(daemon, "top");
 
         Assert.Matches("\nweb +halted +web/0 is failed\n", run.Out.ToString());
-        Assert.Matches("\nweb +running, halted +1/1 ", run.Out.ToString());
+        Assert.Matches("\nweb +healthy, halted +1/1 ", run.Out.ToString());
     }
 
     [Fact]

@@ -54,7 +54,7 @@ public sealed class VerbTests
     [InlineData("var export --scope cluster", """{ "scope": "cluster", "mode": { } }""")]
     [InlineData(
         "event list --since 1:2:0 --subject node/n1 --limit 5",
-        """{ "since": "1:2:0", "subject": "node/n1", "limit": 5, "mode": { } }"""
+        """{ "since": "1:2:0", "subject": "node/n1", "limit": 5, "mode": { }, "describe": true }"""
     )]
     [InlineData("job list", """{ "mode": { } }""")]
     [InlineData("job cancel 12 --now", """{ "requestId": "id-1", "id": "12", "now": true }""")]

@@ -1,6 +1,7 @@
 using Pryv.V1;
 using Pryvd.Cli.Parsing;
 using Pryvd.Specs;
+using Pryvd.Summaries;
 
 namespace Pryvd.Cli.Formatting;
 
@@ -35,7 +36,7 @@ internal static class ComponentFormatter
         };
 
     /// <summary>
-    /// Returns the component's condition as one word. An enabled component is "running" if at least one instance is healthy and
+    /// Returns the value of the JSON field 'condition'. An enabled component is "running" if at least one instance is healthy and
     /// none needs an operator. Otherwise the word is the state of a troubled instance, such as crash_loop.
     /// </summary>
     public static string Condition(Component component) =>
@@ -45,20 +46,20 @@ internal static class ComponentFormatter
             : state;
 
     /// <summary>
-    /// Returns the component's one-word summary for display. A stopped component whose instances still run is shown as
-    /// "stopping".
+    /// Returns the component's state, followed by the state of its update if there is one, for example "healthy, halted".
     /// </summary>
-    public static string DisplayState(Component component) =>
-        component is { Stopped: true, Deleting: false }
-        && component.Instances.Any(instance => instance.State is "healthy" or "unhealthy" or "starting")
-            ? "stopping"
-            : Condition(component);
+    public static string StateWithUpdate(Component component)
+    {
+        var state = ProjectSummaries.Read(component).State;
+        return component.Update is { } update ? $"{state}, {update.State.Replace('_', ' ')}" : state;
+    }
 
-    /// <summary>
-    /// Returns the component's state, followed by the state of its update if there is one, for example "running, halted".
-    /// </summary>
-    public static string StateWithUpdate(Component component) =>
-        component.Update is { } update ? $"{DisplayState(component)}, {update.State.Replace('_', ' ')}" : DisplayState(component);
+    /// <summary>Returns what is wrong with each component that has a problem.</summary>
+    public static IEnumerable<string> Problems(IEnumerable<Component> components) =>
+        components
+            .Select(ProjectSummaries.Read)
+            .Where(summary => Levels.IsProblem(summary.Level) && summary.Text.Length > 0)
+            .Select(summary => summary.Text);
 
     /// <summary>Lists the nodes that run the component, and marks each node that hosts a primary replica.</summary>
     public static string Nodes(Component component)

@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Pryv.V1;
+using Pryvd.Summaries;
 
 namespace Pryvd.Cli.Formatting;
 
@@ -30,6 +31,15 @@ internal static class ComponentJson
                 },
             ["condition"] = ComponentFormatter.Condition(component),
             ["data_safety"] = DataSafetyText.Json(component.Safety),
+            ["summary"] = Summary(ProjectSummaries.Read(component)),
+        };
+
+    public static JsonObject Summary(StateSummary summary) =>
+        new()
+        {
+            ["state"] = summary.State,
+            ["level"] = summary.Level,
+            ["text"] = JsonText.OrNull(summary.Text),
         };
 
     public static JsonObject Instance(Instance instance) =>

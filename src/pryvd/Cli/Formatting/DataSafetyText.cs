@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using Pryv.V1;
 using Pryvd.Model;
+using Pryvd.Summaries;
 
 namespace Pryvd.Cli.Formatting;
 
@@ -19,14 +20,15 @@ internal static class DataSafetyText
 
         var backup = safety.TestedMs > 0 ? $"tested {AgeOf(safety.TestedMs)} ago" : "untested";
         var problem = safety.BackupMs > 0 ? "BACKUP FAILED for" : "NO BACKUP of";
+        var age = safety.AgeMs > ProjectSummaries.MaxUnstatedAgeMs ? $" {Age.Format(safety.AgeMs)} ago" : "";
         string?[] parts =
         [
             safety.Copy switch
             {
                 "none" => "NO COPY",
-                "replica" => "replica",
+                "replica" => $"replica{age}",
                 "unknown" => "standby of unknown age",
-                _ when safety.InSync => "standby in sync",
+                _ when safety.InSync => $"standby in sync{age}",
                 _ => null,
             },
             safety.StandbyMs > 0 && !safety.InSync ? $"standby {AgeOf(safety.StandbyMs)}" : null,
@@ -57,5 +59,6 @@ internal static class DataSafetyText
                 ["risks"] = JsonText.Array(safety.Risks, risk => JsonValue.Create(risk)),
                 ["restore_tested"] = Times.Rfc3339(safety.TestedMs),
                 ["not_backed_up"] = JsonText.Array(safety.NotBackedUp, name => JsonValue.Create(name)),
+                ["text"] = safety.Summary?.Text,
             };
 }

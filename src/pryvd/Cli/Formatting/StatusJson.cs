@@ -1,12 +1,13 @@
 using System.Text.Json.Nodes;
 using Pryv.V1;
+using Pryvd.Summaries;
 
 namespace Pryvd.Cli.Formatting;
 
 /// <summary>Converts the status to JSON. Unknown values are null.</summary>
 internal static class StatusJson
 {
-    public static JsonObject Create(StatusReply status) =>
+    public static JsonObject Create(StatusReply status, ListComponentsReply projects) =>
         new()
         {
             ["state"] = status.State,
@@ -33,6 +34,13 @@ internal static class StatusJson
             ["outages"] = JsonText.Array(status.Outages, outage => JsonValue.Create(outage)),
             ["alerts"] = JsonText.Array(status.Needs, Alert),
             ["ended_alerts"] = JsonText.Array(status.Ended, Alert),
+            ["warning"] = JsonText.OrNull(status.Warning),
+            ["projects"] = JsonText.Array(projects.Components, project => new JsonObject
+            {
+                ["name"] = project.Name,
+                ["summary"] = ComponentJson.Summary(ProjectSummaries.Read(project)),
+            }),
+            ["more_projects"] = projects.NextPageToken.Length > 0,
         };
 
     public static JsonObject Alert(Need alert) =>

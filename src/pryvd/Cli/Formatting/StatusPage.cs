@@ -1,6 +1,7 @@
 using Pryv.V1;
 using Pryvd.Cli.Parsing;
 using Pryvd.Model.Alerts;
+using Pryvd.Summaries;
 
 namespace Pryvd.Cli.Formatting;
 
@@ -57,8 +58,7 @@ internal sealed class StatusPage(Terminal terminal)
         else if (status.State != "new" && !status.Quorum)
         {
             Alarm(
-                "NO QUORUM  nothing can be written, and plain reads fail; --stale reads work. Running instances "
-                    + "continue, except those with automatic failover, which stop when their leases expire."
+                $"NO QUORUM  nothing can be written, and plain reads fail; --stale reads work. {ClusterWarning.EffectOfLostQuorum}"
             );
             foreach (var member in status.Members.Where(member => member.Problem != ""))
             {
@@ -128,11 +128,11 @@ internal sealed class StatusPage(Terminal terminal)
         }
 
         var table = new TextTable("PROJECT", "STATE", "HEALTHY", "NODES", "DATA");
-        foreach (
-            var project in list
-                .Components.OrderBy(item => item.Stopped || item.Instances.All(ComponentFormatter.IsHealthy))
-                .Take(MaxProjects)
-        )
+        var shown = list
+            .Components.OrderBy(item => !Levels.IsProblem(ProjectSummaries.Read(item).Level))
+            .Take(MaxProjects)
+            .ToList();
+        foreach (var project in shown)
         {
             table.Row(
                 project.Name,
@@ -144,6 +144,11 @@ internal sealed class StatusPage(Terminal terminal)
         }
 
         table.Print(terminal);
+        foreach (var problem in ComponentFormatter.Problems(shown))
+        {
+            Line(Visible.Sanitize(problem));
+        }
+
         if (list.Components.Count > MaxProjects || list.NextPageToken.Length > 0)
         {
             Line("There are more projects; 'pryvd component list' shows all.");

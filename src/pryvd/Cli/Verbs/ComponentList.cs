@@ -52,13 +52,9 @@ internal static class ComponentList
                     .OfType<string>()
                     .ToList()
                     .ForEach(note => Report.Note(call.Terminal, note));
-                foreach (
-                    var lost in reply
-                        .Components.SelectMany(component => component.Instances)
-                        .Where(instance => instance.State == "data_lost")
-                )
+                foreach (var problem in ComponentFormatter.Problems(reply.Components))
                 {
-                    Report.Note(call.Terminal, $"{lost.Id} on node {lost.Node} has lost its data: {lost.Detail}");
+                    Report.Note(call.Terminal, problem);
                 }
             }
 

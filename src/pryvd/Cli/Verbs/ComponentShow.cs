@@ -5,6 +5,7 @@ using Pryvd.Cli.Client;
 using Pryvd.Cli.Formatting;
 using Pryvd.Cli.Parsing;
 using Pryvd.Model;
+using Pryvd.Summaries;
 using HostPattern = Pryvd.Model.Components.HostPattern;
 using RouteSpec = Pryvd.Model.Components.RouteSpec;
 
@@ -171,8 +172,8 @@ internal static class ComponentShow
         var targets = site.Path == "" ? route?.Targets : route?.Paths.FirstOrDefault(path => path.Path == site.Path)?.Targets;
         var nodes = targets?.Select(item => item.Node).Distinct().Order(StringComparer.Ordinal).ToList() ?? [];
         return nodes.Count > 0
-            ? $"{ServiceStatus.UrlOf(site)} is served from {string.Join(", ", nodes)}."
-            : $"{ServiceStatus.UrlOf(site)} is down: nothing healthy is behind it.";
+            ? $"{SiteSummaries.UrlOf(site)} is served from {string.Join(", ", nodes)}."
+            : $"{SiteSummaries.UrlOf(site)} is down: nothing healthy is behind it.";
     }
 
     /// <summary>Prints the standby copies of the instances' data, to which the instances can fail over.</summary>
@@ -192,7 +193,7 @@ internal static class ComponentShow
             table.Row(
                 instance.Id,
                 standby.Node,
-                standby.InSync ? "in sync" : age,
+                standby.InSync ? standby.Summary?.State ?? "in sync" : age,
                 standby.HeldMs == 0 ? "" : $"{standby.HeldMs} ms",
                 standby.Problem
             );
@@ -258,6 +259,7 @@ internal static class ComponentShow
                 instance.PartStates.Add(component.Instances.FirstOrDefault(item => item.Id == instance.Id)?.PartStates ?? []);
             }
 
+            known.Services.Add(component.Services);
             return known;
         }
         catch (RpcException) when (!call.Stop.IsCancellationRequested)
@@ -273,6 +275,7 @@ internal static class ComponentShow
                 ExitCode.NotFound,
                 $"There is no instance {Visible.Sanitize(id)}; 'pryvd component show {component.Name}' lists the instances."
             );
+        component.Services.Clear();
         component.Instances.Clear();
         component.Instances.Add(instance);
     }

@@ -56,6 +56,7 @@ internal static class EventList
                 Subject = call.Value(subject) ?? "",
                 Limit = call.Value(limit) ?? (sinceMs is null ? DefaultLimit : Since.MaxEvents),
                 Mode = call.Mode(stale),
+                Describe = !call.Output.IsJson,
             };
             var reply = await call.Read(options => call.Daemon.Events.ListEventsAsync(request, options));
             var events = reply.Events.Where(one => sinceMs is null || one.TimeMs >= sinceMs).ToList();

@@ -34,7 +34,12 @@ internal static class EventWatch
             await new Watch(call).FollowState(
                 (position, options) =>
                     call.Daemon.Events.WatchEvents(
-                        new WatchEventsRequest { Since = position, Subject = call.Value(subject) ?? "" },
+                        new WatchEventsRequest
+                        {
+                            Since = position,
+                            Subject = call.Value(subject) ?? "",
+                            Describe = !call.Output.IsJson,
+                        },
                         options
                     ),
                 startPosition,

@@ -29,19 +29,23 @@ internal static class StatusVerb
             var status = await call.Once(options => call.Daemon.Cluster.GetStatusAsync(new StatusRequest(), options));
             if (call.Output.IsJson)
             {
-                call.Output.Print(StatusJson.Create(status));
+                // Scripts poll the status during elections, and a stale read waits for no other node.
+                call.Output.Print(StatusJson.Create(status, await ReadProjectsAsync(call, isStale: true)));
             }
             else
             {
-                new StatusPage(call.Terminal).Print(status, await ReadProjectsAsync(call, status));
+                new StatusPage(call.Terminal).Print(
+                    status,
+                    await ReadProjectsAsync(call, isStale: !status.Quorum || status.Leader == "")
+                );
             }
         });
     }
 
     /// <summary>Returns no projects after a failure, because the status is needed most when the cluster does not work.</summary>
-    private static async Task<ListComponentsReply> ReadProjectsAsync(Call call, StatusReply status)
+    private static async Task<ListComponentsReply> ReadProjectsAsync(Call call, bool isStale)
     {
-        var request = new ListComponentsRequest { Mode = new ReadMode { Stale = !status.Quorum || status.Leader == "" } };
+        var request = new ListComponentsRequest { Mode = new ReadMode { Stale = isStale } };
         try
         {
             var deadline = (call.Terminal.Clock.GetUtcNow() + ProjectsTimeout).UtcDateTime;

@@ -90,7 +90,7 @@ internal static class TopVerb
         public JsonObject Json() =>
             new()
             {
-                ["status"] = StatusJson.Create(Status),
+                ["status"] = StatusJson.Create(Status, new ListComponentsReply { Components = { Components } }),
                 ["nodes"] = JsonText.Array(Nodes, JsonViews.Node),
                 ["components"] = JsonText.Array(Components, ComponentJson.Component),
                 ["jobs"] = JsonText.Array(Jobs, JobFormatter.ToJson),

@@ -134,6 +134,7 @@ internal sealed class ClusterService(NodeHost host, LeaderCalls leader) : Cluste
     {
         var reply = NodeStatus.Create(host, request.AllAlerts, Visibility.For(context));
         reply.Grant = Caller.GrantOf(context) is { } grant ? GrantService.ToProto(grant, host.RequireSession().Time.NowMs) : null;
+        reply.Warning = Summaries.ClusterWarning.Describe(reply);
         return Task.FromResult(reply);
     }
 

@@ -4,6 +4,7 @@ using Pryvd.Model.Networking;
 using Pryvd.Model.Projects;
 using Pryvd.Operations;
 using Pryvd.Specs;
+using Pryvd.Summaries;
 
 namespace Pryvd.Api;
 
@@ -22,8 +23,9 @@ internal static class ComponentMessages
 
     private const string OutdatedDetail = "its node has not applied the latest change yet";
 
-    public static Pryv.V1.Component ToProto(ClusterState state, Component component) =>
-        new()
+    public static Pryv.V1.Component ToProto(ClusterState state, Component component)
+    {
+        var shown = new Pryv.V1.Component
         {
             Name = component.Name,
             Version = component.Version,
@@ -34,7 +36,16 @@ internal static class ComponentMessages
             Instances = { Target.ComponentsOf(state.Running, component).SelectMany(item => InstancesOf(state, item)) },
             ChangedIndex = component.Changed.Value,
             Update = UpdateOf(state, component),
+            Sites = { SiteSummaries.ListOf(state, component.Spec) },
         };
+        foreach (var instance in shown.Instances)
+        {
+            instance.Label = ProjectSummaries.LabelOf(shown, instance);
+        }
+
+        shown.Summary = ProjectSummaries.Create(shown);
+        return shown;
+    }
 
     public static Pryv.V1.PastRun ToProto(PastRun run) =>
         new()
@@ -115,6 +126,8 @@ internal static class ComponentMessages
 
         shown.Standby = StandbyOf(state, assignment, copy: null);
         shown.Missing = InstanceDrift.Describe(state, assignment, shown);
+        shown.Summary = InstanceSummaries.Create(state, assignment, shown);
+        shown.CanFailOver = InstanceSummaries.CanFailOver(state, assignment);
         return shown;
     }
 
@@ -145,13 +158,17 @@ internal static class ComponentMessages
             .Concat(Planning.DesiredInstances.Unplaced(state, component).Select(_ => InstanceState.Pending.Word()));
 
     /// <summary>Builds the API message for a desired instance that is not assigned to a node yet.</summary>
-    public static Pryv.V1.Instance Unplaced(InstanceId instance) =>
-        new()
+    public static Pryv.V1.Instance Unplaced(InstanceId instance)
+    {
+        var shown = new Pryv.V1.Instance
         {
             Id = instance.ToString(),
             State = InstanceState.Pending.Word(),
             Missing = InstanceDrift.NoNode,
         };
+        shown.Summary = InstanceSummaries.Create(shown);
+        return shown;
+    }
 
     public static Pryv.V1.ComponentDiff ToProto(SpecDiff diff) =>
         new()

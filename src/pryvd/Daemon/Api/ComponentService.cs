@@ -12,6 +12,7 @@ using Pryvd.Model.Projects;
 using Pryvd.Operations;
 using Pryvd.Rpc;
 using Pryvd.Specs;
+using Pryvd.Summaries;
 
 namespace Pryvd.Api;
 
@@ -134,7 +135,9 @@ internal sealed class ComponentService(
         var page = rest.Take(limit + 1).ToList();
         var restarts = await _restarts.ReadAsync(info, context);
         var shown = ReplySize.TakeFitting(
-            page.Take(limit).Select(item => _restarts.Add(view.State, ComponentMessages.ToProto(view.State, item), restarts)),
+            page.Take(limit)
+                .Select(item => _restarts.Add(view.State, ComponentMessages.ToProto(view.State, item), restarts))
+                .Select(item => Summarize(view.State, item, info)),
             item => item.CalculateSize()
         );
         var isLast = shown.Count == page.Count;
@@ -154,7 +157,12 @@ internal sealed class ComponentService(
         var component = view.State.Running.Components.GetValueOrDefault(name) ?? throw NotFound(name);
         var restarts = await _restarts.ReadAsync(info, context);
         var shown = _restarts.Add(view.State, ComponentMessages.ToProto(view.State, component), restarts);
-        await (request.Parts ? _parts.AddAsync(view.State, shown, info.Stale, context.CancellationToken) : Task.CompletedTask);
+        if (request.Parts)
+        {
+            await _parts.AddAsync(view.State, shown, info.Stale, context.CancellationToken);
+            shown.Services.Add(ServiceSummaries.ListOf(shown));
+        }
+
         if (request.WithEffectOnData && shown.Update is { } update)
         {
             update.Data = await _parts.FindEffectOnDataAsync(view.State, name, context.CancellationToken);
@@ -163,7 +171,7 @@ internal sealed class ComponentService(
         var loss = new Planning.MachineLoss(view.State, host.RequireSession().Voters) { Reported = restarts };
         return new GetComponentReply
         {
-            Component = shown,
+            Component = Summarize(view.State, shown, info),
             Info = info,
             SingleServices = true,
             File = request.WithFile ? SpecYaml.Format(component.Spec) : "",
@@ -171,6 +179,20 @@ internal sealed class ComponentService(
             MachineLoss = { loss.Describe(component.Spec) },
             LastDrill = JobMessages.LastDrillOf(view.State, component.Spec.ProjectName),
         };
+    }
+
+    /// <summary>Adds the statements that depend on the time and on the age of the read.</summary>
+    private Pryv.V1.Component Summarize(Model.ClusterState state, Pryv.V1.Component shown, ReadInfo info)
+    {
+        var session = host.RequireSession();
+        var ageMs = NodeStatus.HasQuorum(session) ? 0 : info.AgeMs;
+        new SafetySummaries(state, session.Time.NowMs, ageMs).AddTo(shown);
+        if (ageMs is < 0 or > ProjectSummaries.MaxUnstatedAgeMs)
+        {
+            ProjectSummaries.MarkOutdated(shown, ageMs);
+        }
+
+        return shown;
     }
 
     public override async Task<ResolveTargetReply> ResolveTarget(ResolveTargetRequest request, ServerCallContext context) =>

@@ -143,7 +143,10 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
         }
 
         var (view, info) = await reads.GetViewAsync(request.Mode, context);
-        var page = view.Vars(scope, request.Prefix, request.PageToken, limit, Visibility.For(context).Scope);
+        var (sees, search) = (Visibility.For(context), new TextSearch(request.Text));
+        var page = view.Vars(scope, request.Prefix, request.PageToken, limit, item =>
+            sees.Scope(item.Name.Scope) && (search.IsEmpty || search.Matches($"{item.Name} {VarMessages.ToProto(item).Json}"))
+        );
         var items = ReplySize.TakeFitting(page.Vars, item => VarMessages.Size(item, request.MostCharacters));
         var shown = await secrets.ShowAsync(items, request.Reveal, context);
         return new ListVarsReply

@@ -50,12 +50,12 @@ public sealed class ReadView
     /// <summary>Returns a page of variables.</summary>
     /// <param name="scope">Null for all scopes.</param>
     /// <param name="after">The token from the previous page, or empty.</param>
-    public VarPage Vars(VarScope? scope, string prefix, string after, int limit, Func<VarScope, bool>? isVisible = null)
+    public VarPage Vars(VarScope? scope, string prefix, string after, int limit, Func<ExtraVar, bool>? includes = null)
     {
         var bound = Math.Clamp(limit, 1, MaxPage);
         var all = scope is { } one ? State.Vars.InScope(one) : State.Vars.All();
-        all = isVisible is null ? all : all.Where(item => isVisible(item.Name.Scope));
         var rest = VarName.TryParse(after, out var last) ? all.SkipWhile(item => item.Name.CompareTo(last) <= 0) : all;
+        rest = includes is null ? rest : rest.Where(includes);
         var page = rest.Where(item => item.Name.Key.StartsWith(prefix, StringComparison.Ordinal)).Take(bound + 1).ToList();
         return page.Count > bound ? new VarPage(page[..bound], page[bound - 1].Name.ToString()) : new VarPage(page, "");
     }
@@ -150,7 +150,7 @@ public sealed class ReadView
         var found = new List<Event>();
         if (after < EventPosition.EndOf(Now.Epoch, _published.Events.OnDisk))
         {
-            found.AddRange(EventsOnDisk("ASC", after, subjectPrefix, bound));
+            found.AddRange(EventsOnDisk("ASC", after, Now, subjectPrefix, bound));
         }
 
         foreach (var item in _published.Events.Items)
@@ -165,13 +165,15 @@ public sealed class ReadView
     }
 
     /// <summary>Returns the newest events, in chronological order.</summary>
-    public EventPage NewestEvents(string subjectPrefix, int limit)
+    /// <param name="before">Only events before this position count.</param>
+    public EventPage NewestEvents(string subjectPrefix, int limit, EventPosition? before = null)
     {
+        var end = before ?? Now;
         var bound = Math.Clamp(limit, 1, MaxPage);
         var found = new List<Event>();
         for (var items = _published.Events.Items; items.Length > 0 && found.Count < bound; items = items[..^1])
         {
-            if (IsRetainedMatch(items[^1], subjectPrefix))
+            if ((before is null || items[^1].Position < end) && IsRetainedMatch(items[^1], subjectPrefix))
             {
                 found.Add(items[^1]);
             }
@@ -179,7 +181,7 @@ public sealed class ReadView
 
         if (found.Count < bound)
         {
-            found.AddRange(EventsOnDisk("DESC", EventPosition.Zero, subjectPrefix, bound - found.Count));
+            found.AddRange(EventsOnDisk("DESC", EventPosition.Zero, end, subjectPrefix, bound - found.Count));
         }
 
         found.Reverse();
@@ -221,7 +223,13 @@ public sealed class ReadView
         item.Position > State.EventsPrunedTo && item.About.StartsWith(subjectPrefix);
 
     /// <summary>Reads older events from disk, because they are no longer in memory.</summary>
-    private List<Event> EventsOnDisk(string direction, EventPosition after, string subjectPrefix, int limit) =>
+    private List<Event> EventsOnDisk(
+        string direction,
+        EventPosition after,
+        EventPosition before,
+        string subjectPrefix,
+        int limit
+    ) =>
         _store.ReadRows(database =>
         {
             using var rows = database.PrepareOnce(
@@ -232,6 +240,7 @@ public sealed class ReadView
                 )
             );
             var end = _published.Events.Items is [var first, ..] ? first.Position : Now;
+            end = before < end ? before : end;
             using var history = database.PrepareOnce(Version);
             return ReadAll(
                 rows.Bind(1, Max(after, State.EventsPrunedTo).SortKey()).Bind(2, end.SortKey()).Bind(3, subjectPrefix),

@@ -1,11 +1,14 @@
 // The actions that a user with an operate token can run. Each asks for confirmation and shows the equivalent command. None deletes data.
 
 import { get, post } from './api.js';
-import { clock, count, h, visible } from './dom.js';
-import { labelOf, projectOf } from './projects.js';
-import { readable, updateOf } from './states.js';
+import { projectOf } from './cluster.js';
+import { ask, tellFailure } from './dialog.js';
+import { clock, count, h } from './dom.js';
+import { updateOf } from './states.js';
+import { newVariable, variableActions } from './variables.js';
 
 const STALE = { 'mode.stale': true };
+const MAX_INSTANCES = 1000;
 
 // Returns the action buttons for an object, or none for a read-only user.
 export const actions = (kind, thing, cluster) => {
@@ -23,7 +26,7 @@ async function choose(action, button) {
   try {
     await (action.open ? action.open() : ask(action));
   } catch (failure) {
-    alert(visible(failure.message));
+    tellFailure(button.textContent, failure);
   } finally {
     button.ariaBusy = null;
   }
@@ -40,9 +43,9 @@ const OF = {
 
     const isScheduled = instances.some(instance => instance.state === 'scheduled');
     const running = instances.filter(instance => instance.wanted).length;
-    const down = instances.find(canFailOver);
+    const down = instances.find(instance => instance.canFailOver);
     return [
-      down && { label: `Fail over ${labelOf(cluster, down)} now`, open: () => failOver(down.id) },
+      down && { label: `Fail over ${down.label} now`, open: () => failOver(down.id) },
       stopped && { label: 'Start', text: `${name} starts with its existing data.`, command: `pryvd component start ${name}`, does: change(name, 'start') },
       !stopped && isScheduled && { label: 'Run now', text: `${name} runs now, in addition to its schedule.`, command: `pryvd component trigger ${name}`, does: change(name, 'restart') },
       !stopped && !isScheduled && running > 0 && {
@@ -56,6 +59,7 @@ const OF = {
         label: 'Stop', text: `${count(instances.length, 'instance')} of ${name} ${instances.length === 1 ? 'stops' : 'stop'}. The component is unavailable until it is started again. Its data is kept.`,
         command: `pryvd component stop ${name}`, does: change(name, 'stop'),
       },
+      !stopped && move(instances, cluster),
       backup(name),
       component.version > 1 && { label: 'Roll back', open: () => rollBack(name) },
       { label: 'Edit', open: () => edit(name) },
@@ -68,16 +72,11 @@ const OF = {
       return [];
     }
 
-    const others = [...cluster.nodes.values()].filter(other => other.state === 'ready' && !other.cordoned && other.name !== node).map(other => other.name).sort();
     return [
-      canFailOver(instance) && { label: 'Fail over now', open: () => failOver(id) },
+      instance.canFailOver && { label: 'Fail over now', open: () => failOver(id) },
       state === 'scheduled' ? { label: 'Run now', text: `${id} runs now, in addition to its schedule.`, command: `pryvd component trigger ${id}`, does: change(id, 'restart') }
         : wanted && { label: 'Restart', text: `${id} restarts and is unavailable meanwhile.`, command: `pryvd component restart ${id}`, does: change(id, 'restart') },
-      others.length > 0 && {
-        label: 'Move', fields: [{ name: 'to', label: 'To', options: [['', 'the best available node'], ...others.map(name => [name, name])] }],
-        text: `${id} moves away from ${node} with its data. It stops briefly at the end. If it does not become healthy there, the move is rolled back.`,
-        command: ({ to }) => `pryvd component move ${id}${to ? ` --to ${to}` : ''}`, does: ({ to }) => post('Jobs/MoveInstance', { instance: id, to }), isJob: true,
-      },
+      move([instance], cluster),
       backup(id),
     ];
   },
@@ -97,7 +96,7 @@ const OF = {
     label: 'Acknowledge', text: `The data losses and the ended incidents of ${subject} are removed from the alerts. No data is changed.`,
     command: `pryvd alert acknowledge ${subject}`, does: () => post('Receivers/AcknowledgeAlerts', { names: [subject] }),
   }],
-  var: ({ scope, key, secret }) => [!secret && { label: 'Change', open: () => changeVar(scope, key) }],
+  var: variableActions,
   job({ id, state }) {
     return [
       ['waiting', 'halted'].includes(state) && { label: 'Continue', text: `Job ${id} continues. A failed step is retried.`, command: `pryvd job approve ${id}`, does: () => post('Jobs/ApproveJob', { id }) },
@@ -105,8 +104,6 @@ const OF = {
     ];
   },
 };
-
-export const canFailOver = instance => Boolean(instance.isDown && instance.standby);
 
 // The button stands in a row of the list, which a click must not open.
 export const failOverButton = ({ id, name }) => h('button', {
@@ -134,16 +131,44 @@ async function failOver(id) {
 
 const backup = what => ({ label: 'Back up', text: `A backup of ${what} is made now, while it keeps running.`, command: `pryvd backup create ${what}`, does: () => post('Backups/CreateBackup', { subjects: [what] }), isJob: true });
 
+function move(instances, cluster) {
+  const movable = instances.filter(instance => instance.node && instance.state !== 'unknown');
+  const targets = [...cluster.nodes.values()].filter(node => node.state === 'ready' && !node.cordoned && movable.some(instance => instance.node !== node.name)).map(node => node.name).sort();
+  const chosen = ({ id }) => movable.find(instance => instance.id === id) ?? movable[0];
+  return targets.length > 0 && {
+    label: 'Move',
+    fields: [
+      ...(movable.length > 1 ? [{ name: 'id', label: 'Instance', options: movable.map(({ id, node }) => [id, `${id} on ${node}`]) }] : []),
+      {
+        name: 'to', label: 'To', options: [['', 'the best available node'], ...targets.map(name => [name, name])],
+        check: (to, values) => to === chosen(values).node && `${chosen(values).id} is already on ${to}. Choose another node.`,
+      },
+    ],
+    text: values => `${chosen(values).id} moves away from ${chosen(values).node} with its data. It stops briefly at the end. If it does not become healthy there, the move is rolled back.`,
+    command: values => `pryvd component move ${chosen(values).id}${values.to ? ` --to ${values.to}` : ''}`,
+    does: values => post('Jobs/MoveInstance', { instance: chosen(values).id, to: values.to }),
+    isJob: true,
+  };
+}
+
 function scale({ name, specJson }) {
-  const { count: now, home } = JSON.parse(specJson);
-  return now > 0 && {
-    label: 'Scale', fields: [{ name: 'count', label: 'Instances', type: 'number', min: 1, max: 1000, value: now }],
-    text: ({ count: wanted }) => `${name} has ${count(now, 'instance')} now${Number(wanted) === now ? '' : `, and ${wanted} then`}. ${Number(wanted) > now && home !== 'anywhere' ? 'New instances start with an empty folder; they are not copies of the others.' : Number(wanted) < now ? 'The last ones stop, and their data stays on their nodes.' : ''}`,
+  const { count: now, home, each_node: isOnEachNode } = JSON.parse(specJson);
+  const check = wanted => !(/^\d+$/.test(wanted) && wanted >= 1 && wanted <= MAX_INSTANCES) && `Enter a whole number from 1 to ${MAX_INSTANCES}. To stop all instances, use Stop.`;
+  const effectOf = wanted => {
+    if (wanted < now) {
+      return 'The last ones stop, and their data stays on their nodes.';
+    }
+
+    return wanted > now && home !== 'anywhere' ? 'New instances start with an empty folder; they are not copies of the others.' : '';
+  };
+  return !isOnEachNode && {
+    label: 'Scale', fields: [{ name: 'count', label: 'Instances', type: 'number', min: 1, max: MAX_INSTANCES, value: now, check }],
+    text: ({ count: wanted }) => `${name} has ${count(now, 'instance')} now${Number(wanted) === now ? '' : `, and ${wanted} then`}. ${effectOf(Number(wanted))}`,
     command: ({ count: wanted }) => `pryvd component scale ${name}=${wanted}`, does: ({ count: wanted }) => post('Components/ScaleComponent', { name, count: Number(wanted) }),
   };
 }
 
-const canRestore = ({ role, complete, hasMarker, timeMs }) => role === 'backup' || (['history', 'pre_update', 'retired'].includes(role) && complete && hasMarker && Number(timeMs) > 0);
+const canRestore = ({ role, complete, damaged, hasMarker, timeMs }) => role === 'backup' || (['history', 'pre_update', 'retired'].includes(role) && complete && !damaged && hasMarker && Number(timeMs) > 0);
 
 async function restore({ id, instance, nodeId, role, timeMs }) {
   const { warnings, obstacles } = await post('DataCopies/PlanRestore', { target: instance, copy: id, acceptWarnings: true });
@@ -158,111 +183,55 @@ async function restore({ id, instance, nodeId, role, timeMs }) {
   });
 }
 
+// After an automatic rollback the daemon has no default, because each earlier version has failed or equals the current one.
 async function rollBack(name) {
-  const { versions, rollbackTo } = await get('Components/GetComponentHistory', { name, ...STALE });
-  const former = versions.slice(1).map(({ version, reason, fate }) => [version, `v${version}${fate === 'failed' ? `, which failed: ${reason}` : ''}`]);
+  const { versions: [current, ...former], rollbackTo } = await get('Components/GetComponentHistory', { name, ...STALE });
+  if (former.length === 0) {
+    throw new Error(`No earlier version of ${name} is kept.`);
+  }
+
+  const describe = ({ version, reason, fate, specJson }) =>
+    `v${version}${fate === 'failed' ? `, which failed: ${reason}` : ''}${specJson === current.specJson ? ', the same as the current version' : ''}`;
+  const chosen = former.find(({ version }) => version === rollbackTo) ?? former.find(({ fate }) => fate !== 'failed') ?? former[0];
   ask({
-    label: 'Roll back', fields: [{ name: 'version', label: 'To', options: former, value: rollbackTo }],
+    label: 'Roll back', fields: [{ name: 'version', label: 'To', options: former.map(one => [one.version, describe(one)]), value: chosen.version }],
     text: `A previous version of ${name} is deployed again as a new version. Your own component file is not changed.`,
     command: ({ version }) => `pryvd component rollback ${name} --to ${version}`,
     plan: ({ version }) => ({ former: { component: name, version }, namespace: /^_([^_]+)_/.exec(name)?.[1] }),
   });
 }
 
+const fileField = value => ({ name: 'yaml', label: 'Component file', type: 'text', value, check: yaml => !yaml.trim() && 'The file is empty.' });
+
+// Refuses a plan that would replace a version which the user has not seen. edited is the component that the file was read from.
+const requireSeen = edited => ({ components, versions }) => components.forEach(({ name }, index) => {
+  if (name === edited?.name && versions[index] !== edited.version) {
+    throw new Error(`${name} was changed after you opened this file, and your file would undo that change. Copy your edits, close this dialog, and choose Edit again.`);
+  }
+
+  if (name !== edited?.name && Number(versions[index]) > 0) {
+    throw new Error(`${name} already exists. Choose another name, or open ${name} and choose Edit.`);
+  }
+});
+
 async function edit(name) {
-  const { file } = await get('Components/GetComponent', { name, withFile: true, ...STALE });
+  const { file, component } = await get('Components/GetComponent', { name, withFile: true, ...STALE });
   ask({
-    label: 'Edit', fields: [{ name: 'yaml', label: 'Component file', type: 'text', value: file }],
+    label: 'Edit', fields: [fileField(file)],
     text: `This is the component file of ${name} as stored in the cluster. If you keep your own copy, change it too.`,
-    command: `pryvd component apply ${name}.yaml`, plan: ({ yaml }) => ({ files: [{ name: `${name}.yaml`, yaml }] }),
+    command: `pryvd component apply ${name}.yaml`, plan: ({ yaml }) => ({ files: [{ name: `${name}.yaml`, yaml }] }), checkPlan: requireSeen(component),
   });
 }
 
-async function changeVar(scope, key) {
-  const { var: { json, version } } = await get('Vars/GetVar', { scope, key, ...STALE });
-  ask({
-    label: 'Change', fields: [{ name: 'json', label: 'Value, as JSON', type: 'text', value: readable(json, 2) }],
-    text: `Files that use ${key} are rendered again at once. Instances that have it in their command or environment restart, one at a time.`,
-    command: `pryvd var set --json${scope === 'cluster' ? '' : ` --scope ${scope}`} ${key}=@FILE`, does: ({ json: value }) => post('Vars/SetVars', { scope, vars: [{ key, json: value, ifVersion: version }] }),
-  });
-}
+const NEW = {
+  component: [{
+    label: 'New component', fields: [fileField('component: redis\nimage: redis:7\n')],
+    text: 'The file describes what to run. It can name images and programs that the nodes already have. To upload files from your own machine, use the command line.',
+    command: 'pryvd component apply FILE', plan: ({ yaml }) => ({ files: [{ name: 'the file', yaml }] }), checkPlan: requireSeen(undefined),
+    after: ({ components }) => (location.hash = `#components/${components[0]?.name ?? ''}`),
+  }],
+  var: [newVariable(false), newVariable(true)],
+};
 
-// Returns the button that creates a component, or none for a read-only user.
-export const newComponent = cluster => (cluster.mayChange ? [h('button', { type: 'button', class: 'new', onclick: () => ask({
-  label: 'New component', fields: [{ name: 'yaml', label: 'Component file', type: 'text', value: 'component: redis\nimage: redis:7\n' }],
-  text: 'The file describes what to run. It can name images and programs that the nodes already have. To upload files from your own machine, use the command line.',
-  command: 'pryvd component apply FILE', plan: ({ yaml }) => ({ files: [{ name: 'the file', yaml }] }), after: ({ components }) => (location.hash = `#components/${components[0]?.name ?? ''}`),
-}) }, 'New component')] : []);
-
-// Opens a confirmation dialog. An action with a plan shows the plan first, and is applied only if the plan is still current.
-function ask({ label, text, command, does, plan, after, fields = [], isJob }) {
-  const inputs = fields.map(field => [field.name, input(field)]);
-  const values = () => Object.fromEntries(inputs.map(([name, element]) => [name, element.value]));
-  const said = value => visible(typeof value === 'function' ? value(values()) : value);
-  const [what, line, shown, failure] = [h('p', {}), h('code', {}), h('div', { class: 'plan' }), h('p', { class: 'failure', role: 'alert' })];
-  const go = h('button', { type: 'button', class: 'go' }, plan ? 'Show the plan' : label);
-  const dialog = h('dialog', { 'aria-label': label }, h('h2', {}, label), what,
-    inputs.map(([, element], index) => h('label', {}, fields[index].label, ' ', element)), shown, failure,
-    h('p', { class: 'same' }, 'Equivalent command: ', line), h('p', { class: 'choice' }, go, h('button', { type: 'button', onclick: () => dialog.close() }, 'Cancel')));
-  let [seen, planned] = [null, null];
-  const update = () => {
-    [what.textContent, line.textContent, failure.textContent, seen] = [said(text), said(command), '', null];
-    shown.replaceChildren();
-    go.textContent = plan ? 'Show the plan' : label;
-  };
-  const work = async () => {
-    if (plan && !seen) {
-      const request = plan(values());
-      planned = await post('Components/PlanComponents', request);
-      seen = { ...request, seenVersions: planned.versions };
-      shown.replaceChildren(...drawPlan(planned));
-      go.textContent = 'Apply';
-      return;
-    }
-
-    const reply = plan ? await post('Components/ApplyComponents', seen) : await does(values());
-    dialog.close();
-    after?.(planned);
-    if (isJob && reply.versions?.length === 1) {
-      location.hash = `#jobs/${reply.versions[0]}`;
-    }
-  };
-  // The inputs are disabled while the request is in flight.
-  const fixed = [go, ...inputs.map(([, element]) => element)];
-  go.addEventListener('click', async () => {
-    fixed.forEach(element => (element.disabled = true));
-    failure.textContent = '';
-    try {
-      await work();
-    } catch (refused) {
-      // The component may have changed since the plan was made, so the next click shows a new plan.
-      update();
-      failure.textContent = visible(refused.message);
-    } finally {
-      fixed.forEach(element => (element.disabled = false));
-    }
-  });
-  inputs.forEach(([, element]) => element.addEventListener('input', update));
-  dialog.addEventListener('close', () => dialog.remove());
-  update();
-  document.body.append(dialog);
-  dialog.showModal();
-}
-
-function input({ type = 'select', options = [], value, min, max }) {
-  const element = type === 'text' ? h('textarea', { rows: 18, spellcheck: 'false' })
-    : type === 'number' ? h('input', { type, min, max })
-    : h('select', {}, options.map(([key, text]) => h('option', { value: key }, text)));
-  // Inputs keep the exact text. Invisible characters are escaped only in read-only text.
-  element.value = value ?? element.value;
-  return element;
-}
-
-function drawPlan({ components, decisions, waits, notes }) {
-  const changes = components.flatMap(({ words }) => words.map(({ path, old, new: next }) => h('li', {}, `${path}: ${old || 'nothing'} → ${next || 'nothing'}`)));
-  const steps = [...decisions.map(({ action, instance, node, reason }) => `${action} ${instance}${node ? ` on ${node}` : ''}: ${reason}`), ...waits.map(({ instance, reason }) => `${instance} waits: ${reason}`), ...(notes ?? [])];
-  return [
-    h('h3', {}, changes.length > 0 ? 'What changes' : 'Nothing changes'), h('ul', {}, changes),
-    ...(steps.length > 0 ? [h('h3', {}, 'What happens'), h('ul', {}, steps.map(step => h('li', {}, step)))] : []),
-  ];
-}
+// Returns the buttons that create an object, or none for a read-only user.
+export const newButtons = (kind, cluster) => (cluster.mayChange ? NEW[kind].map(action => h('button', { type: 'button', class: 'new', onclick: () => ask(action) }, action.label)) : []);

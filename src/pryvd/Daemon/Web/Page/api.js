@@ -10,6 +10,13 @@ export class ApiError extends Error {
   }
 }
 
+// The request got no answer from the daemon. 'pryvd ui' reports that as a server error in plain text.
+class NoAnswer extends Error {
+  constructor(advice = '') {
+    super(`The node that serves this page does not answer.${advice}`);
+  }
+}
+
 export async function get(method, query = {}, signal) {
   const reply = await ask(method, query, signal);
   return reply.json();
@@ -17,8 +24,12 @@ export async function get(method, query = {}, signal) {
 
 // Sends a write request, and throws if it is rejected.
 export async function post(method, message) {
-  const reply = await answered(await fetch(`/v1/${method}`, { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: JSON.stringify(message) }));
-  return reply.json();
+  try {
+    const reply = await request(`/v1/${method}`, { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: JSON.stringify(message) });
+    return await reply.json();
+  } catch (failure) {
+    throw failure instanceof NoAnswer || failure instanceof TypeError ? new NoAnswer(' It may or may not have received this request. Check the result when the page is connected again.') : failure;
+  }
 }
 
 // Yields a stream's messages in batches. Throws on a server error or a timeout.
@@ -58,12 +69,17 @@ async function soon(answer) {
   }
 }
 
-const ask = async (method, query, signal, headers) => answered(await fetch(`/v1/${method}?${new URLSearchParams(query)}`, { signal, headers }));
+const ask = (method, query, signal, headers) => request(`/v1/${method}?${new URLSearchParams(query)}`, { signal, headers });
 
-async function answered(reply) {
-  if (!reply.ok) {
+async function request(url, options) {
+  const reply = await fetch(url, options).catch(failure => Promise.reject(failure.name === 'AbortError' ? failure : new NoAnswer()));
+  if (reply.ok) {
+    return reply;
+  }
+
+  if (reply.headers.get('Content-Type')?.startsWith('application/json')) {
     throw new ApiError((await reply.json()).error);
   }
 
-  return reply;
+  throw reply.status >= 500 ? new NoAnswer() : new Error((await reply.text()).trim() || `The request was refused with the status ${reply.status}.`);
 }

@@ -4,22 +4,24 @@ import { ApiError, get, stream } from './api.js';
 import { PolledQuery } from './polling.js';
 import { readCurrent } from './figures.js';
 import { findLines } from './logs.js';
+import { hasProblem } from './states.js';
 
 const STALE = { 'mode.stale': true };
-const RETAINED_EVENTS = 1000;
 const STATUS_INTERVAL = 2000;
+const ANSWER_TIMEOUT = 5000;
+const PROJECT_INTERVAL = 2000;
+const PAGE_SIZE = 200;
+const MAX_USERS = 10000;
 const FEWEST_FOR_ALL = 20;
 const HIDDEN_TAB_TIMEOUT = 30000;
-const MAX_FOUND = 100;
 const MEASURED_EVERY = 10000;
-const HISTORY_INTERVAL = 60000;
+const RARELY = 60000;
 
 // The number of characters of a value that a row shows.
 const MAX_VALUE_LENGTH = 300;
 
 const NODES = 'nodes';
 const JOBS = 'jobs';
-const VARS = 'vars';
 
 export class Cluster {
   status = null;
@@ -29,8 +31,11 @@ export class Cluster {
   components = new Map();
   instancesOf = new Map();
   jobs = [];
-  // Fetched only while their view is open.
-  vars = { answer: [], isOpen: true };
+  // The variables and the events that match the search, and whether there are more.
+  vars;
+  events;
+  // How many changes of each were announced.
+  revisions = { vars: 0, events: 0 };
   // The user count of each instance, and the users that match the search prefix. There may be millions.
   users;
   // Host names with their instances, and the requests of the last minute.
@@ -42,12 +47,15 @@ export class Cluster {
   // The current resource usage of nodes and instances, by subject.
   present;
   // The open component with the states of its services, how well its data is protected, and its last drill.
-  safety;
+  project;
+  // What the leader does next for the open instance.
+  explanation;
+  // The daemon's answer about an open object that the page does not have.
+  lookup;
   // The times of the open component's snapshots that can be restored.
   history;
   // The reports of all failovers, newest first.
   failovers;
-  events = [];
   // Why the node does not answer; null while it does.
   failure = null;
   // The time of the node's last response.
@@ -59,15 +67,18 @@ export class Cluster {
   #changed;
   #dirty = new Set();
   #refreshing = false;
-  #varsChanged = true;
+  #position = '';
   #watch = null;
 
   constructor(changed) {
     this.#changed = changed;
     [this.users, this.traffic, this.logs] = [findUsers, readTraffic, findLines].map(ask => new PolledQuery(ask, changed));
     this.reasons = new PolledQuery(explain, changed, MEASURED_EVERY);
-    this.safety = new PolledQuery(readSafety, changed);
-    this.history = new PolledQuery(readHistory, changed, HISTORY_INTERVAL);
+    [this.vars, this.events] = [findVars, findEvents].map(ask => new PolledQuery(ask, changed, RARELY));
+    [this.explanation, this.lookup] = [explain, lookUp].map(ask => new PolledQuery(ask, changed));
+    // This answer is slow while a node is off, which is when it changes.
+    this.project = new PolledQuery(readProject, changed, PROJECT_INTERVAL, 0);
+    this.history = new PolledQuery(readHistory, changed, RARELY);
     this.failovers = new PolledQuery(readFailovers, changed);
     this.present = new PolledQuery(readCurrent, changed, MEASURED_EVERY);
   }
@@ -85,19 +96,25 @@ export class Cluster {
     });
   }
 
-  seekVars() {
-    if (this.isLoaded && this.#varsChanged) {
-      this.#varsChanged = false;
-      this.#dirty.add(VARS);
+  // Without a leader there are no events, but the summaries change with the age of the state.
+  #reloadUnsettled(hasQuorum) {
+    if (this.isLoaded) {
+      this.#markProjects(project => !hasQuorum || isUnsettled(project));
       this.#refreshSoon();
     }
+  }
+
+  #markProjects(includes) {
+    [...this.components.values()].filter(includes).forEach(project => this.#dirty.add(`component/${project.name}`));
   }
 
   async #keepStatus() {
     for (;;) {
       if (!document.hidden) {
         try {
-          this.status = await get('Cluster/GetStatus');
+          const hadQuorum = this.status?.quorum ?? true;
+          this.status = await get('Cluster/GetStatus', {}, AbortSignal.timeout(ANSWER_TIMEOUT));
+          this.#reloadUnsettled(hadQuorum && this.status.quorum);
           this.#answered();
         } catch (failure) {
           this.#failed(failure);
@@ -128,9 +145,10 @@ export class Cluster {
   // The event position is read first, so the watch delivers every change that the lists miss.
   async #load() {
     this.mayChange = (await get('')).mayChange;
-    this.events = (await get('Events/ListEvents', { limit: 200, ...STALE })).events.reverse();
+    this.#position = (await get('Events/ListEvents', { limit: 1, ...STALE })).events[0]?.position ?? '';
     this.#dirty = new Set([NODES, JOBS]);
-    this.#varsChanged = true;
+    this.revisions.vars++;
+    this.revisions.events++;
     await this.#loadComponents();
     await this.#refresh();
     this.isLoaded = true;
@@ -138,9 +156,8 @@ export class Cluster {
   }
 
   async #follow() {
-    const since = this.events[0]?.position ?? '';
-    for await (const events of stream('Events/WatchEvents', { since }, this.#watch.signal)) {
-      this.events = [...events.reverse(), ...this.events].slice(0, RETAINED_EVENTS);
+    for await (const events of stream('Events/WatchEvents', { since: this.#position }, this.#watch.signal)) {
+      this.revisions.events += events.length;
       events.forEach(event => this.#note(event.subject));
       this.#answered();
       this.#refreshSoon();
@@ -151,8 +168,8 @@ export class Cluster {
     const [kind, name] = subject.split('/');
     if (kind === 'node' || kind === 'source') {
       this.#dirty.add(NODES);
-      // The state of its instances depends on whether the node is reachable.
-      this.instancesOf.get(name)?.forEach(instance => this.#dirty.add(`component/${componentOf(instance)}`));
+      // The states of its instances and standbys depend on whether the node is reachable.
+      this.#markProjects(project => project.instances.some(instance => [instance.node, instance.standby?.node].includes(name)));
     } else if (kind === 'instance' || kind === 'component') {
       this.#dirty.add(`component/${name}`);
       // Whether a node is drained depends on the instances that it still has.
@@ -161,8 +178,9 @@ export class Cluster {
       }
     } else if (kind === 'job') {
       this.#dirty.add(JOBS);
+      this.#markProjects(isUnsettled);
     } else if (kind === 'var') {
-      this.#varsChanged = true;
+      this.revisions.vars++;
     }
   }
 
@@ -201,10 +219,6 @@ export class Cluster {
       this.jobs = (await get('Jobs/ListJobs', STALE)).jobs;
     }
 
-    if (dirty.delete(VARS)) {
-      this.vars = { answer: await pages('Vars/ListVars', 'vars', { pageSize: 2000, mostCharacters: MAX_VALUE_LENGTH }), isOpen: false };
-    }
-
     if (dirty.size >= FEWEST_FOR_ALL) {
       await this.#loadComponents();
     } else {
@@ -215,7 +229,14 @@ export class Cluster {
   }
 
   async #loadComponents() {
-    this.components = new Map((await pages('Components/ListComponents', 'components', { pageSize: 1000 })).map(component => [component.name, component]));
+    const components = new Map();
+    let pageToken = '';
+    do {
+      const reply = await get('Components/ListComponents', { pageSize: 1000, pageToken, ...STALE });
+      reply.components.forEach(component => components.set(component.name, component));
+      pageToken = reply.nextPageToken;
+    } while (pageToken);
+    this.components = components;
   }
 
   async #loadComponent(name) {
@@ -239,7 +260,6 @@ export class Cluster {
     this.instancesOf = new Map();
     for (const component of this.components.values()) {
       for (const instance of component.instances) {
-        instance.isDown = instance.state === 'unknown' && instance.wanted && this.nodes.get(instance.node)?.state === 'dead';
         const there = this.instancesOf.get(instance.node);
         there ? there.push(instance) : this.instancesOf.set(instance.node, [instance]);
       }
@@ -261,15 +281,78 @@ export class Cluster {
 
 export const componentOf = instance => instance.id.slice(0, instance.id.lastIndexOf('/'));
 
+// Returns the project that runs an instance, also if a generated member such as shop.db has it.
+export const projectOf = (cluster, instance) =>
+  cluster.components.get(componentOf(instance)) ?? [...cluster.components.values()].find(component => component.instances.some(({ id }) => id === instance.id));
+
+const isUnsettled = project => hasProblem(project) || project.summary.level === 'busy';
+
 async function explain(ids, signal) {
   const replies = await Promise.all(ids.map(instance => get('Components/ExplainInstance', { instance }, signal)));
   return new Map(replies.map(({ next }, index) => [ids[index], next.join(' ')]));
 }
 
-// Only the leader knows the age of a standby, so the read is stale only if there is no leader.
-async function readSafety({ name, isStale }, signal) {
-  const { component, lastDrill } = await get('Components/GetComponent', { name, parts: true, 'mode.stale': isStale }, signal);
-  return { ...component, lastDrill };
+// Only the leader knows the age of a standby, so the read is stale only if no leader answers.
+async function readProject({ name, isStale }, signal) {
+  const read = stale => get('Components/GetComponent', { name, parts: true, 'mode.stale': stale }, AbortSignal.any([signal, AbortSignal.timeout(ANSWER_TIMEOUT)]));
+  const { component, lastDrill } = await read(isStale).catch(failure => (isStale || failure.code === 'NOT_FOUND' ? Promise.reject(failure) : read(true)));
+  return { ...component, lastDrill, receivedMs: Date.now() };
+}
+
+// The daemon searches a limited number of events for each page, so a page may be empty.
+async function findEvents({ text, pages }, signal) {
+  const items = [];
+  let before = '';
+  do {
+    const reply = await get('Events/ListEvents', { text, before, limit: PAGE_SIZE, describe: true, ...STALE }, signal);
+    items.push(...reply.events.reverse());
+    before = reply.nextBefore;
+  } while (before && items.length < pages * PAGE_SIZE);
+  return { items, hasMore: Boolean(before) };
+}
+
+async function findVars({ text, pages }, signal) {
+  const items = [];
+  let pageToken = '';
+  do {
+    const reply = await get('Vars/ListVars', { text, pageToken, pageSize: PAGE_SIZE, mostCharacters: MAX_VALUE_LENGTH, ...STALE }, signal);
+    items.push(...reply.vars);
+    pageToken = reply.nextPageToken;
+  } while (pageToken && items.length < pages * PAGE_SIZE);
+  return { items, hasMore: Boolean(pageToken) };
+}
+
+const LOOKUPS = {
+  node: async (node, mode) => (await get('Nodes/GetNode', { node, ...mode })).node,
+  component: async (name, mode) => (await get('Components/GetComponent', { name, ...mode })).component,
+  async instance(id, mode) {
+    const [name, number] = id.split('/');
+    return (await LOOKUPS.component(name, mode)).instances.find(instance => instance.id === `${name}/${number}`);
+  },
+  job: async (id, mode) => (await get('Jobs/GetJob', { id, ...mode })).job,
+  async var(name, mode) {
+    const colon = name.indexOf(':');
+    return (await get('Vars/GetVar', { scope: name.slice(0, colon), key: name.slice(colon + 1), ...mode })).var;
+  },
+  async event(position, mode) {
+    const before = position.replace(/\d+$/, number => Number(number) + 1);
+    return (await get('Events/ListEvents', { before, limit: 1, describe: true, ...mode })).events.find(event => event.position === position);
+  },
+};
+
+export const canLookUp = kind => kind in LOOKUPS;
+
+// With a leader, the answer includes an object that was created a moment ago through another node.
+async function lookUp({ kind, id, isStale }) {
+  try {
+    return { kind, id, found: await LOOKUPS[kind](id, { 'mode.stale': isStale }) };
+  } catch (failure) {
+    if (['NOT_FOUND', 'INVALID_ARGUMENT'].includes(failure.code)) {
+      return { kind, id };
+    }
+
+    throw failure;
+  }
 }
 
 async function readHistory(name, signal) {
@@ -282,28 +365,16 @@ async function readFailovers(_, signal) {
   return ended.filter(alert => alert.code === 'failed_over');
 }
 
-async function findUsers(prefix, signal) {
+async function findUsers({ text: prefix, pages }, signal) {
   const { counts } = await get('Users/ListUsers', { pageSize: 1 }, signal);
   const components = prefix ? new Set(counts.map(({ instance }) => componentOf({ id: instance }))) : [];
-  const replies = await Promise.all([...components].map(component => get('Users/ListUsers', { component, prefix, pageSize: MAX_FOUND }, signal)));
-  return { counts, found: replies.flatMap(reply => reply.users) };
+  const replies = await Promise.all([...components].map(component => get('Users/ListUsers', { component, prefix, pageSize: Math.min(MAX_USERS, pages * PAGE_SIZE) }, signal)));
+  return { counts, found: replies.flatMap(reply => reply.users), hasMore: pages * PAGE_SIZE < MAX_USERS && replies.some(reply => reply.nextPageToken) };
 }
 
 async function readTraffic(_, signal) {
   const [{ routes }, { traffic, missing }] = await Promise.all([get('Routes/ListRoutes', {}, signal), get('Routes/GetTraffic', {}, signal)]);
   return { routes, traffic, missing };
-}
-
-async function pages(method, field, query) {
-  const all = [];
-  for (let pageToken = ''; ;) {
-    const reply = await get(method, { ...query, ...STALE, pageToken });
-    all.push(...reply[field]);
-    pageToken = reply.nextPageToken;
-    if (!pageToken) {
-      return all;
-    }
-  }
 }
 
 const pause = ms => new Promise(done => setTimeout(done, ms));

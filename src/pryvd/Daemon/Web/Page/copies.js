@@ -8,6 +8,8 @@ import { word } from './states.js';
 
 const MAX_COPIES = 200;
 
+const REASONS = { none: '', replaced: 'replaced by a restore or by an operator' };
+
 // The list is read each time it is opened, because reading the backup repository takes a few seconds.
 export function copyList(component, signal, cluster) {
   const box = h('div', {});
@@ -34,7 +36,7 @@ function draw({ copies, unlisted, backupError }, cluster) {
 
 function drawCopy(copy, cluster) {
   const kind = `${copy.deletion === 'live' ? 'live data' : word(copy.role)}${copy.node ? ` on ${copy.node}` : ''}`;
-  const details = [kind, copy.bytes && bytes(Number(copy.bytes)), !copy.complete && 'incomplete', copy.inconsistent && 'inconsistent'];
+  const details = [kind, REASONS[copy.reason] ?? word(copy.reason), copy.damaged && 'damaged', copy.bytes && bytes(Number(copy.bytes)), !copy.complete && 'incomplete', copy.inconsistent && 'inconsistent'];
   const cells = [Number(copy.timeMs) ? clock(copy.timeMs) : '', copy.instance, details.filter(Boolean).join(', '), actions('copy', copy, cluster)];
   return h('tr', {}, cells.map(cell => h('td', {}, cell)));
 }

@@ -10,15 +10,24 @@ import { draw, drawHead, VIEWS } from './views.js';
 const $ = id => document.getElementById(id);
 const search = $('search');
 const cluster = new Cluster(renderSoon);
-const list = new List($('list'), draw, (row, part) => go(part ?? row.open ?? row.key));
+const list = new List($('list'), draw, (row, part) => (row.key === MORE_ROW.key ? showMore() : go(part ?? row.open ?? row.key)));
 const panel = new Panel($('panel'), cluster, key => addressOf(view, key));
 const tabs = Object.entries(VIEWS).map(([name, { name: label }]) => [name, h('a', { href: `#${name}` }, label)]);
 const START_VIEW = 'components';
+const MORE_ROW = { key: 'more', open: 'more', title: 'Show more', text: '' };
+const AGE_INTERVAL = 1000;
 let view = START_VIEW;
 let isWaiting = false;
+// How many pages of a long list were asked for.
+let pages = 1;
 
 function go(key) {
   location.hash = addressOf(view, key);
+}
+
+function showMore() {
+  pages++;
+  render();
 }
 
 function follow() {
@@ -26,7 +35,7 @@ function follow() {
   const next = VIEWS[name] ? name : START_VIEW;
   if (next !== view) {
     search.value = '';
-    view = next;
+    [view, pages] = [next, 1];
     tabs.find(([tab]) => tab === view)[1].scrollIntoView({ block: 'nearest', inline: 'center' });
     render();
     list.toTop();
@@ -51,7 +60,7 @@ function renderSoon() {
 
 function render() {
   const shown = VIEWS[view];
-  shown.seek?.(cluster, search.value.trim());
+  shown.seek?.(cluster, { text: search.value.trim(), pages });
   const words = search.value.toLowerCase().split(/\s+/).filter(Boolean);
   const fits = text => words.every(word => text.toLowerCase().includes(word));
   const rows = cluster.isLoaded ? shown.rows(cluster, fits, words.length > 0) : [];
@@ -62,7 +71,7 @@ function render() {
   replace($('summary'), !cluster.isLoaded ? [] : shown.summary?.(cluster) ?? [h('b', {}, count(rows.length, shown.one))]);
   $('list').setAttribute('aria-busy', cluster[view].isOpen ?? false);
   search.placeholder = shown.hint ?? 'Search';
-  list.set(rows);
+  list.set(rows.length > 0 && cluster[view].answer?.hasMore ? [...rows, MORE_ROW] : rows);
   $('empty').hidden = rows.length > 0;
   $('empty').textContent = rows.length > 0 ? '' : visible(whyEmpty(shown, words.length > 0));
   tabs.forEach(([name, tab]) => (name === view ? tab.setAttribute('aria-current', 'page') : tab.removeAttribute('aria-current')));
@@ -101,28 +110,18 @@ function renderStanding() {
   }
 }
 
-const most = voters => (voters.length > 1 ? `${Math.floor(voters.length / 2) + 1} of ` : '') + voters.join(', ');
-
 // Returns the banner: what is wrong, what it means, and how old the displayed data is.
 function warningOf({ status, failure, heard }) {
   if (failure) {
     return heard ? `${visible(status?.node ?? 'The node')} is not responding. This data is ${duration(Date.now() - heard)} old; the page updates when the node is back.` : 'The node has not responded yet.';
   }
 
-  if (!status || (status.quorum && status.state === 'running')) {
-    return '';
-  }
-
-  const age = Number(status.info.ageMs);
-  return visible(status.state === 'new' ? "This node is not in a cluster. 'pryvd init --cluster NAME' creates one, 'pryvd join PEER --token-file FILE' joins one."
-    : status.state === 'joining' ? 'This node is joining its cluster.'
-    : status.problem ? `This node has stopped: ${status.problem}`
-    : status.denial ? `The cluster no longer accepts this node. ${status.denial}`
-    : `No leader: an election needs ${most(status.members.filter(member => member.role !== 'learner').map(member => member.name))}. Nothing can be changed. Running instances continue, except those with automatic failover, which stop when their leases expire. This is what ${status.node} knew ${age < 0 ? 'last' : `${duration(age)} ago`}.`);
+  return visible(status?.warning ?? '');
 }
 
 document.querySelector('nav').append(...tabs.map(([, tab]) => tab));
 search.addEventListener('input', () => {
+  pages = 1;
   list.toTop();
   render();
 });
@@ -159,3 +158,4 @@ addEventListener('keydown', event => {
 
 follow();
 cluster.start();
+setInterval(() => document.hidden || panel.update(), AGE_INTERVAL);

@@ -7,23 +7,29 @@ const RETAINED_LINES = 2000;
 // A process's last lines may arrive after it has exited.
 const SLACK = 2000;
 
-// messages come from a stream, linesOf(message) are the lines of one.
-export async function followOutput(messages, linesOf, host, signal) {
+const RETRY_INTERVAL = 2000;
+
+// open() returns the messages of a stream, linesOf(message) are the lines of one. A stream that fails is opened again.
+export async function followOutput(open, linesOf, host, signal) {
   const box = h('div', { class: 'lines', tabindex: '0', role: 'log', 'aria-label': 'Output' });
   const state = h('span', { class: 'note' }, 'no lines yet');
   host.append(h('section', { class: 'output' }, h('h3', {}, 'Output ', state), box));
   const toEnd = keepAtEnd(box);
-  try {
-    for await (const some of messages) {
-      add(box, some.flatMap(linesOf));
-      toEnd();
-      state.textContent = box.firstChild ? '' : state.textContent;
-    }
+  while (!signal.aborted) {
+    // A new stream begins with lines that are already shown.
+    const shown = new Set([...box.children].map(({ dataset, lastChild }) => `${dataset.ms} ${lastChild.textContent}`));
+    try {
+      for await (const some of open()) {
+        add(box, some.flatMap(linesOf).filter(one => shown.size === 0 || !shown.has(`${one.timeMs} ${line(textOf(one))}`)));
+        toEnd();
+        state.textContent = box.firstChild ? '' : 'no lines yet';
+      }
 
-    state.textContent = 'has ended';
-  } catch (failure) {
-    if (!signal.aborted) {
-      state.textContent = line(`ended: ${failure.message}`);
+      state.textContent = 'has ended';
+      return;
+    } catch (failure) {
+      state.textContent = line(`is interrupted: ${failure.message}`);
+      await new Promise(done => setTimeout(done, RETRY_INTERVAL));
     }
   }
 }

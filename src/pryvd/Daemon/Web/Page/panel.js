@@ -1,16 +1,17 @@
 // The details panel beside the list. Its fields follow the cluster; history and output are fetched when it opens.
 
 import { actions } from './actions.js';
-import { alertsOn, drawAlert, hasEnded, idOf, nameOf, periodOf, safetyOf } from './alerts.js';
-import { ApiError, get, stream } from './api.js';
+import { alertsOn, drawAlert, hasEnded, idOf, nameOf, periodOf } from './alerts.js';
+import { get, stream } from './api.js';
+import { canLookUp, projectOf } from './cluster.js';
 import { copyList } from './copies.js';
 import { clock, count, duration, h, mark, since, visible } from './dom.js';
 import { showCharts, usageOfInstances } from './figures.js';
 import { lineOf, logForm, showLine } from './logs.js';
 import { followOutput, showLines } from './output.js';
-import { projectOf, servicesOf, sitesOf, standingOf } from './projects.js';
-import { changeOf, healthOf, instanceKind, instanceWord, isOver, hasProblem, jobKind, jobName, nodeKind, nodeWord, person, readable, updateOf, whyOf, word, worstFirst } from './states.js';
+import { hasProblem, isHealthy, isOver, jobKind, jobName, nodeKind, nodeList, nodeWord, person, readable, updateOf, whyOf, word, worstFirst } from './states.js';
 
+const MAX_UNSTATED_AGE_MS = 5000;
 const MAX_INSTANCES = 200;
 const FIRST_LINES = 200;
 const MAX_HISTORY = 20;
@@ -24,8 +25,11 @@ export class Panel {
   #look = '';
   #title;
   #facts;
+  #more;
+  #moreLook;
   #past;
   #end;
+  #hasExisted = false;
 
   // linkTo(key) is the address of another panel.
   constructor(host, cluster, linkTo) {
@@ -38,23 +42,16 @@ export class Panel {
     }
 
     this.#end?.abort();
-    this.#end = new AbortController();
-    [this.#key, this.#look] = [key, ''];
+    [this.#key, this.#look, this.#moreLook, this.#hasExisted] = [key, '', undefined, false];
     this.#host.hidden = !key;
     if (key) {
-      const [kind, id] = split(key);
       this.#facts = h('div', { class: 'facts' });
-      this.#title = h('h2', {}, id);
-      const more = h('div', { class: 'more' });
+      this.#title = h('h2', {}, split(key)[1]);
+      this.#more = h('div', { class: 'more' });
       this.#past = { box: h('section', {}), at: undefined };
       this.#host.replaceChildren(
-        h('header', {}, this.#title, h('a', { class: 'close', href: this.#linkTo(''), title: 'Close (Esc)', 'aria-label': 'Close' }, '×')), this.#facts, more, this.#past.box);
+        h('header', {}, this.#title, h('a', { class: 'close', href: this.#linkTo(''), title: 'Close (Esc)', 'aria-label': 'Close' }, '×')), this.#facts, this.#more, this.#past.box);
       this.update();
-      MORE[kind]?.(id, more, this.#end.signal, this.#cluster).catch(failure => {
-        if (!this.#end.signal.aborted || failure instanceof ApiError) {
-          more.append(h('p', { class: 'note' }, failure.message));
-        }
-      });
     }
   }
 
@@ -63,11 +60,20 @@ export class Panel {
       return;
     }
 
-    this.#updateFacts();
     const [kind, id] = split(this.#key);
+    const { found, note } = this.#find(kind, id);
+    this.#updateMore(kind, id, found);
+    if (!found) {
+      this.#look !== note && this.#facts.replaceChildren(h('p', { class: 'note' }, note));
+      this.#look = note;
+      return;
+    }
+
+    this.#hasExisted = true;
+    this.#updateFacts(kind, id, found);
     for (const box of this.#facts.querySelectorAll('[data-live]')) {
-      const parts = LIVE[box.dataset.live](this.#cluster, kind, id);
-      if (box.textContent !== parts.map(part => part.textContent).join('')) {
+      const parts = LIVE[box.dataset.live](this.#cluster, found, kind, id);
+      if (box.innerHTML !== parts.map(part => part.outerHTML).join('')) {
         box.replaceChildren(...parts);
       }
     }
@@ -83,22 +89,62 @@ export class Panel {
     }
   }
 
-  #updateFacts() {
-    const [kind, id] = split(this.#key);
-    const found = FIND[kind]?.(this.#cluster, id);
-    const isLoaded = this.#cluster.isLoaded && !(kind === 'var' && this.#cluster.vars.isOpen);
-    const look = JSON.stringify(found ?? isLoaded) + (kind === 'node' ? JSON.stringify(this.#cluster.instancesOf.get(id) ?? []) : '');
+  // The page may lack an object that is new, old or outside the search, so only the daemon can say that there is none.
+  #find(kind, id) {
+    const cluster = this.#cluster;
+    const found = cluster.isLoaded ? FIND[kind]?.(cluster, id) : undefined;
+    if (found || !cluster.isLoaded || !cluster.status || (kind === 'host' && !cluster.traffic.answer)) {
+      return { found, note: 'Loading' };
+    }
+
+    const absent = this.#hasExisted ? 'This no longer exists.' : 'This does not exist.';
+    if (!canLookUp(kind)) {
+      return { note: kind === 'notice' ? 'This alert has ended.' : absent };
+    }
+
+    const { lookup } = cluster;
+    lookup.seek({ kind, id, isStale: !cluster.status.quorum }, kind === 'event' ? 0 : cluster.revisions.events);
+    if (lookup.isOpen || !lookup.answer) {
+      return { note: (!lookup.isOpen && lookup.failure?.message) || 'Loading' };
+    }
+
+    // The other panels also need the page's lists, which the next event updates.
+    return lookup.answer.found ? { found: ['job', 'var', 'event'].includes(kind) && lookup.answer.found, note: 'Loading' } : { note: absent };
+  }
+
+  // The summary of a project is drawn on its own, because it may contain an age.
+  #updateFacts(kind, id, found) {
+    const nodes = [...this.#cluster.nodes.values()].map(nodeWord);
+    const look = JSON.stringify([kind === 'component' ? { ...found, summary: undefined, safety: undefined } : found, kind === 'node' ? this.#cluster.instancesOf.get(id) : nodes], withoutStandbys);
     if (look !== this.#look) {
       this.#look = look;
-      if (found && TITLE[kind]) {
+      if (TITLE[kind]) {
         this.#title.replaceWith(this.#title = h('h2', {}, TITLE[kind](found)));
       }
 
-      this.#facts.replaceChildren(...(found ? FACTS[kind](found, this.#cluster, this.#linkTo) : [h('p', { class: 'note' }, isLoaded ? 'This no longer exists.' : 'Loading')]));
-      if (found && PAST[kind]) {
-        this.#showPast(PAST[kind], id, PAST[kind].changesWith(found));
+      this.#facts.replaceChildren(...FACTS[kind](found, this.#cluster, this.#linkTo));
+      if (PAST[kind]) {
+        this.#showPast(PAST[kind], found.name, PAST[kind].changesWith(found));
       }
     }
+  }
+
+  // Charts and output start when the object is known, and again when an instance gets other parts.
+  #updateMore(kind, id, found) {
+    const look = found ? JSON.stringify(found.parts ?? []) : undefined;
+    if (look === this.#moreLook) {
+      return;
+    }
+
+    this.#moreLook = look;
+    this.#end?.abort();
+    this.#more.replaceChildren();
+    const { signal } = this.#end = new AbortController();
+    found && MORE[kind]?.(id, this.#more, signal, this.#cluster, found).catch(failure => {
+      if (!signal.aborted) {
+        this.#more.append(h('p', { class: 'note' }, failure.message));
+      }
+    });
   }
 
   // The history is fetched again only when it has grown.
@@ -114,17 +160,21 @@ export class Panel {
 
 const split = key => [key.slice(0, key.indexOf(':')), key.slice(key.indexOf(':') + 1)];
 
+const withoutStandbys = (key, value) => (key === 'standby' ? undefined : value);
+
 const FIND = {
   node: (cluster, name) => cluster.nodes.get(name),
   machine: (cluster, name) => cluster.machines.find(machine => machine.name === name),
-  component: (cluster, name) => cluster.components.get(name),
+  component: (cluster, name) => projectOf(cluster, { id: `${name}/0` }),
   instance: findInstance,
-  event: (cluster, position) => cluster.events.find(event => event.position === position),
-  var: (cluster, name) => cluster.vars.answer.find(item => `${item.scope}:${item.key}` === name),
+  event: (cluster, position) => cluster.events.answer?.items.find(event => event.position === position),
   notice: (cluster, id) => [...cluster.status?.needs ?? [], ...cluster.status?.ended ?? []].find(alert => idOf(alert) === id),
   job: (cluster, id) => cluster.jobs.find(job => job.id === id),
   line: (_, id) => lineOf(id),
-  host: (cluster, name) => cluster.traffic.answer?.routes.find(route => route.host === name),
+  host(cluster, name) {
+    cluster.traffic.seek('');
+    return cluster.traffic.answer?.routes.find(route => route.host === name);
+  },
 };
 
 // Maps the output of a part to its instance: wiki/0/db to wiki/0.
@@ -134,59 +184,97 @@ function findInstance(cluster, id) {
 }
 
 // Titles for objects whose id is not readable.
-const TITLE = { event: event => event.subject, var: item => item.key, job: jobName, notice: alert => `${nameOf(alert)}: ${word(alert.code)}`, line: line => line.instance ?? line.node };
+const TITLE = { component: project => project.name, event: event => event.subject, var: item => item.key, job: jobName, notice: alert => `${nameOf(alert)}: ${word(alert.code)}`, line: line => line.instance ?? line.node };
 
 // Parts of a panel whose text changes with time. They are redrawn on their own, so that buttons keep the focus.
 const LIVE = {
-  // A missing replica is not red while the project serves and another follower has its data.
-  alerts(cluster, kind, id) {
-    const project = kind === 'component' && cluster.components.get(id);
-    const isSafe = project && standingOf(cluster, project).kind !== 'bad' && project.instances.some(({ role, state }) => role === 'follower' && state === 'healthy');
-    return alertsOn(cluster, kind, id).map(alert => (isSafe && alert.code === 'replica_missing' ? drawAlert(alert, 'unknown') : drawAlert(alert)));
-  },
-  standing(cluster, _, name) {
-    cluster.traffic.seek('');
-    const component = cluster.components.get(name);
-    const [{ kind, state }, sites] = [standingOf(cluster, component), sitesOf(cluster, component)];
+  alerts: (cluster, found, kind) => alertsOn(cluster, kind, found.id ?? found.name).map(drawAlert),
+  standing(cluster, project) {
+    const { summary, sites } = project;
+    sites.length > 0 && cluster.traffic.seek('');
     return [facts({
-      State: stated(kind, kind === 'busy' ? healthOf(component) : state),
-      URL: sites.length > 0 && h('span', {}, sites.map(site => h('div', {}, site.isLink ? h('a', { href: site.url, target: '_blank', rel: 'noreferrer' }, site.url) : site.url, site.isServed === false ? ' is down' : ''))),
-      Traffic: sites.length > 0 && trafficOf(cluster, sites),
-      Version: `v${component.version}`,
-      Update: updateOf(component).text,
+      State: drawSummary(summary),
+      URL: sites.length > 0 && h('span', {}, sites.map(site => h('div', {}, site.pattern ? site.url : h('a', { href: site.url, target: '_blank', rel: 'noreferrer' }, site.url), site.served === false ? ' is down' : ''))),
+      Traffic: sites.length > 0 && cluster.traffic.answer && trafficOf(cluster, sites),
+      Version: `v${project.version}`,
+      Update: updateOf(project).text,
     })];
   },
-  services(cluster, _, name) {
-    const component = cluster.safety.answer?.name === name ? cluster.safety.answer : cluster.components.get(name);
-    const rows = servicesOf(cluster, component).map(service => h('li', { class: 'service' }, mark(service.kind), h('b', {}, service.name), h('span', {}, service.state), h('span', {}, service.why), h('span', {}, service.nodes)));
-    return rows.length === 0 ? [] : [h('h3', {}, count(rows.length, 'service')), h('ul', {}, rows)];
+  services(cluster, project) {
+    const services = (detailsOf(cluster, project)?.services ?? []).filter(service => service.name !== project.name);
+    const rows = services.map(({ name, summary, ready, copies, nodes, primaryNodes }) => h('li', { class: 'service' },
+      mark(summary.level), h('b', {}, name.slice(project.name.length + 1)), h('span', {}, word(summary.state), copies > 1 ? `, ${ready} of ${copies} ready` : ''),
+      h('span', {}, summary.text), h('span', {}, nodeList(nodes, primaryNodes).join(', '))));
+    return rows.length === 0 ? [] : [h('h3', {}, count(rows.length, 'service'), project.summary.state === 'unknown' ? ', as last known' : ''), h('ul', {}, rows)];
   },
-  safety(cluster, _, name) {
-    cluster.safety.seek({ name, isStale: !cluster.status?.quorum });
-    const { answer } = cluster.safety;
-    if (answer?.name !== name || !answer.safety) {
+  safety(cluster, project) {
+    const details = detailsOf(cluster, project);
+    if (!details?.safety) {
       return [];
     }
 
-    cluster.history.seek(name);
-    const snapshots = cluster.history.answer?.name === name ? cluster.history.answer.times : undefined;
-    const { instances } = cluster.components.get(name);
-    const isDown = instances.some(instance => instance.isDown);
-    const isAllReplicated = instances.every(instance => instance.role || instance.home === 'anywhere');
-    const hasFollower = isAllReplicated && instances.some(instance => instance.role === 'follower');
-    return [h('h3', {}, 'Data'), facts(safetyOf(answer.safety, snapshots, { isDown, hasFollower }))];
+    cluster.status.quorum && cluster.history.seek(project.name);
+    const snapshots = cluster.history.answer?.name === project.name ? cluster.history.answer.times : undefined;
+    const { summary, backupMs, testedMs, notBackedUp, risks } = details.safety;
+    const ago = (ms, none) => (Number(ms) ? `${since(ms)} ago, at ${clock(ms)}` : none);
+    const standbys = project.instances.filter(instance => instance.standby).slice(0, MAX_HISTORY);
+    const { level, text } = withAge(summary, details);
+    return [h('h3', {}, 'Data'), facts({
+      'If its machine is lost': stated(level, text),
+      'At risk': risks.length > 0 && stated('warning', risks.join('; ')),
+      Standby: standbys.length === 0 ? 'none' : h('span', {}, standbys.map(instance => drawStandby(instance, details, standbys.length > 1 ? `${instance.id}: ` : ''))),
+      'Last backup': ago(backupMs, 'none'),
+      'Not backed up': notBackedUp.length > 0 && stated('bad', notBackedUp.join(', ')),
+      'Last tested restore': ago(testedMs, 'never'),
+      History: snapshots && (snapshots.length === 0 ? 'none' : `${count(snapshots.length, 'snapshot')}, back to ${clock(Math.min(...snapshots))}`),
+    })];
   },
-  drill(cluster, _, name) {
-    const { answer } = cluster.safety;
-    const drill = answer?.name === name && answer.lastDrill;
+  drill(cluster, project) {
+    const drill = detailsOf(cluster, project)?.lastDrill;
     return drill ? [h('h3', {}, 'Last drill'), table([[clock(drill.endedMs), `${drill.outcome}: ${drill.message}`]])] : [];
   },
-  failovers(cluster, _, name) {
+  failovers(cluster, { name }) {
     cluster.failovers.seek('');
     const own = (cluster.failovers.answer ?? []).filter(report => projectOf(cluster, { id: nameOf(report) })?.name === name).slice(0, MAX_HISTORY);
     return own.length === 0 ? [] : [h('h3', {}, 'Failovers'), table(own.map(report => [clock(report.sinceMs), report.text]))];
   },
+  // Only the leader knows the restarts, the standby's age and the plan.
+  outlook(cluster, instance) {
+    const details = detailsOf(cluster, projectOf(cluster, instance));
+    const restarts = details?.instances.find(({ id }) => id === instance.id)?.restarts;
+    const { explanation } = cluster;
+    cluster.status?.quorum && explanation.seek([instance.id], instance);
+    const next = cluster.status?.quorum && !explanation.failure && explanation.answer?.get(instance.id);
+    return [facts({
+      Standby: instance.standby && drawStandby(instance, details),
+      Restarts: restarts && `${count(restarts.count, 'time')} within a day, last at ${clock(restarts.lastMs)}: ${restarts.last}`,
+      Next: next,
+    })];
+  },
 };
+
+// Returns the project with what its nodes and the leader report, once that has arrived.
+function detailsOf(cluster, project) {
+  cluster.project.seek({ name: project.name, isStale: !cluster.status?.quorum }, project);
+  return cluster.status && cluster.project.answer?.name === project.name ? cluster.project.answer : undefined;
+}
+
+// The daemon states the age of what it knows. The page adds the age of an answer that it could not refresh.
+const withAge = (summary, { receivedMs }) => (Date.now() - receivedMs <= MAX_UNSTATED_AGE_MS ? summary
+  : { ...summary, level: summary.level === 'good' ? 'warning' : summary.level, text: `${summary.text} This answer is ${since(receivedMs)} old.`.trim() });
+
+// The details count only if they speak of the same standby, which changes at a failover.
+function drawStandby({ id, standby }, details, prefix = '') {
+  const reported = details?.instances.find(instance => instance.id === id)?.standby;
+  if (reported?.node !== standby.node) {
+    return h('div', {}, `${prefix}on ${standby.node}`);
+  }
+
+  const summary = withAge(reported.summary, details);
+  return h('div', {}, drawSummary({ ...summary, state: `${prefix}${summary.state}, on ${standby.node}` }));
+}
+
+const drawSummary = ({ level, state, text }) => h('span', {}, mark(level), state, text && h('small', {}, text));
 
 function trafficOf(cluster, sites) {
   const series = (cluster.traffic.answer?.traffic ?? []).filter(one => sites.some(site => site.host === one.host));
@@ -225,9 +313,9 @@ const FACTS = {
   instance: (instance, cluster, linkTo) => [
     live('alerts'),
     facts({
-      State: stated(instanceKind(instance), `${instanceWord(instance)}${Number(instance.sinceMs) && !['unknown', 'scheduled'].includes(instance.state) ? ` for ${since(instance.sinceMs)}` : ''}`),
+      State: stated(instance.summary.level, `${instance.summary.state}${Number(instance.sinceMs) && !['unknown', 'scheduled'].includes(instance.state) ? ` since ${clock(instance.sinceMs)}` : ''}`),
       Role: instance.role && `${instance.role}${Number(instance.behind) ? `, ${instance.behind} behind` : ''}`,
-      Detail: instance.detail,
+      Detail: isHealthy(instance) || !instance.summary.text ? instance.detail : `${instance.id} ${instance.summary.text}`,
       Node: instance.node ? h('a', { href: linkTo(`node:${instance.node}`) }, instance.node) : 'none yet',
       Why: instance.reason,
       Project: h('a', { href: linkTo(`component:${projectOf(cluster, instance).name}`) }, projectOf(cluster, instance).name),
@@ -237,6 +325,7 @@ const FACTS = {
       Ports: Object.entries(instance.ports).map(([name, port]) => `${name} ${instance.address}:${port}`).join(', '),
       Logs: searchLink(instance.id),
     }),
+    live('outlook'),
     ...actions('instance', instance, cluster),
     ...runs(instance.runs ?? []),
   ],
@@ -252,13 +341,13 @@ const FACTS = {
     Time: clock(timeMs), Node: h('a', { href: linkTo(`node:${node}`) }, node), Instance: instance && h('a', { href: linkTo(`instance:${instance}`) }, instance), Category: category,
   })],
   event: (event, cluster, linkTo) => [
-    facts({ Time: clock(event.timeMs), Subject: subjectLink(event.subject, linkTo), What: event.kind, By: person(event.actor), Cause: event.cause, Change: changeOf(event) }),
-    ...[['Before', event.old], ['After', event.new]].filter(([, json]) => json).map(([name, json]) => h('section', {}, h('h3', {}, name), h('pre', {}, ...linesOf(json)))),
+    facts({ Time: clock(event.timeMs), Subject: subjectLink(event.subject, linkTo), What: event.kind, By: person(event.actor), Cause: event.cause, Change: event.change }),
+    ...[['Before', event.old], ['After', event.new]].filter(([, json]) => json).map(([name, json]) => h('details', {}, h('summary', {}, name), h('pre', {}, ...linesOf(json)))),
   ],
   var: (item, cluster) => [
     facts({ Scope: item.scope, Version: `v${item.version}`, Changed: `${clock(item.timeMs)} by ${person(item.actor)}`, Value: item.secret ? "secret: 'pryvd var get KEY --reveal' shows it" : undefined }),
     ...actions('var', item, cluster),
-    item.secret ? '' : valueOf(item),
+    item.secret ? '' : h('pre', {}, ...linesOf(item.json)),
   ],
   job: (job, cluster) => [
     facts({
@@ -290,38 +379,25 @@ const PAST = {
 
 const changesOf = ({ reason, changes }) => h('div', {}, reason, changes.length > 0 ? h('pre', {}, changes.map(text => h('div', {}, text))) : '');
 
-// Fetched once.
+// Started once.
 const MORE = {
-  component: async (name, host, signal, cluster) => host.append(outputOf(name, signal, cluster), copyList(name, signal, cluster)),
+  component: async (_, host, signal, cluster, { name }) => host.append(outputOf(name, signal, cluster), copyList(name, signal, cluster)),
   host: (name, host, signal) => showCharts(`host/${name}`, host, signal),
   node: (name, host, signal) => showCharts(`node/${name}`, host, signal),
-  async instance(id, host, signal, cluster) {
-    showCharts(`instance/${findInstance(cluster, id)?.id ?? id}`, host, signal);
-    const next = h('section', {});
-    host.append(next);
-    const following = followParts(findInstance(cluster, id)?.parts ?? [], id, host, signal);
-    if (cluster.status?.quorum !== false) {
-      // Only the leader knows this.
-      const why = await get('Components/ExplainInstance', { instance: id }, signal);
-      const { restarts, standby } = why.instance ?? {};
-      next.append(...(restarts ? [h('p', {}, `Ended unasked ${count(restarts.count, 'time')} within a day, last at ${clock(restarts.lastMs)}: ${restarts.last}`)] : []));
-      next.append(...(standby ? [h('p', {}, `Standby on ${standby.node}${Number(standby.momentMs) ? `, with the data of ${clock(standby.momentMs)}` : ', not complete yet'}${standby.problem ? `: ${standby.problem}` : ''}`)] : []));
-      next.append(...(why.next.length > 0 ? [h('h3', {}, 'Next'), ...why.next.map(text => h('p', {}, text))] : []));
-    }
-
-    await following;
+  instance(address, host, signal, _, { id, parts }) {
+    showCharts(`instance/${id}`, host, signal);
+    return parts.length === 0 ? followInstance(id, host, signal) : followOneOf(parts, part => `${id}/${part}`, host, signal, address.split('/')[2]);
   },
-  job: (id, host, signal) => followOutput(stream('Jobs/WatchJob', { id }, signal), news => news.output?.lines.lines ?? [], host, signal),
+  job: (id, host, signal) => followOutput(() => stream('Jobs/WatchJob', { id }, signal), news => news.output?.lines.lines ?? [], host, signal),
   line: showLine,
 };
 
 const followInstance = (source, host, signal) =>
-  followOutput(stream('Logs/ReadLogs', { instance: source, tail: FIRST_LINES, follow: true }, signal), message => message.lines, host, signal);
-
-const followParts = (parts, id, host, signal) => (parts.length === 0 ? followInstance(id, host, signal) : followOneOf('Part', parts, part => `${id}/${part}`, host, signal));
+  followOutput(() => stream('Logs/ReadLogs', { instance: source, tail: FIRST_LINES, follow: true }, signal), message => message.lines, host, signal);
 
 // Follows one choice at a time, because a browser allows only a few connections to one host.
-function followOneOf(label, choices, sourceOf, host, signal) {
+function followOneOf(choices, sourceOf, host, signal, wanted) {
+  const first = choices.includes(wanted) ? wanted : choices[0];
   const box = h('section', {});
   let end;
   const show = choice => {
@@ -330,8 +406,8 @@ function followOneOf(label, choices, sourceOf, host, signal) {
     box.replaceChildren();
     return followInstance(sourceOf(choice), box, AbortSignal.any([signal, end.signal]));
   };
-  host.append(h('label', {}, `${label} `, h('select', { onchange: event => show(event.target.value) }, choices.map(choice => h('option', {}, choice)))), box);
-  return show(choices[0]);
+  host.append(h('label', {}, 'Service ', h('select', { onchange: event => show(event.target.value) }, choices.map(choice => h('option', { selected: choice === first }, choice)))), box);
+  return show(first);
 }
 
 // The output of a project is read only while its section is open.
@@ -345,7 +421,7 @@ function outputOf(name, signal, cluster) {
     const sources = (cluster.components.get(name)?.instances ?? []).filter(instance => instance.node).slice(0, MAX_INSTANCES)
       .flatMap(({ id, parts }) => (parts.length > 0 ? parts.map(part => `${id}/${part}`) : [id]));
     if (target.open && sources.length > 0) {
-      followOneOf('Service', sources, source => source, box, AbortSignal.any([signal, end.signal]));
+      followOneOf(sources, source => source, box, AbortSignal.any([signal, end.signal]));
     }
   };
   return h('details', { class: 'log', ontoggle: toggle }, h('summary', {}, 'Output'), box);
@@ -371,22 +447,12 @@ function instances(all, cluster, linkTo, end) {
   return [
     h('h3', {}, count(all.length, 'instance')),
     h('ul', {}, shown.map(instance => h('li', {}, h('a', { href: linkTo(`instance:${instance.id}`) },
-      mark(instanceKind(instance)), h('b', {}, instance.id), h('span', {}, `${instance.isDown ? '' : instanceWord(instance)} ${instance.role ?? ''}`.trim()), h('span', { 'data-why': instance.id }), h('span', { 'data-used-by': instance.id }), h('span', {}, end(instance)))))),
+      mark(instance.summary.level), h('b', {}, instance.id), h('span', {}, `${hasProblem(instance) && instance.summary.text ? '' : instance.summary.state} ${instance.role}`.trim()), h('span', { 'data-why': instance.id }), h('span', { 'data-used-by': instance.id }), h('span', {}, end(instance)))))),
     all.length > shown.length ? h('p', { class: 'note' }, `${count(all.length - shown.length, 'more', 'more')}: search for them among the nodes.`) : '',
   ].filter(Boolean);
 }
 
 const table = rows => h('table', {}, rows.map(cells => h('tr', {}, cells.map(cell => h('td', {}, cell)))));
-
-// The list has only the beginning of a long value.
-function valueOf({ scope, key, json, cut }) {
-  const box = h('pre', {}, ...linesOf(json));
-  if (cut) {
-    get('Vars/GetVar', { scope, key, ...STALE }).then(reply => box.replaceChildren(...linesOf(reply.var.json)), failure => box.append(h('div', {}, failure.message)));
-  }
-
-  return box;
-}
 
 // Formats JSON over several lines, and escapes each line separately.
 const linesOf = json => readable(json, 2).split('\n').map(one => h('div', {}, one));

@@ -1,10 +1,14 @@
-// Polls for data that no event announces, while a view that needs it is open.
+// Reads data again and again while a view that needs it is open.
 
 const INTERVAL = 5000;
 
 // A slow query is repeated less often, so that it uses at most 2 % of a CPU on the nodes. One slow answer does not count:
 // it usually waited for a node during a change of leader, and lacks that node's data.
 const IDLE_FACTOR = 50;
+
+// A known change is read sooner than the next poll, but not sooner than this.
+const MIN_REST_MS = 250;
+const CHANGE_PRIORITY = 5;
 
 // The debounce delay while the user types.
 const DEBOUNCE_MS = 250;
@@ -20,24 +24,33 @@ export class PolledQuery {
   #ask;
   #changed;
   #interval;
+  #idleFactor;
   #question;
+  #revision;
+  #restsUntil = 0;
+  #timer;
   #due = 0;
   #lastDuration = 0;
   #end = new AbortController();
 
   // ask(question, signal) returns the answer, which is refreshed after the interval.
-  constructor(ask, changed, pause = INTERVAL) {
-    [this.#ask, this.#changed, this.#interval] = [ask, changed, pause];
+  constructor(ask, changed, pause = INTERVAL, idleFactor = IDLE_FACTOR) {
+    [this.#ask, this.#changed, this.#interval, this.#idleFactor] = [ask, changed, pause, idleFactor];
   }
 
-  seek(question) {
+  // Another revision means that the answer is known to have changed.
+  seek(question, revision) {
     const text = JSON.stringify(question);
-    if (text !== this.#question || performance.now() > this.#due) {
+    const due = revision === this.#revision ? this.#due : this.#restsUntil;
+    clearTimeout(this.#timer);
+    if (text !== this.#question || performance.now() >= due) {
       this.#end.abort();
       this.#end = new AbortController();
       this.isOpen ||= text !== this.#question;
       this.#find(question, this.isOpen && this.#question ? DEBOUNCE_MS : 0, this.#end.signal);
-      [this.#question, this.#due] = [text, Infinity];
+      [this.#question, this.#revision, this.#due, this.#restsUntil] = [text, revision, Infinity, Infinity];
+    } else if (due < Infinity) {
+      this.#timer = setTimeout(this.#changed, due - performance.now() + 1);
     }
   }
 
@@ -60,7 +73,9 @@ export class PolledQuery {
       this.answer = failure && !this.isOpen ? this.answer : answer;
       [this.failure, this.isOpen] = [failure, false];
       const duration = performance.now() - start;
-      this.#due = performance.now() + Math.max(this.#interval, IDLE_FACTOR * Math.min(duration, this.#lastDuration));
+      const idle = this.#idleFactor * Math.min(duration, this.#lastDuration);
+      this.#due = performance.now() + Math.max(this.#interval, idle);
+      this.#restsUntil = performance.now() + Math.max(MIN_REST_MS, idle / CHANGE_PRIORITY);
       this.#lastDuration = duration;
       this.#changed();
     }

@@ -1,14 +1,13 @@
 // The list views and their rows. Every row has five cells: icon or time, name, state, text, and a last column. Some also show resource usage.
 
-import { canFailOver, failOverButton, newComponent } from './actions.js';
+import { failOverButton, newButtons } from './actions.js';
 import { alertKind, detailsOf, idOf, nameOf, periodOf } from './alerts.js';
-import { componentOf } from './cluster.js';
+import { componentOf, projectOf } from './cluster.js';
 import { clock, count, h, line, mark, since } from './dom.js';
 import { usageOfInstances, usageOfNode, within } from './figures.js';
 import { logForm, logRows } from './logs.js';
-import { labelOf, projectOf, sitesOf, standingOf } from './projects.js';
 import {
-  changeOf, instanceKind, instanceWord, isOver, hasProblem, isHealthy, jobKind, jobName, nodeKind, nodeWord, obstacleOf, person, RANK, readable, roleOf, updateOf, whyOf, word, worstFirst,
+  isOver, hasProblem, isHealthy, jobKind, jobName, nodeKind, nodeList, nodeWord, obstacleOf, person, RANK, readable, roleOf, updateOf, whyOf, word, worstFirst,
 } from './states.js';
 
 const MAX_NAMED = 16;
@@ -25,23 +24,31 @@ const OF_NODE = ['CPU', 'Memory', 'Disk', 'Network'];
 // seek fetches a view's own data while the view is open. The rows of projects and nodes have their own headings.
 export const VIEWS = {
   components: {
-    name: 'Projects', columns: [], rows: projectRows, summary: cluster => [h('b', {}, count(cluster.components.size, 'project')), ...newComponent(cluster)], seek: pollProjects,
+    name: 'Projects', columns: [], rows: projectRows, summary: cluster => [h('b', {}, count(cluster.components.size, 'project')), ...newButtons('component', cluster)], seek: pollCurrent,
     empty: 'No projects',
   },
-  nodes: { name: 'Nodes', columns: [], rows: nodeRows, summary: nodeSummary, seek: pollProjects, empty: 'No nodes' },
-  users: { name: 'Users', columns: ['', 'Name', 'Instance', 'Node', ''], rows: userRows, summary: userSummary, seek: (cluster, text) => cluster.users.seek(text), empty: "No users: 'pryvd user add NAME' assigns one to an instance" },
+  nodes: { name: 'Nodes', columns: [], rows: nodeRows, summary: nodeSummary, seek: pollCurrent, empty: 'No nodes' },
+  users: { name: 'Users', columns: ['', 'Name', 'Instance', 'Node', ''], rows: userRows, summary: userSummary, seek: (cluster, search) => cluster.users.seek(search), empty: "No users: 'pryvd user add NAME' assigns one to an instance" },
   traffic: {
     name: 'Traffic', columns: ['', 'Instance', 'Requests', 'Last minute', 'Proxy'], rows: trafficRows, summary: trafficSummary, seek: cluster => cluster.traffic.seek(''),
     empty: "No host names: component files name them under 'routes'",
   },
   logs: {
     name: 'Logs', hint: 'Text in a line', columns: ['Time', 'From', '', 'Line', ''], rows: logRows, summary: cluster => logForm.show(cluster),
-    seek: (cluster, text) => cluster.logs.seek(logForm.question(cluster, text)), empty: 'Nothing was found. The search is case-sensitive.',
+    seek: (cluster, { text }) => cluster.logs.seek(logForm.question(cluster, text)), empty: 'Nothing was found. The search is case-sensitive.',
   },
   jobs: { name: 'Jobs', one: 'job', columns: ['', 'Job', 'State', 'Step', 'Age'], rows: jobRows, empty: 'No jobs. Moves, backups and drains appear here.' },
-  events: { name: 'Events', one: 'event', columns: ['Time', 'Subject', 'What', 'Change', 'By'], rows: eventRows, empty: 'No events' },
-  vars: { name: 'Variables', one: 'variable', columns: ['', 'Variable', 'Scope', 'Value', 'Version'], rows: varRows, seek: cluster => cluster.seekVars(), empty: "No variables: 'pryvd var set KEY=VALUE' sets one" },
+  events: {
+    name: 'Events', columns: ['Time', 'Subject', 'What', 'Change', 'By'], rows: eventRows, summary: cluster => [pageCount(cluster.events, 'event')],
+    seek: (cluster, search) => cluster.events.seek(search, cluster.revisions.events), empty: 'No events',
+  },
+  vars: {
+    name: 'Variables', columns: ['', 'Variable', 'Scope', 'Value', 'Version'], rows: varRows, summary: cluster => [pageCount(cluster.vars, 'variable'), ...newButtons('var', cluster)],
+    seek: (cluster, search) => cluster.vars.seek(search, cluster.revisions.vars), empty: "No variables: 'pryvd var set KEY=VALUE' sets one",
+  },
 };
+
+const pageCount = ({ answer }, one) => h('b', {}, `${answer?.hasMore ? 'More than ' : ''}${count(answer?.items.length ?? 0, one)}`);
 
 const cell = (name, ...content) => h('span', { class: name }, ...content);
 
@@ -67,8 +74,8 @@ function drawInstances(instances) {
   const marks = sorted.slice(named.length, named.length + MAX_MARKS);
   const left = sorted.length - named.length - marks.length;
   return [
-    ...named.map(one => h('span', { class: 'chip', 'data-open': `instance:${one.id}` }, mark(instanceKind(one)), `${one.id}${isHealthy(one) ? '' : ` ${instanceWord(one)}`}${roleOf(one)}`)),
-    ...marks.map(one => h('span', { class: 'dot', 'data-open': `instance:${one.id}` }, mark(instanceKind(one), `${one.id} ${instanceWord(one)}${roleOf(one)}`))),
+    ...named.map(one => h('span', { class: 'chip', 'data-open': `instance:${one.id}` }, mark(one.summary.level), `${one.id}${isHealthy(one) ? '' : ` ${one.summary.state}`}${roleOf(one)}`)),
+    ...marks.map(one => h('span', { class: 'dot', 'data-open': `instance:${one.id}` }, mark(one.summary.level, `${one.id} ${one.summary.state}${roleOf(one)}`))),
     left > 0 ? `+${left}` : '',
   ];
 }
@@ -99,7 +106,7 @@ function nodeRow(cluster, node, role, search) {
   const instances = cluster.instancesOf.get(node.name) ?? [];
   const tags = Object.entries(node.tags).map(([key, value]) => `${key}=${value}`);
   const isWhole = search([node.name, nodeWord(node), role, node.datacenter, node.group, node.address, node.version, ...node.duties, ...tags].join(' '));
-  const found = isWhole ? instances : instances.filter(instance => search(`${instance.id} ${instanceWord(instance)}`));
+  const found = isWhole ? instances : instances.filter(instance => search(`${instance.id} ${instance.summary.state}`));
   return isWhole || found.length > 0
     ? { key: `node:${node.name}`, kind: nodeKind(node), name: node.name, state: role ? `${nodeWord(node)}, ${role}` : nodeWord(node), usage: usageOfNode(node.state === 'dead' ? undefined : cluster.present.answer?.get(`node/${node.name}`)), instances: found, end: found.length > MAX_NAMED ? found.length : '' }
     : undefined;
@@ -107,16 +114,16 @@ function nodeRow(cluster, node, role, search) {
 
 // The alerts, the worst first, with the problems that are too new to have an alert. A lost node is one entry for all that follows from it.
 function problems(cluster, search, isSearch) {
-  const alerts = (cluster.status?.quorum ? cluster.status.needs : []).filter(alert => alert.code !== 'job_running');
+  const alerts = (cluster.status?.needs ?? []).filter(alert => alert.code !== 'job_running');
   const lost = [...cluster.nodes.values()].filter(node => ['dead', 'unreachable'].includes(node.state));
   const causes = Map.groupBy(alerts, alert => lost.find(node => followsFrom(cluster, alert, node)));
   const subjects = new Set(alerts.filter(alert => ['instance', 'run'].includes(alert.kind)).map(alert => alert.subject));
-  const instances = [...cluster.components.values()].flatMap(component => component.instances)
+  const instances = [...cluster.components.values()].filter(component => component.summary.state !== 'unknown').flatMap(component => component.instances)
     .filter(instance => hasProblem(instance) && !subjects.has(`instance/${instance.id}`) && !lost.some(node => node.name === instance.node));
   const all = [
     ...lost.map(node => lostNodeRow(cluster, node, causes.get(node) ?? [])),
     ...(causes.get(undefined) ?? []).map((alert, index) => alertRow(cluster, alert, index)),
-    ...instances.sort(worstFirst).map(instance => ({ key: `!instance:${instance.id}`, open: `instance:${instance.id}`, kind: instanceKind(instance), name: instance.id, state: instanceWord(instance), text: whyOf(cluster, instance), end: instance.node || 'no node' })),
+    ...instances.sort(worstFirst).map(instance => ({ key: `!instance:${instance.id}`, open: `instance:${instance.id}`, kind: instance.summary.level, name: instance.id, state: instance.summary.state, text: `${instance.id} ${whyOf(cluster, instance)}`, end: instance.node || 'no node' })),
   ].filter(row => search(`${row.name} ${row.state} ${row.text} ${row.details?.join(' ')} ${row.end}`)).sort((one, other) => RANK[one.kind] - RANK[other.kind]);
   const rows = isSearch ? all : all.slice(0, MAX_PROBLEMS);
   return all.length === 0 ? [] : [
@@ -136,30 +143,28 @@ function followsFrom(cluster, alert, node) {
   return !alert.loss && (alert.subject === `node/${node.name}` || [...cluster.components.values()].some(component => component.instances.some(isAffected)));
 }
 
+// The first lines are the daemon's sentences about the projects that have an instance on the node.
 function lostNodeRow(cluster, node, alerts) {
-  const stranded = (cluster.instancesOf.get(node.name) ?? []).filter(instance => instance.wanted && instance.state === 'unknown');
-  const effects = stranded.map(instance => ({ instance, ...standingOf(cluster, projectOf(cluster, instance)) })).sort((one, other) => RANK[one.kind] - RANK[other.kind]);
-  const describe = ({ instance, kind }) => (kind === 'bad'
-    ? `${labelOf(cluster, instance)} is ${instance.isDown ? whyOf(cluster, instance) : 'not reachable'}.`
-    : `${cluster.components.has(componentOf(instance)) ? componentOf(instance) : labelOf(cluster, instance)} keeps running on other nodes.`);
-  const lines = [...new Set(effects.map(describe))];
-  const own = alerts.find(alert => alert.subject === `node/${node.name}`);
-  const others = alerts.filter(alert => alert.subject !== `node/${node.name}`).map(alert => alert.text);
-  const remedies = cluster.mayChange ? stranded.filter(canFailOver).slice(0, MAX_DOWN).map(({ id }) => ({ id, name: labelOf(cluster, { id }) })) : [];
-  const start = Number(own?.sinceMs) ? ` since ${clock(own.sinceMs)}` : '';
+  const stranded = (cluster.instancesOf.get(node.name) ?? []).filter(hasProblem);
+  const named = alerts.flatMap(alert => alert.instances).map(id => ({ id }));
+  const projects = [...new Set([...stranded, ...named].map(instance => projectOf(cluster, instance)))].filter(project => project && hasProblem(project)).sort(worstFirst);
+  const remedies = cluster.mayChange ? stranded.filter(instance => instance.canFailOver).slice(0, MAX_DOWN).map(({ id, label }) => ({ id, name: label })) : [];
+  const isOwn = alert => alert.subject === `node/${node.name}`;
+  const own = alerts.find(isOwn);
+  const [text, ...details] = [
+    ...projects.slice(0, MAX_DOWN).map(project => project.summary.text),
+    ...(projects.length > MAX_DOWN ? [`${count(projects.length - MAX_DOWN, 'more project is', 'more projects are')} affected.`] : []),
+    ...[...alerts].sort((one, other) => isOwn(other) - isOwn(one)).slice(0, MAX_DOWN).map(alert => alert.text),
+    ...(own?.command && remedies.length === 0 ? [`Next: ${own.command}`] : []),
+  ];
   return {
     key: `!node:${node.name}`,
     open: `node:${node.name}`,
-    kind: effects.some(effect => effect.kind === 'bad') ? 'bad' : 'unknown',
+    kind: projects[0]?.summary.level === 'bad' || alerts.some(alert => alertKind(alert) === 'bad') ? 'bad' : 'warning',
     name: node.name,
-    state: nodeWord(node),
-    text: `${node.name} has not answered${start}.${stranded.length === 0 ? ' No project was running on it.' : ''}`,
-    details: [
-      ...lines.slice(0, MAX_DOWN),
-      ...(lines.length > MAX_DOWN ? [`${lines.length - MAX_DOWN} more are affected.`] : []),
-      ...others.slice(0, MAX_DOWN),
-      ...(own?.command && remedies.length === 0 ? [`Next: ${own.command}`] : []),
-    ],
+    state: `${nodeWord(node)}${Number(own?.sinceMs) ? ` since ${clock(own.sinceMs)}` : ''}`,
+    text: text ?? '',
+    details,
     remedies,
     end: '',
   };
@@ -214,7 +219,7 @@ function nodeSummary(cluster) {
   const instances = [...cluster.components.values()].flatMap(component => component.instances);
   return [
     h('div', {}, h('b', {}, count(cluster.nodes.size, 'node')), tally([...cluster.nodes.values()], nodeKind, nodeWord)),
-    h('div', {}, h('b', {}, count(instances.length, 'instance')), tally(instances, instanceKind, instanceWord)),
+    h('div', {}, h('b', {}, count(instances.length, 'instance')), tally(instances, ({ summary }) => summary.level, ({ summary }) => summary.state)),
   ];
 }
 
@@ -224,11 +229,12 @@ const tally = (items, kindOf, wordOf) => [...Map.groupBy(items, wordOf)].sort(([
 function projectRows(cluster, search, isSearch) {
   const projects = [...cluster.components.values()].map(component => ({
     key: `component:${component.name}`,
-    ...standingOf(cluster, component),
+    kind: component.summary.level,
+    state: component.summary.state,
     name: component.name,
     usage: usageOfInstances(cluster.present.answer, component.instances),
-    text: remarkOf(cluster, component),
-    details: sitesOf(cluster, component).slice(0, MAX_SITES).map(site => site.url),
+    text: component.summary.text || nodesOf(component),
+    details: [updateOf(component).text, ...component.sites.slice(0, MAX_SITES).map(site => site.url)].filter(Boolean),
     end: `v${component.version}`,
   })).filter(row => search(`${row.name} ${row.state} ${row.text} ${row.details.join(' ')}`)).sort((one, other) => (other.kind === 'bad') - (one.kind === 'bad') || byName(one, other));
   return [
@@ -240,33 +246,9 @@ function projectRows(cluster, search, isSearch) {
   ];
 }
 
-function pollProjects(cluster) {
-  pollCurrent(cluster);
-  cluster.traffic.seek('');
-}
-
-function remarkOf(cluster, component) {
-  const update = updateOf(component).text;
-  const remarks = component.instances.filter(instance => hasProblem(instance) || roleOf(instance)).sort(worstFirst).slice(0, 3).map(instance => remarkOn(cluster, instance));
-  return (update && !component.instances.some(instance => instance.isDown) ? [update, obstacleOf(component)].filter(Boolean) : [...new Set(remarks)]).join(', ') || nodesOf(component);
-}
-
-function nodesOf(component) {
-  const nodes = [...new Set(component.instances.map(instance => instance.node).filter(Boolean))].sort();
+function nodesOf({ instances }) {
+  const nodes = nodeList(instances.map(instance => instance.node), instances.filter(roleOf).map(instance => instance.node));
   return nodes.length === 0 ? '' : `on ${nodes.length > MAX_LISTED_NODES ? count(nodes.length, 'node') : nodes.join(', ')}`;
-}
-
-function remarkOn(cluster, instance) {
-  const [label, why] = [labelOf(cluster, instance), whyOf(cluster, instance)];
-  if (isHealthy(instance)) {
-    return `the primary of ${label} is on ${instance.node}`;
-  }
-
-  if (instance.isDown) {
-    return `${instance.role === 'follower' ? 'a follower of ' : ''}${label} is ${why}`;
-  }
-
-  return instance.state === 'unknown' ? `${label} on ${instance.node} does not answer` : `${label} ${instanceWord(instance)}${roleOf(instance)}${hasProblem(instance) && why ? `: ${why}` : ''}`;
 }
 
 // Lists all instances that have users; with a search, the users whose name starts with the text.
@@ -283,7 +265,7 @@ const usersOf = cluster => cluster.users.answer ?? { counts: [], found: [] };
 
 const byId = cluster => new Map([...cluster.components.values()].flatMap(component => component.instances).map(instance => [instance.id, instance]));
 
-const kindOf = instance => (instance ? instanceKind(instance) : 'idle');
+const kindOf = instance => instance?.summary.level ?? 'idle';
 
 function userSummary(cluster) {
   return [h('b', {}, count(usersOf(cluster).counts.reduce((sum, one) => sum + Number(one.users), 0), 'user')), h('span', {}, 'Search by the start of a name.')];
@@ -299,21 +281,18 @@ function trafficRows(cluster, search) {
     const seen = requests.get(host) ?? [];
     const quiet = targets.filter(target => !seen.some(one => one.instance === target.instance)).map(({ instance }) => ({ instance, proxy: '' }));
     const rows = [...seen, ...quiet].map(one => trafficRow(host, one, instances.get(one.instance))).filter(row => search(`${host} ${row.name} ${row.end}`));
-    const state = mostlyFail(seen) ? 'most requests fail' : '';
+    const state = cluster.status?.needs.find(alert => alert.subject === `host/${host}`)?.text ?? '';
     const healthy = redirect ? `redirects to ${redirect}` : targets.length > 0 || !host ? state : 'no healthy instance';
     return rows.length > 0 || (healthy && search(`${host} ${healthy}`)) ? [{ key: `host:${host}`, open: host && `host:${host}`, title: host || 'Other host names', text: healthy }, ...rows] : [];
   });
 }
 
-const mostlyFail = series => series.reduce((sum, one) => sum + 2 * one.errorRate - one.requestRate, 0) > 0;
-
 function trafficRow(host, one, instance) {
   const parts = one.proxy && one.requestRate ? [
     one.errorRate ? `${rate(one.errorRate)} errors/s` : 'no errors', `${rate(one.byteRate / 1000)} KB/s`, `median ${within(one.medianSeconds)}, p99 ${within(one.slowSeconds)}`,
   ] : [];
-  const errorKind = mostlyFail([one]) ? 'bad' : 'busy';
   return {
-    key: `traffic:${host} ${one.instance} ${one.proxy}`, open: `instance:${one.instance || one.proxy}`, kind: one.errorRate ? errorKind : kindOf(instance),
+    key: `traffic:${host} ${one.instance} ${one.proxy}`, open: `instance:${one.instance || one.proxy}`, kind: one.errorRate ? 'warning' : kindOf(instance),
     name: one.instance || 'the proxy itself', state: one.proxy ? `${rate(one.requestRate)}/s` : '', text: parts.join(', '), end: one.proxy,
   };
 }
@@ -342,19 +321,18 @@ function jobRow(job) {
 }
 
 function jobRows(cluster, search) {
-  return cluster.jobs.map(jobRow).filter(row => search(`${row.name} ${row.state} ${row.text}`));
+  return cluster.jobs.map(jobRow).filter(row => search(`job ${row.name} ${row.state} ${row.text}`));
 }
 
-function eventRows(cluster, search) {
-  return cluster.events
-    .map(event => ({ key: `event:${event.position}`, time: event.timeMs, kind: '', name: event.subject, state: event.kind, text: changeOf(event) || event.cause, end: person(event.actor) }))
-    .filter(row => search(`${row.name} ${row.state} ${row.text} ${row.end}`));
+// The daemon searches the events and the variables.
+function eventRows(cluster) {
+  return (cluster.events.answer?.items ?? [])
+    .map(event => ({ key: `event:${event.position}`, time: event.timeMs, kind: '', name: event.subject, state: event.kind, text: event.change || event.cause, end: person(event.actor) }));
 }
 
-function varRows(cluster, search) {
-  return cluster.vars.answer
-    .map(item => ({ key: `var:${item.scope}:${item.key}`, kind: '', name: item.key, state: item.scope, text: item.secret ? 'secret' : readable(item.json), end: `v${item.version}` }))
-    .filter(row => search(`${row.name} ${row.state} ${row.text}`));
+function varRows(cluster) {
+  return (cluster.vars.answer?.items ?? [])
+    .map(item => ({ key: `var:${item.scope}:${item.key}`, kind: '', name: item.key, state: item.scope, text: item.secret ? 'secret' : readable(item.json), end: `v${item.version}` }));
 }
 
 const byName = (one, other) => one.name.localeCompare(other.name, 'en', { numeric: true });
