@@ -14,9 +14,7 @@ public sealed class FileTextTests
             { "utf-8", true },
             { "utf-8", false },
             { "utf-16", true },
-            { "utf-16", false },
             { "utf-16BE", true },
-            { "utf-16BE", false },
         };
 
     [Theory]
@@ -32,8 +30,17 @@ public sealed class FileTextTests
     [Theory]
     [InlineData("")]
     [InlineData("a")]
-    [InlineData("ab\0")]
     public void Short_texts_are_UTF_8(string text) => Assert.Equal(text, FileText.Decode(Encoding.UTF8.GetBytes(text)).Text);
+
+    [Theory]
+    [InlineData("utf-16")]
+    [InlineData("utf-16BE")]
+    [InlineData("utf-32")]
+    public void Wide_text_without_a_byte_order_mark_is_refused(string encoding) =>
+        Assert.Equal(
+            (null, "is not UTF-8 text: it has zero bytes; save it as UTF-8."),
+            FileText.Decode(Encoding.GetEncoding(encoding).GetBytes("A=1\n"))
+        );
 
     [Fact]
     public void Another_encoding_is_refused_with_the_line()

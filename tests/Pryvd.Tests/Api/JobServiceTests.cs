@@ -58,36 +58,6 @@ public sealed class JobServiceTests(OneNode cluster) : IClassFixture<OneNode>
         );
     }
 
-    /// <summary>M13: while a node runs the first release, a drain works as it did in that release and can be repeated.</summary>
-    [Fact]
-    public async Task A_request_that_a_listed_node_does_not_support_is_rejected_with_its_name()
-    {
-        await using var node = await TestNode.InitAsync();
-        await AppliedAsync(
-            node,
-            Make.Envelope(envelope =>
-                envelope.CreateToken = new CreateToken
-                {
-                    Id = "t1",
-                    Hash = Make.TokenHash,
-                    Role = "observer",
-                    ExpiresMs = node.Session.Time.NowMs + 60_000,
-                }
-            )
-        );
-        await AppliedAsync(node, Make.Admit("t1", Make.Node("old", "id9", "", 9)));
-
-        var rejection = await TestCalls.AssertRejectedAsync(StatusCode.FailedPrecondition, async () =>
-            await node.Jobs.RollNodesAsync(new RollNodesRequest { Run = "true" }, TestCalls.WithDeadline)
-        );
-        Assert.Contains("old (pryvd 0.1)", rejection.Status.Detail, StringComparison.Ordinal);
-        rejection = await TestCalls.AssertRejectedAsync(StatusCode.FailedPrecondition, async () =>
-            await node.Jobs.RotateKeysAsync(new RotateKeysRequest(), TestCalls.WithDeadline)
-        );
-        Assert.Contains("old (pryvd 0.1)", rejection.Status.Detail, StringComparison.Ordinal);
-        Assert.Empty(node.Session.Store.Read().State.Jobs);
-    }
-
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

@@ -98,28 +98,6 @@ public sealed class PurgeTests : IAsyncLifetime
         Assert.Matches("user.purged.*dora", await CallAsync("Events/ListEvents", "'limit':1000"));
     }
 
-    [Fact]
-    public async Task Users_that_a_purge_of_release_0_8_has_left_are_removed_after_the_upgrade()
-    {
-        // The leader keeps the cluster at the command set of the oldest node.
-        await CommitAsync(envelope => envelope.CreateToken = Make.Token("t", "observer").CreateToken);
-        var old = Make.Node("old", "id-old", "", 9);
-        (old.Role, old.CommandVersion) = ("observer", 8);
-        await CommitAsync(envelope => envelope.AdmitNode = Make.Admit("t", old).AdmitNode);
-        await ApplyAsync("core");
-        await AddAsync("core", "carl", "dora");
-        await CallAsync("Components/DeleteComponent", "'name':'core','data':'purged'");
-        await ApplyAsync("core");
-        await AddAsync("core", "erin");
-        Assert.Equal((8u, 3L), (State.Cluster!.ClusterVersion, State.UserCounts.Values.Sum()));
-
-        await CommitAsync(envelope => envelope.DismissNode = Make.Dismiss("old").DismissNode);
-
-        await Within.UntilAsync(() => State.UserCounts.Values.Sum() == 1);
-        Assert.DoesNotContain("users", TablesWith("carl"));
-        Assert.Contains("users", TablesWith("erin"));
-    }
-
     private Task<string> ApplyAsync(string project) =>
         CallAsync(
             "Components/ApplyComponents",

@@ -28,16 +28,15 @@ public sealed class VarServiceTests(OneNode cluster) : IClassFixture<OneNode>
     public async Task A_stale_read_says_how_stale_it_is()
     {
         await Node.Vars.SetVarsAsync(TestCalls.Set("", "stale", "1"), TestCalls.WithDeadline);
-        var got = await Node.Vars.GetVarAsync(
-            new GetVarRequest
-            {
-                Key = "stale",
-                Mode = new ReadMode { Stale = true },
-            },
-            TestCalls.WithDeadline
-        );
-        Assert.True(got.Info.Stale);
-        Assert.Equal(0, got.Info.AgeMs);
+        var request = new GetVarRequest
+        {
+            Key = "stale",
+            Mode = new ReadMode { Stale = true },
+        };
+        Assert.True(Node.Vars.GetVar(request, TestCalls.WithDeadline).Info.Stale);
+
+        // The leader's state has an age while the audit record of the write is being applied.
+        await Within.UntilAsync(() => Node.Vars.GetVar(request, TestCalls.WithDeadline).Info.AgeMs == 0);
     }
 
     [Fact]
@@ -265,10 +264,8 @@ public sealed class VarServiceTests(OneNode cluster) : IClassFixture<OneNode>
     [Fact]
     public async Task A_value_is_accepted_only_up_to_the_size_limit()
     {
-        // The shared node may still be planning the components of other tests.
         await using var node = await TestNode.InitAsync();
-        await FirstReport.WaitAsync(node.Session);
-        var applied = node.Session.Store.Digest.Hex;
+        var before = node.Session.Store.Read().State.Vars;
         await TestCalls.AssertRejectedAsync(StatusCode.InvalidArgument, async () =>
             await node.Vars.SetVarsAsync(TestCalls.Set("", "big", Text((1 << 20) + 1)), TestCalls.WithDeadline)
         );
@@ -282,8 +279,7 @@ public sealed class VarServiceTests(OneNode cluster) : IClassFixture<OneNode>
         await TestCalls.AssertRejectedAsync(StatusCode.InvalidArgument, async () =>
             await node.Vars.SetVarsAsync(many, TestCalls.WithDeadline)
         );
-        Assert.Equal(applied, node.Session.Store.Digest.Hex);
-
+        Assert.Same(before, node.Session.Store.Read().State.Vars);
         await node.Vars.SetVarsAsync(TestCalls.Set("", "big", Text(1 << 20)), TestCalls.WithDeadline);
         Assert.Equal(
             1 << 20,

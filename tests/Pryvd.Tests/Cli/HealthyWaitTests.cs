@@ -264,20 +264,6 @@ public sealed class HealthyWaitTests : IDisposable
     }
 
     [Fact]
-    public async Task M13_a_daemon_older_than_the_CLI_still_accepts_an_apply()
-    {
-        await using var daemon = await StartDaemon();
-        daemon.OnStreamReject<WatchComponentsRequest>(FakeDaemon.Rejection(StatusCode.Unimplemented, "unknown method"));
-        var run = await CliRun.RunAsync(daemon, "component", "apply", Path_, "--yes");
-        Assert.Single(daemon.RequestsOf<ApplyComponentsRequest>());
-        Assert.Contains(
-            "error: The change continues in the cluster, but the daemon is older",
-            run.Error.ToString(),
-            StringComparison.Ordinal
-        );
-    }
-
-    [Fact]
     public async Task Apply_ends_when_its_component_is_deleted_meanwhile()
     {
         await using var daemon = await StartDaemon();

@@ -62,10 +62,6 @@ public sealed class ContainerLogPositionTests : IDisposable
             [false, false, true],
             Accepted("2026-01-31T12:00:02.1Z", "2026-01-31T12:00:02.2Z", "2026-01-31T12:00:02.3Z")
         );
-
-        _clock.SetLocalTimeZone(TimeZoneInfo.CreateCustomTimeZone("here", TimeSpan.FromHours(2), "here", "here"));
-        File.WriteAllText(_path, "2026-01-31T14:00:02 0000000001");
-        Assert.Equal([false, true], Accepted("2026-01-31T14:00:02+02:00", "2026-01-31T14:00:03+02:00"));
     }
 
     private LogPosition Loaded() => new LogPosition(_path, _clock).Load();

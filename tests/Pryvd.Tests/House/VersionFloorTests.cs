@@ -21,7 +21,7 @@ public sealed partial class VersionFloorTests
             from mention in FindMentions(File.ReadAllText(path))
             select $"{name}: {mention}";
 
-        Assert.Equal("", string.Join('\n', found));
+        Assert.True(!found.Any(), string.Join(Environment.NewLine, found));
     }
 
     [Theory]

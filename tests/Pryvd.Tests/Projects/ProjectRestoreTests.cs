@@ -115,10 +115,10 @@ public sealed class ProjectRestoreTests
         {
             if (work.Action == JobWork.Fetch)
             {
-                return new WorkResult(work.Id, download?.Invoke(work.Command.Split(' ')[0]) ?? WorkState.Done, "");
+                return new WorkResult(work.Id, download?.Invoke($"{RestoreTasks.Find(work)!.Instance}") ?? WorkState.Done, "");
             }
 
-            _puts.Add(work.Command);
+            _puts.Add(RestoreTasks.Find(work) is { } task ? RestoreTaskText.Write(task) : work.Command);
             return new WorkResult(work.Id, WorkState.Done, "");
         }
     }

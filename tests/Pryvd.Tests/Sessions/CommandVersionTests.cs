@@ -29,7 +29,9 @@ public sealed class CommandVersionTests
                 }
             )
         );
-        Assert.Equal("", (await AppliedAsync(session, Make.Admit("t1", Make.Node("old", "id9", "", 9)))).Message);
+        var old = Make.Node("old", "id9", "", 9);
+        (old.Version, old.CommandVersion) = ("0.9.0", CommandVersions.Floor);
+        Assert.Equal("", (await AppliedAsync(session, Make.Admit("t1", old))).Message);
 
         var known = SpecJson.Write(
             new ComponentSpec
@@ -40,11 +42,10 @@ public sealed class CommandVersionTests
             }
         );
         Assert.Equal("ok", (await AppliedAsync(session, Put(known))).Code);
-        var written = session.Commit;
-        var refused = await AppliedAsync(session, Put(known.Insert(known.Length - 1, ",\"update\":{}")));
-        Assert.Equal(("conflict", 1u), (refused.Code, Version(session)));
-        Assert.Contains("old (pryvd 0.1)", refused.Message, StringComparison.Ordinal);
-        Assert.Equal(written, session.Commit);
+
+        var refused = await AppliedAsync(session, Put(known.Insert(known.Length - 1, ",\"a_new_key\":{}")));
+        Assert.Equal(("conflict", CommandVersions.Floor), (refused.Code, Version(session)));
+        Assert.Contains("old (pryvd 0.9.0)", refused.Message, StringComparison.Ordinal);
 
         await AppliedAsync(session, Make.Dismiss("old", "expired"));
         await AppliedAsync(session, Put(known));

@@ -219,12 +219,12 @@ internal sealed class DataWork(DataRun run, DataMachine machine)
 
     private IEnumerable<string?> Fetch(Job job, JobWork work)
     {
-        var arguments = work.Command.Split(' ');
-        var assignment = AssignmentOf(machine, ParseInstance(arguments[0]));
+        var task = RestoreTasks.Find(work)!;
+        var assignment = AssignmentOf(machine, task.Instance);
         var image =
-            arguments[^1] == RestoreJob.PreUpdate
+            task.Action == RestoreAction.FetchPreUpdate
                 ? ReadPreUpdateCopy(job, assignment)
-                : run.Backups.Single(backup => backup.Id == arguments[^1]).Image;
+                : run.Backups.Single(backup => backup.Id == task.Copy).Image;
         yield return null;
         image.WriteTo(Paths.Staging(assignment.Instance, job.Id));
         yield return "fetched";
@@ -246,14 +246,14 @@ internal sealed class DataWork(DataRun run, DataMachine machine)
 
     private IEnumerable<string?> Put(Job job, JobWork work)
     {
-        var arguments = work.Command.Split(' ');
-        var assignment = AssignmentOf(machine, ParseInstance(arguments[^1]));
+        var task = RestoreTasks.Find(work)!;
+        var assignment = AssignmentOf(machine, task.Instance);
         var homes = new HomeSwapper(Paths, DataMachine.ClusterId);
         SimulationException.Require(
             machine.ProgramOf(assignment.Instance) is null,
             $"Job {job.Id} replaces a home that is in use."
         );
-        if (arguments[0] == RestoreJob.Back)
+        if (task.Action == RestoreAction.PutBack)
         {
             homes.RollBack(assignment, job.Id, run.Now);
         }

@@ -103,4 +103,5 @@ public static class FeatureVersions
     // Release 0.10
     internal const uint CheckTrials = 10;
     internal const uint ResumingRollbacks = 10;
+    internal const uint TypedRestores = 10;
 }

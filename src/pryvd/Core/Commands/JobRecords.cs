@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Pryv.Internal.V1;
 using Pryvd.Model;
+using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
 using Pryvd.Model.Users;
 using JobWork = Pryvd.Model.Jobs.JobWork;
@@ -32,6 +33,7 @@ public static class JobRecords
                 Action = work.Action,
                 Command = work.Command,
                 Stop = work.Stop,
+                Restore = work.Restore is { } task ? ToProto(task) : null,
             };
         }
 
@@ -114,6 +116,7 @@ public static class JobRecords
         var length =
             record.Message.Length
             + (record.Work?.Command.Length ?? 0)
+            + (record.Work?.Restore?.CalculateSize() ?? 0)
             + record.Values.Sum(item => (long)item.Key.Length + item.Value.Length);
         return length > Limits.JobCharacters || !record.Values.Keys.All(Names.IsName)
             ? $"the state of the job has {length} characters, at most {Limits.JobCharacters} are allowed, and its keys "
@@ -149,7 +152,30 @@ public static class JobRecords
                     Node = new NodeId(work.NodeId),
                     Action = work.Action,
                     Command = work.Command,
+                    Restore = Read(work.Restore),
                     Stop = work.Stop,
                 },
         };
+
+    private static RestoreTaskRecord ToProto(RestoreTask task) =>
+        new()
+        {
+            Instance = $"{task.Instance}",
+            Action = ComponentEnumNames.WordOf(task.Action),
+            Copy = task.Copy,
+            NodeId = task.Node?.Value ?? "",
+            SnapshotTimeMs = task.SnapshotTimeMs,
+        };
+
+    private static RestoreTask? Read(RestoreTaskRecord? record) =>
+        record is not null
+        && InstanceId.TryParse(record.Instance, out var instance)
+        && ComponentEnumNames.TryParse<RestoreAction>(record.Action, out var action)
+            ? new RestoreTask(instance, action)
+            {
+                Copy = record.Copy,
+                Node = record.NodeId.Length > 0 ? new NodeId(record.NodeId) : null,
+                SnapshotTimeMs = record.SnapshotTimeMs,
+            }
+            : null;
 }

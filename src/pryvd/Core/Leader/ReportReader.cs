@@ -176,7 +176,11 @@ internal static class ReportReader
 
     private static WorkResult? Read(WorkReport work) =>
         EnumNames.TryParseWorkState(work.State, out var state)
-            ? new WorkResult(work.Id, state, Clip.To(work.Detail, Job.MaxMessage)) { Code = Clip.To(work.Code, Names.MaxName) }
+            ? new WorkResult(work.Id, state, Clip.To(work.Detail, Job.MaxMessage))
+            {
+                Code = Clip.To(work.Code, Names.MaxName),
+                Copy = Clip.To(work.Copy, Names.MaxName),
+            }
             : null;
 
     private static bool Differs(StatusRecord status, Assignment assignment, InstanceStatus? recorded) =>

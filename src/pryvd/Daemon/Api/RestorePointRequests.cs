@@ -28,14 +28,14 @@ internal static class RestorePointRequests
             from spec in specs
             from assignment in state.Running.Assignments.ForComponent(spec.Name)
             where assignment.HomeMade && DataSet.HasFiles(assignment.Spec)
-            from node in RestorePointStream.NodesOf(state, assignment)
+            from node in RestorePointCopier.NodesOf(state, assignment)
             where RestorePoints.AppliesTo(spec) && RestorePoints.ChangesPrograms(state.Running.Components[spec.Name].Spec, spec)
             select (Assignment: assignment, Node: node);
 
         // The commit needs the other half of the caller's time.
         var available = (context.Deadline - DateTime.UtcNow) / 2;
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
-        limit.CancelAfter(TimeSpan.FromTicks(Math.Clamp(available.Ticks, 0, RestorePointStream.Timeout.Ticks)));
+        limit.CancelAfter(TimeSpan.FromTicks(Math.Clamp(available.Ticks, 0, RestorePointCopier.Timeout.Ticks)));
         var warnings = new List<string?>();
         foreach (var some in requests.Chunk(MaxParallel))
         {
@@ -67,7 +67,7 @@ internal static class RestorePointRequests
         }
 
         var source = new HomeSource(session, node, what => new StreamOpening { What = what, Replica = $"{assignment.Instance}" });
-        return await source.ConnectAsync(RestorePointStream.Kind.Name, Stream.Null, Stream.Null, cancel) switch
+        return await source.CallAsync(new DataCall { TakeRestorePoint = new() }, cancel) switch
         {
             { Exit: not null } => null,
             { Failure: { } failure } when !cancel.IsCancellationRequested =>

@@ -13,7 +13,6 @@ namespace Pryvd.Operations.Work;
 /// </summary>
 internal static class LastRounds
 {
-    private const string StreamName = "standby-last";
     private const int MaxAttempts = 3;
 
     /// <summary>
@@ -28,12 +27,6 @@ internal static class LastRounds
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
-
-    /// <summary>
-    /// The RPC through which a node that is shutting down asks the standby node to sync an instance's data one last time. The
-    /// stream ends when the sync is complete.
-    /// </summary>
-    public static readonly StreamKind Request = new(StreamName, ServeAsync) { IsForJobs = false };
 
     /// <summary>
     /// During a shutdown, asks the standby nodes to sync one last time after this node's instances have stopped. Failures are
@@ -90,7 +83,7 @@ internal static class LastRounds
                 What = what,
                 Replica = $"{assignment.Instance}",
             });
-            var end = await standby.ConnectAsync(StreamName, Stream.Null, Stream.Null, cancel);
+            var end = await standby.CallAsync(new DataCall { SyncLast = new() }, cancel);
             if (end.Exit is not null)
             {
                 return null;
@@ -111,7 +104,7 @@ internal static class LastRounds
     }
 
     /// <summary>A standby that is in sync takes over at any moment of this request, and then needs no last sync.</summary>
-    private static async Task<BoundedCommand> ServeAsync(StreamRequest request, CancellationToken cancel)
+    public static async Task<DataReply> AnswerAsync(StreamRequest request, CancellationToken cancel)
     {
         var (self, session) = (request.Context.Self, request.Context.Session);
         if (!InstanceId.TryParse(request.Opening.Replica, out var instance))
@@ -126,7 +119,7 @@ internal static class LastRounds
             var state = session.Store.Read().State;
             if (result is { Outcome: not RoundOutcome.Failed } || FailoverJob.HasTakenOver(state, instance, request.Caller))
             {
-                return new BoundedCommand(["/bin/true"], new Dictionary<string, string>(), "/") { Timeout = StopTimeout };
+                return new DataReply();
             }
 
             if (result is not null)

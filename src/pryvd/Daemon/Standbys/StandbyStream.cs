@@ -1,4 +1,5 @@
 using System.Globalization;
+using Pryv.Internal.V1;
 using Pryvd.Agent.Data;
 using Pryvd.Agent.Runner;
 using Pryvd.Mirror.Control;
@@ -27,24 +28,12 @@ internal static class StandbyStream
     /// <summary>Name of the stream that scrubs a slice of the home.</summary>
     public const string Scrub = Prefix + "scrub";
 
-    /// <summary>Name of the stream that introduces a mirrored standby to its sender.</summary>
-    public const string Mirror = Prefix + "mirror";
-
-    public static readonly IReadOnlyList<StreamKind> All =
-    [
-        Create(Snapshot, SendSnapshot),
-        Create(Scrub, ScrubHome),
-        Create(Prefix + CopySpaceCheck.StreamName, request => CopySpaceCheck.SizeCommand(HomeOf(request).Home)),
-        LastRounds.Request,
-        new(Mirror, SetMirrorTargetAsync) { IsForJobs = false },
-        new(ChangeWatch.StreamName, WatchAsync) { IsForJobs = false },
-    ];
+    public static readonly IReadOnlyList<StreamKind> All = [Create(Snapshot, SendSnapshot), Create(Scrub, ScrubHome)];
 
     private static StreamKind Create(string name, Func<StreamRequest, BoundedCommand> buildCommand) =>
         new(name, (request, cancel) => Task.Run(() => buildCommand(request), cancel)) { IsForJobs = false };
 
-    /// <summary>The exit code of the command is 0 if the home has not changed.</summary>
-    private static async Task<BoundedCommand> WatchAsync(StreamRequest request, CancellationToken cancel)
+    public static async Task<DataReply> AwaitChangeAsync(StreamRequest request, CancellationToken cancel)
     {
         var (instance, home) = HomeOf(request);
         var openedAt = request.Context.Session.Clock.GetTimestamp();
@@ -59,16 +48,16 @@ internal static class StandbyStream
             RecordUse(request, (long)request.Context.Session.Clock.GetElapsedTime(openedAt).TotalMilliseconds);
         }
 
-        return new BoundedCommand([isUnchanged ? "/bin/true" : "/bin/false"], new Dictionary<string, string>(), "/")
-        {
-            Timeout = StandbySchedule.ChangeTimeout,
-        };
+        return new DataReply { HasChanged = !isUnchanged };
     }
 
-    private static async Task<BoundedCommand> SetMirrorTargetAsync(StreamRequest request, CancellationToken cancel)
+    public static async Task<DataReply> SetMirrorTargetAsync(
+        StreamRequest request,
+        MirrorTarget offered,
+        CancellationToken cancel
+    )
     {
-        var (instance, _) = await Task.Run(() => HomeOf(request), cancel);
-        var offered = request.Opening.Mirror ?? throw Errors.Invalid("The request lacks the address of the standby.");
+        var (instance, _) = HomeOf(request);
         var host = request.State.InstanceHostOf(request.State.Nodes.Find(request.Caller)!);
         var target = new StandbyTarget(
             offered.StandbyId,
@@ -79,10 +68,7 @@ internal static class StandbyStream
         );
         await request.Context.Senders.SetTargetAsync(request.State.Running.Assignments.Find(instance)!, target, cancel);
         RecordUse(request, sinceOpeningMs: 0);
-        return new BoundedCommand(["/bin/true"], new Dictionary<string, string>(), "/")
-        {
-            Timeout = StandbySchedule.ChangeTimeout,
-        };
+        return new DataReply();
     }
 
     private static BoundedCommand ScrubHome(StreamRequest request)
@@ -122,7 +108,7 @@ internal static class StandbyStream
             LastUsedIntervalMs
         );
 
-    private static (InstanceId Instance, string Home) HomeOf(StreamRequest request)
+    public static (InstanceId Instance, string Home) HomeOf(StreamRequest request)
     {
         var self = request.Context.Self;
         if (

@@ -182,13 +182,13 @@ public sealed class RestoreJobTests
     private WorkResult Do(JobWork work, bool isGood)
     {
         var name = work.Action;
-        if (work.Command.StartsWith(RestoreJob.Back, StringComparison.Ordinal))
+        if (RestoreTasks.Find(work)?.Action == RestoreAction.PutBack)
         {
             name = "put back";
         }
         else if (work.Action == JobWork.Hook)
         {
-            name = $"{work.Action} {work.Command}";
+            name = $"{work.Action} {(RestoreTasks.Find(work) is { } task ? RestoreTaskText.Write(task) : work.Command)}";
         }
 
         if (!_done.Contains(name))

@@ -185,12 +185,10 @@ public sealed class FormerHomesTests : IDisposable
 
     /// <summary>The receiver sets the owner of each file immediately, while it still writes other files in the same folder.</summary>
     [Fact]
-    public void Only_the_daemon_can_enter_the_folder_of_a_copy_also_of_one_that_an_earlier_version_began()
+    public void Only_the_daemon_can_enter_the_folder_of_a_copy()
     {
-        Directory.CreateDirectory(Paths.Staging(Make.Core0, JobId));
-        File.WriteAllText($"{Paths.Staging(Make.Core0, JobId)}/data", "begun");
-
-        Assert.Equal("begun", File.ReadAllText($"{Copied}/data"));
+        Directory.CreateDirectory(Copied);
+        File.WriteAllText($"{Copied}/data", "begun");
         Assert.Equal("begun", File.ReadAllText($"{Home}.copy-17/data"));
         Assert.Equal(
             UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute,

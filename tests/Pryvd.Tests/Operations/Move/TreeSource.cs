@@ -1,4 +1,5 @@
 using Grpc.Core;
+using Pryv.Internal.V1;
 using Pryvd.Agent.Drivers;
 using Pryvd.Agent.Runner;
 using Pryvd.Operations.Work;
@@ -33,8 +34,9 @@ internal sealed class TreeSource(IDriver driver, string home, Random? random) : 
             : result;
     }
 
+    public Task<SourceResult> CallAsync(DataCall call, CancellationToken cancel) =>
+        Task.FromResult(new SourceResult(null, new StreamEnd { Reply = CopySpaceCheck.Measure(home) }));
+
     private BoundedCommand CommandOf(string stream) =>
-        stream == CopySpaceCheck.StreamName
-            ? CopySpaceCheck.SizeCommand(home)
-            : Process.SendForMove(home, new SourceState($"{home}.manifest", $"{home}.references"), IsFinal, bytesPerSecond: 0);
+        Process.SendForMove(home, new SourceState($"{home}.manifest", $"{home}.references"), IsFinal, bytesPerSecond: 0);
 }

@@ -15,10 +15,7 @@ public sealed record JobWork
     /// <summary>The task that backs up an instance or the cluster state. <see cref="Command"/> says which.</summary>
     public const string Save = "save";
 
-    /// <summary>
-    /// Downloads a backup into a folder next to the instance's data folder and verifies the backup. <see cref="Command"/> names
-    /// the instance and the backup.
-    /// </summary>
+    /// <summary>Downloads data into a folder next to the instance's data folder, and verifies it. See <see cref="Restore"/>.</summary>
     public const string Fetch = "fetch";
 
     /// <summary>Replaces the instance's data folder with the downloaded backup.</summary>
@@ -97,6 +94,9 @@ public sealed record JobWork
 
     /// <summary>The action's argument. For <see cref="Run"/> it is a shell command line.</summary>
     public string Command { get; init; } = "";
+
+    /// <summary>The arguments of <see cref="Fetch"/> and <see cref="Put"/>.</summary>
+    public RestoreTask? Restore { get; init; }
 
     /// <summary>If true, the node must stop the running task.</summary>
     public bool Stop { get; init; }

@@ -18,6 +18,9 @@ public sealed record WorkResult(string Id, WorkState State, string Detail)
     /// A code that gives the job more detail about the result. Usually empty.
     /// </summary>
     public string Code { get; init; } = "";
+
+    /// <summary>After a restore, the id of the copy with the previous data. Empty if the previous folder was set aside.</summary>
+    public string Copy { get; init; } = "";
 }
 
 public enum WorkState

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
 
 namespace Pryvd.Model.Rows;
@@ -61,13 +62,34 @@ public static class JobRow
         return row;
     }
 
-    private static CanonicalJson Write(JobWork work) =>
-        new CanonicalJson()
+    private static CanonicalJson Write(JobWork work)
+    {
+        var row = new CanonicalJson()
             .Text("id", work.Id)
             .Text("node", work.Node.Value)
             .Text("action", work.Action)
             .Text("command", work.Command)
             .Flag("stop", work.Stop);
+        return work.Restore is { } task ? row.Object("restore", Write(task)) : row;
+    }
+
+    private static CanonicalJson Write(RestoreTask task) =>
+        new CanonicalJson()
+            .Text("instance", $"{task.Instance}")
+            .Text("action", ComponentEnumNames.WordOf(task.Action))
+            .OptionalText("copy", task.Copy)
+            .OptionalText("node", task.Node?.Value)
+            .OptionalNumber("snapshot_time_ms", task.SnapshotTimeMs);
+
+    private static RestoreTask ReadRestore(RowReader row) =>
+        InstanceId.TryParse(row.Text("instance"), out var instance)
+            ? new RestoreTask(instance, row.Choice<RestoreAction>("action"))
+            {
+                Copy = row.OptionalText("copy"),
+                Node = row.Has("node") ? new NodeId(row.Text("node")) : null,
+                SnapshotTimeMs = row.OptionalNumber("snapshot_time_ms"),
+            }
+            : throw new FormatException("the task of a restore names no instance");
 
     private static JobWork ReadWork(RowReader row) =>
         new()
@@ -77,6 +99,7 @@ public static class JobRow
             Action = row.Text("action"),
             Command = row.Text("command"),
             Stop = row.Flag("stop"),
+            Restore = row.Has("restore") ? ReadRestore(row.Object("restore")) : null,
         };
 
     private static ImmutableSortedDictionary<string, string> ReadValues(RowReader row) =>

@@ -39,12 +39,7 @@ internal static class RepositoryDamage
             return null;
         }
 
-        if (work.Action != JobWork.Fetch || !InstanceId.TryParse(work.Command.Split(' ')[0], out var target))
-        {
-            return FoundKey;
-        }
-
-        return KeyOf(CloneJob.OriginOf(job, target));
+        return RestoreTasks.Find(work) is { IsFetch: true } task ? KeyOf(CloneJob.OriginOf(job, task.Instance)) : FoundKey;
     }
 
     private static string KeyOf(InstanceId instance) => $"damaged/{instance.First}";

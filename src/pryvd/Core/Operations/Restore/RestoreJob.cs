@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Globalization;
 using Pryvd.Backup;
 using Pryvd.Commands;
 using Pryvd.Model;
@@ -17,30 +16,11 @@ namespace Pryvd.Operations;
 /// </summary>
 public static class RestoreJob
 {
-    /// <summary>The mode of <see cref="JobWork.Put"/> that undoes a restore and puts the previous data back.</summary>
-    public const string Back = "back";
-
-    /// <summary>
-    /// An option of the <see cref="JobWork.Put"/> task: move the instance's current data aside and leave its data folder empty.
-    /// </summary>
-    public const string Empty = "empty";
-
     /// <summary>
     /// Passed instead of a backup id to restore the snapshot that was taken before the component's last update. That snapshot is
     /// on the standby node.
     /// </summary>
     public const string PreUpdate = "kept";
-
-    /// <summary>The <see cref="JobWork.Put"/> mode that replaces the instance's data with the downloaded data.</summary>
-    public const string Restored = "restored";
-
-    /// <summary>The <see cref="JobWork.Put"/> mode that adds the downloaded folders to the data of a new clone.</summary>
-    public const string Merged = "merged";
-
-    /// <summary>
-    /// If the previous data is a point of the history, the result of <see cref="JobWork.Put"/> begins with this and that copy's id.
-    /// </summary>
-    public const string PreviousCopyPrefix = "previous=";
 
     internal const string FetchStep = "fetch";
     internal const string StopStep = "stop";
@@ -97,7 +77,7 @@ public static class RestoreJob
             new(StopStep, StopUnlessWaived, LocksSubjects: true),
             new(
                 PutStep,
-                (job, input) => WithRollback(job, input, SwapData(job, input, Restored)),
+                (job, input) => WithRollback(job, input, SwapData(job, input, RestoreAction.Put)),
                 IsFinal: true,
                 LocksSubjects: true
             ),
@@ -105,7 +85,7 @@ public static class RestoreJob
             new(FollowStep, ResetFollowers, IsFinal: true, LocksOtherSubjects: true),
             // The following steps run only if the restore failed.
             new("stop-again", Stop, IsFinal: true, LocksSubjects: true),
-            new("put-back", (job, input) => SwapData(job, input, Back), IsFinal: true, LocksSubjects: true),
+            new("put-back", (job, input) => SwapData(job, input, RestoreAction.PutBack), IsFinal: true, LocksSubjects: true),
             new(FetchEarlierStep, FetchEarlier, IsFinal: true, LocksSubjects: true),
         ]
     );
@@ -141,11 +121,7 @@ public static class RestoreJob
     /// Returns when the snapshot to be restored was taken. Nodes may store snapshots from several updates, and the time
     /// identifies the right one.
     /// </summary>
-    public static long SnapshotTimeOf(Job job) =>
-        job.Work?.Command.Split(' ') is [_, var snapshotTime, PreUpdate]
-        && long.TryParse(snapshotTime, NumberStyles.None, CultureInfo.InvariantCulture, out var snapshotTimeMs)
-            ? snapshotTimeMs
-            : 0;
+    public static long SnapshotTimeOf(Job job) => RestoreTasks.Find(job.Work)?.SnapshotTimeMs ?? 0;
 
     /// <summary>
     /// Returns the older copy of the data folder that the job restores from, or null if the job restores from another source,
@@ -210,18 +186,10 @@ public static class RestoreJob
                         : StepResult.Wait($"looking for {NameOf(job)} of {assignment.Instance}");
                 }
 
-                var copy = job.Get(Copy) == PreUpdate ? $"{preUpdate?.MomentMs ?? 0} {PreUpdate}" : job.Get(Copy);
+                var task = RestoreTasks.Fetch(assignment.Instance, job.Get(Copy), preUpdate?.MomentMs ?? 0);
                 return StepResult.Wait($"fetching {what} to {name}") with
                 {
-                    Job = job with
-                    {
-                        Work = new JobWork
-                        {
-                            Node = assignment.Node,
-                            Action = JobWork.Fetch,
-                            Command = $"{assignment.Instance} {copy}",
-                        },
-                    },
+                    Job = job with { Work = RestoreTasks.WorkOf(input.State, assignment.Node, task) },
                 };
             }
 
@@ -246,12 +214,11 @@ public static class RestoreJob
             var waiting = StepResult.Wait($"fetching an earlier backup of {assignment.Instance}, because {job.Get(Failure)}");
             if (job.Work is not { } work)
             {
-                var task = new JobWork
-                {
-                    Node = assignment.Node,
-                    Action = JobWork.Fetch,
-                    Command = $"{assignment.Instance} {job.Get(Copy)}",
-                };
+                var task = RestoreTasks.WorkOf(
+                    input.State,
+                    assignment.Node,
+                    RestoreTasks.Fetch(assignment.Instance, job.Get(Copy))
+                );
                 return waiting with { Job = job.With(FailedBases, job.Get(FailedBases) + 1) with { Work = task } };
             }
 
@@ -335,17 +302,17 @@ public static class RestoreJob
                 : StepResult.Wait($"waiting until {running.Instance} has stopped");
         });
 
-    private static StepResult SwapData(Job job, StepInput input, string mode) => WithAssignment(job, input, assignment =>
+    private static StepResult SwapData(Job job, StepInput input, RestoreAction mode) => WithAssignment(job, input, assignment =>
         {
             if (job.Work is not { } work)
             {
                 return StepResult.Wait(
-                    mode == Restored
+                    mode == RestoreAction.Put
                         ? $"replacing the data with {NameOf(job)}"
                         : $"restoring the previous data: {job.Get(Failure)}"
                 ) with
                 {
-                    Job = job with { Work = WorkOf(assignment, mode) },
+                    Job = job with { Work = WorkOf(input, assignment, mode) },
                 };
             }
 
@@ -353,9 +320,9 @@ public static class RestoreJob
             var replaced = input.Replaced(assignment, $"job {job.Id} replaced the instance's data");
             return (input.ResultOf(work), mode) switch
             {
-                ({ State: WorkState.Done } result, Restored) => StepResult.Done() with
+                ({ State: WorkState.Done } result, RestoreAction.Put) => StepResult.Done() with
                 {
-                    Job = WithPutResult(done, result.Detail).With(Swapped, true),
+                    Job = WithPutResult(done, RestoreTaskText.ReadResult(work, result)).With(Swapped, true),
                     Instances = replaced,
                 },
                 ({ State: WorkState.Done } result, _) when job.Get(TriesEarlier) => StepResult.Done() with
@@ -373,7 +340,7 @@ public static class RestoreJob
                     // The standby may have received the restored data by now, and a failover must not start from that data.
                     Instances = job.Get(Swapped) ? replaced : [],
                 },
-                ({ State: WorkState.Failed or WorkState.Lost } failed, Restored) => StepResult.Done() with
+                ({ State: WorkState.Failed or WorkState.Lost } failed, RestoreAction.Put) => StepResult.Done() with
                 {
                     Job = done.With(Failure, failed.Detail),
                     NextStep = "put-back",
@@ -389,16 +356,8 @@ public static class RestoreJob
             };
         });
 
-    private static Job WithPutResult(Job job, string detail)
-    {
-        if (!detail.StartsWith(PreviousCopyPrefix, StringComparison.Ordinal))
-        {
-            return job.With(Notice, detail);
-        }
-
-        var words = detail[PreviousCopyPrefix.Length..].Split(' ', 2);
-        return job.With(PreviousCopy, words[0]).With(Notice, words.ElementAtOrDefault(1) ?? "");
-    }
+    private static Job WithPutResult(Job job, WorkResult result) =>
+        (result.Copy.Length > 0 ? job.With(PreviousCopy, result.Copy) : job).With(Notice, result.Detail);
 
     private static string FirstFailureOf(Job job, WorkResult putBack) =>
         Clip.AtWord($"{job.Get(Failure)}. {putBack.Detail}".TrimEnd(' ', '.'), Job.MaxMessage);
@@ -612,7 +571,13 @@ public static class RestoreJob
             return StepResult.Wait(job.Message) with { Job = next };
         }
 
-        var result = WorkStep.Do(job, input, WorkOf(copy, Empty), $"the reset of {copy.Instance}", StartTimeout);
+        var result = WorkStep.Do(
+            job,
+            input,
+            WorkOf(input, copy, RestoreAction.Empty),
+            $"the reset of {copy.Instance}",
+            StartTimeout
+        );
         return result.Outcome == StepOutcome.Done
             ? StepResult.Wait($"{copy.Instance} is copying all data from its primary again") with
             {
@@ -631,13 +596,8 @@ public static class RestoreJob
             var backup => $"backup {backup[..8]}",
         };
 
-    internal static JobWork WorkOf(Assignment assignment, string mode) =>
-        new()
-        {
-            Node = assignment.Node,
-            Action = JobWork.Put,
-            Command = $"{mode} {assignment.Instance}",
-        };
+    internal static JobWork WorkOf(StepInput input, Assignment assignment, RestoreAction action) =>
+        RestoreTasks.WorkOf(input.State, assignment.Node, new RestoreTask(assignment.Instance, action));
 
     private static StepResult WithAssignment(Job job, StepInput input, Func<Assignment, StepResult> step)
     {

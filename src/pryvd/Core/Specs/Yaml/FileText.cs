@@ -2,10 +2,7 @@ using System.Text;
 
 namespace Pryvd.Specs.Yaml;
 
-/// <summary>
-/// Decodes a user-written file: UTF-8, or UTF-16 as saved on Windows. A byte order mark is removed. If there is no byte order
-/// mark, UTF-16 is detected by the zero bytes in the first characters (YAML 1.2, section 5.2).
-/// </summary>
+/// <summary>Decodes a user-written file: UTF-8, or UTF-16 with a byte order mark, as saved on Windows. The mark is removed.</summary>
 internal static class FileText
 {
     private static readonly UTF8Encoding Utf8 = new(encoderShouldEmitUTF8Identifier: true, throwOnInvalidBytes: true);
@@ -18,7 +15,10 @@ internal static class FileText
         var encoding = EncodingOf(bytes);
         try
         {
-            return (encoding.GetString(bytes.StartsWith(encoding.Preamble) ? bytes[encoding.Preamble.Length..] : bytes), "");
+            var text = encoding.GetString(bytes.StartsWith(encoding.Preamble) ? bytes[encoding.Preamble.Length..] : bytes);
+            return text.Contains('\0', StringComparison.Ordinal)
+                ? (null, "is not UTF-8 text: it has zero bytes; save it as UTF-8.")
+                : (text, "");
         }
         catch (DecoderFallbackException) when (encoding is UTF8Encoding)
         {
@@ -34,8 +34,8 @@ internal static class FileText
     private static Encoding EncodingOf(ReadOnlySpan<byte> bytes) =>
         bytes switch
         {
-            [0xFF, 0xFE, ..] or [not 0, 0, not 0, 0, ..] => Utf16,
-            [0xFE, 0xFF, ..] or [0, not 0, 0, not 0, ..] => Utf16BigEndian,
+            [0xFF, 0xFE, ..] => Utf16,
+            [0xFE, 0xFF, ..] => Utf16BigEndian,
             _ => Utf8,
         };
 

@@ -128,6 +128,7 @@ internal sealed record AgentContext
                     State = result.State.Word(),
                     Detail = result.Detail,
                     Code = result.Code,
+                    Copy = result.Copy,
                 })
         );
         report.Restarts.Add(Restarts.Reports());

@@ -20,7 +20,7 @@ internal sealed partial class WorkJournal(LocalStore store)
 
     /// <summary>A job step that this node has started.</summary>
     /// <param name="Boot">Boot id of the machine.</param>
-    public sealed record StartedWork(string Id, string Boot, WorkState State, string Detail, string Code = "");
+    public sealed record StartedWork(string Id, string Boot, WorkState State, string Detail, string Code = "", string Copy = "");
 
     /// <summary>
     /// Ids of the job tasks currently assigned to this node. Their records are never pruned, so that no task runs twice.
@@ -40,7 +40,7 @@ internal sealed partial class WorkJournal(LocalStore store)
             .For(state, self)
             .Select(item => Find(item.Work.Id))
             .OfType<StartedWork>()
-            .Select(entry => new WorkResult(entry.Id, entry.State, entry.Detail) { Code = entry.Code });
+            .Select(entry => new WorkResult(entry.Id, entry.State, entry.Detail) { Code = entry.Code, Copy = entry.Copy });
 
     /// <summary>
     /// Durably records that a job task has started. Old records are dropped long after their jobs have finished.

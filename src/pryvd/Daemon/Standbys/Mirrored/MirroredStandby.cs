@@ -347,16 +347,16 @@ internal sealed class MirroredStandby(StandbyContext context, InstanceId instanc
             What = what,
             Replica = $"{instance}",
             TimeMs = startedMs,
-            Mirror = new MirrorTarget
-            {
-                StandbyId = receiver.StandbyId,
-                Port = receiver.Port,
-                Key = receiver.Key,
-            },
         });
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         timeout.CancelAfter(CallTimeout);
-        var end = await source.ConnectAsync(StandbyStream.Mirror, Stream.Null, Stream.Null, timeout.Token);
+        var target = new MirrorTarget
+        {
+            StandbyId = receiver.StandbyId,
+            Port = receiver.Port,
+            Key = receiver.Key,
+        };
+        var end = await source.CallAsync(new DataCall { SetMirrorTarget = target }, timeout.Token);
         if (end.Exit is null)
         {
             return end.Failure is null || timeout.IsCancellationRequested

@@ -12,8 +12,6 @@ namespace Pryvd.Operations.Work;
 /// </summary>
 internal static class ChangeWatch
 {
-    public const string StreamName = StandbyStream.Prefix + "changes";
-
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
 
     /// <summary>Waits on the instance's node, on a thread of its own because a flush can block.</summary>
@@ -56,8 +54,8 @@ internal static class ChangeWatch
         });
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         timeout.CancelAfter(2 * StandbySchedule.ChangeTimeout);
-        var end = await source.ConnectAsync(StreamName, Stream.Null, Stream.Null, timeout.Token);
-        return end.Exit is { ExitCode: 0 }
+        var end = await source.CallAsync(new DataCall { AwaitChange = new() }, timeout.Token);
+        return end.Reply is { HasChanged: false }
             ? Math.Min(session.Time.NowMs, startedMs + (long)StandbySchedule.ChangeTimeout.TotalMilliseconds)
             : null;
     }

@@ -25,8 +25,6 @@ internal sealed record StreamKind(string Name, Func<StreamRequest, CancellationT
     public static readonly IReadOnlyList<StreamKind> All =
     [
         HomeStream.Snapshot,
-        HomeStream.Size,
-        RoleSwap.Request,
         UserStreams.Export,
         UserStreams.Verify,
         UserStreams.Replica,
@@ -34,9 +32,8 @@ internal sealed record StreamKind(string Name, Func<StreamRequest, CancellationT
         StoreStream.Kind,
         .. StandbyStream.All,
         CopyFilesStream.Kind,
-        RestorePointStream.Kind,
         .. CopyFetch.Streams,
-        .. PatchSource.Streams,
+        PatchSource.Stream,
         .. LostFileStreams.All,
     ];
 }

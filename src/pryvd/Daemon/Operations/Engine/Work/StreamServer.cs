@@ -12,7 +12,7 @@ using Pryvd.Rpc;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Handles RPC streams that connect other nodes to processes on this node. Requests are authorized by checking them against the
+/// Answers the calls of other nodes, and connects their streams to processes. Requests are authorized by checking them against the
 /// unfinished jobs in this node's copy of the cluster state.
 /// </summary>
 /// <param name="buildCommand">Returns the command and driver for a node's request, or rejects the request with an
@@ -85,10 +85,19 @@ internal sealed class StreamServer(
             return;
         }
 
-        var slots = opening.What == ChangeWatch.StreamName ? _watchSlots : _slots;
+        var call = opening.Call ?? DataCallText.ReadCall(opening);
+        var slots = call?.AwaitChange is null ? _slots : _watchSlots;
         using var lifetime = slots.Enter(opening.What + opening.Replica, opening.Job, aborted);
         try
         {
+            if (call is not null)
+            {
+                var request = await ResolveAsync(agent, node, opening, DataCalls.NeedsJob(call, opening), lifetime.Token);
+                var reply = await Task.Run(() => DataCalls.AnswerAsync(request, call, lifetime.Token), lifetime.Token);
+                await ReplyAsync(opening, reply, to, aborted);
+                return;
+            }
+
             var (command, driver) = await buildCommand(node, opening, lifetime.Token);
             lifetime.CancelAfter(IdleTimeout);
             var end = await new PipedProcess(command, driver).RunAsync(
@@ -129,6 +138,28 @@ internal sealed class StreamServer(
         }
     }
 
+    private static async Task ReplyAsync(
+        StreamOpening opening,
+        DataReply reply,
+        IServerStreamWriter<StreamPiece> to,
+        CancellationToken cancel
+    )
+    {
+        var (output, exitCode) = opening.Call is null ? DataCallText.WriteReply(reply) : ("", 0);
+        if (output.Length > 0)
+        {
+            await to.WriteAsync(new StreamPiece { Data = Google.Protobuf.ByteString.CopyFromUtf8(output) }, cancel);
+        }
+
+        await to.WriteAsync(
+            new StreamPiece
+            {
+                End = new StreamEnd { ExitCode = exitCode, Reply = reply },
+            },
+            cancel
+        );
+    }
+
     private static Task SendAsync(IServerStreamWriter<StreamPiece> to, StreamPiece chunk, CancellationTokenSource lifetime)
     {
         lifetime.CancelAfter(IdleTimeout);
@@ -149,24 +180,33 @@ internal sealed class StreamServer(
                     $"This node's version of pryvd does not support the stream '{Clip.To(opening.What, Names.MaxName)}'."
                 )
             );
-        if (agent.Context is not { } context || await context.Session.ReadIndexAsync().WaitAsync(cancel) is null)
+        var request = await ResolveAsync(agent, node, opening, kind.IsForJobs, cancel);
+        return (await kind.BuildCommand(request, cancel), request.Context.Driver);
+    }
+
+    private static async Task<StreamRequest> ResolveAsync(
+        NodeAgent? agent,
+        string node,
+        StreamOpening opening,
+        bool needsJob,
+        CancellationToken cancel
+    )
+    {
+        if (agent?.Context is not { } context || await context.Session.ReadIndexAsync().WaitAsync(cancel) is null)
         {
             throw Errors.NoLeader("The data stream between the nodes could not be opened");
         }
 
         var state = context.Session.Store.Read().State;
         var job = NoJob;
-        if (kind.IsForJobs)
+        if (needsJob)
         {
             job = state.Jobs.GetValueOrDefault(opening.Job) is { IsOpen: true } open
                 ? open
                 : throw Errors.Conflict($"Job {opening.Job} is not running, so no stream can be opened for it.");
         }
 
-        return (
-            await kind.BuildCommand(new StreamRequest(state, job, new NodeId(node), context, opening), cancel),
-            context.Driver
-        );
+        return new StreamRequest(state, job, new NodeId(node), context, opening);
     }
 
     /// <summary>Resets the idle timeout on every read.</summary>

@@ -24,4 +24,7 @@ internal sealed record WorkRequest(Job Job, JobWork Work, bool IsResumed, bool I
 {
     /// <summary>A machine-readable result that the task can set. It is reported as <see cref="WorkResult.Code"/>.</summary>
     public string ResultCode { get; set; } = "";
+
+    /// <inheritdoc cref="WorkResult.Copy"/>
+    public string ResultCopy { get; set; } = "";
 }

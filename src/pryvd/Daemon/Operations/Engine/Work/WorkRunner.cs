@@ -68,11 +68,11 @@ internal sealed class WorkRunner(
             var recorded = memory.Find(work.Id);
             if (await find(job, work) is { } currentJob)
             {
-                await PersistAsync(work, WorkState.Running, recorded?.Detail ?? "", code: "", shutdown);
+                await PersistAsync(work, WorkState.Running, recorded?.Detail ?? "", finished: null, shutdown);
                 var isAfterBoot = recorded is not null && recorded.Boot != bootId;
                 var request = new WorkRequest(currentJob, work, recorded is not null, isAfterBoot, shutdown);
                 var (state, detail) = await DoAsync(request, lifetime.Token);
-                await PersistAsync(work, state, detail, request.ResultCode, shutdown);
+                await PersistAsync(work, state, detail, request, shutdown);
                 await (KindOf(work)?.After(shutdown) ?? Task.CompletedTask);
             }
         }
@@ -128,14 +128,21 @@ internal sealed class WorkRunner(
     /// Writes a task's state to disk, with the id of the boot during which the task first started. A failed write, for example on
     /// a full disk, is retried until it succeeds.
     /// </summary>
-    private async Task PersistAsync(JobWork work, WorkState state, string detail, string code, CancellationToken shutdown)
+    private async Task PersistAsync(
+        JobWork work,
+        WorkState state,
+        string detail,
+        WorkRequest? finished,
+        CancellationToken shutdown
+    )
     {
         var next = new WorkJournal.StartedWork(
             work.Id,
             memory.Find(work.Id)?.Boot ?? bootId,
             state,
             Clip.AtWord(detail, Job.MaxMessage),
-            code
+            finished?.ResultCode ?? "",
+            finished?.ResultCopy ?? ""
         );
         while (next != memory.Find(work.Id))
         {

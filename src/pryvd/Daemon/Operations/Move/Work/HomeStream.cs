@@ -17,11 +17,6 @@ internal static class HomeStream
     /// </summary>
     public static readonly StreamKind Snapshot = new(SnapshotRounds.Stream, WhenStoppedAsync);
 
-    /// <summary>The stream that reports the disk usage of the instance's data folder.</summary>
-    public static readonly StreamKind Size = new(CopySpaceCheck.StreamName, (request, cancel) =>
-        Task.Run(() => CopySpaceCheck.SizeCommand(HomeOf(request)), cancel)
-    );
-
     private static BoundedCommand SendSnapshot(StreamRequest request, string home)
     {
         var job = request.Job;

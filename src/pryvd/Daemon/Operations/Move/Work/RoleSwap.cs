@@ -1,11 +1,11 @@
-using System.Text;
+using Pryv.Internal.V1;
 using Pryvd.Agent.Data;
 using Pryvd.Agent.Mirroring;
 using Pryvd.Agent.Runner;
 using Pryvd.Commands;
 using Pryvd.Model.Components;
-using Pryvd.Model.Jobs;
 using Pryvd.Rpc;
+using Job = Pryvd.Model.Jobs.Job;
 
 namespace Pryvd.Operations.Work;
 
@@ -15,12 +15,7 @@ namespace Pryvd.Operations.Work;
 /// </summary>
 internal sealed class RoleSwap(AgentContext context, Job job, HomeSource home)
 {
-    private const string StreamName = "move-swap";
-
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
-
-    /// <summary>Checks that the sender can name its last position. In the final pass, ends the sender and prints that position.</summary>
-    public static readonly StreamKind Request = new(StreamName, ServeAsync);
 
     /// <summary>Returns whether the move can promote this node's standby. If so, the standby's journal has been applied.</summary>
     public async Task<bool> TryPrepareAsync(Assignment assignment, CancellationToken cancel)
@@ -44,51 +39,46 @@ internal sealed class RoleSwap(AgentContext context, Job job, HomeSource home)
         }
 
         var promoted = await context.StandbyManager.PromoteAsync(assignment, job.Id, cancel);
-        if (
-            end.Split(' ') is not [var stream, var text]
-            || stream != $"{promoted.Stream}"
-            || !(long.TryParse(text, out var position) && promoted.Position >= position)
-        )
+        if (end is null || end.Stream != promoted.Stream || promoted.Position < end.Position)
         {
             throw new WorkException("the standby has not received the last writes. Move the instance again when it is in sync");
         }
     }
 
-    private static async Task<BoundedCommand> ServeAsync(StreamRequest request, CancellationToken cancel)
+    public static async Task<DataReply> AnswerAsync(StreamRequest request, CancellationToken cancel)
     {
         var (home, instance) = (HomeStream.HomeOf(request), MoveJob.InstanceOf(request.Job));
         if (!MoveJob.IsFinalPass(request.Job))
         {
             var sender = request.Context.Self.Paths.MirrorSender(instance);
             var hasLog = MirrorLauncher.IsRunning(sender) && File.Exists(MirrorChangeLog.PathFor(home));
-            return hasLog ? Print("") : throw Errors.Conflict($"The mirror of {instance} keeps no record of its changes.");
+            return hasLog ? new DataReply() : throw Errors.Conflict($"The mirror of {instance} keeps no record of its changes.");
         }
 
         await HomeStream.UntilStoppedAsync(request, cancel);
         using var unmounted = await request.Context.Senders.SuspendAsync(instance, cancel);
         return MirrorChangeLog.Read(home)?.Periods[^1] is { End: { } position } last
-            ? Print($"{last.Stream} {position}")
+            ? new DataReply
+            {
+                MirrorEnd = new() { Stream = last.Stream, Position = position },
+            }
             : throw Errors.Conflict($"The mirror of {instance} has not ended cleanly.");
     }
 
-    private static BoundedCommand Print(string text) =>
-        new(["/bin/echo", text], new Dictionary<string, string>(), "/") { Timeout = StandbySchedule.ChangeTimeout };
-
-    private async Task<(string Output, string? Failure)> AskAsync(CancellationToken cancel)
+    private async Task<(MirrorEnd? End, string? Failure)> AskAsync(CancellationToken cancel)
     {
         for (var attempt = 1; ; attempt++)
         {
-            using var output = new MemoryStream();
-            var end = await home.ConnectAsync(StreamName, Stream.Null, output, cancel);
+            var end = await home.CallAsync(new DataCall { Swap = new() }, cancel);
             cancel.ThrowIfCancellationRequested();
             if (end.Failure is null)
             {
-                return (Encoding.UTF8.GetString(output.ToArray()).Trim(), null);
+                return (end.Reply?.MirrorEnd, null);
             }
 
             if (end.IsRefused || attempt == SourceResult.MaxFailures)
             {
-                return ("", ConnectionFailure.Reason(end.Failure));
+                return (null, ConnectionFailure.Reason(end.Failure));
             }
 
             await Task.Delay(RetryDelay, context.Session.Clock, cancel);

@@ -9,6 +9,7 @@ using Pryvd.Rpc;
 using Pryvd.Snapshots;
 using Job = Pryvd.Model.Jobs.Job;
 using Node = Pryvd.Model.Node;
+using RestoreAction = Pryvd.Model.Jobs.RestoreAction;
 
 namespace Pryvd.Operations.Work;
 
@@ -24,11 +25,14 @@ internal sealed class CopyFetch(AgentContext parts)
     private static readonly TimeSpan ReconnectTimeout = TimeSpan.FromMinutes(2);
 
     /// <summary>The RPC streams through which the source node sends an older copy of an instance's data.</summary>
-    public static readonly IReadOnlyList<StreamKind> Streams =
-    [
-        .. StreamsOf(CopyPrefix, Offer),
-        .. StreamsOf(PreUpdatePrefix, OfferPreUpdate),
-    ];
+    public static readonly IReadOnlyList<StreamKind> Streams = [StreamOf(CopyPrefix), StreamOf(PreUpdatePrefix)];
+
+    public static async Task<DataReply> MeasureAsync(StreamRequest request, CancellationToken cancel)
+    {
+        var copy = Offer(request);
+        using var open = await request.Context.StandbyManager.OpenAsync(copy, cancel);
+        return CopySpaceCheck.Measure(RequireIntact(request.Context, copy, open.Folder));
+    }
 
     /// <summary>Fetches the selected copy of the instance's data into the job's temporary (staging) folder.</summary>
     /// <returns>Text for the job's message that names the source node.</returns>
@@ -69,23 +73,24 @@ internal sealed class CopyFetch(AgentContext parts)
 
     private static Model.NodeId? PreUpdateNodeOf(Assignment assignment) => assignment.Rollback.Copy?.Node ?? assignment.Standby;
 
-    /// <param name="offer">Validates the request and returns the copy to send.</param>
-    private static IEnumerable<StreamKind> StreamsOf(string prefix, Func<StreamRequest, DataCopy> offer) =>
-        new[] { SnapshotRounds.Stream, CopySpaceCheck.StreamName }.Select(name => new StreamKind(
-            prefix + name,
-            (request, cancel) => Task.Run(() => SendAsync(request.Context, offer(request), name, cancel), cancel)
-        ));
+    private static StreamKind StreamOf(string prefix) =>
+        new(prefix + SnapshotRounds.Stream, (request, cancel) =>
+            Task.Run(() => SendAsync(request.Context, Offer(request), cancel), cancel)
+        );
 
-    private static async Task<BoundedCommand> SendAsync(
-        AgentContext parts,
-        DataCopy copy,
-        string stream,
-        CancellationToken cancel
-    ) => (await parts.StandbyManager.OpenAsync(copy, cancel)).ReadWith(folder => CommandOf(parts, copy, folder, stream));
+    private static async Task<BoundedCommand> SendAsync(AgentContext parts, DataCopy copy, CancellationToken cancel) =>
+        (await parts.StandbyManager.OpenAsync(copy, cancel)).ReadWith(folder => CommandOf(parts, copy, folder));
 
-    private static BoundedCommand CommandOf(AgentContext parts, DataCopy copy, string folder, string stream)
+    private static BoundedCommand CommandOf(AgentContext parts, DataCopy copy, string folder) =>
+        SnapshotProcess.Own.SendCopy(
+            RequireIntact(parts, copy, folder),
+            copy.Digest,
+            parts.Self.Paths.Standby(copy.Instance!.Value)
+        );
+
+    /// <returns>The folder.</returns>
+    private static string RequireIntact(AgentContext parts, DataCopy copy, string folder)
     {
-        var paths = parts.Self.Paths;
         if (CopyChecksum.Read(folder) is { IsDamaged: true } checksum && checksum.Digest == copy.Digest)
         {
             throw Errors.Conflict(
@@ -94,16 +99,17 @@ internal sealed class CopyFetch(AgentContext parts)
             );
         }
 
-        return stream == CopySpaceCheck.StreamName
-            ? CopySpaceCheck.SizeCommand(folder)
-            : SnapshotProcess.Own.SendCopy(folder, copy.Digest, paths.Standby(copy.Instance!.Value));
+        return folder;
     }
 
     private async Task<string> CopyLocalAsync(Job job, DataCopy copy, InstanceId instance, CancellationToken cancel)
     {
         var mayShareBlocks = Reflinks.AreSupported(Path.GetDirectoryName($"{parts.Self.Paths.Homes}/{copy.Folder}")!);
         using var open = await parts.StandbyManager.OpenAsync(copy, cancel, needsDisk: mayShareBlocks);
-        var source = new FolderSource(parts.Self.Name, parts.Driver, stream => CommandOf(parts, copy, open.Folder, stream));
+        var source = new FolderSource(parts.Self.Name, parts.Driver, _ => CommandOf(parts, copy, open.Folder))
+        {
+            Answer = (_, _) => Task.FromResult(CopySpaceCheck.Measure(RequireIntact(parts, copy, open.Folder))),
+        };
         var result = await TransferAsync(job, source, seed: open.Folder, instance, cancel);
         await open.CheckAsync(cancel);
         return result;
@@ -170,23 +176,23 @@ internal sealed class CopyFetch(AgentContext parts)
         return $"from node {parts.Self.Name}";
     }
 
+    /// <summary>Returns the copy that the job's task fetches from this node to the caller.</summary>
     private static DataCopy Offer(StreamRequest request)
     {
         var self = request.Context.Self;
-        if (
-            request.Job.Work is not { Action: Model.Jobs.JobWork.Fetch } work
-            || work.Node != request.Caller
-            || work.Command.Split(' ') is not [var name, var text]
-            || !InstanceId.TryParse(name, out var instance)
-            || CopySource.Parse(text) is not { } source
-            || source.Node != self.Node
-        )
+        var task = request.Job.Work is { } work && work.Node == request.Caller ? RestoreTasks.Find(work) : null;
+        if (task is { Action: RestoreAction.FetchPreUpdate })
+        {
+            return OfferPreUpdate(request);
+        }
+
+        if (task is not { Action: RestoreAction.FetchCopy } || task.Node != self.Node)
         {
             throw Errors.Conflict($"Job {request.Job.Id} does not fetch a copy from node {self.Name} to node {request.Caller}.");
         }
 
-        return Find(request.Context, request.Job, source, instance)
-            ?? throw Errors.Conflict($"Node {self.Name} no longer has copy {source.Id}.");
+        return Find(request.Context, request.Job, new CopySource(self.Node, task.Copy), task.Instance)
+            ?? throw Errors.Conflict($"Node {self.Name} no longer has copy {task.Copy}.");
     }
 
     private static DataCopy OfferPreUpdate(StreamRequest request)

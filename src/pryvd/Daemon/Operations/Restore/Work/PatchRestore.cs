@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text;
 using System.Text.Json.Serialization;
 using Microsoft.Extensions.Logging;
 using Pryv.Internal.V1;
@@ -39,7 +38,7 @@ internal sealed partial class PatchRestore(AgentContext context, Job job, Assign
         RecordFile.Read(PlanPath, PlanFormat.Default.PatchPlan) ?? throw new WorkException($"{PlanPath} is damaged");
 
     /// <summary>Prepares the restore while the instance runs.</summary>
-    /// <param name="copy">The id of a copy, or <see cref="RestoreJob.PreUpdate"/>.</param>
+    /// <param name="copy">The id of a copy, or empty for the copy from before the update.</param>
     /// <returns>A summary, or null if all data must be copied instead.</returns>
     public async Task<string?> TryPlanAsync(NodeId? source, string copy, CancellationToken cancel)
     {
@@ -85,7 +84,8 @@ internal sealed partial class PatchRestore(AgentContext context, Job job, Assign
             RecordFile.Write(PlanPath, plan, PlanFormat.Default.PatchPlan);
             new PendingThaws(context.Self.Paths).Write(assignment.Instance);
             var source = new NodeId(plan.Node);
-            await ApplyAsync(source, source == context.Self.Node ? plan.Copy : $"{plan.Copy} {plan.Previous}", marker, cancel);
+            var range = new PatchRange { WantedCopy = plan.Copy, PresentCopy = source == context.Self.Node ? "" : plan.Previous };
+            await ApplyAsync(source, range, marker, cancel);
         }
 
         return plan.Previous!;
@@ -103,7 +103,15 @@ internal sealed partial class PatchRestore(AgentContext context, Job job, Assign
 
         var tried = await KeepPresentAsync(CatchUpTimeout, cancel);
         var (_, _, marker) = await DescribeAsync(Standby, plan.Previous!, cancel);
-        await ApplyAsync(Standby, $"{plan.Previous} {tried}", marker with { IsReturned = true }, cancel);
+        await ApplyAsync(
+            Standby,
+            new PatchRange { WantedCopy = plan.Previous, PresentCopy = tried },
+            marker with
+            {
+                IsReturned = true,
+            },
+            cancel
+        );
         return tried;
     }
 
@@ -154,10 +162,18 @@ internal sealed partial class PatchRestore(AgentContext context, Job job, Assign
     /// <summary>
     /// The sender restarts, and learns no standby until the patch is applied. A failover therefore finds the data from before it.
     /// </summary>
-    private async Task ApplyAsync(NodeId source, string copies, HomeMarker marker, CancellationToken cancel)
+    private async Task ApplyAsync(NodeId source, PatchRange range, HomeMarker marker, CancellationToken cancel)
     {
         var (patch, markerFolder) = ($"{Staging}/patch", $"{Staging}/marker");
-        await ReadAsync(source, PatchSource.Send, copies, () => File.Create(patch), cancel);
+        var reader = ReaderOf(source, range);
+        if (
+            await reader.ReadAsync(PatchSource.Stream.Name, () => File.Create(patch), SyncTimeout, cancel) is
+            { ExitCode: not 0 } end
+        )
+        {
+            throw new WorkException($"the history on {reader.Name} cannot be read: {end.LastWords}");
+        }
+
         using (var file = Mirror.Files.Descriptor.OpenPath(patch, Mirror.Files.Posix.ReadOnly))
         {
             file.Flush();
@@ -176,40 +192,29 @@ internal sealed partial class PatchRestore(AgentContext context, Job job, Assign
         (await context.Senders.UseForStartAsync(assignment.Instance, cancel))?.Dispose();
     }
 
-    private Task<string> KeepPresentAsync(TimeSpan timeout, CancellationToken cancel) =>
-        AskAsync(Standby, PatchSource.KeepPresent, $"{(int)timeout.TotalSeconds}", cancel);
+    private async Task<string> KeepPresentAsync(TimeSpan timeout, CancellationToken cancel)
+    {
+        var call = new DataCall { KeepPresent = new() { TimeoutSeconds = (int)timeout.TotalSeconds } };
+        return (await ReaderOf(Standby).CallAsync(call, cancel)).Copy;
+    }
 
     private async Task<(string Id, long Bytes, HomeMarker Marker)> DescribeAsync(
         NodeId node,
         string copy,
         CancellationToken cancel
     ) =>
-        (await AskAsync(node, PatchSource.Describe, copy, cancel)).Split(' ') is [var id, var size, var marker]
-        && long.TryParse(size, NumberStyles.None, CultureInfo.InvariantCulture, out var bytes)
-            ? (id, bytes, HomeMarker.Parse(Convert.FromBase64String(marker)))
+        await ReaderOf(node).CallAsync(new DataCall { DescribePatch = new() { Copy = copy } }, cancel) is { Patch: { } patch }
+            ? (patch.Copy, patch.Bytes, HomeMarker.Parse(patch.Marker.ToByteArray()))
             : throw new WorkException("the node with the history did not report the size of the changes");
 
-    private async Task<string> AskAsync(NodeId node, string stream, string arguments, CancellationToken cancel)
-    {
-        var output = Stream.Null;
-        await ReadAsync(node, stream, arguments, () => output = new MemoryStream(), cancel);
-        return Encoding.UTF8.GetString(((MemoryStream)output).ToArray()).Trim();
-    }
-
-    private async Task ReadAsync(NodeId node, string stream, string arguments, Func<Stream> open, CancellationToken cancel)
+    /// <param name="range">The patch that the reader's stream sends. Calls need none.</param>
+    private SourceReader ReaderOf(NodeId node, PatchRange? range = null)
     {
         IHomeSource source;
         if (node == context.Self.Node)
         {
-            try
-            {
-                var command = await new PatchSource(context, job, assignment).BuildCommandAsync(stream, arguments, cancel);
-                source = new FolderSource(context.Self.Name, context.Driver, _ => command);
-            }
-            catch (Grpc.Core.RpcException refusal)
-            {
-                throw new WorkException(refusal.Status.Detail);
-            }
+            var local = new PatchSource(context, job, assignment);
+            source = new FolderSource(context.Self.Name, context.Driver, _ => local.Send(range!)) { Answer = local.AnswerAsync };
         }
         else
         {
@@ -219,16 +224,11 @@ internal sealed partial class PatchRestore(AgentContext context, Job job, Assign
             {
                 What = what,
                 Job = job.Id,
-                Since = arguments,
+                Patch = range,
             });
         }
 
-        if (
-            await new SourceReader(source, progress: null).ReadAsync(stream, open, SyncTimeout, cancel) is { ExitCode: not 0 } end
-        )
-        {
-            throw new WorkException($"the history on {source.Name} cannot be read: {end.LastWords}");
-        }
+        return new SourceReader(source, progress: null) { MaxWait = SyncTimeout };
     }
 
     [JsonSerializable(typeof(PatchPlan))]

@@ -1,4 +1,6 @@
 using System.Globalization;
+using Google.Protobuf;
+using Pryv.Internal.V1;
 using Pryvd.Agent.Data;
 using Pryvd.Agent.Mirroring;
 using Pryvd.Agent.Runner;
@@ -15,38 +17,28 @@ namespace Pryvd.Operations.Work;
 /// </summary>
 internal sealed class PatchSource(AgentContext context, Model.Jobs.Job job, Assignment assignment)
 {
-    /// <summary>Takes the id of a copy. Prints that id, the size of the patch, and the copy's marker in Base64.</summary>
-    public const string Describe = "patch-describe";
-
-    /// <summary>Takes the id of the wanted copy, and that of the copy that the data equals, if there is one.</summary>
-    public const string Send = "patch-send";
-
-    /// <summary>Takes a time limit in seconds. Keeps the stopped instance's data as a point, and prints its id.</summary>
-    public const string KeepPresent = "patch-keep-present";
-
-    public static readonly IReadOnlyList<StreamKind> Streams =
-    [
-        .. new[] { Describe, Send, KeepPresent }.Select(name => new StreamKind(name, (request, cancel) =>
-            Task.Run(() => For(request).BuildCommandAsync(name, request.Opening.Since, cancel), cancel)
-        )),
-    ];
+    /// <summary>Sends the patch from the present data to the wanted copy.</summary>
+    public static readonly StreamKind Stream = new("patch-send", (request, cancel) =>
+        Task.Run(() => For(request).Send(request.Opening.Patch ?? DataCallText.ReadPatch(request.Opening)), cancel)
+    );
 
     private InstanceId Instance => assignment.Instance;
 
-    public async Task<BoundedCommand> BuildCommandAsync(string stream, string arguments, CancellationToken cancel) =>
-        (stream, arguments.Split(' ')) switch
-        {
-            (Describe, [var copy]) => Print(await DescribeAsync(Find(copy), cancel)),
-            (Send, [var copy]) => Compare(PatchProgram.Write, Find(copy), later: null),
-            (Send, [var copy, var later]) => Compare(PatchProgram.Write, Find(copy), Find(later)),
-            (KeepPresent, [var limit])
-                when int.TryParse(limit, NumberStyles.None, CultureInfo.InvariantCulture, out var seconds) => Print(
-                await KeepPresentAsync(TimeSpan.FromSeconds(Math.Min(seconds, TimeSpan.SecondsPerDay)), cancel)
-            ),
-            _ => throw Errors.Invalid($"The arguments of {stream} are not valid."),
-        };
+    public BoundedCommand Send(PatchRange range) =>
+        Compare(PatchProgram.Write, Find(range.WantedCopy), range.PresentCopy.Length > 0 ? Find(range.PresentCopy) : null);
 
-    private static PatchSource For(StreamRequest request) =>
+    public async Task<DataReply> AnswerAsync(DataCall call, CancellationToken cancel)
+    {
+        if (call.DescribePatch is { } describe)
+        {
+            return new DataReply { Patch = await DescribeAsync(Find(describe.Copy), cancel) };
+        }
+
+        var timeout = TimeSpan.FromSeconds(Math.Clamp(call.KeepPresent.TimeoutSeconds, 0, TimeSpan.SecondsPerDay));
+        return new DataReply { Copy = await KeepPresentAsync(timeout, cancel) };
+    }
+
+    public static PatchSource For(StreamRequest request) =>
         request.Job.Kind == RestoreJob.Kind.Name
         && JobRules.InstanceOf(request.Job.Subjects[0]) is { } instance
         && request.State.Running.Assignments.Find(instance) is { } assignment
@@ -57,9 +49,7 @@ internal sealed class PatchSource(AgentContext context, Model.Jobs.Job job, Assi
                 $"Job {request.Job.Id} does not restore an instance whose standby is on {request.Context.Self.Name}."
             );
 
-    private static BoundedCommand Print(string text) =>
-        new(["/bin/echo", text], new Dictionary<string, string>(), "/") { Timeout = TimeSpan.FromMinutes(1) };
-
+    /// <param name="id">Empty for the copy from before the update.</param>
     private DataCopy Find(string id)
     {
         var preUpdate = context.StandbyManager.FindPreUpdateCopy(Instance, RestoreJob.SnapshotTimeOf(job));
@@ -69,7 +59,7 @@ internal sealed class PatchSource(AgentContext context, Model.Jobs.Job job, Assi
             .Where(copy =>
                 copy.Instance == Instance && copy.Role is CopyRole.History or CopyRole.PreUpdate && CopyPolicy.IsGood(copy)
             )
-            .FirstOrDefault(copy => id == RestoreJob.PreUpdate ? FolderOf(copy) == preUpdate : copy.Id == id)
+            .FirstOrDefault(copy => id.Length == 0 ? FolderOf(copy) == preUpdate : copy.Id == id)
             ?? throw Errors.Conflict($"The history of {Instance} on {context.Self.Name} no longer has that state.");
     }
 
@@ -87,7 +77,7 @@ internal sealed class PatchSource(AgentContext context, Model.Jobs.Job job, Assi
         return MirrorLauncher.CommandFor(mode, work, tree, $"{laterPoint}", $"{point}", HomeMarker.FileName);
     }
 
-    private async Task<string> DescribeAsync(DataCopy copy, CancellationToken cancel)
+    private async Task<PatchDescription> DescribeAsync(DataCopy copy, CancellationToken cancel)
     {
         var measure = Compare(PatchProgram.Measure, copy, later: null) with
         {
@@ -96,9 +86,18 @@ internal sealed class PatchSource(AgentContext context, Model.Jobs.Job job, Assi
             IncludesStderr = true,
         };
         var end = await measure.RunAsync(cancel);
-        return end.ExitCode == 0
-            ? $"{copy.Id} {end.LastLine} {Convert.ToBase64String(await File.ReadAllBytesAsync($"{FolderOf(copy)}/{HomeMarker.FileName}", cancel))}"
-            : throw Errors.Conflict($"The changes since copy {copy.Id} cannot be undone: {end.LastLine}");
+        if (end.ExitCode != 0 || !long.TryParse(end.LastLine, NumberStyles.None, CultureInfo.InvariantCulture, out var bytes))
+        {
+            throw Errors.Conflict($"The changes since copy {copy.Id} cannot be undone: {end.LastLine}");
+        }
+
+        var marker = await File.ReadAllBytesAsync($"{FolderOf(copy)}/{HomeMarker.FileName}", cancel);
+        return new PatchDescription
+        {
+            Copy = copy.Id,
+            Bytes = bytes,
+            Marker = ByteString.CopyFrom(marker),
+        };
     }
 
     private async Task<string> KeepPresentAsync(TimeSpan timeout, CancellationToken cancel)
@@ -107,7 +106,7 @@ internal sealed class PatchSource(AgentContext context, Model.Jobs.Job job, Assi
         limit.CancelAfter(timeout);
         try
         {
-            await new RestorePointStream(context, Instance, limit.Token).SyncAsync();
+            await new RestorePointCopier(context, Instance, limit.Token).SyncAsync();
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {

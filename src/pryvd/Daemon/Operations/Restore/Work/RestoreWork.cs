@@ -27,8 +27,8 @@ internal sealed class RestoreWork(AgentContext context, BackupProcessRunner back
 
     private async Task<string> FetchAsync(WorkRequest request, CancellationToken cancel)
     {
-        var arguments = request.Work.Command.Split(' ');
-        var assignment = backupRunner.RequireLocalAssignment(arguments[0]);
+        var task = TaskOf(request);
+        var assignment = backupRunner.RequireLocalAssignment($"{task.Instance}");
         if (MountedHome.FindError(context.Self.Paths.Home(assignment.Instance)) is { } mounted)
         {
             throw new WorkException(mounted);
@@ -41,7 +41,7 @@ internal sealed class RestoreWork(AgentContext context, BackupProcessRunner back
             new BackupTaskSpec
             {
                 Action = BackupTaskSpec.Fetch,
-                Copy = arguments[^1],
+                Copy = task.Copy,
                 Target = folder,
                 Subject = $"{origin.First}",
                 Cluster = BackupLocations.NameOf(context.Session.Store.Read().State.Cluster!),
@@ -50,28 +50,29 @@ internal sealed class RestoreWork(AgentContext context, BackupProcessRunner back
                 ReserveBytes = origin == assignment.Instance ? 0 : CloneDiskGuard.ReserveOf(context.Self.Paths),
             }
         );
-        var summary = await TryPlanPatchAsync(request.Job, assignment, arguments[^1], cancel)
-            ?? CopySource.Parse(arguments[^1]) switch
-            {
-                { } source => await new CopyFetch(context).RunAsync(request.Job, source, assignment.Instance, cancel),
-                _ when arguments[^1] == RestoreJob.PreUpdate => await new CopyFetch(context).FetchPreUpdateAsync(
-                    request.Job,
-                    assignment,
-                    cancel
-                ),
-                _ => await backupRunner.RunAsync(request, _ => Task.FromResult(prepared), cancel),
-            };
-        if (
-            MayBeWrittenByContainer(assignment, origin)
-            && CopySource.Parse(arguments[^1]) is null
-            && arguments[^1] != RestoreJob.PreUpdate
-        )
+        var copies = new CopyFetch(context);
+        var holder = task.Action == RestoreAction.FetchPreUpdate ? copies.FindPreUpdateNode(request.Job, assignment) : task.Node;
+        var summary = await new PatchRestore(context, request.Job, assignment).TryPlanAsync(holder, task.Copy, cancel)
+            ?? await (
+                task.Action switch
+                {
+                    RestoreAction.FetchCopy => copies.RunAsync(
+                        request.Job,
+                        new CopySource(holder!.Value, task.Copy),
+                        task.Instance,
+                        cancel
+                    ),
+                    RestoreAction.FetchPreUpdate => copies.FetchPreUpdateAsync(request.Job, assignment, cancel),
+                    _ => backupRunner.RunAsync(request, _ => Task.FromResult(prepared), cancel),
+                }
+            );
+        if (task.Action == RestoreAction.FetchBackup && MayBeWrittenByContainer(assignment, origin))
         {
             ReplicaHomes.RemoveUntrusted(folder);
         }
 
         ReplicaHomes.MarkRestored(folder);
-        if (origin == assignment.Instance && arguments[^1] != RestoreJob.PreUpdate)
+        if (origin == assignment.Instance && task.Action != RestoreAction.FetchPreUpdate)
         {
             RestoredPasswords.Mark(context.Session.Store.Read().State, assignment, folder);
         }
@@ -107,17 +108,10 @@ internal sealed class RestoreWork(AgentContext context, BackupProcessRunner back
         return error.Length > 0 ? throw new WorkException($"{summary}; {error}") : summary;
     }
 
-    private Task<string?> TryPlanPatchAsync(Job job, Assignment assignment, string copy, CancellationToken cancel)
-    {
-        var (node, id) = CopySource.Parse(copy) switch
-        {
-            { } source => (source.Node, source.Id),
-            _ => (copy == RestoreJob.PreUpdate ? new CopyFetch(context).FindPreUpdateNode(job, assignment) : null, copy),
-        };
-        return new PatchRestore(context, job, assignment).TryPlanAsync(node, id, cancel);
-    }
+    private static RestoreTask TaskOf(WorkRequest request) =>
+        RestoreTasks.Find(request.Work) ?? throw new WorkException("this node's version of pryvd does not understand the task");
 
-    /// <returns>The start of the task's result, which tells the job where the previous data is.</returns>
+    /// <returns>The id of the copy with the previous data, or an empty text if its folder was set aside.</returns>
     private async Task<string> PutAsync(HomeSwapper homes, Job job, Assignment assignment, CancellationToken cancel)
     {
         var patch = new PatchRestore(context, job, assignment);
@@ -134,7 +128,7 @@ internal sealed class RestoreWork(AgentContext context, BackupProcessRunner back
             RestoredPasswords.Mark(context.Session.Store.Read().State, assignment, home);
         }
 
-        return $"{RestoreJob.PreviousCopyPrefix}{previous} ";
+        return previous;
     }
 
     /// <summary>
@@ -217,30 +211,27 @@ internal sealed class RestoreWork(AgentContext context, BackupProcessRunner back
             async () =>
             {
                 var homes = new HomeSwapper(context.Self.Paths, context.Session.ClusterId);
-                var arguments = request.Work.Command.Split(' ');
-                var assignment = (
-                    InstanceId.TryParse(arguments[^1], out var instance)
-                        ? context.Session.Store.Read().State.Running.Assignments.Find(instance)
-                        : null
-                ) ?? throw new WorkException($"{arguments[^1]} is no longer on this node");
-                switch (arguments[0])
+                var (instance, action) = TaskOf(request);
+                var assignment = context.Session.Store.Read().State.Running.Assignments.Find(instance)
+                    ?? throw new WorkException($"{instance} is no longer on this node");
+                switch (action)
                 {
-                    case RestoreJob.Back:
+                    case RestoreAction.PutBack:
                         return await RollBackAsync(homes, assignment, request.Job, cancel);
-                    case RestoreJob.Merged:
+                    case RestoreAction.Merge:
                         await ReplicaHomes.MergeAsync(
                             context.Self.Paths.Staging(instance, request.Job.Id),
                             context.Self.Paths.Home(instance)
                         );
                         break;
-                    case RestoreJob.Empty:
+                    case RestoreAction.Empty:
                         homes.Empty(assignment, request.Job.Id, context.Session.Time.Now);
                         break;
                     default:
                         // Record that the current data folder has no data of removed users. Do this before replacing the folder,
                         // because undoing the restore may put it back in use.
                         _removedUsers.TryMarkClean(assignment.Instance);
-                        var previous = await PutAsync(homes, request.Job, assignment, cancel);
+                        request.ResultCopy = await PutAsync(homes, request.Job, assignment, cancel);
                         var notice =
                             !assignment.Spec.Hooks.ContainsKey(HookNames.Delete)
                             && _removedUsers.FindInHome(assignment.Instance) is { Count: > 0 } removedUsers
@@ -248,7 +239,7 @@ internal sealed class RestoreWork(AgentContext context, BackupProcessRunner back
                                 : _removedUsers
                                     .Check(assignment, HomeMarker.Read(context.Self.Paths.Home(assignment.Instance)))
                                     .Notice;
-                        return previous + notice;
+                        return RestoreTaskText.WriteResult(request.Work, request.ResultCopy, notice);
                 }
 
                 return "";

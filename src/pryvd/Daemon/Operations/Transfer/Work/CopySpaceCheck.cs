@@ -1,6 +1,5 @@
 using System.Globalization;
-using System.Text;
-using Pryvd.Agent.Runner;
+using Pryv.Internal.V1;
 using Pryvd.Hosting;
 
 namespace Pryvd.Operations.Work;
@@ -8,22 +7,10 @@ namespace Pryvd.Operations.Work;
 /// <summary>Checks whether this node has enough disk space for an instance's data from another node.</summary>
 internal static class CopySpaceCheck
 {
-    /// <summary>Name of the stream that reports the size of the data.</summary>
-    public const string StreamName = "home-size";
-
     /// <summary>Disk space that must remain free for this node's Raft log and cluster state.</summary>
     private const long ReservedBytes = 256L << 20;
 
-    /// <summary>Returns the command that answers the stream on the source node.</summary>
-    public static BoundedCommand SizeCommand(string folder) =>
-        new(
-            ["/bin/echo", DirectoryTree.Size(folder).ToString(CultureInfo.InvariantCulture)],
-            new Dictionary<string, string>(),
-            "/"
-        )
-        {
-            Timeout = TimeSpan.FromMinutes(1),
-        };
+    public static DataReply Measure(string folder) => new() { Bytes = DirectoryTree.Size(folder) };
 
     /// <summary>Whether the disk that contains the folder has enough free space to duplicate the folder.</summary>
     public static bool HasSpaceForCopy(string folder) =>
@@ -63,16 +50,8 @@ internal static class CopySpaceCheck
         }
     }
 
-    private static async Task<long> SizeAsync(SourceReader source, CancellationToken cancel)
-    {
-        var output = Stream.Null;
-        _ = await source.ReadAsync(StreamName, () => output = new MemoryStream(), source.MaxWait, cancel);
-        return long.TryParse(
-            Encoding.UTF8.GetString(((MemoryStream)output).ToArray()).Split('\t')[0],
-            CultureInfo.InvariantCulture,
-            out var size
-        )
-            ? size
+    private static async Task<long> SizeAsync(SourceReader source, CancellationToken cancel) =>
+        await source.CallAsync(new DataCall { Measure = new() }, cancel) is { HasBytes: true } reply
+            ? reply.Bytes
             : throw new WorkException($"node {source.Name} did not report the size of the data");
-    }
 }

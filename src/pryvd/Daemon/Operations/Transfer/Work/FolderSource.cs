@@ -12,6 +12,22 @@ internal sealed class FolderSource(string name, IDriver? driver, Func<string, Bo
 {
     public string Name => name;
 
+    /// <summary>Answers a call, or refuses it with an <see cref="RpcException"/>.</summary>
+    public Func<DataCall, CancellationToken, Task<DataReply>> Answer { get; init; } =
+        (call, _) => throw new InvalidOperationException($"This folder does not answer the call {call.KindCase}.");
+
+    public async Task<SourceResult> CallAsync(DataCall call, CancellationToken cancel)
+    {
+        try
+        {
+            return new SourceResult(null, new StreamEnd { Reply = await Answer(call, cancel) });
+        }
+        catch (RpcException refused)
+        {
+            return new SourceResult(refused, null);
+        }
+    }
+
     public async Task<SourceResult> ConnectAsync(string streamName, Stream up, Stream down, CancellationToken cancel)
     {
         await using (down)

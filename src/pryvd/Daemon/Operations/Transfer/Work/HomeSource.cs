@@ -1,3 +1,4 @@
+using System.Text;
 using Grpc.Core;
 using Pryv.Internal.V1;
 using Pryvd.Model;
@@ -11,13 +12,31 @@ internal sealed class HomeSource(ClusterSession session, Node node, Func<string,
 {
     public string Name => node.Name;
 
-    public async Task<SourceResult> ConnectAsync(string what, Stream up, Stream down, CancellationToken cancel)
+    public Task<SourceResult> ConnectAsync(string streamName, Stream up, Stream down, CancellationToken cancel) =>
+        ConnectAsync(open(streamName), up, down, cancel);
+
+    public async Task<SourceResult> CallAsync(DataCall call, CancellationToken cancel)
     {
+        var opening = open(DataCallText.NameOf(call));
+        opening.Call = call;
+        using var output = new MemoryStream();
+        var result = await ConnectAsync(opening, Stream.Null, output, cancel);
+        if (result.Exit is { Reply: null } exit)
+        {
+            exit.Reply = DataCallText.ReadReply(call, Encoding.UTF8.GetString(output.ToArray()), exit.ExitCode);
+        }
+
+        return result;
+    }
+
+    private async Task<SourceResult> ConnectAsync(StreamOpening opening, Stream up, Stream down, CancellationToken cancel)
+    {
+        DataCallText.AddArguments(opening);
         try
         {
             using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(cancel);
             using var call = session.Channels.Streams(node.Id.Value, node.Address).Join(cancellationToken: lifetime.Token);
-            await call.RequestStream.WriteAsync(new StreamPiece { Opening = open(what) }, lifetime.Token);
+            await call.RequestStream.WriteAsync(new StreamPiece { Opening = opening }, lifetime.Token);
             var sending = SendAsync(up, call.RequestStream, lifetime.Token);
             var end = await StreamCopy.ReceiveAsync(call.ResponseStream, down, lifetime.Token);
 

@@ -14,6 +14,9 @@ internal interface IHomeSource
     /// <param name="down">Receives the process's output and is closed when the process exits.</param>
     /// <param name="cancel">Stops the process.</param>
     Task<SourceResult> ConnectAsync(string streamName, Stream up, Stream down, CancellationToken cancel);
+
+    /// <summary>Asks the source node itself. The result has a <see cref="SourceResult.Reply"/> unless the call has failed.</summary>
+    Task<SourceResult> CallAsync(DataCall call, CancellationToken cancel);
 }
 
 /// <summary>The result of a process on the source node.</summary>
@@ -25,6 +28,8 @@ internal sealed record SourceResult(RpcException? Failure, StreamEnd? Exit)
 {
     /// <summary>Number of failed attempts after which the transfer fails.</summary>
     public const int MaxFailures = 4;
+
+    public DataReply? Reply => Exit?.Reply;
 
     /// <summary>
     /// Whether the connection broke or the node is down, as opposed to a process that hung or could not be run.

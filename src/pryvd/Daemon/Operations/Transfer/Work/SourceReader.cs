@@ -19,13 +19,27 @@ internal sealed class SourceReader(IHomeSource source, CopyProgress? progress)
     /// <returns>The exit status of the remote process.</returns>
     /// <exception cref="WorkException">The node rejects the request, its process fails repeatedly, or it is unreachable for too
     /// long.</exception>
-    public async Task<StreamEnd> ReadAsync(string streamName, Func<Stream> open, TimeSpan retryTimeout, CancellationToken cancel)
+    public Task<StreamEnd> ReadAsync(string streamName, Func<Stream> open, TimeSpan retryTimeout, CancellationToken cancel) =>
+        RetryAsync(
+            async () =>
+            {
+                await using var output = open();
+                return await source.ConnectAsync(streamName, Stream.Null, output, cancel);
+            },
+            retryTimeout,
+            cancel
+        );
+
+    /// <exception cref="WorkException">The node rejects the call, or it is unreachable for longer than <see cref="MaxWait"/>.</exception>
+    public async Task<DataReply> CallAsync(DataCall call, CancellationToken cancel) =>
+        (await RetryAsync(() => source.CallAsync(call, cancel), MaxWait, cancel)).Reply;
+
+    private async Task<StreamEnd> RetryAsync(Func<Task<SourceResult>> attempt, TimeSpan retryTimeout, CancellationToken cancel)
     {
         var failures = 0;
         for (var lostAt = 0L; ; await Task.Delay(RetryDelay, TimeProvider.System, cancel))
         {
-            await using var output = open();
-            var end = await source.ConnectAsync(streamName, Stream.Null, output, cancel);
+            var end = await attempt();
             cancel.ThrowIfCancellationRequested();
             if (end.Exit is { } exit)
             {

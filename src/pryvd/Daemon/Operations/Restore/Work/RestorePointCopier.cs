@@ -8,12 +8,10 @@ namespace Pryvd.Operations.Work;
 
 /// <summary>
 /// Copies the files of an instance just before a deploy: into its history, or else into a backup if they belong to an archived
-/// database. The stream carries no data, and ends when the copy exists.
+/// database.
 /// </summary>
-internal sealed class RestorePointStream(AgentContext context, InstanceId instance, CancellationToken cancel)
+internal sealed class RestorePointCopier(AgentContext context, InstanceId instance, CancellationToken cancel)
 {
-    public static readonly StreamKind Kind = new("restore-point", ServeAsync) { IsForJobs = false };
-
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
@@ -37,14 +35,14 @@ internal sealed class RestorePointStream(AgentContext context, InstanceId instan
             ? FrequentBackupSchedule.NodeOf(state, assignment)
             : null;
 
-    private static async Task<BoundedCommand> ServeAsync(StreamRequest request, CancellationToken cancel)
+    public static async Task<Pryv.Internal.V1.DataReply> AnswerAsync(StreamRequest request, CancellationToken cancel)
     {
         var assignment = request.State.Running.Assignments.Find(RequestParser.ParseInstance(request.Opening.Replica))
             ?? throw Errors.NotFound("the instance no longer exists");
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         limit.CancelAfter(Timeout);
-        await new RestorePointStream(request.Context, assignment.Instance, limit.Token).CopyAsync(request.State, assignment);
-        return new BoundedCommand(["/bin/true"], new Dictionary<string, string>(), "/") { Timeout = Timeout };
+        await new RestorePointCopier(request.Context, assignment.Instance, limit.Token).CopyAsync(request.State, assignment);
+        return new();
     }
 
     private async Task CopyAsync(ClusterState state, Assignment assignment)

@@ -1,0 +1,60 @@
+using System.Globalization;
+using Pryvd.Model.Components;
+using Pryvd.Model.Jobs;
+
+namespace Pryvd.Operations;
+
+/// <summary>
+/// A <see cref="RestoreTask"/> and its result as words, for nodes of 0.9 and the jobs that they have begun. The file ends with the
+/// support of that release.
+/// </summary>
+public static class RestoreTaskText
+{
+    private const string PreviousPrefix = "previous=";
+
+    private static readonly Dictionary<RestoreAction, string> Modes = new()
+    {
+        [RestoreAction.Put] = "restored",
+        [RestoreAction.Merge] = "merged",
+        [RestoreAction.Empty] = "empty",
+        [RestoreAction.PutBack] = "back",
+    };
+
+    public static string Write(RestoreTask task) =>
+        task.Action switch
+        {
+            RestoreAction.FetchBackup => $"{task.Instance} {task.Copy}",
+            RestoreAction.FetchCopy => $"{task.Instance} {new CopySource(task.Node!.Value, task.Copy)}",
+            RestoreAction.FetchPreUpdate => $"{task.Instance} {task.SnapshotTimeMs} {RestoreJob.PreUpdate}",
+            _ => $"{Modes[task.Action]} {task.Instance}",
+        };
+
+    public static RestoreTask? Read(JobWork work)
+    {
+        var words = work.Command.Split(' ');
+        if (work.Action == JobWork.Fetch && InstanceId.TryParse(words[0], out var instance))
+        {
+            var hasTime = long.TryParse(words.ElementAtOrDefault(1), CultureInfo.InvariantCulture, out var snapshotTimeMs);
+            return RestoreTasks.Fetch(instance, words[^1], hasTime ? snapshotTimeMs : 0);
+        }
+
+        return work.Action == JobWork.Put && InstanceId.TryParse(words[^1], out instance) && Modes.ContainsValue(words[0])
+            ? new RestoreTask(instance, Modes.First(mode => mode.Value == words[0]).Key)
+            : null;
+    }
+
+    /// <summary>Returns the detail of a result, which must name the copy with the previous data if the work was given as words.</summary>
+    public static string WriteResult(JobWork work, string previousCopy, string notice) =>
+        work.Restore is null && previousCopy.Length > 0 ? $"{PreviousPrefix}{previousCopy} {notice}" : notice;
+
+    public static WorkResult ReadResult(JobWork work, WorkResult result)
+    {
+        if (work.Restore is not null || !result.Detail.StartsWith(PreviousPrefix, StringComparison.Ordinal))
+        {
+            return result;
+        }
+
+        var words = result.Detail[PreviousPrefix.Length..].Split(' ', 2);
+        return result with { Copy = words[0], Detail = words.ElementAtOrDefault(1) ?? "" };
+    }
+}

@@ -1,0 +1,37 @@
+using Pryv.Internal.V1;
+using Pryvd.Rpc;
+using Kind = Pryv.Internal.V1.DataCall.KindOneofCase;
+
+namespace Pryvd.Operations.Work;
+
+/// <summary>Answers the calls of other nodes about an instance's data. Each handler checks that the caller may ask.</summary>
+internal static class DataCalls
+{
+    public static bool NeedsJob(DataCall call, StreamOpening opening) =>
+        call.KindCase is Kind.Swap or Kind.DescribePatch or Kind.KeepPresent
+        || (call.KindCase == Kind.Measure && opening.Job != 0);
+
+    /// <exception cref="Grpc.Core.RpcException">The call is refused.</exception>
+    public static Task<DataReply> AnswerAsync(StreamRequest request, DataCall call, CancellationToken cancel) =>
+        call.KindCase switch
+        {
+            Kind.Measure => MeasureAsync(request, cancel),
+            Kind.Swap => RoleSwap.AnswerAsync(request, cancel),
+            Kind.DescribePatch or Kind.KeepPresent => PatchSource.For(request).AnswerAsync(call, cancel),
+            Kind.TakeRestorePoint => RestorePointCopier.AnswerAsync(request, cancel),
+            Kind.SyncLast => LastRounds.AnswerAsync(request, cancel),
+            Kind.AwaitChange => StandbyStream.AwaitChangeAsync(request, cancel),
+            Kind.SetMirrorTarget => StandbyStream.SetMirrorTargetAsync(request, call.SetMirrorTarget, cancel),
+            _ => throw Errors.Invalid("This node's version of pryvd does not know the call."),
+        };
+
+    private static async Task<DataReply> MeasureAsync(StreamRequest request, CancellationToken cancel)
+    {
+        if (request.Job.Work is { Action: Model.Jobs.JobWork.Fetch })
+        {
+            return await CopyFetch.MeasureAsync(request, cancel);
+        }
+
+        return CopySpaceCheck.Measure(request.Opening.Job == 0 ? StandbyStream.HomeOf(request).Home : HomeStream.HomeOf(request));
+    }
+}
