@@ -1,5 +1,8 @@
 #!/usr/bin/env python3
-"""Reads the history that release 0.8 has stored, and catches up with its processes. RELEASED names its program. Requires root."""
+"""Catches up with the processes of the previous release, and reads the history that release 0.8 has stored. Requires root.
+
+RELEASED and HISTORY_OF name their programs.
+"""
 
 import os
 import random
@@ -36,6 +39,7 @@ def catch_up(pair: Pair, dice: random.Random) -> None:
 
 def main() -> None:
     base, released, dice = enter(), os.path.abspath(os.environ["RELEASED"]), random.Random(1)
+    old = os.path.abspath(os.environ["HISTORY_OF"])
     with Machines(base) as pair:
         restart(pair.receiver, released)
         catch_up(pair, dice)
@@ -46,7 +50,7 @@ def main() -> None:
     with Pair(base) as pair:
         pair.unmount()
         for process in (pair.sender, pair.receiver):
-            restart(process, released)
+            restart(process, old)
         (pair.home / "table").write_bytes(dice.randbytes(3_500_000))
         run("truncate", "-s", "9M", pair.home / "table")
         points: dict[int, Tree] = {}
@@ -62,7 +66,7 @@ def main() -> None:
         points.update([pair.add_point()])
         check(pair, points)
 
-        restart(pair.receiver, released)
+        restart(pair.receiver, old)
         fail_over(pair)
         until("the base is saved", Path(f"{pair.former}.mirror/base/index").exists)
         run("rm", "-rf", pair.home / "copy", pair.home / "table")
