@@ -246,7 +246,7 @@ def upgraded(pair: Pair) -> None:
     pair.only_pryvd("compose exec -T web cat /state.json /copied/page", says="edit\nnewer\n")
     pair.write("files/b", "edit\n")
     pair.only_pryvd("compose up -d", code=CONFLICT, says="./files/b")
-    pair.only_pryvd("compose up -d --yes", says="made in the cluster to ./files/b")
+    pair.only_pryvd("compose up -d --prefer local", says="made in the cluster to ./files/b")
     pair.run("data pull --prefer cluster && compose up -d")
     pair.prints("cat files/?")
 

@@ -24,8 +24,14 @@ internal sealed class DaemonListeners(NodeServices node, Serilog.ILogger log) : 
     public async Task StartAsync(SocketFile socket, RemoteAccess? remoteCallers)
     {
         var (host, options) = (node.Host, node.Host.Options);
-        var streams = StreamServer.Create(node.Agent, (caller, exec) =>
-            AuditLog.RemoteExecStarted(log, caller, exec.Instance, ExecService.CommandOf(exec))
+        var masker = new CommandMasker(host, node.Leader);
+        var streams = StreamServer.Create(node.Agent, async (caller, exec) =>
+            AuditLog.RemoteExecStarted(
+                log,
+                caller,
+                exec.Instance,
+                await masker.MaskAsync(exec.Instance, ExecService.CommandOf(exec))
+            )
         );
         var httpConnections = new Http1ConnectionListener();
         _peers = Track(

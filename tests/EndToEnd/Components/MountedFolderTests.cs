@@ -34,8 +34,8 @@ public sealed class MountedFolderTests(ITestOutputHelper output) : ClusterTest(o
 
         Write(LiveFolder, "new=live");
         Write($"{Folder}/data", "edited=1 new=local");
-        (await ComposeAsync("up", "-d")).Refused(5, "./data/new");
-        (await ComposeAsync("up", "-d", "--yes")).Ok();
+        (await ComposeAsync("up", "-d", "--yes")).Refused(5, "./data/new");
+        (await ComposeAsync("up", "-d", "--prefer", "local")).Ok();
         Assert.Equal("edited=1 list=live new=local page=2", LiveFiles());
     }
 

@@ -10,6 +10,8 @@ public sealed class DeployLimitTests(TenantCluster cluster) : IClassFixture<Tena
 {
     [Theory]
     [InlineData("container: { privileged: true }", "privileged")]
+    [InlineData("container: { machine: [\"/etc/localtime:/etc/localtime\"] }", "access to the node")]
+    [InlineData("container: { machine: [\"/etc/timezone:/a:ro\", \"/etc/passwd:/b:ro\"] }", "/etc/passwd")]
     [InlineData("network: node", "node's network")]
     [InlineData("environment: { A: \"${var.foreign.key}\" }", "var.foreign.key")]
     [InlineData("environment: { A: \"${var.pryvd.backup.password}\" }", "var.pryvd.backup.password")]
@@ -23,6 +25,15 @@ public sealed class DeployLimitTests(TenantCluster cluster) : IClassFixture<Tena
         await AssertRefusedAsync(client, "Components/PlanComponents", files, reason);
         await AssertRefusedAsync(client, "Components/ApplyComponents", files, reason);
         await AssertRefusedAsync(client, "DataCopies/CreateClone", $"'component':'{TenantCluster.Foreign}',{files}", reason);
+    }
+
+    [Fact]
+    public async Task Reading_the_time_zone_of_the_node_needs_no_administrator()
+    {
+        using var client = await cluster.LogInAsync("deploy", "default");
+        var files = cluster.Files("clock", "container: { machine: [\"/etc/localtime:/etc/localtime:ro\"] }");
+
+        Assert.Equal(StatusCode.OK, (await client.CallAsync("Components/ApplyComponents", files)).Code);
     }
 
     [Fact]

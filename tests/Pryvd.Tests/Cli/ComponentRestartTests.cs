@@ -191,6 +191,20 @@ public sealed class ComponentRestartTests : IAsyncLifetime
         Assert.Equal(2, _daemon.RequestsOf<ChangeComponentRequest>().Count);
     }
 
+    [Theory]
+    [InlineData("core")]
+    [InlineData("core/0")]
+    public async Task A_restart_fails_if_the_only_instance_stays_down(string target)
+    {
+        await Running("healthy");
+        _instances["core/0"].Detail = Broken;
+
+        var run = await CliRun.RunAsync(_daemon, "component", "restart", target);
+
+        Assert.Equal(ExitCode.Failed, run.ExitCode);
+        Assert.Contains("core was restarted, but core/0 is crash_loop", run.Error.ToString(), StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task A_restart_of_a_stopped_component_says_how_to_start_it()
     {
@@ -250,6 +264,10 @@ public sealed class ComponentRestartTests : IAsyncLifetime
                 if (request.Target.Contains('/', StringComparison.Ordinal))
                 {
                     _instances[request.Target].Outdated = true;
+                }
+                else if (request.Change == "restart")
+                {
+                    _instances.Values.Where(instance => instance.Wanted).ToList().ForEach(instance => instance.Outdated = true);
                 }
                 else if (request.Change == "restart_in_turn")
                 {

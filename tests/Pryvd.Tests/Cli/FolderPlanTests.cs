@@ -13,20 +13,19 @@ public sealed class FolderPlanTests
     [InlineData("a=1", "", "a=1", "", "", "")]
     [InlineData("a=2", "", "a=1", "a=1", "", "send a")]
     [InlineData("b=1", "b=1", "a=1", "a=1", "", "unsent a")]
-    [InlineData("a=2", "", "", "a=3", "yes", "conflict a")]
-    [InlineData("a=2", "", "a=1", "a=3", "yes", "conflict a")]
+    [InlineData("a=2", "", "", "a=3", "", "conflict a")]
+    [InlineData("a=2", "", "a=1", "a=3", "", "conflict a")]
     [InlineData("a=2", "", "a=1", "a=3", "local", "send a")]
     [InlineData("a=2", "", "a=1", "a=3", "cluster", "yield a")]
     [InlineData("a=2", "a=1", "", "a=3", "", "conflict a")]
-    [InlineData("a=2", "a=1", "", "a=3", "yes", "send a")]
-    [InlineData("a=2", "a=1", "a=4", "a=3", "yes", "send a")]
+    [InlineData("a=2", "a=1", "", "a=3", "local", "send a")]
+    [InlineData("a=2", "a=1", "a=4", "a=3", "", "conflict a")]
     [InlineData("b=1", "a=1 b=1", "", "a=3", "", "conflict a")]
-    [InlineData("b=1", "a=1 b=1", "", "a=3", "yes", "unsent a")]
     [InlineData("a=2 b=1", "", "", "a=3", "0.8", "send b, unsent a")]
     [InlineData("a.db=2 b=1", "", "", "a.db=3", "0.8", "unsent a.db, unsent b")]
     [InlineData("a.db=2", "", "a.db=1", "a.db=1", "local", "database a.db")]
     [InlineData("a.db=1 a.db-wal=1", "", "a.db=1", "a.db=1", "", "database a.db")]
-    [InlineData("a.db=2", "a.db=1", "", "a.db=3", "yes", "unsent a.db")]
+    [InlineData("a.db=2", "a.db=1", "", "a.db=3", "", "database a.db")]
     [InlineData("pg/PG_VERSION=1 pg/rows=2", "", "pg/PG_VERSION=1 pg/rows=1", "pg/rows=1", "", "database pg")]
     [InlineData("pg/PG_VERSION=1 pg/a.conf=2", "", "pg/PG_VERSION=1 pg/a.conf=1", "pg/a.conf=1", "", "send pg/a.conf")]
     public void A_deploy_sends_only_what_has_changed_locally(
@@ -86,7 +85,7 @@ public sealed class FolderPlanTests
         Assert.Equal(expected, Describe(("take", plan.Taken), ("keep", plan.Kept), ("conflict", plan.Conflicts)));
     }
 
-    private static ConflictChoice ChoiceOf(string option) => new(option is "local" or "cluster" ? option : null, option == "yes");
+    private static ConflictChoice ChoiceOf(string option) => new(option is "local" or "cluster" ? option : null);
 
     private static DatabasePaths Databases(IEnumerable<string> paths) =>
         new(paths, paths.Where(path => path.EndsWith(".db", StringComparison.Ordinal)));

@@ -17,39 +17,25 @@ internal sealed record AppliedProject(ImportedProject Imported, ExistingProject 
 
     public FolderSync Folders { get; init; } = FolderSync.None;
 
-    /// <summary>
-    /// A warning that this compose project replaces a different project with the same name. Null if it does not.
-    /// </summary>
-    public string? OriginWarning
-    {
-        get
-        {
-            var (before, now) = (Existing.Record, Imported.Record);
-            var consequence =
-                $"The project in {now.Folder} on {now.Machine} replaces the existing component and gets its data. If "
-                + "this is a different project, give it another name with 'name:' at the top of the compose file.";
-            if (before.Folder.Length > 0)
-            {
-                return (before.Machine, before.Folder) == (now.Machine, now.Folder)
-                    ? null
-                    : $"{Imported.Name} was last applied from {before.Folder} on {before.Machine}. {consequence}";
-            }
+    /// <summary>The keys of the passwords that are new in a namespace, and that the project also has in production.</summary>
+    public IReadOnlyList<string> SharedSecrets { get; init; } = [];
 
-            var parts = Existing.Versions is [var current, ..] ? current.ProcessSpecs.Select(part => part.Name).ToList() : [];
-            return parts.Count == 0 || parts.Intersect(Imported.Services, StringComparer.Ordinal).Any()
-                ? null
-                : $"{Imported.Name} already exists with other services: {string.Join(", ", parts)}. {consequence}";
-        }
-    }
+    /// <summary>Whether the project was last deployed from another checkout, or another project has its name.</summary>
+    public bool HasOtherOrigin => IsOtherProject || Existing.IsFromElsewhere(Imported.Record.Machine, Imported.Record.Folder);
 
-    /// <summary>
-    /// Asks the user for confirmation if this compose project would replace a different project with the same name. Fails if
-    /// services would start without their existing data, unless the user has accepted starting without it.
-    /// </summary>
-    /// <exception cref="CliException">Services would not see their data, or the user declined.</exception>
-    public async Task ConfirmAsync(Call call, bool yes, bool withoutData)
+    private bool IsOtherProject => Existing.IsOtherProject(Imported.Record.Machine, Imported.Record.Folder, Imported.Services);
+
+    private string OriginWarning =>
+        (IsOtherProject ? Existing.Describe(Imported.Name) : $"{Imported.Name} was last applied from {Existing.Origin}")
+        + $". The project in {Imported.Record.Folder} on {Imported.Record.Machine} replaces the existing component and gets its "
+        + "data. If this is a different project, give it another name with 'name:' at the top of the compose file.";
+
+    /// <summary>Stops a deploy that would lose or leak something, unless the user has allowed that very risk.</summary>
+    /// <param name="changed">The services that get the settings of the files.</param>
+    /// <exception cref="CliException">A flag is missing, or the user declined.</exception>
+    public async Task ConfirmAsync(Call call, DeployConsent consent, IEnumerable<string> changed)
     {
-        if (Imported.MissingData.Count > 0 && !withoutData)
+        if (Imported.MissingData.Count > 0 && !consent.WithoutData)
         {
             throw CliException.Failed(
                 "Nothing was changed, because these services would start without their existing compose "
@@ -58,18 +44,60 @@ internal sealed record AppliedProject(ImportedProject Imported, ExistingProject 
             );
         }
 
-        Warn(call);
-        if (OriginWarning is not null)
+        if (IsOtherProject && !consent.Replace && (consent.Yes || !call.Terminal.CanPrompt))
         {
-            await Question.Confirm(call, yes, $"{Imported.Name} will be replaced.");
+            throw new CliException(
+                ExitCode.Conflict,
+                $"Nothing was changed, because {Existing.Describe(Imported.Name)}.",
+                "give this project another name with 'name:' at the top of the compose file. --replace removes those services, and gives their data to yours"
+            );
+        }
+
+        if (DescribeUnset(changed) is { } unset && !consent.UnsetSecrets)
+        {
+            throw new CliException(
+                ExitCode.Conflict,
+                $"Nothing was changed, because {unset}.",
+                "set them in .env or in your environment. To give the deployed values up, add --unset-secrets"
+            );
+        }
+
+        if (DescribeShared() is { } shared && !consent.ShareSecrets)
+        {
+            throw new CliException(
+                ExitCode.Conflict,
+                $"Nothing was changed, because {shared}.",
+                $"put other values into .env.{call.Namespace} or into variables of the namespace, or add --share-secrets"
+            );
+        }
+
+        Warn(call, changed);
+        if (HasOtherOrigin)
+        {
+            await Question.Confirm(call, consent.Yes || consent.Replace, $"{Imported.Name} will be replaced.");
         }
     }
 
-    public void Warn(Call call)
+    /// <inheritdoc cref="ConfirmAsync" path="/param"/>
+    public void Warn(Call call, IEnumerable<string> changed)
     {
-        var warnings = Imported.MissingData.Select(note => note.ToString()).Append(OriginWarning).OfType<string>();
-        warnings.ToList().ForEach(warning => call.Terminal.Error.WriteLine($"warning: {Visible.Sanitize(warning)}"));
+        string?[] risks = [HasOtherOrigin ? OriginWarning : null, DescribeUnset(changed), DescribeShared()];
+        foreach (var warning in Imported.MissingData.Select(note => note.ToString()).Concat(risks.OfType<string>()))
+        {
+            call.Terminal.Error.WriteLine($"warning: {Visible.Sanitize(warning)}");
+        }
     }
+
+    /// <summary>Returns null if the services keep all their secrets.</summary>
+    public string? DescribeUnset(IEnumerable<string> changed) =>
+        !Existing.IsDeleted && changed.SelectMany(service => Imported.UnsetSecrets[service]).Distinct().ToList() is [_, ..] names
+            ? $"{Imported.Name} is deployed with secret values for variables that are now unset or empty: {string.Join(", ", names)}"
+            : null;
+
+    public string? DescribeShared() =>
+        SharedSecrets.Count > 0
+            ? $"the namespace would get passwords or keys of production: {string.Join(", ", SharedSecrets)}"
+            : null;
 
     /// <exception cref="CliException">The stored project record is damaged.</exception>
     public static ProjectRecord Read(Var record)

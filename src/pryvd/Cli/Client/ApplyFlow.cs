@@ -92,7 +92,7 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
         var found = isDetached ? [] : await WaitAsync(wait, reply);
         var isRunning = found.Any(component => !component.Stopped);
         var isHealthy = wait.AwaitingOperator.Count == 0 && isRunning;
-        Show(reply.DeletedSecrets.Select(key => $"- secret {key} of {NamespaceName.Local(files.Secrets.Component)}"));
+        Show(files.Secrets.LinesFor('-', reply.DeletedSecrets));
         if (report is not null && isRunning)
         {
             await report.PrintServicesAsync();

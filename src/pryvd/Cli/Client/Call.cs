@@ -262,7 +262,8 @@ internal sealed class Call : IDisposable
     /// Connects to the daemon. The address comes from the command-line options, else the environment variables, else the current
     /// context.
     /// </summary>
-    private string? SelectedNamespace
+    /// <summary>The namespace that the option or the environment names. Reading it does not connect.</summary>
+    public string? SelectedNamespace
     {
         get
         {

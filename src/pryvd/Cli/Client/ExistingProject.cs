@@ -28,7 +28,27 @@ internal sealed record ExistingProject(IReadOnlyList<Var> Vars, IReadOnlyList<Co
     public long Version { get; private init; }
 
     /// <summary>Known only if the record has a removal, which has no effect if its deletion failed.</summary>
-    private bool IsDeleted { get; init; }
+    public bool IsDeleted { get; private init; }
+
+    /// <summary>Where the project was last deployed from.</summary>
+    public string Origin => $"{Record.Folder} on {Record.Machine}";
+
+    private List<string> Services => [.. Versions.Take(1).SelectMany(spec => spec.ProcessSpecs).Select(part => part.Name)];
+
+    public bool IsFromElsewhere(string machine, string folder) =>
+        Record.Folder.Length > 0 && (Record.Machine, Record.Folder) != (machine, folder);
+
+    /// <summary>Whether a local project only has the same name. Another checkout of this one shares a service with it.</summary>
+    public bool IsOtherProject(string machine, string folder, IEnumerable<string> services) =>
+        !IsDeleted
+        && (Record.Machine, Record.Folder) != (machine, folder)
+        && Services is [_, ..] deployed
+        && !deployed.Intersect(services).Any();
+
+    /// <summary>Describes this project to the user of another one with its name.</summary>
+    public string Describe(string name) =>
+        $"{name} is another project, with the services {Lines.Names(Services)}"
+        + (Record.Folder.Length > 0 ? $", and was last applied from {Origin}" : "");
 
     /// <summary>Loads the project without the values of its secrets.</summary>
     public static async Task<ExistingProject> LoadAsync(Call call, string component)

@@ -141,7 +141,13 @@ internal sealed class ImageResolver(Call call) : IAsyncDisposable
             }
         }
 
-        local.RequireArchitecture(await ArchitectureAsync());
+        var wanted = await ArchitectureAsync();
+        if (local.Architecture != wanted)
+        {
+            local = await engine.InspectAsync(request.Name, wanted) ?? local;
+        }
+
+        local.RequireArchitecture(wanted);
         return await new ImageUpload(call, engine).SendAsync(local);
     }
 

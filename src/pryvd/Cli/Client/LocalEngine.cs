@@ -4,6 +4,7 @@ using System.Formats.Tar;
 using System.Text.Json;
 using Pryvd.Agent.Images;
 using Pryvd.Hosting;
+using Pryvd.Model.Components;
 using Pryvd.Specs.Compose;
 
 namespace Pryvd.Cli.Client;
@@ -38,8 +39,9 @@ internal sealed class LocalEngine(Call call, string program)
     /// <summary>Returns null if the registry does not provide the image.</summary>
     public async Task<LocalImage?> PullAsync(string name, string architecture)
     {
-        var (code, _, _) = await RunAsync(["pull", "--quiet", $"--platform=linux/{architecture}", "--", name]);
-        return code == 0 ? await InspectAsync(name) : null;
+        var source = ImageName.Qualify(name);
+        var (code, _, _) = await RunAsync(["pull", "--quiet", $"--platform=linux/{architecture}", "--", source]);
+        return code == 0 && await InspectAsync(source, architecture) is { } image ? image with { Name = name } : null;
     }
 
     /// <summary>Builds an image. If that fails, all of the engine's output is shown.</summary>
@@ -107,12 +109,33 @@ internal sealed class LocalEngine(Call call, string program)
     }
 
     /// <summary>Returns null if the engine lacks the image or is not running.</summary>
-    public async Task<LocalImage?> InspectAsync(string name)
+    /// <param name="architecture">Chooses among the platforms of an image, of which docker's containerd store can have several.</param>
+    public async Task<LocalImage?> InspectAsync(string name, string? architecture = null)
     {
-        var (code, output, _) = await RunAsync(["image", "inspect", "--", name]);
+        var image = await DescribeAsync(name, platform: null);
+        return architecture is not null && image is { IsInContainerdStore: true } && image.Architecture != architecture
+            ? await DescribeAsync(name, $"linux/{architecture}") ?? image
+            : image;
+    }
+
+    private async Task<LocalImage?> DescribeAsync(string name, string? platform)
+    {
+        string[] options = platform is null ? [] : [$"--platform={platform}"];
+        var (code, output, _) = await RunAsync(["image", "inspect", .. options, "--", name]);
+        if (code != 0)
+        {
+            return null;
+        }
+
         try
         {
-            return code == 0 ? LocalImage.Parse(name, JsonElement.Parse(output)[0]) : null;
+            var (image, full) = (JsonElement.Parse(output)[0], ImageName.Qualify(name));
+            if (full == name || ImageName.Means(name, image))
+            {
+                return LocalImage.Parse(name, image) with { Platform = platform };
+            }
+
+            return await DescribeAsync(full, platform) is { } exact ? exact with { Name = name } : null;
         }
         catch (Exception damage) when (damage is JsonException or InvalidOperationException or KeyNotFoundException)
         {
@@ -176,9 +199,19 @@ internal sealed class LocalEngine(Call call, string program)
     /// <exception cref="CliException">The engine failed, or the archive is incomplete.</exception>
     public async Task<SavedImage> SaveAsync(LocalImage image, string path)
     {
-        var (code, _, error) = await RunAsync(["save", "--output", path, image.Id]);
+        // The id of one platform's manifest is not the id of an image.
+        string[] source = image.Platform is null ? [image.Id] : [$"--platform={image.Platform}", image.Name];
+        var (code, _, error) = await RunAsync(["save", "--output", path, .. source]);
         try
         {
+            if (code == 0 && new FileInfo(path).Length > SpecLimits.MaxArtifactBytes)
+            {
+                throw CliException.Failed(
+                    $"The image {image.Name} is larger than {SpecLimits.MaxArtifactBytes >> 30} GiB, so it was not sent.",
+                    "move large files, such as models, from the image to a volume"
+                );
+            }
+
             return code == 0 ? SavedImage.Read(path) : throw new InvalidDataException(error.Trim());
         }
         catch (Exception failure) when (failure is InvalidDataException or IOException)

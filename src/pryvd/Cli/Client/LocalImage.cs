@@ -15,6 +15,9 @@ internal sealed record LocalImage(string Name, string Id, string Architecture, s
     /// <summary>The image's names with a digest. Only docker's classic store limits them to those that a registry has.</summary>
     public IReadOnlyList<string> RepoDigests { get; private init; } = [];
 
+    /// <summary>The platform that was chosen from an image with several, such as linux/amd64. Null for the engine's default.</summary>
+    public string? Platform { get; init; }
+
     public bool IsInContainerdStore { get; private init; }
 
     /// <summary>Whether the image is in podman's store, and podman has built it on this machine or on another.</summary>

@@ -95,6 +95,7 @@ internal sealed record ProjectFile(string Project, ComponentSpec Spec, Component
             IsTakenOver = running is not null,
             IsApplied = true,
             IsInNamespace = call.IsOutsideDefaultNamespace,
+            Namespace = call.IsOutsideDefaultNamespace ? call.Namespace! : "",
             Domain = space?.Domain ?? "",
             NamespaceVariables = [.. space?.Variables ?? []],
         };

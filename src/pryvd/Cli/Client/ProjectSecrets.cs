@@ -4,6 +4,7 @@ using Pryv.V1;
 using Pryvd.Cli.Folders;
 using Pryvd.Model;
 using Pryvd.Model.Namespaces;
+using Pryvd.Planning;
 using Pryvd.Specs.Compose;
 
 namespace Pryvd.Cli.Client;
@@ -23,8 +24,17 @@ internal sealed record ProjectSecrets(string Component, IReadOnlyDictionary<stri
     /// <summary>The project that the secrets belong to; null if no compose file is applied.</summary>
     public AppliedProject? Project { get; init; }
 
-    /// <summary>The lines that are printed in the change preview, one for each new secret.</summary>
-    public IEnumerable<string> Lines => Values.Keys.Select(key => $"+ secret {key} of {NamespaceName.Local(Component)}");
+    /// <summary>The lines that are printed in the change preview, one for each new password or key.</summary>
+    public IEnumerable<string> Lines => LinesFor('+', Values.Keys);
+
+    /// <summary>The values that are only sealed share one line, because the changes of the services already name them.</summary>
+    public IEnumerable<string> LinesFor(char sign, IEnumerable<string> keys)
+    {
+        var (bySealing, project) = (keys.ToLookup(SealedKeys.Includes), NamespaceName.Local(Component));
+        var lines = bySealing[false].Select(key => $"{sign} secret {key} of {project}");
+        var count = bySealing[true].Count();
+        return count == 0 ? lines : lines.Append($"{sign} {count} sealed {(count == 1 ? "value" : "values")} of {project}");
+    }
 
     /// <param name="import">Converts the project to a component.</param>
     public static async Task<(ImportedProject Project, ProjectSecrets Secrets)> ImportAsync(
@@ -58,16 +68,15 @@ internal sealed record ProjectSecrets(string Component, IReadOnlyDictionary<stri
             project = import(environment with { Outgoing = folders.Contents });
         }
 
-        return (
-            project,
-            new ProjectSecrets(
-                call.Qualify(project.Name),
-                project.Secrets.Where(secret => !known.HasSecret(secret.Key, secret.Value)).ToDictionary(StringComparer.Ordinal)
-            )
-            {
-                Project = new AppliedProject(project, known) { Folders = folders },
-            }
-        );
+        var added = project
+            .Secrets.Where(secret => !known.HasSecret(secret.Key, secret.Value))
+            .ToDictionary(StringComparer.Ordinal);
+        var applied = new AppliedProject(project, known)
+        {
+            Folders = folders,
+            SharedSecrets = await FindInProductionAsync(call, project.Name, added),
+        };
+        return (project, new ProjectSecrets(call.Qualify(project.Name), added) { Project = applied });
     }
 
     /// <summary>
@@ -83,7 +92,11 @@ internal sealed record ProjectSecrets(string Component, IReadOnlyDictionary<stri
                 RecordJson = (Project.Imported.Record with { Secrets = [.. Project.Imported.Secrets.Keys] }).ToJson(),
             }
             : null;
-        if (change is not null && Project!.Imported.Secrets.Values.Sum(value => value.Length) <= MaxInlineCharacters)
+        if (
+            change is not null
+            && Project!.Imported.Secrets.Count < Commands.Limits.WritesInCommand
+            && Project.Imported.Secrets.Values.Sum(value => value.Length) <= MaxInlineCharacters
+        )
         {
             change.Secrets.Add(Project.Imported.Secrets.ToDictionary());
         }
@@ -137,6 +150,33 @@ internal sealed record ProjectSecrets(string Component, IReadOnlyDictionary<stri
                 IfVersion = existing.Vars.FirstOrDefault(item => item.Key == ProjectRecord.Key)?.Version ?? 0,
             },
         ]);
+
+    /// <summary>Returns the names of the passwords and keys that the project of this name in the default namespace has too.</summary>
+    private static async Task<List<string>> FindInProductionAsync(Call call, string project, Dictionary<string, string> secrets)
+    {
+        var hashes = secrets
+            .Where(secret => !SealedKeys.Includes(secret.Key) && secret.Value.Trim().Length > 0)
+            .ToDictionary(secret => secret.Key, secret => ReplacedSecrets.HashOf(secret.Value));
+
+        // A credential for another namespace must not be able to test guesses of production's passwords.
+        if (!call.IsOutsideDefaultNamespace || hashes.Count == 0 || call.Daemon.Grant is { Namespace: not "" })
+        {
+            return [];
+        }
+
+        try
+        {
+            var request = new CompareSecretsRequest { Component = project, Hashes = { hashes.Values } };
+            var reply = await call.Read(options => call.Daemon.Components.CompareSecretsAsync(request, options));
+            var equal = hashes.IntersectBy(reply.Matches.Values, secret => secret.Value);
+            return [.. equal.Select(secret => SecretNames.WithoutSuffix(secret.Key)).Distinct()];
+        }
+        catch (RpcException failure) when (failure.StatusCode == StatusCode.PermissionDenied)
+        {
+            Report.Note(call.Terminal, $"the secrets were not compared with those of production: {failure.Status.Detail}");
+            return [];
+        }
+    }
 
     /// <summary>Returns the names that are variables of the cluster, which only the default namespace can read.</summary>
     private static async Task<List<string>> FindInClusterAsync(Call call, IEnumerable<string> names)

@@ -18,6 +18,9 @@ internal sealed class RestartWait(Call call, string name)
     /// <summary>The single instance to wait for, or null for all.</summary>
     public string? Only { get; init; }
 
+    /// <summary>Whether further instances wait for the one that restarts.</summary>
+    public bool IsRolling { get; init; } = true;
+
     private readonly InstanceLines _lines = new(call);
     private (Deadline End, string Detail) _step;
     private Deadline? _failureDeadline;
@@ -100,6 +103,14 @@ internal sealed class RestartWait(Call call, string name)
             ? now.Update?.Detail ?? "the instance's state is unknown"
             : ComponentFormatter.Missing(missing);
         var elapsed = _step.End.IsExpired ? $"after {DurationText.Format(call.LongTimeout)} " : "";
+        if (!IsRolling)
+        {
+            return CliException.Failed(
+                $"{name} was restarted, but {elapsed}{what}.",
+                $"'pryvd component explain {missing?.Id ?? name}' shows why"
+            );
+        }
+
         var progress = now.Update is { State: "restarting" } update ? $" {Sentence.WithPeriod(update.Detail)}" : "";
         return CliException.Failed(
             $"The restart of {name} is halted, because {elapsed}{what}.{progress}",

@@ -134,6 +134,7 @@ internal static class ComposeLifecycle
 
             if (await FindAsync(project) is { } current)
             {
+                project.RequireSame(existing);
                 await grace.ApplyAsync(project, current.Component, ProjectServices.NamesIn(current.Component));
                 await new VolumeRemover(project).RemoveAsync(current.Component, call.Value(yes));
             }

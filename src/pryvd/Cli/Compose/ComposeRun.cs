@@ -43,11 +43,13 @@ internal static class ComposeRun
 
             var deployed = await StartDependenciesAsync(deployer, service, needed);
             var converted = await ConvertedProject.LoadAsync(mounted, deployed.Append(service), deployer.Choice);
-            order.NewContainer = new NewContainer
+            var file = await UploadAsync(deployer, converted, service, deployed);
+            if (!deployer.Consent.WithoutData)
             {
-                File = await UploadAsync(deployer, converted, service, deployed),
-                WorkingDirectory = call.Value(program.Folder) ?? "",
-            };
+                await new RunInputs(deployer.Project, converted.Applied).RequireSentAsync(service, call.Value(volumes) ?? []);
+            }
+
+            order.NewContainer = new NewContainer { File = file, WorkingDirectory = call.Value(program.Folder) ?? "" };
             if (call.Value(entrypoint) is { } replaced)
             {
                 order.NewContainer.Entrypoint = replaced;
@@ -129,9 +131,9 @@ internal static class ComposeRun
     )
     {
         var call = deployer.Project.Call;
-        await converted.Applied.ConfirmAsync(call, deployer.Yes, deployer.WithoutData);
+        await converted.Applied.ConfirmAsync(call, deployer.Consent, changed: []);
         var files = await converted.ToFilesAsync([service], deployed, deployer.Images);
-        await new ApplyFlow(call, files) { RequiresData = !deployer.WithoutData }.Plan();
+        await new ApplyFlow(call, files) { RequiresData = !deployer.Consent.WithoutData }.Plan();
         var folders = files.Secrets.Project!.Folders;
         folders.RequireNoConflict();
         await new ArtifactUpload(call).Upload(files);

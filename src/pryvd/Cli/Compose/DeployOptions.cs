@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Pryvd.Cli.Client;
 using Pryvd.Cli.Folders;
 using Pryvd.Cli.Parsing;
 using static Pryvd.Cli.Compose.ComposeNoun;
@@ -19,16 +20,12 @@ internal sealed class DeployOptions
     );
     private readonly Option<bool> _quietPull = Flag("--quiet-pull", "Show no progress of pulls, which is the default");
     private readonly Option<bool> _removeOrphans = Flag("--remove-orphans", "Remove the services that are no longer in the file");
-    private readonly Option<bool> _withoutData = Flag(
-        "--without-data",
-        "Continue even if a service would start without its existing data"
-    );
     private readonly Option<string> _prefer = ConflictChoice.Option();
-    private readonly Option<bool> _yes = Flags.Yes();
+    private readonly DeployConsent.Options _consent = new();
 
     public Verb AddTo(Verb verb)
     {
-        Array.ForEach<Option>([_build, _noBuild, _pull, _quietPull, _removeOrphans, _withoutData, _prefer, _yes], verb.Add);
+        Array.ForEach<Option>([_build, _noBuild, _pull, _quietPull, _removeOrphans, _prefer, .. _consent.All], verb.Add);
         return verb;
     }
 
@@ -38,9 +35,9 @@ internal sealed class DeployOptions
         var images = new ImageOptions(call.Value(_build), call.Value(_noBuild), call.Value(_pull));
         return images is { Build: true, NoBuild: true }
             ? throw CliException.Usage("--build and --no-build cannot be combined.")
-            : new ProjectDeployer(project, images, call.Value(_yes), call.Value(_withoutData), call.Value(_removeOrphans))
+            : new ProjectDeployer(project, images, _consent.Read(call), call.Value(_removeOrphans))
             {
-                Choice = new(call.Value(_prefer), call.Value(_yes)),
+                Choice = new(call.Value(_prefer)),
             };
     }
 }

@@ -41,8 +41,8 @@ internal sealed class FileRefresher
         }
 
         using var call = project.Call.ToStandardError();
-        var choice = new ConflictChoice(call.Value(_prefer), call.Value(_yes));
-        if (await PrepareAsync(project with { Call = call }, choice, named, deployed) is not var (files, plan))
+        var choice = new ConflictChoice(call.Value(_prefer));
+        if (await PrepareAsync(project with { Call = call }, choice, call.Value(_yes), named, deployed) is not var (files, plan))
         {
             return false;
         }
@@ -72,6 +72,7 @@ internal sealed class FileRefresher
     private static async Task<(ComponentFiles Files, PlanComponentsReply Plan)?> PrepareAsync(
         LocalProject project,
         ConflictChoice choice,
+        bool yes,
         List<string> named,
         IReadOnlyList<string> deployed
     )
@@ -80,7 +81,7 @@ internal sealed class FileRefresher
         try
         {
             var converted = await ConvertedProject.LoadAsync(project, deployed.Intersect(project.AllServices), choice);
-            obstacle = FindObstacle(converted, named, choice);
+            obstacle = FindObstacle(converted, named, yes);
             if (obstacle is null)
             {
                 var files = await converted.ToRefreshAsync(named, deployed);
@@ -106,11 +107,16 @@ internal sealed class FileRefresher
         return null;
     }
 
-    private static string? FindObstacle(ConvertedProject converted, List<string> named, ConflictChoice choice)
+    private static string? FindObstacle(ConvertedProject converted, List<string> named, bool yes)
     {
-        if (converted.Applied.OriginWarning is not null && !choice.Yes)
+        if (converted.Applied.HasOtherOrigin && !yes)
         {
             return "the project was last deployed from another folder, and --yes is not given";
+        }
+
+        if ((converted.Applied.DescribeUnset(named) ?? converted.Applied.DescribeShared()) is { } risk)
+        {
+            return risk;
         }
 
         if (converted.Imported.MissingData is [var missing, ..])

@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using Pryv.V1;
 using Pryvd.Cli.Client;
+using Pryvd.Model.Namespaces;
 using Pryvd.Specs.Compose;
 
 namespace Pryvd.Cli.Compose;
@@ -23,7 +24,10 @@ internal sealed record LocalProject(Call Call, ComposeSelection Selection, strin
         var (model, fault) = ComposeModel.Load(
             selection.Files[0],
             text,
-            selection.CreateEnvironment(call.Terminal.Environment, selection.Files.Skip(1))
+            selection.CreateEnvironment(call.Terminal.Environment, selection.Files.Skip(1)) with
+            {
+                Namespace = call.SelectedNamespace is { } space and not NamespaceName.Default ? space : "",
+            }
         );
         if (model is null)
         {
@@ -61,6 +65,20 @@ internal sealed record LocalProject(Call Call, ComposeSelection Selection, strin
     /// <exception cref="CliException">The project is not deployed.</exception>
     public async Task<GetComponentReply> RequireDeployedAsync() =>
         await Services.FindAsync() ?? throw CliException.Failed($"{Name} is not deployed.", "'pryvd compose up -d' deploys it");
+
+    /// <summary>Protects the data of a deployed project that only has the same name as this one.</summary>
+    /// <exception cref="CliException">It is another project.</exception>
+    public void RequireSame(ExistingProject existing)
+    {
+        if (existing.IsOtherProject(Environment.MachineName, ComposeFolder.ToComposePath(Selection.Folder!), AllServices))
+        {
+            throw new CliException(
+                ExitCode.Conflict,
+                $"Nothing was changed, because {existing.Describe(Model.Name)}.",
+                "run the command in the folder of that project"
+            );
+        }
+    }
 
     /// <summary>Adds settings of services as a last override file would.</summary>
     public LocalProject Override(JsonObject services) =>

@@ -6,7 +6,7 @@ using Pryvd.Cli.Formatting;
 namespace Pryvd.Cli.Compose;
 
 /// <summary>Deploys some services of a project for 'up', 'create' and 'run', and leaves the others as they are.</summary>
-internal sealed record ProjectDeployer(LocalProject Project, ImageOptions Images, bool Yes, bool WithoutData, bool RemovesOrphans)
+internal sealed record ProjectDeployer(LocalProject Project, ImageOptions Images, DeployConsent Consent, bool RemovesOrphans)
 {
     /// <summary>Whether deployed services keep their settings.</summary>
     public bool NoRecreate { get; init; }
@@ -28,10 +28,10 @@ internal sealed record ProjectDeployer(LocalProject Project, ImageOptions Images
         }
 
         ProjectFile.PrintNotes(call, converted.Imported);
-        await converted.Applied.ConfirmAsync(call, Yes, WithoutData);
 
         // A new project gets all its services at once, because adding one later restarts the others.
         List<string> changed = [.. before is null ? Project.Select().Union(updated) : updated.Except(NoRecreate ? deployed : [])];
+        await converted.Applied.ConfirmAsync(call, Consent, changed);
         var retained = Retained(deployed);
         var unscaled = converted
             .Details(changed)
@@ -54,7 +54,7 @@ internal sealed record ProjectDeployer(LocalProject Project, ImageOptions Images
         {
             IsVerbose = false,
             Start = start,
-            RequiresData = !WithoutData,
+            RequiresData = !Consent.WithoutData,
         };
         await flow.Run(yes: true, isDetached: false, ifVersion: null);
         return before;

@@ -5,10 +5,9 @@ namespace Pryvd.Cli.Folders;
 
 /// <summary>Which version wins in a file that has changed both in the checkout and in the cluster.</summary>
 /// <param name="Prefer">local, cluster, or null to stop.</param>
-/// <param name="Yes">Whether the local version wins in a file that a deploy had sent.</param>
-internal sealed record ConflictChoice(string? Prefer, bool Yes)
+internal sealed record ConflictChoice(string? Prefer)
 {
-    public static readonly ConflictChoice None = new(Prefer: null, Yes: false);
+    public static readonly ConflictChoice None = new(Prefer: null);
 
     public bool PrefersLocal => Prefer == "local";
 

@@ -62,7 +62,7 @@ internal sealed class SendPlan(FolderStates states, ConflictChoice choice)
             }
             else
             {
-                Resolve(path, state, database, isUnknown, wasSent: file.Sent != MountedFile.Absent);
+                Resolve(path, state, database, isUnknown);
             }
         }
     }
@@ -89,19 +89,17 @@ internal sealed class SendPlan(FolderStates states, ConflictChoice choice)
         return (included, [.. kept.Except(included).Order(StringComparer.Ordinal)]);
     }
 
-    private void Resolve(string path, string live, string? database, bool isUnknown, bool wasSent)
+    private void Resolve(string path, string live, string? database, bool isUnknown)
     {
-        // With --yes, 0.8 replaced a file that it had sent, but it replaced no database and deleted no changed file.
-        var isAccepted = choice.Yes && wasSent;
         if (choice.PrefersCluster)
         {
             Yielded.Add(path);
         }
-        else if (database is null && (choice.PrefersLocal || (isAccepted && states.Local.ContainsKey(path))))
+        else if (database is null && choice.PrefersLocal)
         {
             Send(path, live, isForced: true);
         }
-        else if (isUnknown || isAccepted)
+        else if (isUnknown)
         {
             Unsent.Add(path);
         }

@@ -48,12 +48,8 @@ internal static class ComponentApply
             Description = "Check the registries for newer versions of the images in the files, and show which have changed",
         };
         var noBuild = ComponentArguments.NoBuild();
-        var withoutData = new Option<bool>("--without-data")
-        {
-            Description = "Apply a compose project even if a service would start without its existing compose data",
-        };
         var rehearsal = new RehearsalOptions();
-        var (yes, prefer) = (Flags.Yes(), ConflictChoice.Option());
+        var (allowances, prefer) = (new DeployConsent.Options(), ConflictChoice.Option());
         var verbose = new Option<bool>("--verbose")
         {
             Description =
@@ -65,19 +61,18 @@ internal static class ComponentApply
             ifVersion,
             pull,
             noBuild,
-            withoutData,
             prefer,
             rehearsal.Rehearse,
             rehearsal.Keep,
             rehearsal.NoIsolation,
             detach,
             verbose,
-            yes,
+            .. allowances.All,
         ];
         Array.ForEach(options, verb.Add);
         return verb.WithAction(globals, async call =>
         {
-            var rehearse = rehearsal.Read(call);
+            var (rehearse, consent) = (rehearsal.Read(call), allowances.Read(call));
             var named = call.Optional(files!) ?? [];
             var selection = isUp
                 ? new ComposeSelection { Files = named }.Resolve(Directory.GetCurrentDirectory(), call.Terminal.Environment)
@@ -97,7 +92,7 @@ internal static class ComponentApply
                 );
             }
 
-            var needsYes = rehearse is null && !call.Value(yes) && !call.Terminal.CanPrompt;
+            var needsYes = rehearse is null && !consent.Yes && !call.Terminal.CanPrompt;
             var loaded = await ComponentFiles.Read(
                 call,
                 paths,
@@ -106,28 +101,28 @@ internal static class ComponentApply
                 needsYes,
                 call.Value(verbose),
                 selection,
-                new ConflictChoice(call.Value(prefer), call.Value(yes))
+                new ConflictChoice(call.Value(prefer))
             );
             if (loaded.Secrets.Project is { } project)
             {
-                await project.ConfirmAsync(call, call.Value(yes), call.Value(withoutData));
+                await project.ConfirmAsync(call, consent, project.Imported.Services);
             }
 
             if (rehearse is not null)
             {
-                await new CloneFlow(call, call.Value(yes)).RehearseAsync(loaded, rehearse, call.Value(detach));
+                await new CloneFlow(call, consent.Yes).RehearseAsync(loaded, rehearse, call.Value(detach));
                 return;
             }
 
             await new ApplyFlow(call, loaded)
             {
                 IsVerbose = call.Value(verbose),
-                RequiresData = !call.Value(withoutData),
+                RequiresData = !consent.WithoutData,
                 Start =
                     isUp || loaded.Secrets.Project?.Imported.Details.Any(service => service.IsScaledToZero) == true
                         ? await StartOfAsync(call, loaded.Secrets, isUp)
                         : null,
-            }.Run(call.Value(yes), call.Value(detach), call.Value(ifVersion));
+            }.Run(consent.Yes, call.Value(detach), call.Value(ifVersion));
         });
     }
 

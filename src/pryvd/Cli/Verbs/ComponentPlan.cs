@@ -27,7 +27,7 @@ internal static class ComponentPlan
             try
             {
                 var loaded = await ComponentFiles.Read(call, call.Value(files), isPulled: false, isBuilt: !call.Value(noBuild));
-                loaded.Secrets.Project?.Warn(call);
+                loaded.Secrets.Project?.Warn(call, loaded.Secrets.Project.Imported.Services);
                 var plan = await new ApplyFlow(call, loaded).Plan();
                 var sent = loaded.Secrets.Project?.Folders.Lines.ToList() ?? [];
                 call.Output.Print(

@@ -80,20 +80,8 @@ internal static class ComponentRestart
         await new PartRestart(call, name).Run(copies, isDetached);
     }
 
-    /// <summary>
-    /// Waits for the restart. An unhealthy result is only reported as a note, because the restart itself was carried out.
-    /// </summary>
-    private static async Task WaitHealthy(Call call, string component, string? only)
-    {
-        try
-        {
-            await new RestartWait(call, component) { Only = only }.Run();
-        }
-        catch (CliException failure) when (!call.Stop.IsCancellationRequested)
-        {
-            Report.Note(call.Terminal, $"{failure.Message}{(failure.Hint is { } hint ? $" {hint}." : "")}");
-        }
-    }
+    private static Task<Pryv.V1.Component> WaitHealthy(Call call, string component, string? only) =>
+        new RestartWait(call, component) { Only = only, IsRolling = false }.Run();
 
     private static async Task RestartInstance(Call call, string name, bool isDetached, bool force)
     {
@@ -133,9 +121,18 @@ internal static class ComponentRestart
         var isRolling = running > 0 && !isAtOnce && component.Instances.Count(instance => instance.Wanted) > 1;
         if (running == 0)
         {
+            if (!component.Stopped && component.Instances.Count > 0)
+            {
+                await ComponentChange.Send(call, name, Change);
+                throw CliException.Failed(
+                    $"{name} has no running instance, so nothing was restarted.",
+                    $"'pryvd component show {name}' shows why"
+                );
+            }
+
             var (outcome, next) = component.Stopped
                 ? ("is stopped, so nothing was restarted", $"'pryvd component start {name}' starts it")
-                : ("has no running instance, so nothing was restarted", $"'pryvd component show {name}' shows why");
+                : ("has no instance, so nothing was restarted", $"'pryvd component show {name}' shows why");
             await ComponentChange.Run(call, name, Change, outcome, next);
             return;
         }

@@ -3,8 +3,10 @@ using Pryv.V1;
 using Pryvd.Cli.Client;
 using Pryvd.Cli.Formatting;
 using Pryvd.Cli.Parsing;
+using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
 using Pryvd.Model.Namespaces;
+using Pryvd.Model.Projects;
 using Pryvd.Operations;
 
 namespace Pryvd.Cli.Verbs;
@@ -22,6 +24,10 @@ internal static class DataCopyVerb
         };
         var at = PastTime.Option("Copy the data of an earlier time, such as '1 hour ago' [default: the newest data]");
         var (detach, yes) = (JobStart.Detach(), Flags.Yes());
+        var withPersonalData = new Option<bool>("--with-personal-data")
+        {
+            Description = "Copy data that no 'anonymize' hook covers",
+        };
         var verb = new Verb(
             "copy",
             "Replace the data of a project in a namespace, such as staging, with the data of production",
@@ -32,6 +38,7 @@ internal static class DataCopyVerb
             project,
             to,
             at,
+            withPersonalData,
             detach,
             yes,
         };
@@ -45,6 +52,11 @@ internal static class DataCopyVerb
 
             var plan = await PlanAsync(call, request);
             var target = NamespaceName.Qualify(request.Namespace, NamespaceName.Local(request.Component));
+            if (!call.Value(withPersonalData))
+            {
+                await RequireAnonymizedAsync(call, plan, target);
+            }
+
             await ConfirmAsync(call, plan, target, call.Value(yes));
             request.Sources.Add(plan.Copies.Select(RestorePlanner.SourceOf));
             var reply = await call.Write(
@@ -83,6 +95,20 @@ internal static class DataCopyVerb
                     : $"files and a replicated database are of one moment only in a backup; run 'pryvd backup create {request.Component}'"
             ),
         };
+    }
+
+    private static async Task RequireAnonymizedAsync(Call call, RestorePlan plan, string target)
+    {
+        var spec = SpecJson.Read((await ComponentChange.Get(call, target)).SpecJson).WithAllParts();
+        var isPartial = plan.Warnings.Any(warning => warning is { Code: RestoreCodes.NotAnonymized, Instance: not "" });
+        if (isPartial || !spec.Hooks.ContainsKey(HookNames.Anonymize))
+        {
+            throw new CliException(
+                ExitCode.Conflict,
+                $"Nothing was copied, because {target} would get personal data and passwords that no '{HookNames.Anonymize}' hook removes.",
+                "give its database that hook, or add --with-personal-data"
+            );
+        }
     }
 
     private static async Task ConfirmAsync(Call call, RestorePlan plan, string target, bool yes)

@@ -45,7 +45,7 @@ internal static class DataPull
                 var pull = new FolderPull(
                     project,
                     await DataTarget.LoadProjectAsync(project),
-                    new(call.Value(prefer), Yes: false),
+                    new(call.Value(prefer)),
                     call.Value(dryRun)
                 );
                 try

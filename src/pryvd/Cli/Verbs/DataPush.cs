@@ -44,6 +44,7 @@ internal static class DataPush
 
                 var project = await options.LoadAsync(call);
                 var existing = await DataTarget.LoadProjectAsync(project);
+                project.RequireSame(existing);
                 var target = DataTarget.Find(project, existing, call.Value(name));
                 var push = new FolderPush(project, existing, target)
                 {

@@ -14,6 +14,12 @@ public static partial class SecretNames
     public static string CommandFor(string key) =>
         LooksSecret(key) ? $"pryvd var set --secret {key}=@FILE" : $"pryvd var set {key}=VALUE";
 
+    /// <summary>Removes the number by which the keys of a secret's values differ.</summary>
+    internal static string WithoutSuffix(string key) => Suffix().Replace(key, "");
+
+    [GeneratedRegex("_[0-9]+$", RegexOptions.CultureInvariant)]
+    private static partial Regex Suffix();
+
     [GeneratedRegex(
         "PASSWORD|PASSWD|PASSPHRASE|REQUIREPASS|MASTERAUTH|SECRET|CREDENTIAL|PRIVATE_?KEY|API_?KEY|(^|[_.-])(PASS|TOKEN|PW)$|[_.-](KEY|PWD)$",
         RegexOptions.CultureInvariant | RegexOptions.IgnoreCase

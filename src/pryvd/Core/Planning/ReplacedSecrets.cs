@@ -1,13 +1,13 @@
 using System.Security.Cryptography;
 using System.Text;
-using System.Text.RegularExpressions;
+using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Projects;
 
 namespace Pryvd.Planning;
 
 /// <summary>A changed secret of a compose project gets a new key with a numeric suffix, so that older versions keep their value.</summary>
-public static partial class ReplacedSecrets
+public static class ReplacedSecrets
 {
     /// <summary>The hash by which a client asks whether a value is stored.</summary>
     public static string HashOf(string value) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(value)));
@@ -17,8 +17,8 @@ public static partial class ReplacedSecrets
     public static IReadOnlyList<string> FindUnused(IEnumerable<string> keys, IEnumerable<ComponentSpec> specs)
     {
         var used = KeysOf(specs);
-        var names = used.Select(WithoutSuffix).ToHashSet(StringComparer.Ordinal);
-        return [.. keys.Where(key => !used.Contains(key) && names.Contains(WithoutSuffix(key)))];
+        var names = used.Select(SecretNames.WithoutSuffix).ToHashSet(StringComparer.Ordinal);
+        return [.. keys.Where(key => !used.Contains(key) && names.Contains(SecretNames.WithoutSuffix(key)))];
     }
 
     /// <summary>
@@ -26,16 +26,11 @@ public static partial class ReplacedSecrets
     /// used the secrets that its files have now.
     /// </summary>
     public static IEnumerable<string> FindEarlier(IEnumerable<string> keys, IEnumerable<ComponentSpec> history) =>
-        KeysOf(history).Where(key => keys.Any(other => WithoutSuffix(other) == WithoutSuffix(key)));
+        KeysOf(history).Where(key => keys.Any(other => SecretNames.WithoutSuffix(other) == SecretNames.WithoutSuffix(key)));
 
     private static HashSet<string> KeysOf(IEnumerable<ComponentSpec> specs) =>
         specs
             .SelectMany(spec => UnsetVariables.KeysOf(spec.WithAllParts()))
             .SelectMany(item => item.Names)
             .ToHashSet(StringComparer.Ordinal);
-
-    private static string WithoutSuffix(string key) => Suffix().Replace(key, "");
-
-    [GeneratedRegex("_[0-9]+$", RegexOptions.CultureInvariant)]
-    private static partial Regex Suffix();
 }

@@ -47,6 +47,7 @@ internal sealed class ComposeRequests(ProjectWrites projects, ArtifactService ar
         {
             IsApplied = true,
             IsInNamespace = space != NamespaceName.Default,
+            Namespace = space == NamespaceName.Default ? "" : space,
             Domain = state.Settings.Namespaces.GetValueOrDefault(space)?.Domain ?? "",
             NamespaceVariables = VarResolution.KeysOfNamespace(state.Vars, space),
             ClusterKeys =
@@ -91,6 +92,14 @@ internal sealed class ComposeRequests(ProjectWrites projects, ArtifactService ar
         if (project.Name != source.Name)
         {
             throw Errors.Invalid($"'{source.Name}' is not a valid project name; use lower-case letters, digits, - and _.");
+        }
+
+        if (!source.UnsetSecrets && project.UnsetSecrets.SelectMany(names => names).Distinct().ToList() is [_, ..] unset)
+        {
+            throw Errors.Conflict(
+                "Nothing was changed, because these variables are unset or empty, and the project is deployed with secret values "
+                    + $"for them: {string.Join(", ", unset)}. Add them to .env in 'files', or set 'unset_secrets'."
+            );
         }
 
         if (project.MissingData.Count > 0 && !source.WithoutData)

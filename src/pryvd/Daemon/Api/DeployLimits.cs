@@ -67,7 +67,10 @@ internal static partial class DeployLimits
 
     private static string? FindObstacle(ClusterState state, ComponentSpec spec)
     {
-        var errors = Confinement.Check(spec).Select(error => $"{error.Path}: {error.Message}").ToList();
+        var errors = Confinement
+            .Check(Confinement.WithoutTimeZones(spec))
+            .Select(error => $"{error.Path}: {error.Message}")
+            .ToList();
         if (!NamespaceName.IsQualified(spec.Name))
         {
             errors.AddRange(FindSharedSecrets(state, spec.WithAllParts()));

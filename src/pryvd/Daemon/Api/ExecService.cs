@@ -20,7 +20,8 @@ namespace Pryvd.Api;
 /// Runs an operator's command inside an instance. Any node accepts the request. The instance's node runs the process, and this
 /// node relays its input and output.
 /// </summary>
-internal sealed class ExecService(NodeHost host, AuditLog audit, ArtifactService images) : Programs.ProgramsBase
+internal sealed class ExecService(NodeHost host, AuditLog audit, ArtifactService images, CommandMasker masker)
+    : Programs.ProgramsBase
 {
     private const int MaxArguments = 1_000;
 
@@ -53,7 +54,8 @@ internal sealed class ExecService(NodeHost host, AuditLog audit, ArtifactService
             { NewContainer: not null } => PrepareContainer(state, request, context),
             _ => Find(state, request.Instance),
         };
-        var (command, caller) = (CommandOf(request), Caller.Identify(context, session.NodeName));
+        var command = await masker.MaskAsync($"{instance}", CommandOf(request));
+        var caller = Caller.Identify(context, session.NodeName);
         AuditLog.SetSubject(context, $"instance/{instance} on {node.Name}: {command}");
         audit.ExecStarted(context, $"{instance}", node.Name, command);
         request.Instance = $"{instance}";

@@ -117,6 +117,7 @@ internal sealed class ProjectWrites(NodeHost host, LeaderCalls leader)
         // A rehearsal stores its secrets before any version uses them.
         var isRehearsing = state.Jobs.Values.Any(job => job.IsOpen && job.Kind == RehearsalJob.Kind.Name);
         var unused = isRehearsing ? [] : ReplacedSecrets.FindUnused(earlier.Except(added), SpecsInUse(state, write));
+        unused = [.. unused.Take(Commands.Limits.WritesInCommand)];
         var secrets = earlier.Union(added).Except(unused).Order(StringComparer.Ordinal).ToList();
         return (record with { Secrets = secrets.Count > 0 ? secrets : null }, unused);
     }

@@ -70,7 +70,7 @@ internal sealed class StateServices
         _network = new NetworkService(host, reads, writes);
         _namespaces = new NamespaceService(host, reads, writes);
         _logs = new LogService(host, watches, Audit);
-        _exec = new ExecService(host, Audit, _artifacts);
+        _exec = new ExecService(host, Audit, _artifacts, new CommandMasker(host, leader));
         _ports = new PortService(host, Audit);
         _auditRecords = new AuditService(host, reads);
         _jobs = new JobService(host, leader, reads, writes, watches, _logs);

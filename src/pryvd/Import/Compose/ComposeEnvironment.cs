@@ -79,10 +79,13 @@ public sealed record ComposeEnvironment(Func<string, string?> Variable, Func<str
     /// <summary>Whether the project is applied to a namespace other than default, where free port numbers are not public.</summary>
     public bool IsInNamespace { get; init; }
 
+    /// <summary>The name of that namespace, whose file <c>.env.NAME</c> takes precedence over <c>.env</c>. Empty for default.</summary>
+    internal string Namespace { get; init; } = "";
+
     /// <summary>The domain below which the project's namespace moves its host names, or empty.</summary>
     public string Domain { get; init; } = "";
 
-    /// <summary>The keys of the namespace's variables. They stand in for variables that neither the caller nor .env sets.</summary>
+    /// <summary>The keys of the namespace's variables. They take precedence over .env.</summary>
     public IReadOnlyCollection<string> NamespaceVariables { get; init; } = [];
 
     /// <summary>Keys in the scope of the cluster. Only those of otherwise unset variables need to be listed.</summary>

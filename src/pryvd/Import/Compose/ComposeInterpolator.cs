@@ -13,7 +13,7 @@ internal sealed partial class ComposeInterpolator
 {
     public const string DefaultFile = ".env";
 
-    private const string ProjectVariable = "COMPOSE_PROJECT_NAME";
+    public const string ProjectVariable = "COMPOSE_PROJECT_NAME";
 
     // Delimiters around the name of a cluster variable placeholder. They are Unicode private-use characters, which do not occur
     // in normal text.
@@ -29,6 +29,12 @@ internal sealed partial class ComposeInterpolator
     private readonly SecretExtractor _secrets;
     private readonly ExpansionBudget _budget = new();
     private readonly SortedSet<string> _unset = new(StringComparer.Ordinal);
+
+    /// <summary>For each variable of an env file, the variables to which its value refers.</summary>
+    private readonly Dictionary<string, IReadOnlyList<string>> _reads = new(StringComparer.Ordinal);
+
+    /// <summary>The variables that the namespace's own env file sets.</summary>
+    private readonly HashSet<string> _overridden = new(StringComparer.Ordinal);
     private readonly ImportNotes _notes;
     private readonly bool _notesEachSecret;
 
@@ -71,6 +77,9 @@ internal sealed partial class ComposeInterpolator
     /// <summary>Referenced variables that have neither a value nor a default.</summary>
     public IReadOnlyCollection<string> Unset => _unset;
 
+    /// <summary>The settings outside the services that read variables, such as 'configs' and 'secrets'.</summary>
+    public List<TextSource> SharedSources { get; } = [];
+
     /// <summary>Returns null if the variable is not set.</summary>
     public string? ValueOf(string name) => Main.ValueOf(name);
 
@@ -94,21 +103,79 @@ internal sealed partial class ComposeInterpolator
             return outer with { Folder = folder };
         }
 
+        if (_environment.Namespace.Length == 0 || !files.Any(IsDefaultFile))
+        {
+            return ReadFiles(outer, folder, files);
+        }
+
+        // Either file may refer to variables of the other, so the shared ones are read again with the namespace's values.
+        var ownFiles = files.Select(NamespaceFileOf).OfType<string>().ToList();
+        var own = ownFiles.SelectMany(file => ReadFile(file, _ => null)).Select(variable => variable.Name).ToHashSet();
+        var ofNamespace = outer with
+        {
+            PublicValueOf = name => outer.PublicValueOf(name) ?? (own.Contains(name) ? null : NamespaceVariable(name)),
+        };
+        var both = ReadFiles(ofNamespace, folder, [.. files, .. ownFiles]);
+        var preferred = new FileContext(
+            folder,
+            name => (own.Contains(name) ? both : ofNamespace).ValueOf(name),
+            name => (own.Contains(name) ? both : ofNamespace).PublicValueOf(name)
+        );
+        _overridden.UnionWith(own);
+        return ReadFiles(preferred, folder, files);
+    }
+
+    /// <summary>Returns the namespace's counterpart of a file .env, or null if there is none.</summary>
+    public string? NamespaceFileOf(string file)
+    {
+        var own = $"{file}.{_environment.Namespace}";
+        return _environment.Namespace.Length > 0 && IsDefaultFile(file) && _environment.File(own) is not null ? own : null;
+    }
+
+    /// <summary>Returns what the namespace puts in place of a line in an 'env_file', or null.</summary>
+    public string? NamespaceValueOf(string name) =>
+        _overridden.Contains(name) ? Main.PublicValueOf(name) : NamespaceVariable(name);
+
+    /// <summary>Parses an env file, which may be missing, and refuses one whose variables expand to too much text.</summary>
+    public IReadOnlyList<EnvFile.Variable> ReadFile(
+        string file,
+        Func<string, string?> lookup,
+        Func<EnvFile.Variable, string>? mapValue = null,
+        Dictionary<string, string?>? before = null
+    )
+    {
+        var variables = EnvFile.Read(_environment.File(file) ?? "", lookup, mapValue, before);
+        if (variables.FirstOrDefault(variable => variable.IsPastLimit) is { } first)
+        {
+            RefuseExpansion(new SourcePosition(first.Line, 1) { File = file });
+        }
+
+        return variables;
+    }
+
+    private static bool IsDefaultFile(string path) => path.Split('/')[^1] == DefaultFile;
+
+    private FileContext ReadFiles(FileContext outer, string folder, IReadOnlyList<string> files)
+    {
         var (values, publicValues) = (
             new Dictionary<string, string?>(StringComparer.Ordinal),
             new Dictionary<string, string?>(StringComparer.Ordinal)
         );
         foreach (var file in files)
         {
-            var text = _environment.File(file) ?? "";
-            EnvFile
-                .Read(text, outer.ValueOf, before: values)
-                .ToList()
-                .ForEach(variable => values[variable.Name] = variable.Value);
-            EnvFile
-                .Read(text, outer.PublicValueOf, variable => Seal(variable, file), publicValues)
-                .ToList()
-                .ForEach(variable => publicValues[variable.Name] = variable.Value);
+            foreach (var variable in ReadFile(file, outer.ValueOf, before: values))
+            {
+                values[variable.Name] = variable.Value;
+            }
+
+            foreach (var variable in ReadFile(file, outer.PublicValueOf, variable => Seal(variable, file), publicValues))
+            {
+                publicValues[variable.Name] = variable.Value;
+                if (outer.PublicValueOf(variable.Name) is null)
+                {
+                    _reads[variable.Name] = variable.Reads;
+                }
+            }
         }
 
         return new FileContext(
@@ -132,6 +199,55 @@ internal sealed partial class ComposeInterpolator
 
     /// <summary>Returns the value of a variable from the compose file, with secrets replaced by placeholders.</summary>
     public string Seal(string name, string value) => _secrets.Seal(name, value, null);
+
+    /// <summary>
+    /// Replaces the text that came from outside the compose file with placeholders. A component file that is only printed stays
+    /// readable.
+    /// </summary>
+    public string Seal(TextSource source, string text) =>
+        _environment.IsApplied
+            ? source.Seal(text, (name, value) => Variable(ClusterVariables.Prefix + KeyOf(SealedKeys.Prefix + name, value)))
+            : text;
+
+    /// <summary>Finds the variables that a setting of the compose file reads.</summary>
+    public TextSource Trace(string name, YamlNode? setting)
+    {
+        var inputs = new OrderedDictionary<string, TextSource.Input>(StringComparer.Ordinal);
+        var (context, own) = (Main, new List<string>());
+        var interpolation = new Interpolation(Read, _ => "", new ExpansionBudget());
+        foreach (var text in _environment.IsApplied ? ScalarsOf(setting) : [])
+        {
+            context = SourceAt(text.At);
+            own.AddRange(text.Value, interpolation.Fill(text.Value));
+        }
+
+        return TextSource.Trace(name, string.Join(' ', own), inputs.Values, inner => FindInput(inner, context));
+
+        string? Read(string variable)
+        {
+            var input = inputs.GetValueOrDefault(variable) ?? FindInput(variable, context);
+            inputs[variable] = input ?? new TextSource.Input(variable, "", []);
+            return input is { IsPrivate: true } ? "\0" : context.PublicValueOf(variable);
+        }
+    }
+
+    /// <summary>Finds the origin of a setting that has the value of one variable.</summary>
+    public TextSource TraceVariable(string name, string variable, SourcePosition at) =>
+        Trace(name, new YamlText(at, $"${{{variable}}}", IsPlain: false));
+
+    /// <summary>Returns a variable of the caller's environment or of .env, or null if it is not set.</summary>
+    public TextSource.Input? FindInput(string name, FileContext context) =>
+        context.PublicValueOf(name) is { } value ? new TextSource.Input(name, value, _reads.GetValueOrDefault(name, [])) : null;
+
+    /// <summary>Returns the values in a map or a list, at any depth.</summary>
+    public static IEnumerable<YamlText> ScalarsOf(YamlNode? node) =>
+        node switch
+        {
+            YamlMap map => map.Entries.SelectMany(entry => ScalarsOf(entry.Value)),
+            YamlList list => list.Items.SelectMany(ScalarsOf),
+            YamlText { IsNull: false } text => [text],
+            _ => [],
+        };
 
     /// <inheritdoc cref="SecretExtractor.KeyOf"/>
     public string KeyOf(string name, string value) => _secrets.KeyOf(name, value);
@@ -352,6 +468,12 @@ internal sealed partial class ComposeInterpolator
         return "";
     }
 
+    private void RefuseExpansion(SourcePosition at) =>
+        _notes.Refuse(
+            at,
+            $"the variables expand to too much text (the limit is {ExpansionBudget.MaxCharacters} characters); put long values into files, and mount those"
+        );
+
     private string Fill(
         YamlNode? node,
         Func<string, string?> valueOf,
@@ -372,7 +494,7 @@ internal sealed partial class ComposeInterpolator
         ).Fill(text.Value);
         if (_budget.IsUsedUp)
         {
-            _notes.Refuse(text.At, "the variables expand to too much text; put long values into files, and mount those");
+            RefuseExpansion(text.At);
         }
 
         return filled;

@@ -96,6 +96,18 @@ public static partial class ComposeProject
             notes.MissingData.ForEach(notes.Add);
         }
 
+        foreach (var key in environment.NamespaceVariables.Intersect(environment.Record.Secrets ?? []))
+        {
+            if (environment.StoredVariables.ContainsKey(key) && component.Contains($"${{var.{key}}}", StringComparison.Ordinal))
+            {
+                root.AddNote(
+                    new SourcePosition(1, 1),
+                    key,
+                    $"the secret that an earlier deploy has stored hides the namespace's variable; remove it with 'pryvd var delete {key} {interpolator.Scope}--namespace {environment.Namespace}'"
+                );
+            }
+        }
+
         UnappliedKeys.Note(root, services);
         ImportValidator.NoteRejections(name, component, ReferencedFiles(component, files, environment), root);
         var graph = new ServiceGraph(services);
@@ -113,6 +125,7 @@ public static partial class ComposeProject
             Sources = project.Sources,
             NodeFolders = ExtensionKeys.NodeFoldersOf(root),
             Unset = interpolator.Unset,
+            UnsetSecrets = new UnsetSecrets(environment, interpolator, secrets).Find(component, services),
             Record = project.Record,
             Services = project.Services,
             MissingData = [.. notes.MissingData.DistinctBy(note => note.Advice)],

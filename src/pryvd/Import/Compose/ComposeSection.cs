@@ -10,6 +10,9 @@ internal sealed class ComposeSection(YamlMap? map, ComposeInterpolator interpola
 
     public bool Exists => map is not null;
 
+    /// <summary>The settings of a service that have been traced.</summary>
+    public List<TextSource> Sources { get; } = [];
+
     public IEnumerable<string> Names => (map?.Entries ?? []).Select(entry => entry.Key.Value);
 
     /// <summary>Marks a key as used and returns its value, or null if it is missing or empty.</summary>
@@ -30,6 +33,33 @@ internal sealed class ComposeSection(YamlMap? map, ComposeInterpolator interpola
 
     /// <inheritdoc cref="SecretExtractor.Seal"/>
     public string Seal(string name, string value) => interpolator.Seal(name, value);
+
+    /// <inheritdoc cref="ComposeInterpolator.Seal(TextSource, string)"/>
+    public string Seal(TextSource source, string text) => interpolator.Seal(source, text);
+
+    /// <summary>Finds the variables that a setting of this service reads, and adds the result to <see cref="Sources"/>.</summary>
+    public TextSource Trace(string name, YamlNode? setting) => AddSource(interpolator.Trace(name, setting));
+
+    public TextSource AddSource(TextSource source)
+    {
+        Sources.Add(source);
+        return source;
+    }
+
+    /// <summary>Traces a config or a secret, which any service may use.</summary>
+    /// <param name="name">The name under which its content would be stored as a secret.</param>
+    public TextSource TraceContent(string name) =>
+        AddSharedSource(
+            Text("environment") is { } variable
+                ? interpolator.TraceVariable(name, variable, PositionOf("environment"))
+                : interpolator.Trace(name, Peek("content"))
+        );
+
+    public TextSource AddSharedSource(TextSource source)
+    {
+        interpolator.SharedSources.Add(source);
+        return source;
+    }
 
     /// <inheritdoc cref="SecretExtractor.KeyOf"/>
     public string KeyOf(string name, string value) => interpolator.KeyOf(name, value);

@@ -12,6 +12,8 @@ internal sealed partial class EnvFile
     private readonly string _text;
     private readonly Interpolation _interpolation;
     private readonly Dictionary<string, string> _known = new(StringComparer.Ordinal);
+    private readonly ExpansionBudget _budget = new();
+    private readonly List<string> _reads = [];
     private int _at;
 
     /// <summary>The most recently looked-up text offset and its line number.</summary>
@@ -22,9 +24,13 @@ internal sealed partial class EnvFile
         before.ToList().ForEach(variable => _known[variable.Key] = variable.Value ?? "");
         _text = text.ReplaceLineEndings("\n");
         _interpolation = new Interpolation(
-            name => lookup(name) ?? _known.GetValueOrDefault(name),
+            name =>
+            {
+                _reads.Add(name);
+                return lookup(name) ?? _known.GetValueOrDefault(name);
+            },
             _ => "",
-            new ExpansionBudget()
+            _budget
         );
     }
 
@@ -84,13 +90,18 @@ internal sealed partial class EnvFile
         var sign = _text.AsSpan(_at, end - _at).IndexOfAny('=', ':');
         var name = _text[_at..(sign < 0 ? end : _at + sign)].Trim();
         _at = sign < 0 ? end : _at + sign + 1;
+        _reads.Clear();
         var value = sign < 0 ? null : Value();
         return new Variable(
             name.StartsWith("export ", StringComparison.Ordinal) ? name[7..].Trim() : name,
             value,
             line,
             _text.AsSpan(start, end - start).SequenceEqual($"{name}={value}")
-        );
+        )
+        {
+            Reads = _reads.Count > 0 ? _reads.Distinct().ToArray() : [],
+            IsPastLimit = _budget.IsUsedUp,
+        };
     }
 
     private string Value()
@@ -165,5 +176,12 @@ internal sealed partial class EnvFile
     /// <param name="Value">Null for a bare name, which takes its value from the environment.</param>
     /// <param name="Line">1-based line number.</param>
     /// <param name="IsVerbatim">Whether the line is exactly NAME=VALUE, without quoting or interpolation.</param>
-    public sealed record Variable(string Name, string? Value, int Line, bool IsVerbatim = false);
+    public sealed record Variable(string Name, string? Value, int Line, bool IsVerbatim = false)
+    {
+        /// <summary>The variables to which the value refers.</summary>
+        public IReadOnlyList<string> Reads { get; init; } = [];
+
+        /// <summary>Whether the file has used up its <see cref="ExpansionBudget"/>, so that the value may be unexpanded.</summary>
+        public bool IsPastLimit { get; init; }
+    }
 }

@@ -18,9 +18,14 @@ internal static partial class HostReferences
     {
         var pattern = HostSettingName().IsMatch(setting) && !value.Contains("://", StringComparison.Ordinal) ? List() : Address();
         return pattern.Replace(value, match =>
-            (replacement(match.Groups["host"].Value, Port(match.Groups["port"].Value)) ?? match.Groups["host"].Value)
-            + value[(match.Groups["host"].Index + match.Groups["host"].Length)..(match.Index + match.Length)]
+            match.Groups["hosts"].Success ? HostInList().Replace(match.Value, ReplaceHost) : ReplaceHost(match)
         );
+
+        string ReplaceHost(Match match)
+        {
+            var host = match.Groups["host"].Value;
+            return (replacement(host, Port(match.Groups["port"].Value)) ?? host) + match.Value[host.Length..];
+        }
     }
 
     /// <summary>Returns each host in a value, with its port if one is given.</summary>
@@ -60,14 +65,17 @@ internal static partial class HostReferences
             : null;
 
     // Matches host names in URLs, where credentials may precede the host. Outside URLs, matches only NAME:PORT and settings such
-    // as host=NAME or "rpc.address: NAME". To keep the time linear, it looks back only from the last @, and over 32 hosts.
+    // as host=NAME or "rpc.address: NAME". To keep the time linear, it looks back only from the last @, and takes a list of hosts at once.
     [GeneratedRegex(
-        @"(?<=://(?:[^/\s]*(?=@(?>[^/\s@]*)(?!@))@)?(?:[^/?#\s""'@,]+,){0,32})(?![^/\s]*@)(?<host>[\w.-]+)(?::(?<port>\d{1,5}))?"
+        @"(?<=://(?:[^/\s]*(?=@(?>[^/\s@]*)(?!@))@)?)(?![^/\s]*@)(?<hosts>(?>(?:[^/?#\s""'@,]+,)*)[\w.-]*(?::\d{1,5})?)(?<![/@])"
             + @"|(?<=(?:host|server|address|endpoint)[""']?[ \t]*[:=][ \t]*[""']?)(?<host>(?>[A-Za-z][\w.-]*))(?!://)(?::(?<port>\d{1,5}))?"
             + @"|(?<![\w./:-])(?<host>[A-Za-z][\w.-]*):(?<port>\d{2,5})(?![\w:.@])",
         RegexOptions.CultureInvariant | RegexOptions.IgnoreCase
     )]
     private static partial Regex Address();
+
+    [GeneratedRegex(@"(?<=^|,)(?<host>[\w.-]+)(?::(?<port>\d{1,5}))?", RegexOptions.CultureInvariant)]
+    private static partial Regex HostInList();
 
     [GeneratedRegex(
         @"(?<=://)(?<before>[\w.-]*)\{(?<first>\d{1,4})\.\.\.(?<last>\d{1,4})\}(?<after>[\w.-]*)",

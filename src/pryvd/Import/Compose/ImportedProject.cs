@@ -21,6 +21,9 @@ public sealed record ImportedProject(
     /// <summary>Variables that the project references but that have neither a value nor a default.</summary>
     public IReadOnlyCollection<string> Unset { get; init; } = [];
 
+    /// <summary>For each deployed service, the variables whose absence would take a secret away from it.</summary>
+    internal ILookup<string, string> UnsetSecrets { get; init; } = Array.Empty<string>().ToLookup(name => name);
+
     /// <summary>The names of the compose services that are included in the component.</summary>
     public IReadOnlyList<string> Services { get; init; } = [];
 

@@ -45,12 +45,16 @@ internal sealed class NamedVolumes(ComposeSection volumes, ComposeInterpolator i
 
         if (driver == "local" && options.Text("device") is { } device)
         {
+            var source = options.AddSharedSource(interpolator.Trace("o", options.Peek("o")));
+
+            // A comma in the value of a variable would not separate options.
+            string SealEach(string list) => string.Join(',', list.Split(',').Select(option => interpolator.Seal(source, option)));
             string?[] fields =
             [
                 device,
                 volume.Target,
                 options.Text("type") ?? "none",
-                options.Take("o") is { } mountOptions ? interpolator.ForArgument(mountOptions) : null,
+                options.Take("o") is { } mountOptions ? SealEach(interpolator.ForArgument(mountOptions)) : null,
             ];
             return volume with { Share = string.Join(' ', fields.OfType<string>().Select(FstabEntry.Escape)) };
         }

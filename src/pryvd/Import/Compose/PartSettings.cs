@@ -217,14 +217,20 @@ internal sealed class PartSettings(
     {
         var labels = service.Keys.Take("labels") is YamlMap map
             ? map.Entries.Select(entry =>
-                (Name: entry.Key.Value, Value: service.Keys.FillWithoutSecrets(ComposeSection.Scalar(entry.Value)))
+                (
+                    Name: entry.Key.Value,
+                    Value: service.Keys.FillWithoutSecrets(ComposeSection.Scalar(entry.Value)),
+                    Node: entry.Value
+                )
             )
             : service
                 .Keys.Items("labels")
-                .Select(item => service.Keys.FillWithoutSecrets(item).Split('=', 2))
-                .Select(pair => (Name: pair[0], Value: pair.ElementAtOrDefault(1) ?? ""));
+                .Select(item => (Pair: service.Keys.FillWithoutSecrets(item).Split('=', 2), Node: item))
+                .Select(item => (Name: item.Pair[0], Value: item.Pair.ElementAtOrDefault(1) ?? "", item.Node));
         return labels
-            .Select(label => $"{label.Name}={service.Keys.Seal(label.Name, label.Value)}")
+            .Select(label =>
+                $"{label.Name}={service.Keys.Seal(service.Keys.Trace(label.Name, label.Node), service.Keys.Seal(label.Name, label.Value))}"
+            )
             .Select(label => ComposeInterpolator.HasVariable(label) ? ComposeInterpolator.ForComponent(label) : label);
     }
 

@@ -112,7 +112,8 @@ internal sealed partial class ProjectFiles(ComposeSection document, ComposeEnvir
 
     /// <summary>Sets a file's content, with private keys and other secrets replaced by variables.</summary>
     /// <param name="path">The file that the text comes from; empty if it is inline in the compose file.</param>
-    private File WithText(File file, string path, string text)
+    /// <param name="source">The variables that an inline text reads.</param>
+    private File WithText(File file, string path, string text, TextSource? source = null)
     {
         if (PrivateKey().IsMatch(text) || HasUnrecognisedSecret(path, text))
         {
@@ -124,7 +125,7 @@ internal sealed partial class ProjectFiles(ComposeSection document, ComposeEnvir
             };
         }
 
-        var open = document.ReplaceSecrets(text);
+        var open = document.Seal(source ?? TextSource.None, document.ReplaceSecrets(text));
         if (!Compose.ComposeInterpolator.HasVariable(open))
         {
             return file with
@@ -190,9 +191,10 @@ internal sealed partial class ProjectFiles(ComposeSection document, ComposeEnvir
                 written = document.PublicValueOf(source);
             }
 
+            var origin = definition.TraceContent(relativePath.Replace('/', '.'));
             if (written is { Length: > 0 })
             {
-                return WithText(file, "", written);
+                return WithText(file, "", written, origin);
             }
 
             var path = definition.Path("file") ?? "";
@@ -217,8 +219,25 @@ internal sealed partial class ProjectFiles(ComposeSection document, ComposeEnvir
 
         // Store the compose secret as a cluster secret. Each node that needs the secret decrypts it.
         var variable = definition.Text("environment") ?? name;
+        var ofNamespace = ComposeInterpolator.Variable(Model.Components.ClusterVariables.Prefix + variable);
+        if (
+            definition.Peek("environment") is not null
+            && environment.NamespaceVariables.Contains(variable)
+            && document.PublicValueOf(variable) == ofNamespace
+        )
+        {
+            return new File(relativePath, "template", ComposeInterpolator.ForTemplate(ofNamespace), IsPath: false, mount, mode);
+        }
+
+        definition.TraceContent(variable);
         var value = definition.Text("content")
             ?? (definition.Path("file") is { } secret ? environment.ReadConfigFile(secret) : document.Variable(variable));
+        if (value?.Trim() == "")
+        {
+            // A job that lacks a secret writes an empty file.
+            service.Keys.AddSource(new TextSource(variable, "", [], [variable]));
+        }
+
         var reference = SecretReference(variable, value);
         if (value is null)
         {

@@ -4,7 +4,7 @@ namespace Pryvd.Specs.Compose;
 
 /// <summary>
 /// The ports that a compose project publishes on the node, and the host names routed to them. All other ports are reachable only
-/// by the project's own services.
+/// at the addresses of the containers.
 /// </summary>
 internal sealed class ProjectPorts
 {

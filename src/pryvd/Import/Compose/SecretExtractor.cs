@@ -25,6 +25,7 @@ internal sealed partial class SecretExtractor(ComposeEnvironment environment)
     private const int MaxNameLength = 200;
 
     private readonly Dictionary<string, (string Value, string Command)> _known = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, string> _recognised = new(StringComparer.Ordinal);
     private readonly Dictionary<(string Name, string Value), string> _keys = [];
     private readonly Dictionary<string, string> _byValue = new(StringComparer.Ordinal);
     private readonly ILookup<string, string> _storedKeysByValue = environment
@@ -50,7 +51,7 @@ internal sealed partial class SecretExtractor(ComposeEnvironment environment)
             AddPublicValue(value);
         }
 
-        if (Flag().IsMatch(value))
+        if (IsSwitch(value))
         {
             return value;
         }
@@ -65,6 +66,9 @@ internal sealed partial class SecretExtractor(ComposeEnvironment environment)
             (setting, secret) => Reference($"{name}_{setting}", secret)
         );
     }
+
+    /// <summary>Whether a value is empty, or a word such as 'true' or 'off'.</summary>
+    public static bool IsSwitch(string value) => Flag().IsMatch(value);
 
     /// <summary>Replaces the secrets in a command or configuration text with cluster variables.</summary>
     public string ReplaceSecrets(string text) => SecretScanner.Replace(ReplaceKnownSecrets(text), Reference);
@@ -100,8 +104,9 @@ internal sealed partial class SecretExtractor(ComposeEnvironment environment)
         if (!_keys.TryGetValue((baseName, value), out var key))
         {
             key = _storedKeysByValue[value]
-                .FirstOrDefault(known => IsVariantOf(known, baseName) && !_missingValueKeys.ContainsValue(known))
-                ?? AllocateKey(baseName, isNew: true);
+                .FirstOrDefault(known =>
+                    IsVariantOf(known, baseName) && !_missingValueKeys.ContainsValue(known) && !IsOfNamespace(known)
+                ) ?? AllocateKey(baseName, isNew: true);
             _taken.Add(key);
             _known[key] = (
                 value,
@@ -110,7 +115,11 @@ internal sealed partial class SecretExtractor(ComposeEnvironment environment)
                     : $"'{command} | pryvd var set --secret --string {key}=-'"
             );
             _keys[(baseName, value)] = key;
-            _byValue.TryAdd(value, key);
+            if (!SealedKeys.Includes(key))
+            {
+                _byValue.TryAdd(value, key);
+                _recognised[key] = value;
+            }
         }
 
         return key;
@@ -138,6 +147,9 @@ internal sealed partial class SecretExtractor(ComposeEnvironment environment)
     private static bool IsVariantOf(string key, string baseName) =>
         key.StartsWith(baseName, StringComparison.Ordinal) && NumericSuffix().IsMatch(key[baseName.Length..]);
 
+    /// <summary>A secret of the project must not hide the namespace's variable of the same name.</summary>
+    private bool IsOfNamespace(string key) => environment.NamespaceVariables.Contains(key);
+
     private static string Sanitize(string name) => InvalidCharacters().Replace(Model.Clip.To(name, MaxNameLength), "_");
 
     /// <summary>
@@ -150,7 +162,7 @@ internal sealed partial class SecretExtractor(ComposeEnvironment environment)
     private string AllocateKey(string name, bool isNew)
     {
         var key = name;
-        while (!_taken.Add(key) || (isNew && environment.StoredVariables.ContainsKey(key)))
+        while ((isNew && IsOfNamespace(key)) || !_taken.Add(key) || (isNew && environment.StoredVariables.ContainsKey(key)))
         {
             _numbers[name] = _numbers.GetValueOrDefault(name, 1) + 1;
             key = $"{name}_{_numbers[name]}";
@@ -163,9 +175,9 @@ internal sealed partial class SecretExtractor(ComposeEnvironment environment)
     public string ReplaceKnownSecrets(string text)
     {
         foreach (
-            var (key, (value, _)) in _known
-                .Where(secret => secret.Value.Value.Length > 0 && text.Contains(secret.Value.Value, StringComparison.Ordinal))
-                .OrderByDescending(secret => secret.Value.Value.Length)
+            var (key, value) in _recognised
+                .Where(secret => secret.Value.Length > 0 && text.Contains(secret.Value, StringComparison.Ordinal))
+                .OrderByDescending(secret => secret.Value.Length)
         )
         {
             text = Regex.Replace(

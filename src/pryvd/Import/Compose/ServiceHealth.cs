@@ -22,7 +22,7 @@ internal static class ServiceHealth
     )
     {
         var health = service.Keys.Child("healthcheck");
-        var command = health.Exists && !health.IsTrue("disable") ? Command(health) : null;
+        var command = health.Exists && !health.IsTrue("disable") ? Command(service.Keys, health) : null;
         if (command is [] && TimingOf(health, defaultDuration: null) is { Count: > 0 } timing)
         {
             component.Add("image_check", timing);
@@ -125,17 +125,19 @@ internal static class ServiceHealth
     }
 
     /// <summary>Returns the check command: empty if only the image defines one, and null if the check is disabled.</summary>
-    private static IReadOnlyList<string>? Command(ComposeSection health)
+    private static IReadOnlyList<string>? Command(ComposeSection service, ComposeSection health)
     {
         var isText = health.Take("test") is YamlText;
+        var source = service.Trace("healthcheck", health.Peek("test"));
+        string Seal(string argument) => service.Seal(source, argument);
         return health.Arguments("test").ToList() switch
         {
             [] => [],
-            [var line] when isText => Shell(line),
+            [var line] when isText => Shell(Seal(line)),
             ["NONE", ..] => null,
-            ["CMD-SHELL", .. var lines] => Shell(string.Join(' ', lines)),
-            ["CMD", .. var arguments] => arguments,
-            var arguments => arguments,
+            ["CMD-SHELL", .. var lines] => Shell(Seal(string.Join(' ', lines))),
+            ["CMD", .. var arguments] => [.. arguments.Select(Seal)],
+            var arguments => [.. arguments.Select(Seal)],
         };
     }
 

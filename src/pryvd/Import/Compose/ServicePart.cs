@@ -33,10 +33,14 @@ internal sealed class ServicePart(
         );
         if (service.Entrypoint is { } entrypoint)
         {
-            component.Add("entrypoint", [.. entrypoint.Select(ComposeInterpolator.ForComponent)]);
+            component.Add("entrypoint", Arguments("entrypoint", entrypoint));
         }
 
-        AddArguments("command", service.Command);
+        if (Arguments("command", service.Command) is [_, ..] command)
+        {
+            component.Add("command", command);
+        }
+
         Environment();
         component.Add("run", restart.IsOnce ? "once" : null);
         After();
@@ -126,18 +130,28 @@ internal sealed class ServicePart(
         }
     }
 
-    private void AddArguments(string key, IReadOnlyList<string> arguments)
+    /// <summary>The first word of a command stays readable if it shows the cluster that the command starts PostgreSQL.</summary>
+    private IReadOnlyList<string> Arguments(string key, IReadOnlyList<string> arguments)
     {
-        if (arguments.Count > 0)
-        {
-            component.Add(key, [.. arguments.Select(ComposeInterpolator.ForComponent)]);
-        }
+        var source = service.Keys.Trace(key, service.Keys.Peek(key));
+        return
+        [
+            .. arguments
+                .Select(
+                    (argument, at) => at == 0 && argument is "postgres" or "-c" ? argument : service.Keys.Seal(source, argument)
+                )
+                .Select(ComposeInterpolator.ForComponent),
+        ];
     }
+
+    /// <summary>The cluster reads two variables of PostgreSQL.</summary>
+    private string ValueOf(ServiceVariable variable) =>
+        variable.Name is "PGDATA" or "POSTGRES_USER" ? variable.Value : service.Keys.Seal(variable.Source, variable.Value);
 
     private void Environment()
     {
         var variables = service
-            .Environment.Select(variable => (variable.Name, variable.Value))
+            .Environment.Select(variable => (variable.Name, Value: ValueOf(variable)))
             .Concat(PartSettings.Variables(service))
             .ToList();
         if (variables.Count > 0)

@@ -40,12 +40,24 @@ internal sealed record ServiceRestart(bool IsOnce, int? Retries, bool IsExplicit
             ? [deploy.Text("condition") ?? "any", deploy.Number("max_attempts") ?? ""]
             : (service.Text("restart") ?? "").Split(':', 2);
         service.Take("restart");
-        return (
-            fields[0],
-            int.TryParse(fields.ElementAtOrDefault(1), NumberStyles.None, CultureInfo.InvariantCulture, out var retries)
-            && retries > 0
-                ? Math.Min(retries, MaxRetries)
-                : null
-        );
+        var (name, count) = (fields[0].Trim().ToLowerInvariant(), fields.ElementAtOrDefault(1)?.Trim() ?? "");
+        var key = deploy.Exists ? "deploy" : "restart";
+        var isNumber = long.TryParse(count, NumberStyles.None, CultureInfo.InvariantCulture, out var retries);
+        var isKnown =
+            name is "" or "always" or "any" or "unless-stopped" or "on-failure" or "none" || ComposeUnits.Flag(name) is not null;
+        if (!isKnown || (count.Length > 0 && !isNumber))
+        {
+            var reason =
+                $"'{Model.Clip.To(string.Join(':', fields).TrimEnd(':'), 64)}' is not a restart policy; write \"no\", always, unless-stopped, on-failure or on-failure:3";
+            service.Refuse(service.PositionOf(key), reason);
+            service.AddNote(key, reason);
+        }
+
+        if (retries > MaxRetries)
+        {
+            service.AddNote(key, $"the service is restarted at most {MaxRetries} times in a row, not {retries} times");
+        }
+
+        return (name, retries > 0 ? (int)Math.Min(retries, MaxRetries) : null);
     }
 }

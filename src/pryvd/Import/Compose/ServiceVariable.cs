@@ -8,6 +8,8 @@ namespace Pryvd.Specs.Compose;
 /// <param name="Line">The number of the line that defines the variable.</param>
 internal sealed record ServiceVariable(string Name, string Value, string? File, int Line)
 {
+    public TextSource Source { get; private init; } = TextSource.None;
+
     /// <summary>
     /// Returns all variables of a service. The 'environment' key overrides the env files. A variable without a value is read from
     /// the caller's environment, and is omitted if it is not set there.
@@ -57,9 +59,12 @@ internal sealed record ServiceVariable(string Name, string Value, string? File, 
                     Path: interpolator.PathOf(item.Described?.Text("path") ?? interpolator.Interpolate(item.Item), item.At)
                 )
             )
+            .SelectMany(file =>
+                interpolator.NamespaceFileOf(file.Path) is { } own ? new[] { file, file with { Path = own } } : [file]
+            )
             .DistinctBy(file => file.Path);
 
-    private static IEnumerable<(string Name, string? Value, SourcePosition At)> PairsOf(
+    private static IEnumerable<(string Name, string? Value, SourcePosition At, YamlNode Node)> PairsOf(
         ComposeSection service,
         ComposeInterpolator interpolator
     ) =>
@@ -71,10 +76,11 @@ internal sealed record ServiceVariable(string Name, string Value, string? File, 
                     Value: entry.Value is YamlText { IsNull: true }
                         ? null
                         : interpolator.ForInstance(ComposeSection.Scalar(entry.Value)),
-                    entry.Key.At
+                    entry.Key.At,
+                    ComposeSection.Scalar(entry.Value)
                 )
             ),
-            YamlList list => list.Items.Select(item => Split(interpolator.ForInstance(item), item.At)),
+            YamlList list => list.Items.Select(item => Split(interpolator.ForInstance(item), item)),
             _ => [],
         };
 
@@ -86,10 +92,13 @@ internal sealed record ServiceVariable(string Name, string Value, string? File, 
             .Select(pair =>
                 pair.Value is { } value
                     ? new ServiceVariable(pair.Name, interpolator.Seal(pair.Name, value), pair.At.File, pair.At.Line)
+                    {
+                        Source = service.Trace(pair.Name, pair.Node),
+                    }
                     : CreateExternal(
                         service,
                         interpolator,
-                        pair.Name,
+                        interpolator.TraceVariable(pair.Name, pair.Name, pair.At),
                         interpolator.PublicValueOf(pair.Name, pair.At),
                         pair.At.File,
                         pair.At.Line
@@ -104,26 +113,27 @@ internal sealed record ServiceVariable(string Name, string Value, string? File, 
     private static ServiceVariable? CreateExternal(
         ComposeSection service,
         ComposeInterpolator interpolator,
-        string name,
+        TextSource source,
         string? value,
         string? file,
         int line
     )
     {
+        service.AddSource(source);
         if (value is null)
         {
             return null;
         }
 
-        var variable = new ServiceVariable(name, value, file, line);
+        var variable = new ServiceVariable(source.Name, value, file, line) { Source = source };
         interpolator.NoteSecrets(value, (secret, advice) => service.AddNote(variable with { Name = secret }, advice));
         return variable;
     }
 
-    private static (string Name, string? Value, SourcePosition At) Split(string pair, SourcePosition at) =>
+    private static (string Name, string? Value, SourcePosition At, YamlNode Node) Split(string pair, YamlNode node) =>
         pair.IndexOf('=', StringComparison.Ordinal) is >= 0 and var sign
-            ? (pair[..sign], pair[(sign + 1)..], at)
-            : (pair, null, at);
+            ? (pair[..sign], pair[(sign + 1)..], node.At, node)
+            : (pair, null, node.At, node);
 
     /// <summary>
     /// Reads the service's env files. Variable references are resolved from the caller's environment first, then from the
@@ -138,6 +148,11 @@ internal sealed record ServiceVariable(string Name, string Value, string? File, 
     {
         var ownValues = own.ToDictionary(variable => variable.Name, variable => variable.Value, StringComparer.Ordinal);
         var before = new Dictionary<string, string?>(StringComparer.Ordinal);
+        var inputs = new Dictionary<string, TextSource.Input>(StringComparer.Ordinal);
+        TextSource.Input? FindInput(string name) =>
+            interpolator.FindInput(name, interpolator.Main)
+            ?? (ownValues.TryGetValue(name, out var value) ? new(name, value, []) : inputs.GetValueOrDefault(name));
+
         foreach (var (at, definition, path) in EnvFilesOf(service, interpolator))
         {
             if (environment.File(path) is not { } text)
@@ -158,34 +173,28 @@ internal sealed record ServiceVariable(string Name, string Value, string? File, 
                 continue;
             }
 
+            string Seal(EnvFile.Variable variable) =>
+                interpolator.NamespaceValueOf(variable.Name) ?? interpolator.Seal(variable, path);
             var variables =
                 definition?.Text("format") == "raw"
                     ? EnvFile
                         .ReadRaw(text)
-                        .Select(variable =>
-                            variable.Value is null ? variable : variable with { Value = interpolator.Seal(variable, path) }
-                        )
+                        .Select(variable => variable.Value is null ? variable : variable with { Value = Seal(variable) })
                         .ToList()
-                    : EnvFile.Read(
-                        text,
+                    : interpolator.ReadFile(
+                        path,
                         name => interpolator.Main.PublicValueOf(name) ?? ownValues.GetValueOrDefault(name),
-                        variable => interpolator.Seal(variable, path),
+                        Seal,
                         before
                     );
             foreach (var variable in variables)
             {
-                if (
-                    CreateExternal(
-                        service,
-                        interpolator,
-                        variable.Name,
-                        variable.Value ?? interpolator.Main.PublicValueOf(variable.Name),
-                        path,
-                        variable.Line
-                    ) is
-                    { } known
-                )
+                var value = variable.Value ?? interpolator.Main.PublicValueOf(variable.Name);
+                var input = new TextSource.Input(variable.Name, value ?? "", variable.Reads);
+                var source = TextSource.Trace(variable.Name, "", environment.IsApplied ? [input] : [], FindInput);
+                if (CreateExternal(service, interpolator, source, value, path, variable.Line) is { } known)
                 {
+                    inputs[known.Name] = input;
                     before[known.Name] = known.Value;
                     yield return known;
                 }

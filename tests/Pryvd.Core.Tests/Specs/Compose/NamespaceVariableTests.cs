@@ -20,8 +20,8 @@ public sealed class NamespaceVariableTests
     [Theory]
     [InlineData("${MAIL}", "", "${var.MAIL}")]
     [InlineData("${MAIL:-default}", "", "${var.MAIL}")]
-    [InlineData("smtp://${MAIL}/", "MAIL=own", "smtp://own/")]
-    public void A_variable_of_the_namespace_stands_in_for_one_that_is_not_set(string value, string env, string expected)
+    [InlineData("smtp://${MAIL}/", "MAIL=shared", "smtp://${var.MAIL}/")]
+    public void A_variable_of_the_namespace_takes_precedence_over_the_env_file(string value, string env, string expected)
     {
         var project = Import("", value, env);
 
@@ -36,6 +36,7 @@ public sealed class NamespaceVariableTests
             ComposeEnvironment.FromTexts("shop", new Dictionary<string, string> { [".env"] = env }) with
             {
                 IsApplied = true,
+                Namespace = "staging",
                 Domain = domain,
                 NamespaceVariables = ["MAIL"],
             }

@@ -7,6 +7,7 @@ public sealed class ImageExportTests
 {
     [Theory]
     [InlineData("redis:7", "dial tcp: lookup registry-1.docker.io: network is unreachable", "docker save -o image.tar redis:7")]
+    [InlineData("redis:7", "toomanyrequests: You have reached your pull rate limit", "limit with a login: pryvd var set")]
     [InlineData("redis:77", "reading manifest 77 in docker.io/library/redis: manifest unknown", "Check the name")]
     [InlineData(
         "acme/core",

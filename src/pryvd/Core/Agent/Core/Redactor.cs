@@ -19,6 +19,9 @@ public sealed class Redactor
     /// <summary>Shorter values are not redacted, because they would match in too many messages.</summary>
     private const int MinValueLength = 3;
 
+    private const int MaxShortLength = 7;
+    private const int MaxWordLength = 12;
+
     /// <summary>
     /// A message shorter than this is assumed not to have been truncated, so it cannot end with a partial secret.
     /// </summary>
@@ -52,23 +55,25 @@ public sealed class Redactor
     ) =>
         new(() =>
         {
-            var written = new Dictionary<string, string>(StringComparer.Ordinal);
-            foreach (var (json, name) in configuration.Secrets)
-            {
-                Fragments(json).ToList().ForEach(fragment => written[fragment] = $"${{{name}}}");
-            }
-
+            var written = PlaceholdersOf(configuration.Secrets);
             foreach (
                 var text in ClusterVariables
                     .ExpandableStrings(spec)
                     .Where(text => Placeholders.NamesIn(text).Any(name => IsVariable(name, spec)))
             )
             {
-                written[StartRequestBuilder.Interpolate(text, environment, configuration.Values)] = text;
+                var filled = StartRequestBuilder.Interpolate(text, environment, configuration.Values);
+                if (!IsOrdinary(filled) || !Placeholders.NamesIn(text).All(IsSealed))
+                {
+                    written[filled] = text;
+                }
             }
 
             return written;
         });
+
+    /// <param name="secrets">The name of each secret, by its value as JSON.</param>
+    internal static Redactor Create(IEnumerable<KeyValuePair<string, string>> secrets) => new(() => PlaceholdersOf(secrets));
 
     /// <summary>Returns the redacted message. Redact before truncating, so that no fragment of a secret value remains.</summary>
     public string Redact(string message)
@@ -105,6 +110,27 @@ public sealed class Redactor
 
         return message;
     }
+
+    private static Dictionary<string, string> PlaceholdersOf(IEnumerable<KeyValuePair<string, string>> secrets)
+    {
+        var written = new Dictionary<string, string>(StringComparer.Ordinal);
+        foreach (var (json, name) in secrets)
+        {
+            foreach (var fragment in Fragments(json).Where(fragment => !IsSealed(name) || !IsOrdinary(fragment)))
+            {
+                written[fragment] = $"${{{name}}}";
+            }
+        }
+
+        return written;
+    }
+
+    private static bool IsSealed(string name) =>
+        ClusterVariables.IsName(name) && SealedKeys.Includes(name[ClusterVariables.Prefix.Length..]);
+
+    /// <summary>Whether a setting is short or one lower-case word, like 8080 or production, and would match unrelated text.</summary>
+    private static bool IsOrdinary(string value) =>
+        value.Length <= MaxShortLength || (value.Length <= MaxWordLength && value.All(char.IsAsciiLetterLower));
 
     private static bool IsVariable(string name, ComponentSpec spec) =>
         ClusterVariables.IsName(name)

@@ -100,6 +100,34 @@ internal static class Confinement
         return errors;
     }
 
+    /// <summary>Removes the read-only mounts of the node's time zone, which give no access to the node.</summary>
+    public static ComponentSpec WithoutTimeZones(ComponentSpec spec)
+    {
+        spec = spec.WithAllParts();
+        return spec with { Parts = [.. spec.Parts.Select(WithoutTimeZones)] };
+    }
+
+    private static PartSpec WithoutTimeZones(PartSpec part)
+    {
+        var mounts = part.Container.GetValueOrDefault(ContainerSettings.Machine, []);
+        if (!mounts.Any(IsTimeZone))
+        {
+            return part;
+        }
+
+        var settings = part.Container.ToDictionary();
+        settings[ContainerSettings.Machine] = [.. mounts.Where(mount => !IsTimeZone(mount))];
+        return part with { Container = settings };
+    }
+
+    private static bool IsTimeZone(string mount) =>
+        mount.Split(':') is [var source, _, "ro"]
+        && (
+            source is "/etc/localtime" or "/etc/timezone"
+            || $"{source}/".StartsWith("/usr/share/zoneinfo/", StringComparison.Ordinal)
+        )
+        && !source.Contains("..", StringComparison.Ordinal);
+
     public static bool HasRuleForKey(string key) => IsAccepted(key) || RefusedKeys.Contains(key);
 
     public static bool HasRuleForSetting(string name) =>

@@ -128,6 +128,7 @@ internal static partial class DatabasePasswords
 
     private static IEnumerable<Use> UsesOf(ComponentSpec spec) => ProgramsOf(spec).SelectMany(UsesOf);
 
+    /// <summary>Leaves out the settings that are only sealed, because a rollback must restore them.</summary>
     private static IEnumerable<Use> UsesOf(ProcessSpec part)
     {
         var empty = new ComponentSpec
@@ -149,7 +150,11 @@ internal static partial class DatabasePasswords
                     )
                 )
             );
-        return places.SelectMany(place => place.Keys.Select((key, index) => new Use((part.Name, place.Name, index), key)));
+        return places.SelectMany(place =>
+            place
+                .Keys.Where(key => !SealedKeys.Includes(key))
+                .Select((key, index) => new Use((part.Name, place.Name, index), key))
+        );
     }
 
     private static IEnumerable<ProcessSpec> ProgramsOf(ComponentSpec spec) => spec.WithAllParts().ProcessSpecs;

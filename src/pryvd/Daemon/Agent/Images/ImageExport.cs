@@ -10,6 +10,7 @@ using Pryvd.Model.Components;
 using Pryvd.Model.Namespaces;
 using Pryvd.Model.Projects;
 using Pryvd.Rpc;
+using Pryvd.Specs.Compose;
 
 namespace Pryvd.Agent.Images;
 
@@ -24,6 +25,7 @@ internal sealed class ImageExport(NodeHost host, LeaderCalls leader, ArtifactSto
     private const int TrailerBytes = 1_024;
     private const int MaxRemembered = 1_000;
 
+    private static readonly string[] _rateLimitKeywords = ["toomanyrequests", "too many requests", "rate limit"];
     private static readonly string[] _authErrorKeywords = ["denied", "unauthorized", "authentication", "credentials"];
 
     private readonly DeployedImages _deployed = new(host, store);
@@ -95,13 +97,21 @@ internal sealed class ImageExport(NodeHost host, LeaderCalls leader, ArtifactSto
     {
         try
         {
-            return _images.Engine.Find($"/images/{name}/json");
+            return FindNamed(_images.Engine, name);
         }
         catch (Guard.GuardException)
         {
             // A node needs no engine to keep a deployed image. An export reports the failure.
             return null;
         }
+    }
+
+    private static JsonElement? FindNamed(Engine engine, string name)
+    {
+        var image = engine.Find($"/images/{name}/json");
+        return image is null || ImageName.Means(name, image.Value)
+            ? image
+            : engine.Find($"/images/{ImageName.Qualify(name)}/json");
     }
 
     /// <summary>Some engines give a digest to every image, and then only the registry can tell a build from a pull.</summary>
@@ -218,7 +228,7 @@ internal sealed class ImageExport(NodeHost host, LeaderCalls leader, ArtifactSto
     /// </summary>
     private void RequireAccess(Engine engine, string name, string login, Grant caller)
     {
-        if (engine.Find($"/images/{name}/json") is not { } local || UsesOf(IdOf(local)).Any(use => caller.Covers(use.Namespace)))
+        if (FindNamed(engine, name) is not { } local || UsesOf(IdOf(local)).Any(use => caller.Covers(use.Namespace)))
         {
             return;
         }
@@ -262,7 +272,7 @@ internal sealed class ImageExport(NodeHost host, LeaderCalls leader, ArtifactSto
 
     private (JsonElement Image, string Kept) Find(Engine engine, string name, string login, bool forcePull)
     {
-        var local = engine.Find($"/images/{name}/json");
+        var local = FindNamed(engine, name);
         if (local is not null && !forcePull)
         {
             return (local.Value, "");
@@ -279,7 +289,8 @@ internal sealed class ImageExport(NodeHost host, LeaderCalls leader, ArtifactSto
             return (local.Value, failure.Message);
         }
 
-        var pulled = engine.Find($"/images/{name}/json") ?? throw new EngineException("the registry returned a different image.");
+        var pulled = engine.Find($"/images/{ImageName.Qualify(name)}/json")
+            ?? throw new EngineException("the registry returned a different image.");
         _owned.RecordPull(pulled, idsBefore);
         return (pulled, "");
     }
@@ -291,7 +302,7 @@ internal sealed class ImageExport(NodeHost host, LeaderCalls leader, ArtifactSto
         {
             using var answer = engine.Send(
                 "POST",
-                $"/images/create?fromImage={Uri.EscapeDataString(hasTag ? name : $"{name}:latest")}",
+                $"/images/create?fromImage={Uri.EscapeDataString(ImageName.Qualify(hasTag ? name : $"{name}:latest"))}",
                 timeoutMs: PullTimeoutMs,
                 login: login
             );
@@ -309,12 +320,21 @@ internal sealed class ImageExport(NodeHost host, LeaderCalls leader, ArtifactSto
     /// <summary>Returns advice for the operator after a failed pull.</summary>
     /// <param name="name">Name of the image.</param>
     /// <param name="reason">The engine's error message.</param>
-    internal static string AdviceFor(string name, string reason) =>
-        _authErrorKeywords.Any(word => reason.Contains(word, StringComparison.OrdinalIgnoreCase))
-            ? $"Check the name. If the registry requires a login: pryvd var set --secret {RegistryLogins.KeyOf(name)}=@FILE, with USER:PASSWORD in the file."
+    internal static string AdviceFor(string name, string reason)
+    {
+        bool Mentions(string[] words) => words.Any(word => reason.Contains(word, StringComparison.OrdinalIgnoreCase));
+        var login = $"pryvd var set --secret {RegistryLogins.KeyOf(name)}=@FILE, with USER:PASSWORD in the file.";
+        if (Mentions(_rateLimitKeywords))
+        {
+            return $"The registry limits the number of pulls. Try again later, or raise the limit with a login: {login}";
+        }
+
+        return Mentions(_authErrorKeywords)
+            ? $"Check the name. If the registry requires a login: {login}"
             : "Check the name, and that this node can reach the registry. To work without a registry, run "
                 + $"'docker save -o image.tar {name}' on a machine that has the image. Then put the file next to the component file, and "
                 + "set 'image: ./image.tar'.";
+    }
 
     /// <summary>
     /// Returns the artifact that was exported earlier for an image, if there is one. Exporting the same image again might produce
@@ -389,6 +409,13 @@ internal sealed class ImageExport(NodeHost host, LeaderCalls leader, ArtifactSto
         var chunk = new byte[ChunkBytes];
         while (answer.Read(chunk) is var length and > 0)
         {
+            if (file.Position + length > SpecLimits.MaxArtifactBytes)
+            {
+                throw new EngineException(
+                    $"it is larger than {SpecLimits.MaxArtifactBytes >> 30} GiB. Move large files, such as models, from the image to a volume."
+                );
+            }
+
             freeSpace.BeforeWrite(length);
             file.Write(chunk, 0, length);
         }

@@ -22,7 +22,7 @@ namespace Pryvd.Operations.Work;
 internal sealed class StreamServer(
     Func<string, StreamOpening, CancellationToken, Task<(BoundedCommand Program, IDriver Driver)>> buildCommand,
     NodeAgent? agent = null,
-    Action<string, Pryv.V1.ProgramOrder>? onExec = null
+    Func<string, Pryv.V1.ProgramOrder, Task>? onExec = null
 )
 {
     /// <summary>After this long without traffic in either direction, the other end is assumed to be dead or hung.</summary>
@@ -47,7 +47,7 @@ internal sealed class StreamServer(
     public static readonly StreamServer None = new((_, _, _) => throw Errors.Conflict("This node does not run instances."));
 
     /// <summary>Creates a server for the kinds in <see cref="StreamKind.All"/>.</summary>
-    public static StreamServer Create(NodeAgent agent, Action<string, Pryv.V1.ProgramOrder> onExec) =>
+    public static StreamServer Create(NodeAgent agent, Func<string, Pryv.V1.ProgramOrder, Task> onExec) =>
         new((node, opening, cancel) => BuildCommandAsync(agent, node, opening, cancel), agent, onExec);
 
     /// <param name="node">The calling node, identified by its certificate.</param>
@@ -80,7 +80,12 @@ internal sealed class StreamServer(
             }
 
             var execRequest = from.Current.Input.Order;
-            onExec?.Invoke(opening.Caller.Length > 0 ? opening.Caller : $"a caller on {callerNode?.Name ?? node}", execRequest);
+            await (
+                onExec?.Invoke(
+                    opening.Caller.Length > 0 ? opening.Caller : $"a caller on {callerNode?.Name ?? node}",
+                    execRequest
+                ) ?? Task.CompletedTask
+            );
             await agent.ExecAsync(execRequest, new ExecChunks.Input(from), new ExecChunks.Output(to), aborted);
             return;
         }

@@ -1,0 +1,41 @@
+using System.CommandLine;
+using Pryvd.Cli.Parsing;
+
+namespace Pryvd.Cli.Client;
+
+/// <summary>What the user has allowed a deploy of a compose project to do. Each risk has its own flag.</summary>
+/// <param name="Yes">Answers only the ordinary question.</param>
+internal sealed record DeployConsent(bool Yes, bool WithoutData, bool Replace, bool UnsetSecrets, bool ShareSecrets)
+{
+    public sealed class Options
+    {
+        private readonly Option<bool> _yes = Flags.Yes();
+        private readonly Option<bool> _withoutData = new("--without-data")
+        {
+            Description = "Continue even if a service would start without its existing data",
+        };
+        private readonly Option<bool> _replace = new("--replace")
+        {
+            Description = "Replace another project of the same name, and take over its data",
+        };
+        private readonly Option<bool> _unsetSecrets = new("--unset-secrets")
+        {
+            Description = "Continue even if the variable of a deployed secret is unset or empty",
+        };
+        private readonly Option<bool> _shareSecrets = new("--share-secrets")
+        {
+            Description = "Give a namespace passwords and keys that production also has",
+        };
+
+        public IEnumerable<Option> All => [_withoutData, _replace, _unsetSecrets, _shareSecrets, _yes];
+
+        public DeployConsent Read(Call call) =>
+            new(
+                call.Value(_yes),
+                call.Value(_withoutData),
+                call.Value(_replace),
+                call.Value(_unsetSecrets),
+                call.Value(_shareSecrets)
+            );
+    }
+}
