@@ -169,16 +169,6 @@ def fail_two_databases(shop: Shop) -> None:
     check_uploads(shop, "shop", *uploads)
 
 
-def change_collation(shop: Shop) -> None:
-    """A database that records another collation version is what an earlier image leaves. The alert's advice ends the alert."""
-    shop.query("create database texts template template0 encoding utf8 locale_provider icu icu_locale 'en' collation_version '1.0'")
-    until("the alert", lambda: shop.has_alert("collation_changed"))
-    shop.any.pryvd("component", "switchover", "shop/db")
-    for statement in ("reindex database texts", "alter database texts refresh collation version"):
-        shop.any.pryvd("exec", "-T", "shop/db", "psql", "-U", "shop", "-d", "texts", "-c", statement)
-    until("the end of the alert", lambda: not shop.has_alert("collation_changed"))
-
-
 def keep_logical_slot(shop: Shop) -> None:
     """From PostgreSQL 17 on, a slot with the option 'failover' keeps its unread changes over a switchover and back."""
     if shop.query("select current_setting('server_version_num')::int < 170000") == [(True,)]:
@@ -232,4 +222,4 @@ services:
 
 
 ALL = [create_with_bad_init, create_with_own_user, use_pooler, exceed_memory, damage_page, own_access_rules, fail_two_databases,
-       mount_into_data, halt_copies, change_collation, keep_logical_slot, roll_back_password]
+       mount_into_data, halt_copies, keep_logical_slot, roll_back_password]

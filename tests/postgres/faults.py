@@ -213,6 +213,20 @@ def busy_machine(shop: Shop) -> None:
     assert shop.primary == old
 
 
+def rewind_waiting_commits(shop: Shop) -> None:
+    """Commits that still waited for a follower were acknowledged to no client, so the former primary keeps no copy of them."""
+    old, retired = shop.primary, shop.retired_copies()
+    with dropping(old, "output", "udp dport 7411"):
+        commit = "set synchronous_commit = local; create table never_acknowledged ()"
+        old.pryvd("exec", "-T", "shop/db", "psql", "-U", "shop", "-c", commit)
+        old.cut_power()
+    await_failover(shop, old)
+    old.power_on()
+    shop.settle()
+    assert shop.query("select to_regclass('never_acknowledged')") == [(None,)]
+    assert shop.retired_copies() <= retired
+
+
 ALL = [
     *map(half_dead_step, half_dead.FAULTS),
     busy_machine,
@@ -233,4 +247,5 @@ ALL = [
     crash_primary,
     cut_during_rewind,
     stop_during_rewind,
+    rewind_waiting_commits,
 ]

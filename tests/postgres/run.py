@@ -13,16 +13,20 @@ import archive
 import backups
 import cases
 import checks
+import collations
 import faults
 import large
+import old_disks
 import operations
 import projects
 import providers
+import unlogged
 import users
 from lab import Machine, attempt, enter, say
 from shop import Shop
 
-MODULES = (operations, backups, checks, faults, large, users, projects, administration, cases, archive, advice, providers)
+MODULES = (operations, backups, checks, faults, large, users, projects, administration, cases, archive, advice, providers,
+           old_disks, unlogged, collations)
 STEPS = {step.__name__: step for module in MODULES for step in module.ALL}
 
 

@@ -66,8 +66,13 @@ SCENARIOS = [
              "undo_migration test_restore fail_two_databases"),
     Scenario("postgres-checks", f"{POSTGRES} create report_idle full_connections hung_engines hung_postmaster"),
     Scenario("postgres-archive", f"{POSTGRES} create set_up_backups restore_random_seconds close_gap"),
-    Scenario("postgres-cases", f"{POSTGRES} create_with_bad_init use_pooler exceed_memory change_collation set_up_backups damage_page "
+    Scenario("postgres-cases", f"{POSTGRES} create_with_bad_init use_pooler exceed_memory set_up_backups damage_page "
              "keep_logical_slot own_access_rules"),
+    Scenario("postgres-old-disks", f"REPLICAS=2 {POSTGRES} create stop_and_start old_primary_with_late_follower "
+             "intact_primary_with_late_follower accept_intact_primary accept_old_primary old_follower_with_late_primary "
+             "rewind_waiting_commits"),
+    Scenario("postgres-unlogged", f"{POSTGRES} create keep_unlogged_tables keep_large_unlogged_table"),
+    Scenario("postgres-collations", f"{POSTGRES} create_with_old_library change_library add_line fail_to_rebuild"),
     Scenario("postgres-images", f"{POSTGRES} create_with_wrapper upgrade"),
     Scenario("postgres-half-dead", f"HOMES_DISK=1 {POSTGRES} create {HALF_DEAD}", checks_time_limits=True),
 ]

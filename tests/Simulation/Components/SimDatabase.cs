@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Pryvd.Agent.Core;
+using Pryvd.Agent.Drivers;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Operations;
@@ -14,6 +15,7 @@ internal sealed class SimDatabase(ComponentRun run, string component)
 {
     private const int WriteIntervalMs = 20;
     private const int PositionIntervalMs = 500;
+    private const int FollowerWaitMs = 10_000;
 
     private readonly Dictionary<InstanceId, Replica> _replicas = [];
     private ImmutableList<long> _acknowledged = [];
@@ -31,6 +33,23 @@ internal sealed class SimDatabase(ComponentRun run, string component)
     /// <summary>A primary that is shut down sends all of its log to its followers, so they do not lag then.</summary>
     private bool IsSwitchingOver => run.State.Newest.Jobs.Values.Any(job => job.IsOpen && job.Kind == SwitchoverJob.Kind.Name);
 
+    /// <summary>Takes an image of the primary's data, and returns the action that resets its disk to that image.</summary>
+    public Action SavePrimaryDisk()
+    {
+        var replica = _replicas[Primary!.Value];
+        var image = (replica.Commits, replica.Term, replica.Boot);
+        return () => (replica.Commits, replica.Term, replica.Boot) = image;
+    }
+
+    /// <summary>Simulates an operator who accepts the loss of the commits that the next primary lacks.</summary>
+    public void AcceptLoss() => _acknowledged = [];
+
+    /// <summary>Whether the process is a primary that fails its check, because it has not compared its log with its followers' yet.</summary>
+    public bool IsPreparing(SimNode node, DriverInstance process) =>
+        process.Instance.Component == component
+        && node.Alive.Any(alive => (alive.Instance, alive.Run) == (process.Instance, process.Run))
+        && ReplicaOf(node, process).PreparingSince is not null;
+
     public void Tick()
     {
         if (run.Scheduler.Now % WriteIntervalMs != 0)
@@ -43,7 +62,7 @@ internal sealed class SimDatabase(ComponentRun run, string component)
             where !node.IsFrozen
             from process in node.Alive
             where process.Instance.Component == component
-            select (Node: node, process.Instance, Replica: ReplicaOf(process.Instance.Parent, process.Run))
+            select (Node: node, process.Instance, Replica: ReplicaOf(node, process))
         ).ToList();
         foreach (var (node, instance, replica) in running)
         {
@@ -60,15 +79,47 @@ internal sealed class SimDatabase(ComponentRun run, string component)
         }
     }
 
-    private Replica ReplicaOf(InstanceId instance, long process)
+    private Replica ReplicaOf(SimNode node, DriverInstance process)
     {
+        var instance = process.Instance.Parent;
         var replica = _replicas.GetValueOrDefault(instance) ?? (_replicas[instance] = new Replica());
-        if (replica.Process != process)
+        if (replica.Process != process.Run)
         {
-            (replica.Process, replica.Quorum, replica.Follows) = (process, null, null);
+            (replica.Process, replica.Quorum, replica.Follows) = (process.Run, null, null);
+            replica.PreparingSince =
+                replica.Term is not null && node.Primaries.Contains(process.Instance) ? run.Scheduler.Now : null;
         }
 
         return replica;
+    }
+
+    /// <summary>Follows the function require_all_commits.</summary>
+    private void RequireAllCommits(SimNode node, InstanceId process, Assignment primary, Replica replica)
+    {
+        var holders = CommitQuorum.RemainingHoldersOf(node.State, primary);
+        var hasRebooted = replica.Boot != node.PowerCuts;
+        var asked = hasRebooted ? CommitQuorum.FollowersOf(node.State.Running, primary) : holders;
+        var answered = asked.FindAll(copy =>
+            _replicas.ContainsKey(copy.Instance)
+            && run.Nodes.Any(other =>
+                !other.IsFrozen && run.Reaches(node, other) && other.Alive.Any(alive => alive.Instance.Parent == copy.Instance)
+            )
+        );
+        var isBehind = answered
+            .Select(copy => _replicas[copy.Instance])
+            .Any(follower => follower.Term == primary.Quorum.Term && follower.Commits.Count > replica.Commits.Count);
+        var mayStartWithoutAll = !hasRebooted || holders.Count == 0 || holders.Exists(answered.Contains);
+        if (isBehind)
+        {
+            node.Crash(process, replica.Process);
+        }
+        else if (
+            answered.Count == asked.Count
+            || (mayStartWithoutAll && run.Scheduler.Now - replica.PreparingSince >= FollowerWaitMs)
+        )
+        {
+            replica.PreparingSince = null;
+        }
     }
 
     private void Write(
@@ -110,6 +161,20 @@ internal sealed class SimDatabase(ComponentRun run, string component)
         }
 
         var isPrimary = primary == own;
+        if (replica.PreparingSince is not null)
+        {
+            node.ToAgent(
+                new AgentEvent.PositionRead(process, new ReplicaPosition(own.Generation, node.Applied.Value, null), false)
+            );
+            if (isPrimary)
+            {
+                RequireAllCommits(node, process, primary, replica);
+            }
+
+            return;
+        }
+
+        replica.Boot = isPrimary ? node.PowerCuts : replica.Boot;
         var isPrimaryDead = node.State.Nodes.Find(primary.Node)!.State == NodeState.Dead;
         replica.Quorum = isPrimary && node.Primaries.Contains(process) ? primary.Quorum : null;
         replica.Follows = isPrimary || isPrimaryDead ? null : primary.Instance;
@@ -132,6 +197,12 @@ internal sealed class SimDatabase(ComponentRun run, string component)
         public long? Term { get; set; }
 
         public long Process { get; set; }
+
+        /// <summary>The boot of its machine in which the replica was last the primary.</summary>
+        public int? Boot { get; set; }
+
+        /// <summary>When a primary began to ask its followers for their positions. Null once it may start.</summary>
+        public long? PreparingSince { get; set; }
 
         /// <summary>The rule under which a primary acknowledges commits. Null until its first hook.</summary>
         public CommitQuorum? Quorum { get; set; }

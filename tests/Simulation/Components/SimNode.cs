@@ -87,6 +87,9 @@ internal sealed class SimNode
 
     public bool IsUp => _agent is not null;
 
+    /// <summary>Stands for the machine's boot id.</summary>
+    public int PowerCuts { get; private set; }
+
     /// <summary>Whether the entire machine is paused: daemon, guard and instances.</summary>
     public bool IsFrozen { get; set; }
 
@@ -186,6 +189,7 @@ internal sealed class SimNode
 
     public void CutPower()
     {
+        PowerCuts++;
         KillDaemon();
         Guard.Clear();
         _orphans.ForEach(guard => guard.Clear());
@@ -373,16 +377,7 @@ internal sealed class SimNode
                 Guard.Forget(forget.Instance, forget.Run);
                 break;
             case AgentEffect.Watch watch:
-                Later(MeasuredMs, () =>
-                    ToAgent(
-                        new AgentEvent.HealthChanged(
-                            watch.Run.Instance,
-                            watch.Run.Run,
-                            !FailsChecks && !watch.Assignment.Spec.Command.Contains(ComponentRun.Unhealthy),
-                            ""
-                        )
-                    )
-                );
+                CheckHealth(watch);
                 break;
             case AgentEffect.Verify verify:
                 Later(MeasuredMs, () =>
@@ -412,6 +407,18 @@ internal sealed class SimNode
                 throw new InvalidOperationException($"a fault holds up {fault.Instance}", fault.Failure);
         }
     }
+
+    private void CheckHealth(AgentEffect.Watch watch) => Later(MeasuredMs, () =>
+        {
+            if (_run.Database?.IsPreparing(this, watch.Run) == true)
+            {
+                CheckHealth(watch);
+                return;
+            }
+
+            var isHealthy = !FailsChecks && !watch.Assignment.Spec.Command.Contains(ComponentRun.Unhealthy);
+            ToAgent(new AgentEvent.HealthChanged(watch.Run.Instance, watch.Run.Run, isHealthy, ""));
+        });
 
     private void StartRun(StartRequest assignment)
     {

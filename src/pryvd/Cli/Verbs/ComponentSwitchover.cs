@@ -20,7 +20,7 @@ internal static class ComponentSwitchover
         {
             Description =
                 "Switch even if the primary is down or some replicas are unreachable; writes that exist only on the "
-                + "unreachable nodes are lost",
+                + "unreachable nodes are lost. A PostgreSQL primary that waits for its followers starts without them",
         };
         var force = ComponentChange.Force();
         var cause = NodeOperation.Cause();

@@ -206,13 +206,13 @@ internal static class MachineAlerts
             NodeWarningKind.CollationChanged => new Notice(
                 AlertCode.CollationChanged,
                 $"instance/{warning.Subject}",
-                $"The image of {warning.Subject} has another collation version than its data. In each database, run REINDEX "
-                    + "DATABASE and then ALTER DATABASE ... REFRESH COLLATION VERSION, or return to the previous image."
+                $"The image of {warning.Subject} sorts text differently than its indexes, and they could not be rebuilt. 'pryvd logs "
+                    + $"{warning.Subject}' shows why. Remove the cause and restart the database, or return to the previous image."
             ),
             NodeWarningKind.NotReplicated => new Notice(
                 AlertCode.NotReplicated,
                 $"instance/{warning.Subject}",
-                $"A failover or an update of {warning.Subject} would lose {warning.Detail}."
+                $"A failover of {warning.Subject} would lose {warning.Detail}."
             ),
             NodeWarningKind.CopyHalted => new Notice(
                 AlertCode.ReplicaMissing,

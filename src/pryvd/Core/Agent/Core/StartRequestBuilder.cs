@@ -2,6 +2,7 @@ using System.Globalization;
 using Pryv.Consensus;
 using Pryvd.Agent.Drivers;
 using Pryvd.Model.Components;
+using Pryvd.Model.Postgres;
 using Pryvd.Model.Projects;
 
 namespace Pryvd.Agent.Core;
@@ -26,6 +27,15 @@ public static class StartRequestBuilder
     {
         var spec = assignment.Spec;
         var environment = EnvironmentOf(assignment, self, epoch, configuration);
+        if (
+            spec.Image is not null
+            && Standbys.IsContinuous((assignment.Parent ?? assignment).Spec)
+            && PostgresImage.VariableForMirror(spec.Image) is var (name, value)
+        )
+        {
+            environment.TryAdd(name, value);
+        }
+
         return new StartRequest
         {
             Instance = assignment.Instance,

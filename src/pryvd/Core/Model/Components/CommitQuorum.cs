@@ -35,4 +35,32 @@ public readonly record struct CommitQuorum(int Awaited, int Holders, long Term)
         var inSync = FollowersOf(running, primary).FindAll(copy => copy.InSync);
         return SetOf(inSync) == primary.Quorum.Holders ? inSync : [];
     }
+
+    /// <summary>
+    /// Returns the holders whose data still exists. After its machine has restarted, the primary starts only when one of them has
+    /// confirmed that it is not ahead, because the primary's disk may have been reset to an older image.
+    /// </summary>
+    public static List<Assignment> RemainingHoldersOf(ClusterState state, Assignment primary) =>
+        FollowersOf(state.Running, primary)
+            .FindAll(copy =>
+                copy.InSync
+                && state.Nodes.Find(copy.Node) is { IsRemoved: false }
+                && state.Running.StatusOf(copy)?.State != InstanceState.DataLost
+            );
+
+    /// <summary>
+    /// Returns the holders that a starting primary may be waiting for, because none of them runs. Empty if they do not hold up its
+    /// start.
+    /// </summary>
+    public static List<Assignment> AwaitedAtStart(ClusterState state, Assignment primary)
+    {
+        var isStarting =
+            primary is { Role: InstanceRole.Primary, Spec.IsSynchronous: true, Wanted: true }
+            && IsResponsive(primary)
+            && state.Running.StatusOf(primary)?.State == InstanceState.Starting;
+        var holders = isStarting ? RemainingHoldersOf(state, primary) : [];
+        return holders.Exists(copy => IsResponsive(copy) && state.Running.IsServing(copy)) ? [] : holders;
+
+        bool IsResponsive(Assignment replica) => state.Nodes.Find(replica.Node) is { IsUnresponsive: false, IsRemoved: false };
+    }
 }

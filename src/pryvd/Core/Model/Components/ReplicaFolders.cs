@@ -14,6 +14,9 @@ public static class ReplicaFolders
     /// <summary>A follower writes this file to ask for an empty data folder.</summary>
     public const string ReplaceRequest = State + "/replace";
 
+    /// <summary>This file accompanies <see cref="ReplaceRequest"/> if the data may have commits that the primary lacks.</summary>
+    internal const string UniqueCommits = State + "/unique-commits";
+
     /// <summary>The hook 'archive' describes the end of the log in this file.</summary>
     public const string LogEnd = State + "/log-end";
 
@@ -22,9 +25,6 @@ public static class ReplicaFolders
 
     /// <summary>This file exists while the database counts pages with a wrong checksum.</summary>
     public const string Damaged = State + "/damaged";
-
-    /// <summary>This file exists while a database records another collation version than the image has.</summary>
-    public const string CollationChanged = State + "/collation-changed";
 
     /// <summary>This file has the cause for which the last start failed.</summary>
     internal const string Failure = State + "/failure";

@@ -25,6 +25,10 @@ public static partial class PostgresImage
 
     public static bool IsDatabase(PartSpec part) => MajorOf(part) > 0 && DataMountsOf(part).Any();
 
+    /// <summary>Immich's image refuses to start on a FUSE mount, which a mirror is, unless this variable is set.</summary>
+    public static (string Name, string Value)? VariableForMirror(ImageSpec image) =>
+        ImmichName().IsMatch(image.Name) ? ("IGNORE_DATABASE_FSTYPE", "true") : null;
+
     /// <summary>Records the major version if the image's name does not tell it, as with <c>postgres:latest</c>.</summary>
     public static T WithMajor<T>(T process, ImageConfig config)
         where T : ProcessSpec =>
@@ -126,6 +130,9 @@ public static partial class PostgresImage
 
     [GeneratedRegex(@"(?:^|/)(?:(?:postgres|postgis):|(?:pgvector|timescaledb(?:-ha)?):(?:[^@]*-)?pg)([1-9][0-9])(?:$|[.@-])")]
     private static partial Regex VersionInName();
+
+    [GeneratedRegex("immich(-app)?[/-]postgres")]
+    private static partial Regex ImmichName();
 
     [GeneratedRegex("^(" + DataRoot + "(/data|/[0-9]+(/docker)?)?|" + TimescaleRoot + "(/data)?)$")]
     private static partial Regex DefaultMount();

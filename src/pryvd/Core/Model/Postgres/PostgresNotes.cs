@@ -14,9 +14,14 @@ public static class PostgresNotes
         var hasBackups = spec.Backup && BackupSettings.From(state.Vars).To.Length > 0;
         foreach (var part in whole.Parts.Where(PostgresImage.IsDatabase))
         {
+            if (before.Any(old => old.Name == part.Name && old.Image?.Id != part.Image?.Id))
+            {
+                yield return $"If the new image of {part.Name} sorts text differently, its text indexes are rebuilt, and queries wait for that.";
+            }
+
             if (part.IsReplicated && before.Any(old => old.Name == part.Name && !old.IsReplicated))
             {
-                yield return $"Replicas do not have the rows of unlogged tables, so each failover and update of {part.Name} empties them.";
+                yield return $"Replicas do not have the rows of unlogged tables, so a failover of {part.Name} empties them.";
             }
             else if (part is { Archives: true, IsReplicated: false } && !hasBackups)
             {

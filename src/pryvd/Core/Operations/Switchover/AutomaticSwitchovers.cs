@@ -70,9 +70,18 @@ public static class AutomaticSwitchovers
         assignment is { Role: InstanceRole.Primary, Spec.IsSynchronous: true }
         && state.Running.Components[assignment.Instance.Component].Spec.IsSynchronous
         && state.Running.IsServing(assignment)
+        && !HasUnreplicatedData(state, assignment)
         && CommitQuorum
             .FollowersOf(state.Running, assignment)
             .Exists(copy => Stays(state, copy) && state.Running.IsServing(copy));
+
+    /// <summary>A restart in place keeps what the followers lack, such as unlogged tables and replication slots.</summary>
+    private static bool HasUnreplicatedData(ClusterState state, Assignment primary) =>
+        state
+            .Nodes.Find(primary.Node)
+            ?.Warnings.Any(warning =>
+                warning.Kind == NodeWarningKind.NotReplicated && warning.Subject == $"{primary.Instance.First}"
+            ) == true;
 
     private static bool IsRunning(ClusterState state, Assignment assignment) =>
         assignment.Role != InstanceRole.Alone

@@ -16,9 +16,7 @@ public static class SwitchoverJob
     private static readonly JobField<string> SuccessorNode = JobField.Text("heir_on");
     private static readonly JobField<InstanceId?> Successor = JobField.Instance("heir");
     private static readonly JobField<long?> Position = JobField.OptionalInteger("position");
-
-    /// <summary>Set when an operator accepts losing the data that the new primary lacks.</summary>
-    private static readonly JobField<bool> AcceptLoss = JobField.Flag("accept_loss");
+    private static readonly JobField<bool> AcceptLoss = QuorumVariables.AcceptLoss;
 
     /// <summary>
     /// Timeout for handing over the primary role. The timeout is short because no replica accepts writes during the handover.
@@ -107,6 +105,18 @@ public static class SwitchoverJob
             );
         }
 
+        if (
+            job.Get(AcceptLoss)
+            && job.Get(SuccessorNode).Length == 0
+            && CommitQuorum.AwaitedAtStart(input.State, primary).Count > 0
+        )
+        {
+            return new StepResult(StepOutcome.End, $"{primary.Instance} stays the primary, and starts without its followers")
+            {
+                Instances = input.Replaced(primary, $"job {job.Id} accepted the data of the primary without its followers"),
+            };
+        }
+
         if (primary.Spec.IsSynchronous && !job.Get(AcceptLoss) && !IsQuorumSettled(input, primary))
         {
             return input.Waited < QuorumTimeout
@@ -161,6 +171,7 @@ public static class SwitchoverJob
             PrimaryOf(job, input) is not { } primary
             || !primary.Spec.Hooks.ContainsKey(HookNames.Demote)
             || IsPrimaryAbandoned(job, input, primary)
+            || (job.Get(AcceptLoss) && !input.State.Running.IsServing(primary))
         )
         {
             return StepResult.Done();
@@ -306,7 +317,10 @@ public static class SwitchoverJob
             : StepResult.Wait(job.Message);
     }
 
-    /// <summary>Undoes the 'demote' hook by restarting the primary, so that the primary accepts writes again.</summary>
+    /// <summary>
+    /// Undoes the 'demote' hook by restarting the primary, so that the primary accepts writes again. The hook of a synchronous
+    /// primary does not stop its writes.
+    /// </summary>
     private static StepResult Restart(Job job, StepInput input)
     {
         if (WorkStep.End(job, input) is { Outcome: StepOutcome.Wait } wait)
@@ -317,7 +331,7 @@ public static class SwitchoverJob
         var done = StepResult.Done() with { Job = job.With(Position, null) with { Work = null } };
         return
             job.Get(Position) is null
-            && PrimaryOf(job, input) is { Wanted: true } primary
+            && PrimaryOf(job, input) is { Wanted: true, Spec.IsSynchronous: false } primary
             && primary.Spec.Hooks.ContainsKey(HookNames.Demote)
             ? done with
             {

@@ -1,5 +1,4 @@
 using Pryvd.Agent.Runner;
-using Pryvd.Commands;
 using Pryvd.Hosting;
 using Pryvd.Model;
 using Pryvd.Model.Components;
@@ -48,11 +47,6 @@ internal sealed class DatabaseWarnings(AgentContext context)
             {
                 Detail = $"PostgreSQL has read a page with a wrong checksum. {remedy}",
             };
-        }
-
-        if (database.Role != InstanceRole.Follower && File.Exists($"{home}/{ReplicaFolders.CollationChanged}"))
-        {
-            yield return new NodeWarning(NodeWarningKind.CollationChanged, $"{instance.First}");
         }
 
         if (

@@ -67,6 +67,7 @@ internal sealed class ReplicaHomes(AgentContext context)
         {
             File.Delete($"{copy}/{ReplicaFolders.State}/started");
             File.Delete($"{copy}/{ReplicaFolders.ReplaceRequest}");
+            File.Delete($"{copy}/{ReplicaFolders.UniqueCommits}");
             File.Delete($"{copy}/{ReplicaFolders.Failure}");
             if (LogArchive.ReadReplayTime(copy) is { } until && HomeMarker.Read(copy) is { } marker)
             {
@@ -140,13 +141,15 @@ internal sealed class ReplicaHomes(AgentContext context)
             .Select(number => $"{home}{AgentPaths.RetiredSuffix}{number}")
             .First(path => !Path.Exists(path));
         var now = context.Session.Time.Now;
+
+        // The retention policy gives data that was left behind its expiry.
+        var terms = FileStat.FromPath($"{home}/{ReplicaFolders.UniqueCommits}") is null
+            ? new RetentionTerms(CopyReason.Replaced, now.ToUnixTimeMilliseconds() + CopyPolicy.DefaultRetentionMs)
+            : new RetentionTerms(CopyReason.LeftBehind, ExpiresMs: null);
         Subvolumes.CreateFolder(retired);
         HomeMarker.Write(retired, context.Session.ClusterId, follower, now);
         CopyStore.Exchange(home, retired);
-        CopyStore.SetTerms(
-            retired,
-            new RetentionTerms(CopyReason.Replaced, now.ToUnixTimeMilliseconds() + CopyPolicy.DefaultRetentionMs, 0)
-        );
+        CopyStore.SetTerms(retired, terms);
     }
 
     /// <summary>Moves the part's folders out of the data folder of the instance that ran the part until now.</summary>

@@ -1,9 +1,11 @@
 namespace Pryvd.Agent.Replicas;
 
-/// <summary>The scripts that the daemon provides to the containers of replicated databases.</summary>
+/// <summary>The scripts that the daemon provides to the containers of databases.</summary>
 internal static class ReplicaScripts
 {
     public static string Postgres => field ??= Join("postgres-replica/");
+
+    public static string Collations => field ??= Read("postgres-collations");
 
     private static string Join(string prefix)
     {

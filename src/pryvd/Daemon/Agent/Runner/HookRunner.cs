@@ -6,6 +6,7 @@ using Pryvd.Agent.Drivers;
 using Pryvd.Agent.Files;
 using Pryvd.Agent.Images;
 using Pryvd.Agent.Logs;
+using Pryvd.Guard.Native;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 
@@ -153,7 +154,7 @@ internal sealed class HookRunner(Func<ClusterState> state, Func<AgentSelf> self,
         }
 
         environment[InstanceVariables.Hook] = hook;
-        foreach (var (name, value) in QuorumVariables.For(current, assignment).Concat(variables))
+        foreach (var (name, value) in QuorumVariables.For(current, assignment, ProcessTable.BootId).Concat(variables))
         {
             environment[name] = value;
         }

@@ -39,6 +39,24 @@ control() { LC_ALL=C pg_controldata | sed -n "s/^$1: *//p"; }
 is_shut_down() { [[ $(control 'Database cluster state') == 'shut down'* ]]; }
 lock() { exec 9> "$run/lock" && flock 9; }
 
+# A disk can be reset to an older image only while its machine is off, so data that was current in this boot still is.
+note_boot() { has "$state/boot" "$PRYVD_BOOT" || record boot "$PRYVD_BOOT"; }
+
+# Prints the highest timeline among the files in pg_wal that match the pattern $1, or 0.
+newest_timeline() {
+    local file newest=0
+    for file in "$PGDATA"/pg_wal/$1; do
+        file=${file##*/}
+        ((0x${file:0:8} <= newest)) || newest=$((0x${file:0:8}))
+    done
+    echo $newest
+}
+
+own_timeline() { newest_timeline '????????????????????????'; }
+
+# A follower fetches the history of its primary's timeline even if its own WAL goes beyond the start of that timeline.
+knows_newer_timeline() { (($(newest_timeline '*.history') > $(own_timeline))); }
+
 bytes() {
     local position numbers=()
     for position; do numbers+=($(((0x${position%/*} << 32) + 0x${position#*/}))); done

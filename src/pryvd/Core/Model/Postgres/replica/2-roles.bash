@@ -82,7 +82,10 @@ apply_decision() {
     [[ $role == follower && -z $PRYVD_PRIMARY_DEAD ]] || address=/no-primary
     [[ $role == follower ]] || standbys=$(wanted_standbys)
     has "$run/primary" "$address" || put "$run/primary" "$address"
-    [[ -e $run/prepared ]] || fail 'the data is being prepared'
+    if [[ ! -e $run/prepared ]]; then
+        put "$run/followers" "$PRYVD_PRIMARY_TERM|$PRYVD_BOOT|$PRYVD_SYNC_ADDRESSES|$PRYVD_FOLLOWER_ADDRESSES"
+        fail 'the data is being prepared'
+    fi
     if write_role "$standbys" || [[ -e $run/reload ]]; then
         touch "$run/reload"
         rm -f "$run/settled"

@@ -13,7 +13,7 @@ primary_position() {
         (select string_agg(right(slot_name, 1), ' ' order by slot_name) from pg_replication_slots
             where slot_name ~ '^pryvd_[0-9]$' and wal_status <> 'lost' and slot_type = 'physical')")
     IFS='|' read -r position is_applied is_idle slots <<< "$answer"
-    has "$state/followers" "$PRYVD_PRIMARY_TERM|$PRYVD_SYNC_ADDRESSES" || record followers "$PRYVD_PRIMARY_TERM|$PRYVD_SYNC_ADDRESSES"
+    note_boot
     [[ $slots == "$PRYVD_FOLLOWER_COPIES" ]] || maintain_slots
     if ! has "$run/password" "$REPLICA_PASSWORD"; then
         sql "set password_encryption = 'scram-sha-256'; alter role $account password '$REPLICA_PASSWORD' valid until 'infinity'"
@@ -47,18 +47,31 @@ has_joined() {
 
 # Prints how far the WAL has been received, and how far it has been replayed.
 follower_position() {
-    local position='' attempt
+    local answer='' attempt received replayed is_streaming
     has_joined || fail 'this replica has not streamed from its primary yet'
     for attempt in 1 2 3 4 5; do
         # The received position is null until all local WAL has been replayed.
-        position=$(query "select greatest(pg_last_wal_receive_lsn(), replayed), replayed from pg_last_wal_replay_lsn() replayed
+        answer=$(query "select greatest(pg_last_wal_receive_lsn(), replayed), replayed,
+            exists (select from pg_stat_wal_receiver where status = 'streaming') from pg_last_wal_replay_lsn() replayed
             where pg_is_in_recovery() and pg_last_wal_receive_lsn() is not null
             and ('$PRYVD_PRIMARY_DEAD' = '' or not exists (select from pg_stat_wal_receiver))")
-        [[ -z $position && -n $PRYVD_PRIMARY_DEAD ]] || break
+        [[ -z $answer && -n $PRYVD_PRIMARY_DEAD ]] || break
         sleep "0.0$attempt"
     done
-    [[ -n $position ]] || fail 'this replica is still replaying its WAL'
-    bytes "${position%|*}" "${position#*|}"
+    [[ -n $answer ]] || fail 'this replica is still replaying its WAL'
+    IFS='|' read -r received replayed is_streaming <<< "$answer"
+    if [[ $is_streaming == t ]]; then
+        note_boot
+    elif [[ -z $PRYVD_PRIMARY_DEAD ]] && knows_newer_timeline; then
+        fail "this replica has not streamed its primary's timeline yet"
+    fi
+    bytes "$received" "$replayed"
+}
+
+# The file 'lossless' tells the other replicas that no client was told of the commits that this promotion leaves behind.
+note_promotion() {
+    [[ -e $PGDATA/standby.signal ]] || return 0
+    if [[ -z $PRYVD_ACCEPTS_LOSS ]] && has "$state/boot" "$PRYVD_BOOT"; then record lossless; else forget lossless; fi
 }
 
 promote() {
@@ -100,6 +113,8 @@ fi
 # Does most of the work of the shutdown while the clients can still commit. A shutdown writes a checkpoint, and with archiving it
 # also pads the current WAL segment and sends it to all followers. Filling the segment in small steps leaves little to pad.
 demote() {
+    log_unlogged_tables || [[ -n $PRYVD_ACCEPTS_LOSS ]] ||
+        fail "the unlogged tables were not sent to the followers. 'pryvd component switchover ${PRYVD_PRIMARY_TERM% *} --accept-loss' empties them."
     sql "set statement_timeout = '8s'; checkpoint" || return 0
     sql "set statement_timeout = '4s';
         do \$\$ declare

@@ -105,18 +105,21 @@ creator_password() {
 # Runs statements as the superuser that the image has created.
 sql_as_creator() { PGUSER=$(creator_name) PGPASSWORD=$(creator_password) psql -wXAtq -v ON_ERROR_STOP=1 -d template1 <<< "$1"; }
 
+# These settings keep the WAL that the followers and the archive still need.
+offline_settings=(-c synchronous_commit=local -c default_transaction_read_only=off -c log_statement=none
+    -c archive_mode=on -c archive_command= -c wal_level=logical -c wal_log_hints=on -c wal_keep_size=1TB)
+
 # Runs statements while the server is stopped, after a crash recovery if one is needed.
 sql_offline() {
-    local server settings=(-c synchronous_commit=local -c default_transaction_read_only=off -c log_statement=none
-        -c archive_mode=on -c archive_command= -c wal_level=logical -c wal_log_hints=on -c wal_keep_size=1TB)
+    local server
     # The single-user mode needs no role, but refuses a Unix user without a name, as with 'user: 1000:1000'.
     if id -un &> /dev/null; then
-        postgres --single "${options[@]}" "${settings[@]}" -c exit_on_error=on postgres <<< "$1" > /dev/null ||
-            postgres --single "${options[@]}" "${settings[@]}" -c exit_on_error=on template1 <<< "$1" > /dev/null
+        postgres --single "${options[@]}" "${offline_settings[@]}" -c exit_on_error=on postgres <<< "$1" > /dev/null ||
+            postgres --single "${options[@]}" "${offline_settings[@]}" -c exit_on_error=on template1 <<< "$1" > /dev/null
         return
     fi
     put "$run/private_hba.conf" 'local all all trust'
-    start_privately "${settings[@]}" -c "hba_file=$run/private_hba.conf" -c "unix_socket_directories=$run" -c unix_socket_permissions=0700
+    start_privately "${offline_settings[@]}" -c "hba_file=$run/private_hba.conf" -c "unix_socket_directories=$run" -c unix_socket_permissions=0700
     [[ -z $1 ]] || here sql_as_creator "$1"
     stop_privately
 }
@@ -126,9 +129,33 @@ may_replace_damaged() {
     [[ -e $state/damaged && $(sql_primary "select not pg_is_in_recovery() and pg_stat_file('$state/damaged', true) is null") == t ]]
 }
 
+# Whether this replica may have acknowledged commits that the primary on the timeline $1 lacks. $2 describes that primary.
+has_unique_commits() {
+    local series is_lossless history own fork
+    IFS='|' read -rd '' series is_lossless history <<< "$2"
+    history=${history%$'\n'} own=$(own_timeline)
+    # A restore has kept the data that it replaced.
+    has "$PGDATA/pryvd.series" "$series" || return 1
+    if ((own == $1)); then
+        # A primary that has gone back in time may have used the number of this timeline again.
+        [[ -n $history ]] && ! has "$PGDATA/pg_wal/$(printf %08X "$own").history" "$history"
+        return
+    fi
+    [[ $is_lossless != t || ${history##*$'\n'} != "$own"$'\t'* ]] || return 1
+    fork=$(awk -v own="$own" '$1 == own { print $2 }' <<< "$history")
+    [[ -z $fork ]] || (($(bytes "$(control 'Latest checkpoint location')") > $(bytes "$fork"))) ||
+        grep -qE 'desc: (COMMIT|PREPARE)' <(pg_waldump -p "$PGDATA/pg_wal" -t "$own" -s "$fork" -r Transaction 2> /dev/null)
+}
+
 rewind() {
-    local timeline database file has_crashed=''
+    local timeline origin database file has_crashed=''
     timeline=$(await_primary)
+    origin=$(sql_primary "select pg_read_file('pryvd.series', 0, 36, true), not pg_stat_file('$state/lossless', true) is null,
+        pg_read_file('pg_wal/$(printf %08X "$timeline").history', 0, 1 << 24, true)")
+    if [[ ! -e $state/unused ]] && has_unique_commits "$timeline" "$origin"; then
+        record unique-commits
+        replace 'the replica has commits that the primary lacks'
+    fi
     ! may_replace_damaged || { forget damaged-in-backup && forget damaged && replace 'the replica has a damaged page'; }
     [[ $(sql_primary 'select system_identifier from pg_control_system()') == "$(control 'Database system identifier')" ]] ||
         replace 'the primary has another database'
@@ -149,7 +176,7 @@ rewind() {
     forget joined
     record rewinding
     # The slots of a former primary would retain WAL, and would return at an old position with its next promotion.
-    rm -rf "$PGDATA/standby.signal" "$PGDATA"/pg_replslot/*
+    rm -rf "$PGDATA"/{standby,recovery}.signal "$PGDATA"/pg_replslot/*
     is_shut_down || has_crashed=1
     [[ -z $has_crashed ]] || sql_offline ''
     client pg_rewind -D "$PGDATA" --source-server="$(primary) dbname=$database" --no-ensure-shutdown || replace 'pg_rewind failed'
@@ -164,7 +191,6 @@ rewind() {
 }
 
 prepare_follower() {
-    [[ ! -e $state/followers ]] || forget followers
     [[ ! -e $state/rewinding || -e $state/copying ]] || replace 'a rewind was interrupted'
     if [[ ! -s $PGDATA/PG_VERSION || -e $state/copying ]]; then
         copy_primary

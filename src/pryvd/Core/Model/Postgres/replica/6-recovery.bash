@@ -57,20 +57,59 @@ has_wal_until() {
     (($(bytes "$1") <= $(bytes "$start"))) || pg_waldump -q -p "$PGDATA/pg_wal" -t "$timeline" -s "$start" -e "$1"
 }
 
+# Succeeds if the follower at the address $1 answers. Exits if it has WAL of the term $2 that this replica lacks.
+compare_with_follower() {
+    local position
+    position=$(sql_remote "host=$1 port=$(< "$run/port")" "select case when pg_read_file('$state/joined', 0, 1000, true) = E'$2\n'
+        then greatest(received, pg_last_wal_replay_lsn()) else '0/0' end
+        from pg_last_wal_receive_lsn() received where received is not null" 2> /dev/null) && [[ -n $position ]] || return 1
+    has_wal_until "$position" || fail "the follower at $1 has commits that this disk lacks, so a follower must take over"
+}
+
+# Prints how many of the addresses $1 are not among the addresses $2.
+count_missing() {
+    local address count=0
+    for address in $1; do [[ " $2 " == *" $address "* ]] || count=$((count + 1)); done
+    echo $count
+}
+
 # A disk that was reset to an image looks like a crash, but a follower then has WAL that the primary lacks. This must be found before
 # the server writes other WAL at the same positions. The failing starts make the cluster promote a follower.
 require_all_commits() {
-    local term addresses address position deadline=$((SECONDS + follower_wait_seconds))
-    IFS='|' read -r term addresses < "$state/followers"
-    for address in $addresses; do
-        until position=$(sql_remote "host=$address port=$(< "$run/port")" "select
-            case when pg_read_file('$state/joined', 0, 1000, true) = E'$term\n' then pg_last_wal_replay_lsn() else '0/0' end
-            where pg_last_wal_receive_lsn() is not null" 2> /dev/null) && [[ -n $position ]]; do
-            ((SECONDS < deadline)) || continue 2
-            sleep 0.3
+    local term boot holders followers address answered='' has_waited='' deadline
+    until [[ -e $run/followers ]]; do sleep 0.1; done
+    deadline=$((SECONDS + follower_wait_seconds))
+    while true; do
+        IFS='|' read -r term boot holders followers < "$run/followers"
+        ! has "$state/boot" "$boot" || followers=$holders
+        for address in $followers; do
+            [[ "$answered " == *" $address "* ]] || ! compare_with_follower "$address" "$term" || answered+=" $address"
         done
-        has_wal_until "$position" || fail "the follower at $address has commits that this disk lacks, so a follower must take over"
+        (($(count_missing "$followers" "$answered") > 0)) || return 0
+        if ((SECONDS < deadline)); then
+            sleep 0.3
+            continue
+        fi
+        ! has "$state/boot" "$boot" || return 0
+        [[ -n $holders && $(count_missing "$holders" "$answered") == $(count_missing "$holders" '') ]] || break
+        [[ -n $has_waited ]] || log "the machine has restarted; waiting until a follower ($holders) confirms that this disk has every commit"
+        has_waited=1
+        sleep 1
     done
+
+    # A follower that has not answered may be ahead. A new timeline keeps it from continuing its WAL with ours, and tells it what to
+    # keep. That needs a recovery, which empties the unlogged tables.
+    if [[ -z $has_waited ]] && is_shut_down && compgen -G "$PGDATA/base/*/*_init" > /dev/null; then return 0; fi
+    forget lossless
+    [[ -e $PGDATA/standby.signal ]] || begin_timeline
+}
+
+begin_timeline() {
+    local server
+    touch "$PGDATA/recovery.signal"
+    start_privately "${offline_settings[@]}" -c hot_standby=off -c restore_command=false -c recovery_target_timeline=latest ||
+        fail 'the database could not be recovered'
+    stop_privately
 }
 
 # Tells passwords apart, and is too short to help with guessing one.
@@ -112,8 +151,10 @@ prepare_primary() {
         forget started
     fi
     [[ ! -e $state/copying && ! -e $state/rewinding ]] || fail 'this replica has no complete copy of the database'
-    [[ -e $state/started && $role == primary ]] || forget followers
-    [[ ! -e $state/followers ]] || is_shut_down || require_all_commits
+    [[ ! -e $PGDATA/standby.signal ]] || forget lossless
+    # A start was interrupted while it began a timeline.
+    [[ ! -e $PGDATA/recovery.signal || ! -e $state/started ]] || rm "$PGDATA/recovery.signal"
+    [[ ! -e $state/started || $role != primary ]] || require_all_commits
     [[ ! -e $state/replay-until ]] || replay
     rm -rf "$state"/{replay,unused}
     if [[ (! -e $state/started || -e $state/account-lost) && ! -e $PGDATA/standby.signal ]]; then

@@ -65,28 +65,12 @@ set_flag() {
     if [[ $2 == t ]]; then [[ -e $state/$1 ]] || record "$1"; else [[ ! -e $state/$1 ]] || forget "$1"; fi
 }
 
-# The daemon raises an alert for each of these files. PostgreSQL 14 does not record the collation version of a database.
-note_problems() {
-    local answer collation='datcollversion <> pg_database_collation_actual_version(oid)'
-    ! has "$PGDATA/PG_VERSION" 14 || collation=false
-    answer=$(query "select exists (select from pg_stat_database where checksum_failures > 0),
-        exists (select from pg_database where datallowconn and $collation)") || return
-    [[ ! -e $state/damaged-in-backup ]] || answer="t|${answer#*|}"
-    set_flag damaged "${answer%|*}"
-    set_flag collation-changed "${answer#*|}"
-}
-
-# Prints the names of the unlogged tables. Each has a file of its own kind, so only the databases with such files are asked.
-unlogged_tables() {
-    local folder files database
-    for folder in "$PGDATA"/base/[0-9]*; do
-        files=("$folder"/*_init)
-        ((${#files[@]} > 0)) || continue
-        database=$(query "select datname from pg_database where oid = ${folder##*/} and datallowconn") || return
-        [[ -n $database ]] || continue
-        here env PGDATABASE="$database" psql -XAtq -c "select current_database() || '.' || oid::regclass from pg_class
-            where relpersistence = 'u' and relkind = 'r' order by 1" || return
-    done
+# The daemon raises an alert for this file.
+note_damage() {
+    local answer
+    answer=$(query 'select exists (select from pg_stat_database where checksum_failures > 0)') || return
+    [[ ! -e $state/damaged-in-backup ]] || answer=t
+    set_flag damaged "$answer"
 }
 
 # Records what the followers do not have, which the daemon reports.
@@ -133,13 +117,14 @@ watch() {
         [[ $role == follower && ! -e $run/promoted ]] || repair_account
         [[ $role == follower && ! -e $run/promoted ]] || return_password
         renew_session
+        [[ $role == follower && ! -e $run/promoted ]] || unlog_tables
         [[ $role == alone || ($role == follower && ! -e $run/promoted) ]] || correct_subscription
         write_access && pg_ctl -s reload
         reset_own_settings && pg_ctl -s reload
         if ((SECONDS - limit_since >= limit_seconds)); then
             limit_since=$SECONDS
             write_limit && pg_ctl -s reload
-            note_problems 2> /dev/null
+            note_damage 2> /dev/null
             [[ $role == alone || ($role == follower && ! -e $run/promoted) ]] || note_unreplicated 2> /dev/null
         fi
         [[ $role == follower && ! -e $run/promoted ]] || continue

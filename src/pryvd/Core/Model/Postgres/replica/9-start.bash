@@ -1,9 +1,8 @@
 
 # A follower whose history has diverged from the primary's exits during its start.
 note_failure() {
-    if [[ -e $run/term && ! -e $run/promoted ]] && ! has "$state/joined" "$(< "$run/term")" && [[ -e $state/joined || -e $state/rewound ]]; then
-        record stalled
-    fi
+    [[ ! -e $run/promoted && (-e $state/joined || -e $state/rewound) ]] || return 0
+    if knows_newer_timeline || { [[ -e $run/term ]] && ! has "$state/joined" "$(< "$run/term")"; }; then record stalled; fi
 }
 
 # Records why the data could not be prepared. The daemon names this cause when a restore fails.
@@ -134,6 +133,7 @@ follow) apply_decision ;;
 promote)
     apply_decision
     maintain_slots
+    note_promotion
     promote
     ;;
 start | prepare | watch | demote | backup | archive | spool | unspool) "$action" "$@" ;;
