@@ -11,15 +11,18 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class ClusterCreate
 {
-    public static Verb Create(GlobalOptions globals)
+    /// <param name="run">Runs another command in this process, and returns its exit code.</param>
+    public static Verb Create(GlobalOptions globals, Func<IReadOnlyList<string>, Terminal, CancellationToken, Task<int>> run)
     {
         var name = new Argument<string>("NAME") { Description = "Name of the cluster, and of its context on this computer" };
         var options = new SetupOptions();
         var noNetwork = new Option<bool>("--no-network") { Description = "Do not enable the private network" };
-        return new Verb(
+        var protections = new ProtectionOptions();
+        var verb = new Verb(
             "create",
             "Check machines over ssh, install pryvd on them and join them into a cluster; can be run again after a failure",
             "pryvd cluster create prod root@n1 root@n2 root@n3",
+            "pryvd cluster create prod root@n1 root@n2 root@n3 --https ops@example.com --backups /mnt/backups --notify https://ntfy.sh/prod",
             "pryvd cluster create test ubuntu@203.0.113.5 --package pryvd.deb --yes"
         )
         {
@@ -31,7 +34,9 @@ internal static class ClusterCreate
             noNetwork,
             options.SudoPasswordFile,
             options.Yes,
-        }.WithAction(globals, async call =>
+        };
+        protections.All.ToList().ForEach(verb.Add);
+        return verb.WithAction(globals, async call =>
         {
             var cluster = call.Value(name);
             if (!Names.IsName(cluster) || cluster == ContextFile.Default)
@@ -43,10 +48,26 @@ internal static class ClusterCreate
                 );
             }
 
+            var commands = await protections.ReadCommandsAsync(call);
             using var setup = new MachineSetup(call, options);
             var creation = new ClusterCreation(call, setup, cluster);
             var (id, keyFile) = await creation.RunAsync(!call.Value(noNetwork));
             var unencrypted = await creation.UnencryptedNodesAsync();
+
+            // Standard output is for the result of this command, which a script may read as JSON.
+            var terminal = call.Terminal with { Out = call.Terminal.Error, OutIsTerminal = false, Pipe = null };
+            foreach (var command in commands)
+            {
+                string[] line = [.. command, $"--context={cluster}", "--output=table", .. call.Value(options.Yes) ? ["--yes"] : (string[])[]];
+                if (await run(line, terminal, call.Stop) != ExitCode.Done)
+                {
+                    throw CliException.Failed(
+                        $"The cluster {cluster} is running, but its setup stopped at '{command[0]} {command[1]}'.",
+                        MachineSetup.RunAgain
+                    );
+                }
+            }
+
             var json = new JsonObject
             {
                 ["cluster"] = cluster,
@@ -55,7 +76,8 @@ internal static class ClusterCreate
                 ["recovery_key_file"] = keyFile,
                 ["unencrypted_nodes"] = JsonText.Array(unencrypted, node => JsonValue.Create(node)),
             };
-            call.Output.Print(json, [.. Summary(cluster, [.. setup.Nodes.Select(node => node.Name)], unencrypted, keyFile)]);
+            var nodes = setup.Nodes.Select(node => node.Name).ToList();
+            call.Output.Print(json, [.. Summary(cluster, nodes, unencrypted, keyFile), .. protections.NextSteps(call, nodes.Count >= 3)]);
         });
     }
 
@@ -82,7 +104,5 @@ internal static class ClusterCreate
             yield return $"Recovery file: {keyFile}";
             yield return $"  A lost cluster cannot be restored without it. {RecoveryFileUpdate.KeepCopy}";
         }
-
-        yield return "Next: 'pryvd https enable EMAIL', 'pryvd up' in a project's folder, and 'pryvd backup setup LOCATION'.";
     }
 }

@@ -46,18 +46,13 @@ internal static class NotifyAdd
                 );
             }
 
-            await SetAsync(call, receiver, json);
+            // The daemon stores the setting of a receiver as a secret.
+            var assignment = new VarAssignment { Key = key, Json = json };
+            await VarSet.Send(call, new SetVarsRequest { Scope = ScopeText.Default, Vars = { assignment } });
             call.Output.Print(
                 new JsonObject { ["name"] = receiver, ["type"] = type },
                 Visible.Sanitize($"Alerts are sent to the receiver {receiver}. 'pryvd notify test {receiver}' sends a test.")
             );
         });
-    }
-
-    /// <summary>The daemon stores the setting of a receiver as a secret.</summary>
-    public static Task SetAsync(Call call, string receiver, string json)
-    {
-        var assignment = new VarAssignment { Key = ReceiverSetting.Prefix + receiver, Json = json };
-        return VarSet.Send(call, new SetVarsRequest { Scope = ScopeText.Default, Vars = { assignment } });
     }
 }
