@@ -48,6 +48,7 @@ internal sealed class SessionTasks(
         _leaderLoop.Register(leader);
         new Admissions(host, Members, _leaderLoop).Register(leader);
         new ComponentPlans(_leaderLoop, host).Register(leader);
+        new ComponentChanges(host, _leaderLoop).Register(leader);
         new NodeChanges(host, _leaderLoop, _quorum).Register(leader);
         NodeInfoReporter.Register(leader, host);
         DataReports.Register(leader, host);

@@ -22,6 +22,9 @@ public sealed class LeaderLoopTests
     private long _applied = 1_000;
     private long _sequence;
 
+    /// <summary>The instance whose standby is reported as complete.</summary>
+    private Assignment? _standby;
+
     public LeaderLoopTests()
     {
         for (var i = 0; i < Nodes; i++)
@@ -245,6 +248,48 @@ public sealed class LeaderLoopTests
         Assert.Equal(expected, verdict.Command.ChangeNodeState.MayHaveShutDown);
     }
 
+    [Fact]
+    public void A_restart_counts_against_the_budget_before_it_is_committed()
+    {
+        LeaderEffect.StopAnswered Ask(int ordinal) =>
+            _loop
+                .Step(new LeaderEvent.StopRequested(ordinal, new InstanceId("core", ordinal)), _now)
+                .OfType<LeaderEffect.StopAnswered>()
+                .Single();
+
+        var first = Ask(0);
+        Assert.Null(first.Hold);
+        Assert.NotNull(Ask(1).Hold);
+
+        Step(new LeaderEvent.Answered(first.Proposal, ProposalOutcome.Rejected, LogIndex.Zero, ""));
+        Assert.Null(Ask(1).Hold);
+    }
+
+    [Fact]
+    public void An_exception_while_drains_are_planned_does_not_prevent_a_failover()
+    {
+        var (db, broken) = (new InstanceId("db", 0), new InstanceId("broken", 0));
+        _world.PutComponent(TestSpec.Create("db", 1, HomePolicy.Standby) with { StandbyAfterMs = 1_000 });
+        _world.PutComponent(TestSpec.Create("broken", 1, HomePolicy.Move));
+        _world.Settle();
+        _world.SetStatus(db, InstanceState.DataLost, "no folder");
+        _world.SetState(_world.Input.NameOf(_world.State.Running.Assignments.Find(broken)!.Node), NodeState.Draining);
+        var running = _world.State.Running;
+        _standby = running.Assignments.Find(db);
+        ReportAll();
+        var state = _world.State with
+        {
+            TimeMs = _world.Input.TimeMs + 600_000,
+            Running = running with { Components = running.Components.Remove("broken") },
+        };
+        Step(new LeaderEvent.Changed(state, new LogIndex(++_applied)));
+        _now += TimeSpan.FromSeconds(1);
+        var effects = _loop.Step(new LeaderEvent.Tick(), _now);
+
+        Assert.Contains(effects, effect => effect is LeaderEffect.Fault { Work: "starting the moves of drains" });
+        Assert.Contains(effects, effect => effect is LeaderEffect.Propose { Command.PutJob: not null });
+    }
+
     private void RunFor(TimeSpan time, string unresponsive = "")
     {
         for (var until = _now + time; _now < until; )
@@ -294,6 +339,18 @@ public sealed class LeaderLoopTests
                     State = state,
                 })
         );
+        if (_standby?.Standby == node.Id)
+        {
+            report.Standbys.Add(
+                new StandbyReport
+                {
+                    Component = _standby.Instance.Component,
+                    MomentMs = _world.Input.TimeMs,
+                    Term = _standby.History.StandbyTerm,
+                }
+            );
+        }
+
         Step(new LeaderEvent.Reported(_sequence, report));
     }
 

@@ -1,5 +1,7 @@
 using Pryv.Consensus;
+using Pryv.Internal.V1;
 using Pryvd.Leader;
+using Pryvd.Model.Components;
 using Pryvd.Planning;
 
 namespace Simulation.Components;
@@ -9,6 +11,7 @@ internal sealed class SimLeaderLoop(ComponentRun run, SimNode node, Action<int, 
 {
     private const int TickMs = 100;
 
+    private readonly List<CommandEnvelope> _restarts = [];
     private LeaderLoop? _loop;
     private long _nextTick;
 
@@ -45,6 +48,14 @@ internal sealed class SimLeaderLoop(ComponentRun run, SimNode node, Action<int, 
         }
     }
 
+    /// <summary>Restarts an instance for an operator, unless the budget forbids that now.</summary>
+    public void Restart(InstanceId instance)
+    {
+        var command = new ChangeComponent { Name = instance.Component, Restart = { instance.Number } };
+        _restarts.Add(new CommandEnvelope { ChangeComponent = command });
+        Handle(new LeaderEvent.StopRequested(_restarts.Count - 1, instance));
+    }
+
     public void Handle(LeaderEvent input)
     {
         if (_loop is not { } loop)
@@ -69,6 +80,9 @@ internal sealed class SimLeaderLoop(ComponentRun run, SimNode node, Action<int, 
                 run.Checks.RequireDeadTimeoutElapsed(node, propose.Command.ChangeNodeState);
                 var delayMs = run.CommitDelayMs(propose.Command) ?? run.Delay(!run.IsCalm && run.Next(20) == 0 ? 2_000 : 20);
                 later(delayMs, () => Propose(propose));
+                break;
+            case LeaderEffect.StopAnswered { Hold: null } allowed:
+                Do(new LeaderEffect.Propose(allowed.Proposal, _restarts[(int)allowed.Ticket]));
                 break;
             case LeaderEffect.Reply reply:
                 run.Answer(node, reply.Ticket, reply.Message);

@@ -34,6 +34,31 @@ public sealed class UpdateTests
         }
     }
 
+    [Fact]
+    public void A_corrected_check_stays_whenever_it_reaches_instances_that_the_previous_one_keeps_stopping()
+    {
+        for (var seed = 1; seed <= 12; seed++)
+        {
+            var run = new ComponentRun((ulong)seed, 3, drift: 0.005, isCalm: true) { StepMs = 10 };
+            var spec = Spec("--old") with { Update = UpdatePolicy.Default with { DeadlineMs = 30_000 } };
+            run.RaiseVersion();
+            run.Put(spec);
+            run.Advance(8_000);
+            run.Put(spec = spec with { Command = ["/bin/run", "--new"] });
+            run.Advance(30_000);
+
+            run.Nodes.ToList().ForEach(node => node.FailsChecks = true);
+            run.Nodes.ToList().ForEach(node => node.Alive.ToList().ForEach(alive => node.Crash(alive.Instance, alive.Run)));
+            run.Advance(30_000 + (seed * 700));
+            run.Put(spec with { Checks = [spec.Checks[0] with { Name = "corrected" }] });
+            run.Nodes.ToList().ForEach(node => node.FailsChecks = false);
+            run.Advance(60_000);
+
+            var component = run.State.Newest.Running.Components["core"];
+            Assert.Equal((3, UpdateStage.None), (component.Version, component.Update.Stage));
+        }
+    }
+
     private static void Update(ComponentRun run, int step, string argument)
     {
         run.RaiseVersion();

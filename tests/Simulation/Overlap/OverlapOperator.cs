@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using Pryv.Internal.V1;
+using Pryvd.Api;
 using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Components;
@@ -97,6 +98,8 @@ internal sealed class OverlapOperator
             ("pause or resume", () => Change(new ChangeComponent { Paused = !Component.Update.IsPaused })),
             ("promote", () => Change(new ChangeComponent { Promote = true })),
             ("restart", () => Change(new ChangeComponent { RestartInTurn = true })),
+            ("restarts of all instances at once", RestartEach),
+            ("changed check", ChangeCheck),
             ("rollback", RollBack),
             ("scale", Scale),
             ("changed variable", SetVariable),
@@ -191,7 +194,7 @@ internal sealed class OverlapOperator
 
     private void RollBack()
     {
-        if (Component.Update.IsTrial && State.Running.Versions.LastThatRan(Component) is { } target)
+        if (State.Running.Versions.LastThatRan(Component) is { } target)
         {
             var spec = SpecCompiler.Compile(State, [], new Pryv.V1.FormerVersion { Component = Name, Version = target.Version })[
                 0
@@ -199,6 +202,17 @@ internal sealed class OverlapOperator
             Put(new ComponentWrite { SpecJson = SpecJson.Write(spec), Returns = true });
         }
     }
+
+    private void RestartEach()
+    {
+        if (RestartCheck.FindStartError(State, new ChangeComponent { Name = Name }) is null)
+        {
+            Enumerable.Range(0, Count).ToList().ForEach(ordinal => _run.Leader?.LeaderLoop.Restart(new InstanceId(Name, ordinal)));
+        }
+    }
+
+    private void ChangeCheck() =>
+        _run.Put(Component.Spec with { Checks = [_first.Checks[0] with { Name = $"check{++_versions}" }] });
 
     private void Scale()
     {

@@ -1,4 +1,5 @@
 using Pryv.Internal.V1;
+using Pryvd.Operations;
 
 namespace Pryvd.Leader;
 
@@ -24,6 +25,13 @@ public abstract record LeaderEffect
 
     /// <summary>Rejects a node's report. The node then sends the report again.</summary>
     public sealed record Refuse(long Ticket, string Reason) : LeaderEffect;
+
+    /// <summary>Says whether the budget allows the stop of an instance.</summary>
+    /// <param name="Hold">Why the instance must not stop, or null.</param>
+    /// <param name="Proposal">
+    /// Without a hold, the instance counts as stopped until <see cref="LeaderEvent.Answered"/> arrives for this proposal.
+    /// </param>
+    internal sealed record StopAnswered(long Ticket, StopHold? Hold, long Proposal) : LeaderEffect;
 
     /// <summary>Transfers leadership to another voter, because this node is about to be updated.</summary>
     public sealed record HandOver : LeaderEffect;

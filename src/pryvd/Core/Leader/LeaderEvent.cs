@@ -51,6 +51,9 @@ public abstract record LeaderEvent
     /// <summary>The proxies were asked for the requests of the components whose updates are watched.</summary>
     internal sealed record RequestsCounted(ImmutableDictionary<string, VersionRequests[]> Requests) : LeaderEvent;
 
+    /// <summary>An operator wants to stop an instance. The reply is <see cref="LeaderEffect.StopAnswered"/>.</summary>
+    internal sealed record StopRequested(long Ticket, InstanceId Instance) : LeaderEvent;
+
     /// <summary>A periodic timer tick.</summary>
     public sealed record Tick : LeaderEvent;
 }

@@ -70,7 +70,7 @@ public sealed partial class LeaderLoop
             return;
         }
 
-        TryDo("starting jobs that are due", StartAutomaticJobs);
+        StartAutomaticJobs();
         foreach (var id in _jobs.Keys.Where(id => _state.Jobs.GetValueOrDefault(id) is not { IsOpen: true }).ToList())
         {
             _jobs.Remove(id);
@@ -101,16 +101,39 @@ public sealed partial class LeaderLoop
         }
 
         _lastAutoStart = _now;
+
+        // Each kind is planned separately, so that a bug in one of them does not prevent a failover.
+        const string Leaves = "must be moved to another node";
+        TryDo("starting switchovers", () => StartJobs(DueSwitchovers(), Leaves));
+        TryDo("starting the moves of drains", () => StartJobs(DueMoves(), Leaves));
+        TryDo("starting failovers", () => StartJobs(DueFailovers(), Leaves));
+        TryDo("starting rollbacks of data", () =>
+            StartJobs(DataRollbackScheduler.Due(_state, Input!.StandbyOf, TimeMs), "is rolled back to its data from before the update")
+        );
+        TryDo("starting the handovers of drills", () =>
+        {
+            foreach (var (job, cause) in DrillHandovers.Due(_state, TimeMs).ToList())
+            {
+                StartJob(job, cause);
+            }
+        });
+    }
+
+    private IEnumerable<Job> DueSwitchovers()
+    {
         var budget = StopBudget.For(Input!);
-        var yielding = AutomaticSwitchovers
+        return AutomaticSwitchovers
             .Due(_state, TimeMs)
             .Where(job =>
                 budget.FindHold(_state.Running.Assignments.Find(MoveJob.InstanceOf(job))!, StopKind.Interruption) is null
-            )
-            .ToList();
+            );
+    }
 
-        // Only one move starts in each round, so that the next one sees the room that it takes.
-        var moving = DrainMoves
+    /// <summary>Only one move starts in each round, so that the next one sees the room that it takes.</summary>
+    private IEnumerable<Job> DueMoves()
+    {
+        var budget = StopBudget.For(Input!);
+        return DrainMoves
             .Due(_state, TimeMs, assignment =>
                 budget.FindHold(assignment, StopKind.Move) is null
                 && StartErrors.FindForMove(_state, assignment, destination: null) is null
@@ -119,27 +142,39 @@ public sealed partial class LeaderLoop
             )
             .Take(1)
             .Select(DrainMoves.CreateJob);
-        var failing = AutomaticFailovers
+    }
+
+    private IEnumerable<Job> DueFailovers() =>
+        AutomaticFailovers
             .Due(_state, node => _view.SilenceOf(node, _now), Input!.StandbyOf, TimeMs)
             .Where(ClearForFailover)
             .Select(AutomaticFailovers.CreateJob);
-        var returning = DataRollbackScheduler.Due(_state, Input!.StandbyOf, TimeMs);
-        foreach (var job in yielding.Concat(moving).Concat(failing).Concat(returning).ToList())
+
+    /// <param name="predicate">Completes the cause of each job, which begins with the name of its instance.</param>
+    private void StartJobs(IEnumerable<Job> jobs, string predicate) =>
+        jobs.ToList().ForEach(job => StartJob(job, $"{job.Subjects[0].Split('/', 2)[^1]} {predicate}"));
+
+    private void StartJob(Job job, string cause) =>
+        _steps.Add(Propose(cause, envelope => envelope.PutJob = JobRecords.ToProto(new JobChange(job, []))), 0);
+
+    /// <summary>Lets an operator's restart spend the budget, which it shares with the plans and jobs of this leader.</summary>
+    private void OnStopRequested(LeaderEvent.StopRequested requested)
+    {
+        StopHold? hold = new("the leader cannot check the other instances yet");
+        if (Input is { } input)
         {
-            _steps.Add(
-                Propose(
-                    $"{job.Subjects[0].Split('/', 2)[^1]} "
-                        + $"{(job.Kind == RestoreJob.Kind.Name ? "is rolled back to its data from before the update" : "must be moved to another node")}",
-                    envelope => envelope.PutJob = JobRecords.ToProto(new JobChange(job, []))
-                ),
-                0
+            var assignment = _state.Running.Assignments.Find(requested.Instance);
+            TryDo("checking the budget of a restart", () =>
+                hold = assignment is null ? null : StopBudget.For(input).FindHold(assignment, StopKind.Interruption)
             );
         }
 
-        foreach (var (job, cause) in DrillHandovers.Due(_state, TimeMs).ToList())
+        if (hold is null)
         {
-            _steps.Add(Propose(cause, envelope => envelope.PutJob = JobRecords.ToProto(new JobChange(job, []))), 0);
+            _stops.Add(++_lastProposal, [requested.Instance]);
         }
+
+        _effects.Add(new LeaderEffect.StopAnswered(requested.Ticket, hold, _lastProposal));
     }
 
     /// <summary>

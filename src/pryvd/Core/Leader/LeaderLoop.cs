@@ -157,6 +157,9 @@ public sealed partial class LeaderLoop(NodeId self)
             case LeaderEvent.Reported reported:
                 OnReported(reported);
                 break;
+            case LeaderEvent.StopRequested requested:
+                OnStopRequested(requested);
+                break;
             case var _ when !Leads:
                 break;
             case LeaderEvent.Changed changed:

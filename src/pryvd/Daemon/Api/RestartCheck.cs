@@ -9,6 +9,12 @@ namespace Pryvd.Api;
 /// <summary>Checks a request for a restart before anything is stopped.</summary>
 internal static class RestartCheck
 {
+    /// <summary>How long the restart of one instance waits for the other instances at most.</summary>
+    public static readonly TimeSpan MaxWait = TimeSpan.FromMinutes(5);
+
+    public static string Refusal(StopHold hold) =>
+        $"Nothing was restarted: {hold.Reason.TrimEnd('.')}. --force restarts the instance anyway.";
+
     /// <summary>Returns why a running instance would not start again, or null.</summary>
     /// <param name="state">An up-to-date state, because nodes report missing variables with a delay.</param>
     public static string? FindStartError(ClusterState state, ChangeComponent command) =>

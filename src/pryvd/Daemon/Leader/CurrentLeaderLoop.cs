@@ -38,6 +38,9 @@ internal sealed class CurrentLeaderLoop(NodeHost host)
     /// <summary>Why failure detection is paused, or null if it is not paused.</summary>
     public string? Paused => _runner?.Paused;
 
+    /// <exception cref="NotLeaderException">This node is no Raft member.</exception>
+    public LeaderLoopRunner Runner => _runner ?? throw new NotLeaderException();
+
     public void Register(LeaderCalls leader)
     {
         leader.Register<AgentReport>(
@@ -90,7 +93,7 @@ internal sealed class CurrentLeaderLoop(NodeHost host)
             }
         }
 
-        var reply = await (_runner ?? throw new NotLeaderException()).ReportAsync(report, cancel);
+        var reply = await Runner.ReportAsync(report, cancel);
         if (report.ClockMs > 0 && report.NodeId != session.NodeId)
         {
             session.Time.RecordNodeClock(report.NodeId, report.ClockMs);

@@ -1,9 +1,11 @@
+using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Threading.Channels;
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Pryv.Consensus;
 using Pryv.Consensus.Replication;
+using Pryv.Consensus.Runner;
 using Pryv.Internal.V1;
 using Pryvd.Commands;
 using Pryvd.Hosting;
@@ -33,6 +35,7 @@ internal sealed class LeaderLoopRunner(MemberSession session, ILogger logger)
         new BoundedChannelOptions(InboxCapacity) { SingleReader = true }
     );
     private readonly Dictionary<long, TaskCompletionSource<AgentReportReply>> _tickets = [];
+    private readonly ConcurrentDictionary<long, TaskCompletionSource<LeaderEffect.StopAnswered>> _stopTickets = [];
     private readonly Lock _gate = new();
     private readonly LeaderLoop _loop = new(new Model.NodeId(session.NodeId))
     {
@@ -61,7 +64,7 @@ internal sealed class LeaderLoopRunner(MemberSession session, ILogger logger)
             while (_inbox.Reader.TryRead(out var loopEvent))
             {
                 await FollowLeadershipAsync();
-                if (_leadership.Leads || loopEvent is LeaderEvent.Reported)
+                if (_leadership.Leads || loopEvent is LeaderEvent.Reported or LeaderEvent.StopRequested)
                 {
                     Step(new LeaderEvent.Changed(session.Store.Read().State, session.Store.Applied));
                     Step(WithCurrentState(loopEvent));
@@ -85,7 +88,7 @@ internal sealed class LeaderLoopRunner(MemberSession session, ILogger logger)
         long ticket;
         lock (_gate)
         {
-            ticket = ++_lastTicket;
+            ticket = Interlocked.Increment(ref _lastTicket);
             _tickets[ticket] = answer;
         }
 
@@ -101,6 +104,31 @@ internal sealed class LeaderLoopRunner(MemberSession session, ILogger logger)
         }
 
         return await answer.Task.WaitAsync(cancel);
+    }
+
+    /// <summary>Proposes a command that stops an instance, if the budget of its component allows that.</summary>
+    /// <returns>Either the reason to wait, or the result of the proposal.</returns>
+    /// <exception cref="NotLeaderException">This node is not the leader.</exception>
+    public async Task<(Operations.StopHold? Hold, ProposalResult? Result)> ProposeStopAsync(
+        Model.Components.InstanceId instance,
+        CommandEnvelope envelope
+    )
+    {
+        var ticket = Interlocked.Increment(ref _lastTicket);
+        var answering = _stopTickets[ticket] = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        await EnqueueAsync(new LeaderEvent.StopRequested(ticket, instance));
+        if (await Task.WhenAny(answering.Task, session.Ended) != answering.Task)
+        {
+            throw new NotLeaderException();
+        }
+
+        var answer = await answering.Task;
+        if (answer.Hold is not null)
+        {
+            return session.Leads ? (answer.Hold, null) : throw new NotLeaderException();
+        }
+
+        return (null, await ProposeAsync(answer.Proposal, envelope));
     }
 
     private async Task TickAsync(Task ended)
@@ -198,7 +226,11 @@ internal sealed class LeaderLoopRunner(MemberSession session, ILogger logger)
                 _ = ConfirmAsync(confirm.Round);
                 break;
             case LeaderEffect.Propose propose:
-                _ = ProposeAsync(propose);
+                propose.Command.Actor = ActorMessage.ToProto(new Model.Actor(session.NodeName, -1, 0));
+                _ = ProposeAsync(propose.Proposal, propose.Command);
+                break;
+            case LeaderEffect.StopAnswered answer when _stopTickets.TryRemove(answer.Ticket, out var answering):
+                answering.SetResult(answer);
                 break;
             case LeaderEffect.Reply reply:
                 TakeTicket(reply.Ticket)?.TrySetResult(reply.Message);
@@ -238,10 +270,8 @@ internal sealed class LeaderLoopRunner(MemberSession session, ILogger logger)
         );
     }
 
-    private async Task ProposeAsync(LeaderEffect.Propose propose)
+    private async Task<ProposalResult> ProposeAsync(long proposal, CommandEnvelope envelope)
     {
-        var envelope = propose.Command;
-        envelope.Actor = ActorMessage.ToProto(new Model.Actor(session.NodeName, -1, 0));
         var result = await session.ProposeAsync(envelope).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         var outcome = result.Status switch
         {
@@ -251,12 +281,13 @@ internal sealed class LeaderLoopRunner(MemberSession session, ILogger logger)
         };
         await EnqueueAsync(
             new LeaderEvent.Answered(
-                propose.Proposal,
+                proposal,
                 outcome,
                 result.Index,
                 RejectionMessage(result.Result as CommandReply) ?? result.Reason ?? ""
             )
         );
+        return result;
     }
 
     private static string? RejectionMessage(CommandReply? reply) =>

@@ -42,8 +42,14 @@ public static class MoveJob
     private static readonly JobField<string> From = Job.From;
     private static readonly JobField<string> To = JobField.Text("to");
 
-    /// <summary>How long to wait for an unresponsive node, which may be restarting, before the move is rolled back.</summary>
-    private static readonly TimeSpan UnresponsiveTimeout = TimeSpan.FromMinutes(30);
+    /// <summary>The cluster time since which the move has been waiting for the budget. Absent if it is not waiting.</summary>
+    private static readonly JobField<long?> HeldSinceMs = JobField.OptionalInteger("held_since_ms");
+
+    /// <summary>How long to wait for an unresponsive source, which may be restarting, before the move is rolled back.</summary>
+    private static readonly TimeSpan SourceTimeout = TimeSpan.FromMinutes(30);
+
+    /// <summary>The wait for a target is short, because the instance could meanwhile be restored, or moved elsewhere.</summary>
+    private static readonly TimeSpan TargetTimeout = TimeSpan.FromSeconds(90);
 
     /// <summary>How long the move waits for an unresponsive node once the instance has been stopped.</summary>
     private static readonly TimeSpan StoppedUnresponsiveTimeout = TimeSpan.FromSeconds(10);
@@ -141,9 +147,21 @@ public static class MoveJob
 
         if (FindHold(job, input, assignment, target) is { } hold)
         {
-            return hold.NeedsOperator || input.Waited > BudgetTimeout
-                ? StepResult.RollBack($"{assignment.Instance} was not moved: {hold.Reason}")
-                : StepResult.Wait(hold.Reason);
+            if (hold.NeedsOperator || input.NowMs - job.Get(HeldSinceMs) > BudgetTimeout.TotalMilliseconds)
+            {
+                return StepResult.RollBack($"{assignment.Instance} was not moved: {hold.Reason}");
+            }
+
+            return StepResult.Wait(hold.Reason) with { Job = job.Get(HeldSinceMs) is null ? job.With(HeldSinceMs, input.NowMs) : null };
+        }
+
+        if (job.Get(HeldSinceMs) is not null && assignment.Spec.KeepsData && result.Job?.Get(Job.SwapsRoles) != true)
+        {
+            // Otherwise the instance would be down while everything that it has written during the wait is copied.
+            return StepResult.Wait("copying the changes that were made during the wait") with
+            {
+                Job = job.With(HeldSinceMs, null) with { Work = null },
+            };
         }
 
         // A target that has just missed a report gets time in the following steps.
@@ -218,6 +236,13 @@ public static class MoveJob
                 return WhenStoppable(job, input, assignment, target, StepResult.Done());
             }
 
+            if (input.SilenceOf(target.Id) > TargetTimeout)
+            {
+                return StepResult.RollBack(
+                    $"{assignment.Instance} was not moved: node {target.Name} has not answered for {TargetTimeout.TotalSeconds:0} s"
+                );
+            }
+
             var result = WorkStep.Do(
                 job,
                 input,
@@ -240,11 +265,8 @@ public static class MoveJob
                     target,
                     CheckDowntime(result.Job!, input.ResultOf(job.Work!)!.Detail)
                 ),
-                StepOutcome.Wait
-                    when input.Waited > UnresponsiveTimeout
-                        && !(input.IsResponsive(target.Id) && input.IsResponsive(assignment.Node)) => StepResult.RollBack(
-                    $"node {job.Get(From)} or node {job.Get(To)} has not answered for "
-                        + $"{UnresponsiveTimeout.TotalMinutes:0} minutes"
+                StepOutcome.Wait when input.SilenceOf(assignment.Node) > SourceTimeout => StepResult.RollBack(
+                    $"node {job.Get(From)} has not answered for {SourceTimeout.TotalMinutes:0} minutes"
                 ),
                 _ => result,
             };

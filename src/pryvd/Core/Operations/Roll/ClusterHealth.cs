@@ -18,15 +18,17 @@ internal static class ClusterHealth
         var unresponsive = state.Nodes.Active.FirstOrDefault(node =>
             !input.IsResponsive(node.Id) && (IsExpected(node) || state.Running.Assignments.On(node.Id).Any())
         );
-        return unresponsive is not null
-            ? DescribeWaitFor(unresponsive)
-            : state
-                .Running.Components.Values.Where(component =>
-                    component is { Stopped: false, Deleting: false } && !input.Ignored.Contains(component.Name)
-                )
-                .Select(component => BlockerOf(input, component))
-                .FirstOrDefault(blocker => blocker is not null);
+        return unresponsive is not null ? DescribeWaitFor(unresponsive) : FindUnhealthyComponent(input);
     }
+
+    /// <summary>Describes a component that must become healthy, or returns null if all are healthy.</summary>
+    public static string? FindUnhealthyComponent(StepInput input) =>
+        input
+            .State.Running.Components.Values.Where(component =>
+                component is { Stopped: false, Deleting: false } && !input.Ignored.Contains(component.Name)
+            )
+            .Select(component => BlockerOf(input, component))
+            .FirstOrDefault(blocker => blocker is not null);
 
     /// <summary>Describes what must become healthy on one node, or returns null if everything on it is healthy.</summary>
     public static string? FindBlockerOn(StepInput input, Node node) =>

@@ -33,6 +33,8 @@ public static class RollJob
 
     private const long DefaultCommandTimeoutMs = 3_600_000;
 
+    private const string AskingMembers = "checking that the other members answer";
+
     /// <summary>How long a condition that needs an operator may last before the job halts. It may end by itself.</summary>
     private static readonly TimeSpan HaltDelay = TimeSpan.FromSeconds(15);
 
@@ -187,7 +189,7 @@ public static class RollJob
             .ToList();
         if (remaining.Count == 0)
         {
-            return new StepResult(StepOutcome.End, $"updated {JobMessages.Names(job.Get(Updated))}");
+            return Finish(job, input);
         }
 
         var node = remaining[0];
@@ -239,6 +241,20 @@ public static class RollJob
                     : [new JobNodeAction(node.Name, reboots ? NodeActions.Drain : NodeActions.Maintenance)],
             NextStep = reboots ? null : "run",
         };
+    }
+
+    /// <summary>The instances that left the last node may still be starting on other nodes.</summary>
+    private static StepResult Finish(Job job, StepInput input)
+    {
+        var updated = $"updated {JobMessages.Names(job.Get(Updated))}";
+        if (job.Get(Updated).Count == 0 || job.Get(JobRules.Retry) || ClusterHealth.FindUnhealthyComponent(input) is not { } blocker)
+        {
+            return new StepResult(StepOutcome.End, updated);
+        }
+
+        return input.Waited > StepTimeout
+            ? new StepResult(StepOutcome.Halt, $"{updated}, but is still {blocker}. Approve the job to end it")
+            : StepResult.Wait(blocker);
     }
 
     private static StepResult Drain(Job job, StepInput input) => WithNode(job, input, node =>
@@ -395,14 +411,34 @@ public static class RollJob
                 return ReclaimNode(job, node, NodeActions.Maintenance);
             }
 
-            var verdict = input.QuorumOf(node, input.Waited < QuorumBudget.HandoverTimeout);
+            var mayHandOver = job.Message != AskingMembers && input.Waited < QuorumBudget.HandoverTimeout;
+            var verdict = input.QuorumOf(node, mayHandOver);
             return verdict.Outcome switch
             {
                 QuorumOutcome.AfterHandover => StepResult.Wait(verdict.Message),
                 QuorumOutcome.Needed when !job.Get(Force) => new StepResult(StepOutcome.Halt, verdict.Message),
-                _ => step(node),
+                _ => AfterMembersAnswered(job, input, step(node)),
             };
         });
+
+    /// <summary>
+    /// Holds a task back until each member has answered again, or no longer counts as alive. A voter may have failed a moment ago.
+    /// </summary>
+    private static StepResult AfterMembersAnswered(Job job, StepInput input, StepResult result)
+    {
+        if (result.Job?.Work is null)
+        {
+            return result;
+        }
+
+        // Recording the message restarts the job's wait, so only later reports count.
+        var haveAnswered =
+            job.Message == AskingMembers
+            && input.State.Nodes.Active.All(member =>
+                member.Member.IsNone || !input.IsResponsive(member.Id) || input.SilenceOf(member.Id) <= input.Waited
+            );
+        return haveAnswered ? result : StepResult.Wait(AskingMembers);
+    }
 
     private static StepResult WaitThenHalt(StepInput input, string reason) =>
         input.Waited < HaltDelay ? StepResult.Wait(reason) : new StepResult(StepOutcome.Halt, reason);
