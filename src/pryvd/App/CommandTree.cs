@@ -22,7 +22,9 @@ internal static class CommandTree
             Noun(
                 "cluster",
                 "Create, upgrade or restore a cluster over ssh, or rotate its keys",
-                ClusterCreate.Create(globals, (line, terminal, stop) => CommandLine.Run(line, terminal, globals.EntryPoints, stop)),
+                ClusterCreate.Create(globals, (line, terminal, stop) =>
+                    CommandLine.Run(line, terminal, globals.EntryPoints, stop)
+                ),
                 ClusterUpgrade.Create(globals),
                 ClusterRestore.Create(globals),
                 ClusterRecoveryFile.Create(globals),

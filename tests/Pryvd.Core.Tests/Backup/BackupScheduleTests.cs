@@ -87,17 +87,14 @@ public sealed class BackupScheduleTests
         {
             Backups = state.Backups.Add(BackupSettings.Scheduled, Ms("2026-05-02T03:00")).Add("core/0", Ms("2026-04-30T03:00")),
         };
-        Assert.Equal("in /backups, no backup job has finished yet", BackupSchedule.Summary(started, ["cluster", "core/0"]));
+        Assert.Equal("in /backups", BackupSchedule.Summary(started, ["cluster", "core/0"]));
 
         var saved = started with
         {
             Backups = started.Backups.Add("cluster", Ms("2026-05-02T03:01")),
             TimeMs = Ms("2026-05-03T03:00"),
         };
-        Assert.Equal(
-            "in /backups, the last job 2026-05-02 03:01 UTC, no job has saved core/0 yet",
-            BackupSchedule.Summary(saved, ["cluster", "core/0"])
-        );
+        Assert.Equal("in /backups, the last job 2026-05-02 03:01 UTC", BackupSchedule.Summary(saved, ["cluster", "core/0"]));
         Assert.Equal("in /backups, the last job 2026-05-02 03:01 UTC", BackupSchedule.Summary(saved, ["cluster"]));
     }
 

@@ -78,6 +78,22 @@ public sealed class UpdateBatchTests
     }
 
     [Fact]
+    public void The_report_of_a_rolled_back_update_says_how_to_clear_it()
+    {
+        Put(Worker("new"));
+        RollBack("worker");
+        Step("finish", "worker");
+        Assert.EndsWith(
+            "or the previous one again.",
+            UpdateProgress.From(_records.State, Get("worker")).Detail,
+            StringComparison.Ordinal
+        );
+
+        Put(Worker("old"));
+        Assert.Equal(UpdateProgress.None, UpdateProgress.From(_records.State, Get("worker")));
+    }
+
+    [Fact]
     public void A_rollback_ends_the_pause_of_the_update()
     {
         Put(Worker("new"));

@@ -203,6 +203,9 @@ public sealed class NetworkCommandTests
         );
         Assert.Equal(isPublic, NetworkAlerts.Collect(world.State).Any(alert => alert.Code.Name == "port_exposed"));
         Assert.Equal(isPublic, NetworkAlerts.NoteFor(world.State, Files.One(Web)) is not null);
+        Assert.Null(NetworkAlerts.NoteForChange(world.State, Files.One(Web)));
+        var withAdmin = Files.One(Web.Replace("http: auto", "http: auto, admin: 9000", StringComparison.Ordinal));
+        Assert.Equal(isPublic, NetworkAlerts.NoteForChange(world.State, withAdmin) is not null);
         world.Ok(NetworkWorld.Set());
         Assert.Empty(NetworkAlerts.Collect(world.State));
         Assert.Null(NetworkAlerts.NoteFor(world.State, Files.One(Web)));

@@ -44,6 +44,19 @@ public sealed class UpdateOrderTests
     }
 
     [Fact]
+    public void The_plan_does_not_suggest_two_versions_on_one_volume()
+    {
+        var writer = Web with { Folders = new Dictionary<string, string> { ["/uploads"] = "uploads" } };
+        Run(Project(writer));
+
+        Assert.DoesNotContain(
+            "start_first",
+            Assert.Single(Gaps(Project(writer with { Command = ["new"] }))),
+            StringComparison.Ordinal
+        );
+    }
+
+    [Fact]
     public void A_start_first_part_gets_a_spare_port_although_its_port_is_fixed()
     {
         _world.PutComponent(Project(Web with { UpdateOrder = UpdateOrder.StartFirst }));

@@ -81,6 +81,18 @@ public sealed class ComponentServiceTests(OneNode cluster) : IClassFixture<OneNo
         await Components.DeleteComponentAsync(new DeleteComponentRequest { Name = "shared-a" }, TestCalls.WithDeadline);
     }
 
+    [Fact]
+    public async Task A_plan_shows_only_the_waits_of_its_own_components()
+    {
+        const string settings = "command: [x]\nconstraints: [{ tag: missing }]\n";
+        await Apply($"component: waiting-a\n{settings}");
+        var file = new ComponentFile { Name = "test.yaml", Yaml = $"component: waiting-b\n{settings}" };
+        var plan = await Components.PlanComponentsAsync(new PlanComponentsRequest { Files = { file } }, TestCalls.WithDeadline);
+
+        Assert.Equal("waiting-b/0", Assert.Single(plan.Waits).Instance);
+        await Components.DeleteComponentAsync(new DeleteComponentRequest { Name = "waiting-a" }, TestCalls.WithDeadline);
+    }
+
     /// <summary>The first reply may be lost with the leader that sent it. The reply to the retry must be the same.</summary>
     [Fact]
     public async Task A_retried_apply_reports_the_original_changes()

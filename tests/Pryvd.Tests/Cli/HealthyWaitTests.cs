@@ -318,6 +318,22 @@ public sealed class HealthyWaitTests : IDisposable
         Assert.Contains("pryvd component explain web/0", run.Error.ToString(), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("unknown", false)]
+    [InlineData("starting", true)]
+    public async Task Apply_suggests_undoing_the_data_only_if_the_new_version_may_have_failed(string state, bool isSuggested)
+    {
+        await using var daemon = await StartDaemon();
+        var web = Web(NewInstance("web/0", "healthy"), NewInstance("web/1", state));
+        web.Update = new ComponentUpdate { State = "updating", Data = "used" };
+        WatchSends(daemon, web);
+        daemon.On<GetComponentRequest>(_ => new GetComponentReply { Component = web });
+        var run = await CliRun.RunAsync(daemon, "component", "apply", Path_, "--yes", "--timeout", "1s");
+
+        Assert.Equal(ExitCode.Failed, run.ExitCode);
+        Assert.Equal(isSuggested, run.Error.ToString().Contains("--data", StringComparison.Ordinal));
+    }
+
     [Fact]
     public async Task Apply_fails_early_when_all_remaining_instances_are_in_a_crash_loop()
     {

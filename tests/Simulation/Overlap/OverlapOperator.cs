@@ -207,7 +207,10 @@ internal sealed class OverlapOperator
     {
         if (RestartCheck.FindStartError(State, new ChangeComponent { Name = Name }) is null)
         {
-            Enumerable.Range(0, Count).ToList().ForEach(ordinal => _run.Leader?.LeaderLoop.Restart(new InstanceId(Name, ordinal)));
+            Enumerable
+                .Range(0, Count)
+                .ToList()
+                .ForEach(ordinal => _run.Leader?.LeaderLoop.Restart(new InstanceId(Name, ordinal)));
         }
     }
 

@@ -94,7 +94,7 @@ internal sealed class HealthyWait(Call call)
         {
             _lines.Leave();
             await ShowFailure(found, failure.Message);
-            var data = await rollback.DescribeDataAsync(found);
+            var data = await rollback.DescribeDataAsync(found.Where(MayHaveFailed));
             throw CliException.Failed(string.Join(' ', data.Prepend(failure.Message)), failure.Hint).WithCode(failure.Code);
         }
 
@@ -111,6 +111,13 @@ internal sealed class HealthyWait(Call call)
 
         return found;
     }
+
+    /// <summary>An update that only waits, for example for a dead node, gives no reason to undo anything.</summary>
+    private static bool MayHaveFailed(Component component) =>
+        component.Update?.State == "halted"
+        || component.Instances.Any(instance =>
+            instance is { Missing.Length: > 0, State: not ("healthy" or ComponentFormatter.Unknown) }
+        );
 
     /// <summary>Prints the output of the first failing instance mentioned in the error message.</summary>
     private async Task ShowFailure(List<Component> components, string error)

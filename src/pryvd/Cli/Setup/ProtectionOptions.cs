@@ -19,7 +19,11 @@ internal sealed class ProtectionOptions
 
     private readonly Option<string> _server = new("--https-server") { Description = "Its option --server", HelpName = "URL" };
 
-    private readonly Option<string> _serverCa = new("--https-server-ca") { Description = "Its option --server-ca", HelpName = "FILE" };
+    private readonly Option<string> _serverCa = new("--https-server-ca")
+    {
+        Description = "Its option --server-ca",
+        HelpName = "FILE",
+    };
 
     private readonly Option<string> _backups = new("--backups")
     {
@@ -58,15 +62,13 @@ internal sealed class ProtectionOptions
 
         if (call.Value(_https) is { } email)
         {
-            commands.Add(
-                [
-                    "https",
-                    "enable",
-                    email,
-                    .. Repeat("--server", [call.Value(_server)]),
-                    .. Repeat("--server-ca", [call.Value(_serverCa)]),
-                ]
-            );
+            commands.Add([
+                "https",
+                "enable",
+                email,
+                .. Repeat("--server", [call.Value(_server)]),
+                .. Repeat("--server-ca", [call.Value(_serverCa)]),
+            ]);
         }
 
         if (call.Value(_backups) is { } location)

@@ -58,7 +58,13 @@ internal static class ClusterCreate
             var terminal = call.Terminal with { Out = call.Terminal.Error, OutIsTerminal = false, Pipe = null };
             foreach (var command in commands)
             {
-                string[] line = [.. command, $"--context={cluster}", "--output=table", .. call.Value(options.Yes) ? ["--yes"] : (string[])[]];
+                string[] line =
+                [
+                    .. command,
+                    $"--context={cluster}",
+                    "--output=table",
+                    .. call.Value(options.Yes) ? ["--yes"] : (string[])[],
+                ];
                 if (await run(line, terminal, call.Stop) != ExitCode.Done)
                 {
                     throw CliException.Failed(
@@ -77,7 +83,10 @@ internal static class ClusterCreate
                 ["unencrypted_nodes"] = JsonText.Array(unencrypted, node => JsonValue.Create(node)),
             };
             var nodes = setup.Nodes.Select(node => node.Name).ToList();
-            call.Output.Print(json, [.. Summary(cluster, nodes, unencrypted, keyFile), .. protections.NextSteps(call, nodes.Count >= 3)]);
+            call.Output.Print(
+                json,
+                [.. Summary(cluster, nodes, unencrypted, keyFile), .. protections.NextSteps(call, nodes.Count >= 3)]
+            );
         });
     }
 

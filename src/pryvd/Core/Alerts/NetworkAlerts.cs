@@ -37,6 +37,15 @@ internal static class NetworkAlerts
         }
     }
 
+    /// <summary>Returns the note on a component's ports, unless the running version has the same one.</summary>
+    public static string? NoteForChange(ClusterState state, ComponentSpec spec)
+    {
+        var note = NoteFor(state, spec);
+        return state.Running.Components.GetValueOrDefault(spec.Name) is { } current && NoteFor(state, current.Spec) == note
+            ? null
+            : note;
+    }
+
     /// <summary>
     /// Returns a note that lists the component's ports that are reachable from outside the cluster, or null if there are none.
     /// </summary>

@@ -41,19 +41,20 @@ public static class BackupSchedule
                 + "starts a backup now";
     }
 
-    /// <summary>Describes where backups are stored, and the last job. Frequent backups run without a job.</summary>
+    /// <summary>
+    /// Describes where backups are stored, and the last job. It does not say what is missing, because frequent backups run without
+    /// a job.
+    /// </summary>
     /// <param name="subjects">Names of all items that must be backed up, such as instances.</param>
     public static string Summary(ClusterState state, IReadOnlyList<string> subjects)
     {
         var settings = BackupSettings.From(state.Vars);
-        var made = subjects.ToLookup(subject => RecordedBackups.DataMs(state, subject) > 0);
-        var newest = made[true].Any()
-            ? "the last job "
-                + $"{DateTimeOffset.FromUnixTimeMilliseconds(made[true].Max(subject => state.PastMs(state.Backups[subject]))):yyyy-MM-dd HH:mm} "
-                + "UTC"
-            : "no backup job has finished yet";
-        return $"in {settings.To}, {newest}"
-            + (made[true].Any() && made[false].Any() ? $", no job has saved {ListNames([.. made[false]])} yet" : "");
+        var newestMs = subjects
+            .Where(subject => RecordedBackups.DataMs(state, subject) > 0)
+            .Max(subject => (long?)state.PastMs(state.Backups[subject]));
+        return newestMs is { } ms
+            ? $"in {settings.To}, the last job {DateTimeOffset.FromUnixTimeMilliseconds(ms):yyyy-MM-dd HH:mm} UTC"
+            : $"in {settings.To}";
     }
 
     /// <summary>Enumerates all future backup times.</summary>

@@ -108,7 +108,10 @@ public sealed partial class LeaderLoop
         TryDo("starting the moves of drains", () => StartJobs(DueMoves(), Leaves));
         TryDo("starting failovers", () => StartJobs(DueFailovers(), Leaves));
         TryDo("starting rollbacks of data", () =>
-            StartJobs(DataRollbackScheduler.Due(_state, Input!.StandbyOf, TimeMs), "is rolled back to its data from before the update")
+            StartJobs(
+                DataRollbackScheduler.Due(_state, Input!.StandbyOf, TimeMs),
+                "is rolled back to its data from before the update"
+            )
         );
         TryDo("starting the handovers of drills", () =>
         {

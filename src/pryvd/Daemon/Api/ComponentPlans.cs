@@ -190,7 +190,7 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop, NodeHost host
         reply.Notes.AddRange(SharedHosts.FindWarnings(desired.Running, specs));
         reply.Notes.AddRange(OmittedRoutes.FindWarnings(desired.State, space));
         reply.Notes.AddRange(Network.ShortNameClashes.FindWarnings(input.State, desired.State));
-        reply.Notes.AddRange(specs.Select(spec => NetworkAlerts.NoteFor(input.State, spec)).OfType<string>());
+        reply.Notes.AddRange(specs.Select(spec => NetworkAlerts.NoteForChange(input.State, spec)).OfType<string>());
         reply.Notes.AddRange(MissingProtectionAlerts.ForNewComponents(input.State, specs));
         reply.Notes.AddRange(
             specs
@@ -213,7 +213,9 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop, NodeHost host
                 })
         );
         reply.Waits.AddRange(
-            plan.Waits.Where(wait => IsShown(wait.Instance))
+            plan.Waits.Where(wait =>
+                    specs.Any(spec => Model.Projects.Project.Includes(desired.Running, spec.Name, wait.Instance.Component))
+                )
                 .Concat(UnsetVariables.FindWaits(desired, plan, specs))
                 .Select(wait => new Pryv.V1.PlanWait
                 {

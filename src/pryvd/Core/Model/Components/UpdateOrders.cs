@@ -59,6 +59,11 @@ public static class UpdateOrders
             return "With 'rollback: data', the instance stops while its data is copied.";
         }
 
+        if (process is { StartsFirst: false, Image: not null } && StandIns.WritesData(process))
+        {
+            return "The old version stops first, because it writes to a volume.";
+        }
+
         if (!process.StartsFirst)
         {
             return SpecRules.FindStartFirstObstacle(spec, process) is { } obstacle

@@ -84,7 +84,8 @@ public sealed record UpdateProgress(UpdatePhase Phase, string Detail)
 
         if (!isInProgress)
         {
-            return failed.Length > 0 ? new UpdateProgress(UpdatePhase.RolledBack, failed) : None;
+            const string remedy = "To clear this, deploy a corrected file, or the previous one again.";
+            return failed.Length > 0 ? new UpdateProgress(UpdatePhase.RolledBack, $"{failed}. {remedy}") : None;
         }
 
         var tried = updated.Where(assignment => assignment.Spec.Checks.SequenceEqual(component.Spec.Checks));

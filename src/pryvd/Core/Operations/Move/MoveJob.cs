@@ -152,7 +152,10 @@ public static class MoveJob
                 return StepResult.RollBack($"{assignment.Instance} was not moved: {hold.Reason}");
             }
 
-            return StepResult.Wait(hold.Reason) with { Job = job.Get(HeldSinceMs) is null ? job.With(HeldSinceMs, input.NowMs) : null };
+            return StepResult.Wait(hold.Reason) with
+            {
+                Job = job.Get(HeldSinceMs) is null ? job.With(HeldSinceMs, input.NowMs) : null,
+            };
         }
 
         if (job.Get(HeldSinceMs) is not null && assignment.Spec.KeepsData && result.Job?.Get(Job.SwapsRoles) != true)

@@ -247,7 +247,11 @@ public static class RollJob
     private static StepResult Finish(Job job, StepInput input)
     {
         var updated = $"updated {JobMessages.Names(job.Get(Updated))}";
-        if (job.Get(Updated).Count == 0 || job.Get(JobRules.Retry) || ClusterHealth.FindUnhealthyComponent(input) is not { } blocker)
+        if (
+            job.Get(Updated).Count == 0
+            || job.Get(JobRules.Retry)
+            || ClusterHealth.FindUnhealthyComponent(input) is not { } blocker
+        )
         {
             return new StepResult(StepOutcome.End, updated);
         }
