@@ -251,6 +251,17 @@ def random_reboots(notes: Notes) -> None:
         reboot_all(notes.machines, chance)
 
 
+def await_decision(notes: Notes) -> None:
+    """Requires an alert with the command that accepts the loss, and that the project waits for longer than the failover delay."""
+    def alerts() -> str:
+        return json.dumps(find_alerts(lambda *words: attempt(*notes.third.command(*words, seconds=5)), "node_dead_with_instances"))
+
+    until("an alert names the command", lambda: "'pryvd component failover notes/0' continues with the standby, and loses" in alerts())
+    overdue = time.monotonic() + 15
+    until("the failover delay has passed", lambda: time.monotonic() > overdue)
+    assert notes.instance(notes.third)["node"] == notes.home.name
+
+
 def standby_disk_is_reset_while_both_are_off(notes: Notes) -> None:
     """Only the third machine knows how far the standby had come."""
     notes.pryvd("var", "set", "pryvd.standby.after=10s")
@@ -262,6 +273,8 @@ def standby_disk_is_reset_while_both_are_off(notes: Notes) -> None:
         notes.standby.cut_power()
         image.replace(notes.standby.disk)
         notes.standby.power_on()
+        await_decision(notes)
+        notes.third.pryvd("component", "failover", "notes/0", "--yes")
         until("the loss is reported", lambda: find_alerts(lambda *words: attempt(*notes.third.command(*words, seconds=5)), "writes_lost"))
         notes.acknowledged = {number: at for number, at in notes.acknowledged.items() if at < saved - 5}
     notes.home.power_on()
@@ -269,23 +282,42 @@ def standby_disk_is_reset_while_both_are_off(notes: Notes) -> None:
 
 
 def loss_is_refused(notes: Notes) -> None:
-    """The standby is too far away to be in sync. An alert says so, and the project then waits for its machine."""
-    notes.deploy(", standby_max_loss: 0s")
-    notes.pryvd("var", "set", "pryvd.standby.after=5s", "pryvd.standby.max_round_trip_ms=0")
-    [alert] = until("the alert is raised", lambda: notes.alerts("standby_behind"), seconds=120)
-    assert "round trip" in json.dumps(alert), alert
+    """The project's machine dies with writes that it has confirmed while its standby was rebooting."""
+    notes.pryvd("var", "set", "pryvd.standby.after=5s")
+    shut_down(notes.standby)
+    notes.wait_for_writes()
     # The project returns with its own disk, which would lose the uploads that nothing has flushed.
     with notes.writing:
         notes.home.shell(f"sync -f {notes.home.data}")
         notes.home.cut_power()
-    until("the limit is named", lambda: "standby_max_loss" in attempt(*notes.third.command("component", "explain", "notes/0", seconds=5)).stdout)
-    overdue = time.monotonic() + 15
-    until("the failover delay has passed", lambda: time.monotonic() > overdue)
-    assert notes.instance(notes.third)["node"] == notes.home.name
+    notes.standby.power_on()
+    await_decision(notes)
     notes.home.power_on()
-    notes.third.pryvd("var", "set", "pryvd.standby.after=2m", "pryvd.standby.max_round_trip_ms=10")
-    notes.settle()
+    notes.third.pryvd("var", "set", "pryvd.standby.after=2m")
+
+
+def standby_that_has_missed_nothing_takes_over(notes: Notes) -> None:
+    """The project restarts with a new sender while its standby is rebooting, and writes nothing."""
+    with notes.writing:
+        notes.home.shell(f"sync {notes.home.data}/pryvd/homes/notes/0")
+        shut_down(notes.standby)
+        sender_crashes(notes)
+        until("the standby is behind", lambda: (found := notes.instance())["state"] == "healthy" and not found["standby"].get("inSync"))
+        notes.home.cut_power()
+        notes.standby.power_on()
+        until("the project fails over", lambda: notes.instance(notes.third).get("node") == notes.standby.name)
+    notes.home.power_on()
+
+
+def distant_standby(notes: Notes) -> None:
+    """Flushes wait for a standby at any distance, unless the file accepts a loss."""
+    notes.pryvd("var", "set", "pryvd.standby.max_round_trip_ms=0")
+    notes.deploy(", standby_max_loss: 30s")
+    [alert] = until("the alert is raised", lambda: notes.alerts("standby_behind"), seconds=120)
+    assert "round trip" in json.dumps(alert), alert
     notes.deploy()
+    notes.settle()
+    notes.pryvd("var", "set", "pryvd.standby.max_round_trip_ms=10")
 
 
 def mirror_is_unmounted(notes: Notes) -> None:
@@ -703,7 +735,7 @@ def purge(notes: Notes) -> None:
 
 
 FAULTS = [machine_dies, power_cut_damages_containers, standby_dies, all_machines_die, daemon_hangs, all_daemons_hang, sender_crashes, sender_hangs, receiver_crashes, receiver_hangs]
-FAULTS += [random_reboots, standby_disk_is_reset_while_both_are_off, loss_is_refused, mirror_is_unmounted]
+FAULTS += [random_reboots, standby_disk_is_reset_while_both_are_off, loss_is_refused, standby_that_has_missed_nothing_takes_over, distant_standby, mirror_is_unmounted]
 FAULTS += [failover_is_reported, machine_reboots, all_machines_reboot, standby_returns_with_old_disk, home_returns_with_old_disk, failover_in_namespace]
 OPERATIONS = [roles_are_swapped, machines_are_awaited, line_is_added_during_a_sync, replace_daemons, history, history_after_failover, history_after_move, backup, backup_during_failover, scrub, rollback_with_data]
 HALF_DEAD = [*map(half_dead_step, half_dead.FAULTS), standby_disk_hangs, forced_failover, busy_machine, network_outage, cut_off_proxy, outdated_proxy]

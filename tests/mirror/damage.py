@@ -191,6 +191,7 @@ def test_files_that_the_standby_cannot_store_do_not_block_a_promotion(base: Path
             put(pair.home / "other", b"kept")
             status, damage = promote(pair)
         assert status["IsComplete"] and status["Stream"] == 0 and status["TimeMs"] <= before and damage == {"NotStored": "huge"}
+        assert status["SetAsideStream"] == pair.record["Stream"]
         assert read(pair.tree / "other") == b"kept" and read(pair.tree / f".pryvd-unstored/1/{17 << 40}") == b"beyond ext4"
         assert (pair.tree / ".pryvd-unstored/list").read_text().endswith("\thuge\n")
 
@@ -334,6 +335,6 @@ def test_random_damage_keeps_the_promise_or_is_reported(base: Path, seed: int) -
                 restart_receiver(pair)
             status, _ = promote(pair)
             assert status["IsComplete"], "the standby cannot take over"
-            is_lossless = pair.record["InSync"] and status["Stream"] == pair.record["Stream"] and not (status["IsUnverified"] and status["Position"] < trial.witnessed)
+            is_lossless = (pair.record["InSync"] or pair.record["IsIntact"]) and status["Stream"] == pair.record["Stream"] and not (status["IsUnverified"] and status["Position"] < trial.witnessed)
             lost = [name for name, content in trial.flushed.items() if read(pair.tree / name) != content]
             assert not (lost and is_lossless), f"the failover counts as lossless, but lacks {lost}"

@@ -175,7 +175,7 @@ class Pair:
         self.home, self.tree = self.home_disk.path / "home", self.standby_disk.path / "tree"
         self.home.mkdir()
         run("sync", "-f", self.home)
-        self.record: dict[str, Any] = {"Epoch": 0, "Stream": 0, "InSync": False}
+        self.record: dict[str, Any] = {"Epoch": 0, "Stream": 0, "InSync": False, "IsIntact": False}
         self.standby_id, self.has_leader, self.is_open = 1, True, True
         self.clock_offset_ms, self.port = 0, PORT
         self.configuring = threading.RLock()
@@ -231,7 +231,7 @@ class Pair:
         """Chooses the standby anew, so that the next connection compares all files."""
         with self.configuring:
             self.standby_id += 1
-            self.record = self.record | {"Epoch": self.record["Epoch"] + 1, "InSync": False}
+            self.record = self.record | {"Epoch": self.record["Epoch"] + 1, "InSync": False, "IsIntact": False}
             self.configure()
 
     def is_in_sync(self) -> bool:

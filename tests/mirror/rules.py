@@ -247,6 +247,7 @@ def test_a_standby_whose_batch_fails_leaves_sync_until_a_batch_succeeds(base: Pa
         with contextlib.suppress(AssertionError), pair.held():
             pass
         until("the idle sender leaves sync", lambda: not pair.record["InSync"], seconds=20)
+        assert pair.record["IsIntact"]
         record, staging = pair.record, Path(f"{pair.tree}.mirror/staging")
         failed = staging.stat().st_mtime
         until("the batch is tried again", lambda: staging.stat().st_mtime > failed + 3, seconds=60)

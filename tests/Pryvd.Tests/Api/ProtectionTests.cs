@@ -30,7 +30,7 @@ public sealed class ProtectionTests
     public void A_mirror_loses_nothing_only_while_it_is_in_sync_and_its_node_answers()
     {
         _blog = _blog with { History = _blog.History with { Sync = new(1, 1, InSync: false) } };
-        Require("the writes since the last sync are lost", "standby 40 s; the standby is not in sync");
+        Require("no restart until you act, because the standby is not in sync", "standby 40 s; the standby is not in sync");
 
         _blog = _blog with { History = _blog.History with { Sync = new(2, 1, InSync: true) } };
         Require("after 5 s, and no flushed write is lost", "standby in sync");
@@ -65,8 +65,9 @@ public sealed class ProtectionTests
     [InlineData(false, false, 10, "no flushed write is lost")]
     [InlineData(true, false, 10, "has no /dev/fuse, and the writes since the last sync are lost")]
     [InlineData(false, true, 10, "is too full for a standby, and the writes since the last sync are lost")]
-    [InlineData(false, false, 12, "the round trip between the nodes is 12 ms")]
-    public void A_plan_promises_no_mirror_that_the_nodes_cannot_keep(bool lacksFuse, bool isFull, int roundTripMs, string inPlan)
+    [InlineData(false, false, 12, "no flushed write is lost. Each flush of new waits for a round trip of 12 ms")]
+    [InlineData(false, false, 12, "not certain, because the round trip between the nodes is 12 ms", 30_000)]
+    public void A_plan_promises_no_mirror_that_the_nodes_cannot_keep(bool lacksFuse, bool isFull, int roundTripMs, string inPlan, int? maxLossMs = null)
     {
         var (state, view) = (_cluster.State, ClusterView.Create(TimeSpan.Zero));
         var nodes = state.Nodes.Active.Select(node => node.Id).ToList();
@@ -88,7 +89,7 @@ public sealed class ProtectionTests
 
         Assert.Contains(
             inPlan,
-            Assert.Single(loss.Describe(state.Running.Components["blog"].Spec with { Name = "new" })),
+            string.Join(' ', loss.Describe(state.Running.Components["blog"].Spec with { Name = "new", StandbyMaxLossMs = maxLossMs })),
             StringComparison.Ordinal
         );
     }

@@ -15,7 +15,7 @@ public sealed class EvacuationTests
 
     [Theory]
     [InlineData(MachineFaults.Disk, null, true, true)]
-    [InlineData(MachineFaults.Disk, null, false, true)]
+    [InlineData(MachineFaults.Disk, null, false, false)]
     [InlineData(MachineFaults.Disk, MachineFaults.Disk, true, false)]
     [InlineData(MachineFaults.Space, null, true, true)]
     [InlineData(MachineFaults.Space, null, false, false)]
@@ -46,8 +46,9 @@ public sealed class EvacuationTests
     }
 
     [Fact]
-    public void A_standby_that_is_behind_gets_the_usual_delay_and_a_repair_ends_it()
+    public void A_standby_that_may_be_behind_gets_the_usual_delay_and_a_repair_ends_it()
     {
+        _cluster.Put(_cluster.Assignment.Spec with { StandbyMaxLossMs = 60_000 });
         _cluster.Report("n1", MachineFaults.Disk);
         Assert.All(Enumerable.Range(0, 130), second => Assert.True(IsEvacuatedAt(second)));
 

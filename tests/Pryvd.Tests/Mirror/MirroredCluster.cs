@@ -1,4 +1,5 @@
 using Pryv.Internal.V1;
+using Pryvd.Agent.Mirroring;
 using Pryvd.Mirror.Control;
 using Pryvd.Model;
 using Pryvd.Model.Components;
@@ -31,17 +32,10 @@ internal sealed class MirroredCluster
 
     public Assignment Assignment => State.Running.Assignments.Find(new InstanceId("db", 0))!;
 
-    public SyncRecord Record => Pryvd.Agent.Mirroring.SyncRelay.RequestFor(Assignment).Record!;
+    public SyncRecord Record => SyncRelay.RequestFor(Assignment).Record!;
 
-    public static SetStandbySync CommandFor(SyncRecord request, string node = "id1") =>
-        new()
-        {
-            Instance = "db/0",
-            NodeId = node,
-            Epoch = request.Epoch,
-            Stream = request.Stream,
-            InSync = request.InSync,
-        };
+    public SetStandbySync CommandFor(SyncRecord request, string node = "id1") =>
+        SyncRelay.CommandFor(State, Assignment.Instance, node, request);
 
     public bool TryRecord(SyncRecord request, string node = "id1") =>
         _records.Apply(Make.Envelope(envelope => envelope.SetStandbySync = CommandFor(request, node))).Code == "ok";

@@ -37,6 +37,7 @@ public sealed class MirroredFailoverTests
     [InlineData(false, 0, 120)]
     public void Only_a_standby_that_is_in_sync_takes_over_at_once(bool inSync, int ageSeconds, int expectedSeconds)
     {
+        AcceptLoss();
         Record(inSync);
         _cluster.KillHome();
 
@@ -58,6 +59,7 @@ public sealed class MirroredFailoverTests
     [InlineData(false, 120)]
     public void Lost_data_is_replaced_at_once_only_by_a_standby_that_is_in_sync(bool inSync, int expectedSeconds)
     {
+        AcceptLoss();
         Record(inSync);
         _cluster.LoseData();
 
@@ -74,6 +76,7 @@ public sealed class MirroredFailoverTests
     [InlineData(false)]
     public void Only_a_standby_that_is_in_sync_replaces_a_machine_that_may_have_shut_down(bool inSync)
     {
+        AcceptLoss();
         Record(inSync);
         _cluster.KillHome(mayHaveShutDown: true);
 
@@ -103,11 +106,13 @@ public sealed class MirroredFailoverTests
     }
 
     [Theory]
+    [InlineData(null, true, 60_000, true)]
+    [InlineData(null, false, 0, false)]
     [InlineData(0, true, 60_000, true)]
     [InlineData(0, false, 0, false)]
     [InlineData(5_000, false, 5_000, true)]
     [InlineData(5_000, false, 5_001, false)]
-    public void A_standby_takes_over_by_itself_only_within_the_allowed_loss(int maxLossMs, bool inSync, int lagMs, bool isDue)
+    public void A_standby_takes_over_by_itself_only_within_the_allowed_loss(int? maxLossMs, bool inSync, int lagMs, bool isDue)
     {
         const int silenceMs = 600_000;
         _cluster.Put(_cluster.Assignment.Spec with { StandbyMaxLossMs = maxLossMs });
@@ -162,7 +167,7 @@ public sealed class MirroredFailoverTests
     {
         var work = new JobWork { Node = _cluster.Assignment.Standby!.Value, Action = JobWork.Take };
         var job = AutomaticFailovers.CreateJob(_cluster.Assignment) with { Id = 1, Work = work };
-        var command = MirroredCluster.CommandFor(_cluster.Record with { InSync = false });
+        var command = _cluster.CommandFor(_cluster.Record with { InSync = false });
 
         Assert.Null(StandbySyncCommand.FindConflict(_cluster.State, command));
         Assert.NotNull(StandbySyncCommand.FindConflict(_cluster.State with { Jobs = _cluster.State.Jobs.Add(1, job) }, command));
@@ -197,6 +202,8 @@ public sealed class MirroredFailoverTests
 
         Assert.Equal((written.History, follower), (read.History, read.InSync));
     }
+
+    private void AcceptLoss() => _cluster.Put(_cluster.Assignment.Spec with { StandbyMaxLossMs = 3_600_000 });
 
     private void Record(bool inSync) => Assert.True(_cluster.TryRecord(new SyncRecord(_cluster.Record.Epoch, Stream, inSync)));
 }

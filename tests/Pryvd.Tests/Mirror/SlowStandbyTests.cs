@@ -70,13 +70,25 @@ public sealed class SlowStandbyTests
         Assert.InRange(backlog.TimeToApplyMs(2 * bytes, files: 10_000), 7_900, 8_100);
     }
 
-    private sealed class SimulatedLink(int uploads)
+    [Theory]
+    [InlineData(80)]
+    [InlineData(250)]
+    public void A_distant_standby_stays_in_sync_and_uploads_fill_its_link(int roundTripMs)
     {
-        private const int RoundTripMs = 5;
+        var link = new SimulatedLink(uploads: 1, roundTripMs) { BytesPerMs = 20_000 };
+        link.Run(milliseconds: 30_000);
+        var before = link.Received;
+        link.Run(milliseconds: 10_000);
 
-        private readonly FlowControl _flow = new(stream: 1) { Record = new SyncRecord(Epoch: 1, Stream: 1, InSync: true) };
+        Assert.Null(link.LeftSyncAtMs);
+        Assert.InRange((link.Received - before) / 10_000, 18_000, 20_000);
+    }
+
+    private sealed class SimulatedLink(int uploads, int roundTripMs = 5)
+    {
+        private readonly FlowControl _flow = new(stream: 1) { Record = new SyncRecord(Epoch: 1, Stream: 1, InSync: true), RoundTripMs = roundTripMs };
         private readonly long[] _uploadPositions = new long[uploads];
-        private readonly Queue<long> _acknowledgements = new(new long[RoundTripMs]);
+        private readonly Queue<long> _acknowledgements = new(new long[roundTripMs]);
         private (long Position, long SinceMs) _commit;
         private long _nowMs;
         private long _end;
@@ -106,7 +118,7 @@ public sealed class SlowStandbyTests
 
                 Received = Math.Min(_end, Received + BytesPerMs);
                 _acknowledgements.Enqueue(Received);
-                LeftSyncAtMs = _flow.NextRequest(_nowMs) is { InSync: false } ? _nowMs : null;
+                LeftSyncAtMs = _flow.NextRequest(_nowMs, isCallWaiting: true) is { InSync: false } ? _nowMs : null;
             }
         }
 

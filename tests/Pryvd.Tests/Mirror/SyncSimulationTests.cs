@@ -12,16 +12,17 @@ public sealed class SyncSimulationTests
 {
     [Fact]
     [Trait("Length", "Slow")]
-    public void A_standby_that_is_recorded_as_in_sync_has_every_confirmed_flush()
+    public void A_standby_that_may_take_over_by_itself_has_every_confirmed_flush()
     {
-        var confirmedAlone = 0;
+        var (confirmedAlone, intact) = (0, 0);
         for (var seed = 1; seed <= 100; seed++)
         {
             var run = new Run(seed);
             for (var step = 0; step < 600; step++)
             {
                 run.Step();
-                Assert.False(run.IsInSync && run.StandbyLacksFlush, $"seed {seed}, step {step}");
+                Assert.False(run.MayTakeOver && run.StandbyLacksFlush, $"seed {seed}, step {step}");
+                intact += run.MayTakeOver && !run.IsInSync ? 1 : 0;
                 confirmedAlone += run.StandbyLacksFlush ? 1 : 0;
             }
 
@@ -33,6 +34,7 @@ public sealed class SyncSimulationTests
         }
 
         Assert.True(confirmedAlone > 0, "the sender never continued alone");
+        Assert.True(intact > 0, "the standby was never behind with all flushes");
     }
 
     private sealed class Run(int seed)
@@ -53,6 +55,8 @@ public sealed class SyncSimulationTests
         private long _confirmed;
 
         public bool IsInSync => _cluster.Record.InSync;
+
+        public bool MayTakeOver => _cluster.Assignment.History.Sync.HasAllWrites;
 
         public bool StandbyLacksFlush => _durable.GetValueOrDefault(Standby) < _confirmed;
 
@@ -139,7 +143,7 @@ public sealed class SyncSimulationTests
                 _confirmed = _written;
             }
 
-            if (_sender.NextRequest(_nowMs) is { } request)
+            if (_sender.NextRequest(_nowMs, HasWaitingFlush) is { } request)
             {
                 _requests.Add(request);
             }

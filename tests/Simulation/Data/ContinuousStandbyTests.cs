@@ -50,7 +50,8 @@ public sealed class ContinuousStandbyTests(ITestOutputHelper output)
         run.Pass(2_000);
         run.Faults.Destroy(home);
 
-        Await(run, () => Find(run).Node == standby.Id);
+        AwaitDecision(run, home);
+        Assert.Equal(standby.Id, Find(run).Node);
         Assert.DoesNotContain("lossless failover", run.Counts.Keys);
     }
 
@@ -86,7 +87,7 @@ public sealed class ContinuousStandbyTests(ITestOutputHelper output)
         run.Faults.Destroy(home);
         run.Faults.Rewind(standby, awayMs: 1_000);
 
-        Await(run, () => Find(run).Node == standby.Id);
+        AwaitDecision(run, home);
         Assert.Contains("record corrected", run.Counts.Keys);
         Assert.DoesNotContain("lossless failover", run.Counts.Keys);
     }
@@ -132,6 +133,14 @@ public sealed class ContinuousStandbyTests(ITestOutputHelper output)
         run.Pass(2_000);
         (home, standby) = (run.MachineOf(Find(run).Node), run.MachineOf(Find(run).Standby!.Value));
         return run;
+    }
+
+    /// <summary>Requires that the instance waits for its machine, until the operator fails over.</summary>
+    private static void AwaitDecision(DataRun run, DataMachine home)
+    {
+        Assert.False(run.PassUntil(() => Find(run).Node != home.Id, MaxDurationMs), run.Trace(60));
+        run.Operator.Failover(Instance);
+        Await(run, () => Find(run).Node != home.Id);
     }
 
     private static Assignment Find(DataRun run) => run.State.Running.Assignments.Find(Instance)!;

@@ -229,12 +229,12 @@ internal sealed class DataChecker(DataRun run)
                 throw Violation(6, $"job {job!.Id} ({job.Kind}, step {job.Step}) delays the failover of {instance}");
             }
 
-            var isAwaited = assignment.History.Sync.InSync && ShouldFailOver(assignment, model);
+            var isAwaited = assignment.History.Sync.HasAllWrites && ShouldFailOver(assignment, model);
             model.TakeOverDueSinceMs = isAwaited ? model.TakeOverDueSinceMs ?? Now : null;
             Require(
                 !(Now - model.TakeOverDueSinceMs > MaxTakeOverMs),
                 25,
-                $"the standby of {instance} is in sync, but does not take over"
+                $"the standby of {instance} has every write, but does not take over"
             );
 
             var home = run.MachineOf(assignment.Node);
@@ -278,6 +278,11 @@ internal sealed class DataChecker(DataRun run)
             return false;
         }
 
+        if (StandbyLoss.NeedsDecision(run.State, assignment) && CleanShutdown.StoppedAtMs(run.State, assignment) is null)
+        {
+            return false;
+        }
+
         // A new leader measures the silence of a node from the start of its own term.
         var standbyNode = run.MachineOf(assignment.Standby.Value);
         return run.IsWanted(assignment.Instance)
@@ -314,6 +319,11 @@ internal sealed class DataChecker(DataRun run)
             lost == 0 || !HasOnlyCleanShutdowns,
             16,
             $"{instance} loses {lost} acknowledged writes, although all machines were shut down cleanly"
+        );
+        Require(
+            lost == 0 || !run.Options.IsContinuous || !job.Get(FailoverJob.ByItself),
+            23,
+            $"the continuous standby of {instance} takes over by itself, and loses {lost} acknowledged writes"
         );
         model.Alternatives.Clear();
         model.Current = branch with { Head = data };

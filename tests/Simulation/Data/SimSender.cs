@@ -113,19 +113,12 @@ internal sealed class SimSender(DataRun run, DataMachine machine, InstanceId ins
 
     private void Relay()
     {
-        if (_flow.NextRequest(NowMs) is not { } request || !run.IsConnected(machine))
+        if (_flow.NextRequest(NowMs, isCallWaiting: Flushing is not null) is not { } request || !run.IsConnected(machine))
         {
             return;
         }
 
-        var command = new SetStandbySync
-        {
-            Instance = $"{instance}",
-            NodeId = machine.Id.Value,
-            Epoch = request.Epoch,
-            Stream = request.Stream,
-            InSync = request.InSync,
-        };
+        var command = SyncRelay.CommandFor(run.State, instance, machine.Id.Value, request);
         if (StandbySyncCommand.FindConflict(run.State, command) is null)
         {
             run.Note($"the standby of {instance} is {(request.InSync ? "in sync" : "behind")}");

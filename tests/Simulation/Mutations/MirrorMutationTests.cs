@@ -15,7 +15,7 @@ public sealed class MirrorMutationTests(ITestOutputHelper output)
         new(
             "a standby that is behind counts as lossless",
             "pryvd/Core/Operations/Standby/Promotion.cs",
-            "sync.InSync && Stream == sync.Stream",
+            "sync.IsCompleteWith(Stream)",
             "Stream == sync.Stream"
         ),
         new(

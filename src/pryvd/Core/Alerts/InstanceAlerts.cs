@@ -153,8 +153,29 @@ internal static class InstanceAlerts
             );
         }
 
-        var isLimited = shutDown[false]
-            .ToLookup(assignment => StandbyLoss.MaxMs(state, assignment) is not null && !assignment.History.Sync.InSync);
+        var needsDecision = shutDown[false].ToLookup(assignment => StandbyLoss.NeedsDecision(state, assignment));
+        if (needsDecision[true].Any())
+        {
+            var first = needsDecision[true].First();
+            var command = $"pryvd component failover {first.Instance}";
+            var loss =
+                first.History.Sync.BehindMs > 0
+                    ? $"the writes that it has missed since {ClusterTimeText.Format(state.PastMs(first.History.Sync.BehindMs))}"
+                    : "the writes that it lacks";
+            yield return Create(
+                needsDecision[true],
+                $"{node.Name} is dead; {ListNames([.. needsDecision[true]])} will not fail over automatically, because the standby "
+                    + $"may lack confirmed writes. Start {node.Name} to lose nothing. '{command}' continues with the standby, "
+                    + $"and loses {loss}."
+                    + WithoutStandby(state, node, needsDecision[true])
+            ) with
+            {
+                Command = command,
+            };
+        }
+
+        var isLimited = needsDecision[false]
+            .ToLookup(assignment => StandbyLoss.MaxMs(state, assignment) is not null && !assignment.History.Sync.HasAllWrites);
         if (isLimited[true].Any())
         {
             var first = isLimited[true].First().Instance;

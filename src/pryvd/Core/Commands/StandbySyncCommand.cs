@@ -8,6 +8,9 @@ namespace Pryvd.Commands;
 /// <summary>Records whether the standby of a mirrored instance is in sync. Only the instance's node can ask for that state.</summary>
 internal static class StandbySyncCommand
 {
+    /// <summary>The cluster version from which the record says whether a standby that is behind lacks a confirmed write.</summary>
+    public const uint IntactVersion = 10;
+
     /// <summary>Returns why the command would be rejected, or null.</summary>
     public static string? FindConflict(ClusterState state, SetStandbySync command)
     {
@@ -43,10 +46,7 @@ internal static class StandbySyncCommand
         }
 
         var old = Find(transaction.State, command)!;
-        var next = old with
-        {
-            History = old.History with { Sync = new StandbySync(command.Epoch + 1, command.Stream, command.InSync) },
-        };
+        var next = old with { History = old.History with { Sync = NextRecord(transaction, old.History.Sync, command) } };
         transaction.Put(next);
         if (command.InSync != old.History.Sync.InSync)
         {
@@ -59,6 +59,23 @@ internal static class StandbySyncCommand
         }
 
         return Reply.Ok();
+    }
+
+    /// <summary>A standby that may lack a confirmed write stays so until it is in sync again.</summary>
+    private static StandbySync NextRecord(StateTransaction transaction, StandbySync old, SetStandbySync command)
+    {
+        var next = new StandbySync(command.Epoch + 1, command.Stream, command.InSync);
+        if (command.InSync || transaction.State.Cluster is not { ClusterVersion: >= IntactVersion })
+        {
+            return next;
+        }
+
+        var intactStream = old.InSync ? old.Stream : old.IntactStream;
+        return next with
+        {
+            IntactStream = command.Intact ? intactStream : 0,
+            BehindMs = old.InSync ? transaction.TimeMs : old.BehindMs,
+        };
     }
 
     private static Assignment? Find(ClusterState state, SetStandbySync command) =>

@@ -94,7 +94,7 @@ internal sealed class Evacuation
         state.Running.Components.GetValueOrDefault(assignment.Instance.Component) is { Stopped: false, Deleting: false };
 
     private static bool IsLossless(Assignment assignment) =>
-        !assignment.Spec.KeepsData || assignment.Spec.IsSynchronous || assignment.History.Sync.InSync;
+        !assignment.Spec.KeepsData || assignment.Spec.IsSynchronous || assignment.History.Sync.HasAllWrites;
 
     private static TimeSpan DelayOf(ClusterState state, Assignment assignment)
     {
@@ -103,7 +103,7 @@ internal sealed class Evacuation
             return TimeSpan.Zero;
         }
 
-        return assignment.History.Sync is { IsMirrored: true, InSync: false }
+        return assignment.History.Sync is { IsMirrored: true, HasAllWrites: false }
             ? Standbys.FailoverDelay(state, assignment)
             : Standbys.ShortestFailoverDelay(state, assignment);
     }
@@ -126,6 +126,7 @@ internal sealed class Evacuation
 
         var standby = assignment.Standby is { } id ? state.Nodes.Find(id) : null;
         return IsHealthy(standby)
+            && !StandbyLoss.NeedsDecision(state, assignment)
             && !standby!.Warnings.Any(warning =>
                 warning.Kind is NodeWarningKind.StandbyNotReady or NodeWarningKind.StandbyMissing
                 && warning.Subject == $"{assignment.Instance}"

@@ -372,7 +372,7 @@ internal static class Buckets
                     input.View.SilenceOf(assignment.Node, input.Now),
                     input.TimeMs
                 ) =>
-                $"the standby on node {input.NameOf(standbyNode)} is further behind than 'standby_max_loss' allows. Start the "
+                $"the standby on node {input.NameOf(standbyNode)} {DescribeExcessLoss(input, assignment)}. Start the "
                     + $"machine, or accept the loss of {LossOf(input, assignment)} with 'pryvd component failover {assignment.Instance}'",
             ({ } standbyNode, HomePolicy.Standby)
                 when Standbys.ShortestFailoverDelay(input.State, assignment) < Standbys.FailoverDelay(input.State, assignment) =>
@@ -387,6 +387,11 @@ internal static class Buckets
                     + $"{input.NameOf(standbyNode)}, and loses {LossOf(input, assignment)}",
             _ => "automatic failover is off: the 'home' setting makes the instance wait until the node is back",
         };
+
+    private static string DescribeExcessLoss(PlanInput input, Assignment assignment) =>
+        StandbyLoss.NeedsDecision(input.State, assignment)
+            ? "may lack confirmed writes, and the file accepts no loss ('standby_max_loss')"
+            : "is further behind than 'standby_max_loss' allows";
 
     private static string LossOf(PlanInput input, Assignment assignment) =>
         StandbyLoss.Describe(assignment, input.StandbyOf(assignment));

@@ -53,7 +53,7 @@ public sealed class MachineLoss(ClusterState state, IReadOnlyList<NodeId> voters
         var hasStandby = HasStandby(member, assignment, node);
         var standby = hasStandby ? Reported.Standbys.GetValueOrDefault($"{assignment?.Instance}") : null;
         var standbyMs = !hasStandby || standby is { Replaced: true } ? 0 : standby?.MomentMs;
-        var obstacle = AddsMirror(member, assignment) ? Fitness?.FindObstacle(node, CandidatesFor(member)) : null;
+        var obstacle = AddsMirror(member, assignment) ? Fitness?.FindObstacle(member, node, CandidatesFor(member)) : null;
         return new Protection
         {
             Copy = member switch
@@ -95,6 +95,16 @@ public sealed class MachineLoss(ClusterState state, IReadOnlyList<NodeId> voters
         foreach (var same in services.GroupBy(part => string.Join("; ", HostDataOf(part).Prepend(CostOf(spec, part)))))
         {
             yield return $"If the machine of {string.Join(", ", same.Select(part => part.Name))} is lost: {same.Key}.";
+        }
+
+        if (
+            AddsMirror(spec, Find(spec.Name))
+            && !Standbys.MayRunAhead(spec)
+            && Fitness?.FindLongRoundTripMs(CandidatesFor(spec)) is { } ms
+        )
+        {
+            yield return $"Each flush of {spec.Name} waits for a round trip of {ms:0} ms to its standby. "
+                + "With 'standby_max_loss', it does not wait, and a failover can lose writes.";
         }
 
         foreach (var part in parts.Where(PostgresImage.IsDatabase))
@@ -233,6 +243,8 @@ public sealed class MachineLoss(ClusterState state, IReadOnlyList<NodeId> voters
         return protection switch
         {
             { KeepsQuorum: false } => NoQuorum,
+            { Copy: SurvivingCopy.Standby } when Standbys.IsContinuous(member) && !Standbys.MayRunAhead(member) =>
+                $"{NoRestart}, because {protection.StandbyFault ?? "the standby is not in sync"}",
             { StandbyFault: { } fault } => $"a restart is not certain, because {fault}",
             { Copy: SurvivingCopy.Standby } when member.StandbyMaxLossMs < Standbys.IntervalMs(state.Settings, member) =>
                 "a restart is not certain, because of 'standby_max_loss'",

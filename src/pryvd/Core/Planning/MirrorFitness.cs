@@ -1,5 +1,6 @@
 using Pryvd.Health;
 using Pryvd.Model;
+using Pryvd.Model.Components;
 
 namespace Pryvd.Planning;
 
@@ -11,7 +12,7 @@ internal sealed class MirrorFitness(ClusterState state, ClusterView view, NodeId
     /// <summary>Returns null if nothing is known against a mirror.</summary>
     /// <param name="home">The instance's node, or null if it could be any of the candidates.</param>
     /// <param name="candidates">The nodes that could run the instance.</param>
-    public string? FindObstacle(NodeId? home, List<Node> candidates)
+    public string? FindObstacle(ComponentSpec spec, NodeId? home, List<Node> candidates)
     {
         if (candidates.Find(node => (home ?? node.Id) == node.Id && view.Find(node.Id) is { LacksFuse: true }) is { } withoutFuse)
         {
@@ -25,6 +26,15 @@ internal sealed class MirrorFitness(ClusterState state, ClusterView view, NodeId
             return $"the disk of {full[0].Name} is too full for a standby";
         }
 
+        var limit = SettingRule.StandbyMaxRoundTrip;
+        return Standbys.MayRunAhead(spec) && FindLongRoundTripMs(candidates) is { } ms
+            ? $"the round trip between the nodes is {ms:0} ms, more than the {limit.Read(state.Vars)} ms of {limit.Key}"
+            : null;
+    }
+
+    /// <summary>Returns the round trip to the nearest standby, or null if that is short or unknown.</summary>
+    public double? FindLongRoundTripMs(List<Node> candidates)
+    {
         // Only the leader's distances are known, so they stand for those between the other nodes.
         var limitMs = SettingRule.StandbyMaxRoundTrip.Read(state.Vars);
         var nearestMs = candidates
@@ -32,8 +42,6 @@ internal sealed class MirrorFitness(ClusterState state, ClusterView view, NodeId
             .Select(node => roundTripTo(node).TotalMilliseconds)
             .DefaultIfEmpty()
             .Min();
-        return nearestMs > limitMs && candidates.Exists(node => node.Id == leader)
-            ? $"the round trip between the nodes is {nearestMs:0} ms, more than the {limitMs} ms of {SettingRule.StandbyMaxRoundTrip.Key}"
-            : null;
+        return nearestMs > limitMs && candidates.Exists(node => node.Id == leader) ? nearestMs : null;
     }
 }

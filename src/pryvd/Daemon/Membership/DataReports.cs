@@ -32,7 +32,7 @@ internal static class DataReports
         });
         calls.Register<SetStandbySync, WriteReply>(StandbySyncMethod, (command, actor, _) =>
         {
-            var envelope = RequestIds.Envelope("", actor, command.InSync ? "the standby is in sync" : "the standby is behind");
+            var envelope = RequestIds.Envelope("", actor, Describe(command));
             envelope.SetStandbySync = command;
 
             // The standby's own node may say that it lacks writes.
@@ -94,6 +94,14 @@ internal static class DataReports
         SetStandbySync command,
         CancellationToken cancel
     ) => CallAsync(leader, session, StandbySyncMethod, command, cancel);
+
+    private static string Describe(SetStandbySync command) =>
+        command switch
+        {
+            { InSync: true } => "the standby is in sync",
+            { Intact: true } => "the standby is behind, but has every confirmed write",
+            _ => "the standby is behind",
+        };
 
     /// <summary>Sends the request and returns once its command has been applied on this node.</summary>
     private static async Task CallAsync(

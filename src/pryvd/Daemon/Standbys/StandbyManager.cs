@@ -48,7 +48,7 @@ internal sealed class StandbyManager(
         var result = assignment.History.Sync.IsMirrored
             ? await kinds.Mirrored.CatchUpAsync(state, assignment, round, cancel)
             : await SyncUntilMirroredAsync(kinds, state, assignment, round, cancel);
-        if (result.IsLinkDown && round.MayBypassLink && !assignment.History.Sync.InSync)
+        if (result.IsLinkDown && round.MayBypassLink && !assignment.History.Sync.HasAllWrites)
         {
             return await BypassLinkAsync(kinds, state, assignment, round, result, cancel);
         }

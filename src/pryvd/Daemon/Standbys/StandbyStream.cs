@@ -59,13 +59,10 @@ internal static class StandbyStream
     {
         var (instance, _) = HomeOf(request);
         var host = request.State.InstanceHostOf(request.State.Nodes.Find(request.Caller)!);
-        var target = new StandbyTarget(
-            offered.StandbyId,
-            host,
-            offered.Port,
-            offered.Key,
-            Model.SettingRule.StandbyMaxRoundTrip.Read(request.State.Vars)
-        );
+        var maxRoundTripMs = Standbys.MayRunAhead(request.State.Running.Components[instance.Component].Spec)
+            ? Model.SettingRule.StandbyMaxRoundTrip.Read(request.State.Vars)
+            : int.MaxValue;
+        var target = new StandbyTarget(offered.StandbyId, host, offered.Port, offered.Key, maxRoundTripMs);
         await request.Context.Senders.SetTargetAsync(request.State.Running.Assignments.Find(instance)!, target, cancel);
         RecordUse(request, sinceOpeningMs: 0);
         return new DataReply();

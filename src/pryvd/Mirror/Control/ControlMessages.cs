@@ -8,7 +8,11 @@ namespace Pryvd.Mirror.Control;
 /// <summary>The cluster's record of whether a standby is in sync.</summary>
 /// <param name="Epoch">Rises with each change. A request names the epoch that it replaces.</param>
 /// <param name="Stream">The id of the sender that asked for the last change.</param>
-internal sealed record SyncRecord(long Epoch, long Stream, bool InSync);
+internal sealed record SyncRecord(long Epoch, long Stream, bool InSync)
+{
+    /// <summary>Whether a standby that is behind has every confirmed write. Calls then wait as if it were in sync.</summary>
+    public bool IsIntact { get; init; }
+}
 
 /// <param name="StandbyId">Changes when the cluster chooses another standby, or replaces the data.</param>
 /// <param name="Key">A <see cref="LinkKey"/>.</param>
@@ -148,6 +152,9 @@ internal sealed record ReceiverRequest(
 internal sealed record StandbyStatus(bool IsComplete, long Stream, string StandbyId, long Position, long TimeMs, long LatestMs)
 {
     public bool IsConnected { get; init; }
+
+    /// <summary>The sender whose changes the standby has, although a promotion has kept some of them beside their files.</summary>
+    public long SetAsideStream { get; init; }
 
     /// <summary>The position up to which a promotion would find the stream after a power cut.</summary>
     public long Durable { get; init; }

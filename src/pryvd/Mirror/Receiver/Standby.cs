@@ -101,6 +101,7 @@ internal sealed class Standby
             )
             {
                 IsConnected = _link is not null,
+                SetAsideStream = state.SetAsideStream,
                 Durable = state.IsCatchingUp ? 0 : Store.Journal.Durable,
                 IsUnverified = IsUnverified,
                 FailingMs = _failure is null ? 0 : Environment.TickCount64 - _healthyAtMs,

@@ -20,9 +20,21 @@ internal sealed record StandbyState(Checkpoint Applied, long Stream, long Comple
 
     public bool IsComplete => CompleteFrom != Never;
 
-    public static StandbyState Decode(ref ByteReader reader) =>
-        new(reader.Read<Checkpoint>(), reader.Read<long>(), reader.Read<long>(), reader.Read<bool>(), reader.ReadText());
+    /// <inheritdoc cref="Control.StandbyStatus.SetAsideStream"/>
+    public long SetAsideStream { get; init; }
 
-    public ByteWriter Encode() =>
-        new ByteWriter().Write(Applied).Write(Stream).Write(CompleteFrom).Write(IsCatchingUp).WriteText(StandbyId);
+    public static StandbyState Decode(ref ByteReader reader) =>
+        new(reader.Read<Checkpoint>(), reader.Read<long>(), reader.Read<long>(), reader.Read<bool>(), reader.ReadText())
+        {
+            SetAsideStream = reader.Rest.IsEmpty ? 0 : reader.Read<long>(),
+        };
+
+    /// <summary>Returns the state after the standby has lost a change.</summary>
+    public StandbyState WithoutStream() => this with { Stream = 0, SetAsideStream = 0 };
+
+    public ByteWriter Encode()
+    {
+        var writer = new ByteWriter().Write(Applied).Write(Stream).Write(CompleteFrom).Write(IsCatchingUp).WriteText(StandbyId);
+        return SetAsideStream == 0 ? writer : writer.Write(SetAsideStream);
+    }
 }

@@ -42,7 +42,7 @@ internal sealed class StandbyStore : IDisposable
         History.AttachTo(tree);
         Journal = new Journal(work.EnsureFolder("journal"));
         (Tree, _work) = (tree.Share(), work.Share());
-        Unstored = new UnstoredFiles(_work, Damage, () => Store(State with { Stream = 0 }));
+        Unstored = new UnstoredFiles(_work, Damage, RecordSkip);
         _applier = new BatchApplier(_work, Tree, Journal, History, Unstored, Damage, Commit);
     }
 
@@ -115,7 +115,7 @@ internal sealed class StandbyStore : IDisposable
         {
             MirrorLog.Write($"The journal of {Path} is damaged, and has lost flushed changes.");
             Damage.Add(DamageKind.Journal);
-            Store(State with { Stream = 0 });
+            Store(State.WithoutStream());
             firstCopy = null;
         });
         Unfinished = firstCopy;
@@ -202,9 +202,8 @@ internal sealed class StandbyStore : IDisposable
         var isHalfApplied = _applier.HasPlan;
         var isComplete = !isHalfApplied && State.Applied.Position >= State.CompleteFrom;
         Store(
-            State with
+            State.WithoutStream() with
             {
-                Stream = 0,
                 IsCatchingUp = true,
                 CompleteFrom = isComplete ? State.CompleteFrom : StandbyState.Never,
             }
@@ -287,6 +286,13 @@ internal sealed class StandbyStore : IDisposable
             _work.Remove(FirstCopyName);
             _work.Flush();
         }
+    }
+
+    /// <summary>Only a promotion keeps the writes that it skips, and it may be repeated.</summary>
+    private void RecordSkip()
+    {
+        var stream = State.Stream != 0 ? State.Stream : State.SetAsideStream;
+        Store(State.WithoutStream() with { SetAsideStream = Unstored.IsPromoting ? stream : 0 });
     }
 
     /// <summary>A tree that lacks a write must not get a time after that write.</summary>

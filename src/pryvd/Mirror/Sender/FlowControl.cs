@@ -56,6 +56,13 @@ internal sealed class FlowControl(long stream)
     /// <summary>Whether the standby is too far away for commits to wait for it.</summary>
     public bool IsDistant { get; set; }
 
+    /// <inheritdoc cref="SendWindow.RoundTripMs"/>
+    public long RoundTripMs
+    {
+        get => _window.RoundTripMs;
+        set => _window.RoundTripMs = value;
+    }
+
     /// <summary>Whether the folder is about to be unmounted, after which writes would miss the standby.</summary>
     public bool IsEnding { get; set; }
 
@@ -115,8 +122,9 @@ internal sealed class FlowControl(long stream)
             {
                 WaitFor.Flush => _safe.Durable >= position,
                 WaitFor.Receipt => _safe.Received >= position,
-                WaitFor.Progress => unreceived <= 0 || (_window.Allows(unreceived, nowMs) && _unreceived.AgeMs(nowMs) < MaxLagMs),
-                _ => unreceived <= MaxUnreceivedBytes,
+                WaitFor.Progress => unreceived <= 0
+                    || (_window.Allows(unreceived, nowMs) && _unreceived.AgeMs(nowMs) < MaxLagMs + RoundTripMs),
+                _ => unreceived <= MaxUnreceivedBytes && !(Record is { IsIntact: true } && IsStalled(nowMs)),
             };
         }
 
@@ -133,7 +141,8 @@ internal sealed class FlowControl(long stream)
     }
 
     /// <summary>Returns the change that the cluster's record needs, or null.</summary>
-    public SyncRecord? NextRequest(long nowMs)
+    /// <param name="isCallWaiting">Whether <see cref="TryConfirm"/> holds back a call.</param>
+    public SyncRecord? NextRequest(long nowMs, bool isCallWaiting)
     {
         var isStalled = IsStalled(nowMs);
         if (isStalled && Standby?.Phase == ReceiverPhase.Ready)
@@ -154,7 +163,10 @@ internal sealed class FlowControl(long stream)
             || IsEnding
             || Standby?.Phase == ReceiverPhase.CatchingUp
             || (Standby is not null && !_agreement.IsStandbyCertain);
-        return _agreement.NextRequest(hasAllFlushes: isKeepingUp && Standby?.Durable >= _confirmedAlone, mustLeave);
+        return _agreement.NextRequest(hasAllFlushes: isKeepingUp && Standby?.Durable >= _confirmedAlone,
+            mustLeave,
+            mustContinueAlone: IsEnding || (isCallWaiting && !isKeepingUp)
+        );
     }
 
     private void CountAcknowledgement()

@@ -196,9 +196,13 @@ internal sealed class Outbox(long stream)
 
     public void SetRecord(SyncRecord record) => Update(() => _flow.Record = record);
 
-    /// <param name="roundTripMs">Null if the standby is near enough.</param>
-    public void SetDistant(double? roundTripMs) =>
-        Update(() => (DistantMs, _flow.IsDistant) = (roundTripMs, roundTripMs is not null));
+    /// <param name="isDistant">Whether the standby is too far away for calls to wait for it.</param>
+    public void SetRoundTrip(double milliseconds, bool isDistant) =>
+        Update(() =>
+        {
+            (_flow.RoundTripMs, _flow.IsDistant) = ((long)milliseconds, isDistant);
+            DistantMs = isDistant ? milliseconds : null;
+        });
 
     /// <summary>Asks for good to continue without the standby, and returns whether the cluster has recorded that.</summary>
     public bool LeaveSync()
@@ -207,7 +211,7 @@ internal sealed class Outbox(long stream)
         return Locked(() => _flow.MayContinueAlone);
     }
 
-    public SyncRecord? NextRequest() => Locked(() => _flow.NextRequest(NowMs));
+    public SyncRecord? NextRequest() => Locked(() => _flow.NextRequest(NowMs, _waiting.Count > 0));
 
     /// <summary>Whether all changes after a position are still queued.</summary>
     public bool CanResume(long position) => Locked(() => _isQueuing && position >= _queue.Start && position <= _queue.End);
@@ -317,7 +321,7 @@ internal sealed class Outbox(long stream)
                 }
             }
 
-            hasRequest = _flow.NextRequest(nowMs) is not null;
+            hasRequest = _flow.NextRequest(nowMs, _waiting.Count > 0) is not null;
             needsFlush = NeedsFlush;
         }
 

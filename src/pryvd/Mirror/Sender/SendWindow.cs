@@ -18,6 +18,9 @@ internal sealed class SendWindow
 
     private readonly (long Number, long Bytes)[] _periods = new (long, long)[Periods];
 
+    /// <summary>The shortest round trip to the standby. The bytes on the wire delay no commit, so the window holds them too.</summary>
+    public long RoundTripMs { get; set; }
+
     public void OnReceived(long bytes, long nowMs)
     {
         var number = nowMs / TargetDelayMs;
@@ -38,6 +41,6 @@ internal sealed class SendWindow
             received += nowMs / TargetDelayMs - period.Number < Periods ? period.Bytes : 0;
         }
 
-        return bytes <= Math.Min(received / Periods, MaxBytes);
+        return bytes <= Math.Min(received / Periods * (TargetDelayMs + RoundTripMs) / TargetDelayMs, MaxBytes);
     }
 }

@@ -104,8 +104,11 @@ internal sealed class SenderSession(NodeTable nodes, Outbox outbox, Link link, T
         }
     }
 
-    private void MeasureDistance() =>
-        outbox.SetDistant(link.MinRoundTrip is var roundTrip && roundTrip > maxRoundTrip ? roundTrip.TotalMilliseconds : null);
+    private void MeasureDistance()
+    {
+        var roundTrip = link.MinRoundTrip;
+        outbox.SetRoundTrip(roundTrip.TotalMilliseconds, isDistant: roundTrip > maxRoundTrip);
+    }
 
     private void Acknowledge(Acknowledgement acknowledgement)
     {

@@ -3,8 +3,8 @@ using Pryvd.Mirror.Control;
 namespace Pryvd.Mirror.Sender;
 
 /// <summary>
-/// Decides whether the sender may confirm a flush without its standby. It may only while the cluster says that the standby is
-/// behind, and no request to the contrary can still be accepted. This class has no clock and no I/O.
+/// Decides whether the sender may confirm a flush without its standby. It may only while the cluster says that the standby may
+/// lack writes, and no request to the contrary can still be accepted. This class has no clock and no I/O.
 /// </summary>
 internal sealed class SyncAgreement(long stream)
 {
@@ -20,13 +20,16 @@ internal sealed class SyncAgreement(long stream)
     /// </summary>
     public bool IsStandbyCertain => Record is { } record && record.Stream == stream && record.Epoch >= _claimedEpoch;
 
+    public bool MayContinueAlone => HasLeftSync && !Record!.IsIntact;
+
     /// <summary>A record of an earlier sender does not count, because that sender's last request is unknown.</summary>
-    public bool MayContinueAlone => Record is { InSync: false } record && record.Stream == stream && record.Epoch > _claimedEpoch;
+    private bool HasLeftSync => Record is { InSync: false } record && record.Stream == stream && record.Epoch > _claimedEpoch;
 
     /// <summary>Returns the record to ask for, with the epoch that it replaces. Returns null if the present one is right.</summary>
     /// <param name="hasAllFlushes">Whether the standby is connected, and has flushed everything that was confirmed without it.</param>
     /// <param name="mustLeave">Whether the standby must not stay in sync, for example because a write has waited too long.</param>
-    public SyncRecord? NextRequest(bool hasAllFlushes, bool mustLeave)
+    /// <param name="mustContinueAlone">Whether a write is about to be confirmed without the standby, once that has left sync.</param>
+    public SyncRecord? NextRequest(bool hasAllFlushes, bool mustLeave, bool mustContinueAlone)
     {
         if (Record is not { } record)
         {
@@ -40,7 +43,8 @@ internal sealed class SyncAgreement(long stream)
         }
 
         // An absent standby stays in sync for as long as nothing is written.
-        var needsRelease = record.InSync ? mustLeave : !MayContinueAlone;
-        return needsRelease ? new SyncRecord(record.Epoch, stream, InSync: false) : null;
+        var needsRelease = record.InSync ? mustLeave : !HasLeftSync || (record.IsIntact && mustContinueAlone);
+        var staysIntact = (record.InSync || record.IsIntact) && !mustContinueAlone;
+        return needsRelease ? new SyncRecord(record.Epoch, stream, InSync: false) { IsIntact = staysIntact } : null;
     }
 }

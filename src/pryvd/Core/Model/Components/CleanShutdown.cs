@@ -24,7 +24,7 @@ public static class CleanShutdown
     /// </summary>
     public static bool LacksLastWrites(ClusterState state, Assignment assignment, StandbyCopy? copy)
     {
-        if (assignment.History.Sync.InSync || !IsPossible(state, assignment))
+        if (assignment.History.Sync.HasAllWrites || !IsPossible(state, assignment))
         {
             return false;
         }

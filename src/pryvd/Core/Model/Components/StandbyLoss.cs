@@ -5,13 +5,20 @@ internal static class StandbyLoss
 {
     /// <summary>The component's latest spec counts, because an instance on a dead node receives no update.</summary>
     public static int? MaxMs(ClusterState state, Assignment assignment) =>
-        state.Running.Components.GetValueOrDefault(assignment.Instance.Component)?.Spec.StandbyMaxLossMs;
+        state.Running.Components.GetValueOrDefault(assignment.Instance.Component) is { } component ? MaxMs(component.Spec) : null;
+
+    /// <summary>Returns the loss that a file accepts, or null if it has no limit of its own. An interval accepts that interval.</summary>
+    public static int? MaxMs(ComponentSpec spec) => spec.StandbyMaxLossMs ?? (Standbys.IsContinuous(spec) ? 0 : null);
+
+    /// <summary>Whether the standby may lack confirmed writes, and the file accepts no loss.</summary>
+    public static bool NeedsDecision(ClusterState state, Assignment assignment) =>
+        MaxMs(state, assignment) == 0 && !assignment.History.Sync.HasAllWrites;
 
     /// <summary>Whether the standby is too far behind to take over by itself.</summary>
     /// <param name="silence">The time since the leader last heard from the instance's node.</param>
     public static bool ExceedsLimit(ClusterState state, Assignment assignment, StandbyCopy? copy, TimeSpan silence, long nowMs)
     {
-        if (MaxMs(state, assignment) is not { } maxMs || assignment.History.Sync.InSync)
+        if (MaxMs(state, assignment) is not { } maxMs || assignment.History.Sync.HasAllWrites)
         {
             return false;
         }
@@ -37,7 +44,7 @@ internal static class StandbyLoss
     /// <param name="copy">Null if only the leader knows the standby's age.</param>
     public static string Describe(Assignment assignment, StandbyCopy? copy = null)
     {
-        if (assignment.History.Sync.InSync)
+        if (assignment.History.Sync.HasAllWrites)
         {
             return "no flushed write";
         }

@@ -38,6 +38,9 @@ public static class Standbys
 
     public static bool IsContinuous(ComponentSpec spec) => spec.StandbyMs == Continuous;
 
+    /// <summary>Whether flushes need not wait for a distant mirror, because the file accepts a loss.</summary>
+    public static bool MayRunAhead(ComponentSpec spec) => spec.StandbyMaxLossMs > 0;
+
     public static bool WantsMirror(ComponentSpec spec) => IsContinuous(spec) && AreSupported(spec);
 
     /// <summary>Returns how long a standby's node may be dead before the standby moves to another node.</summary>

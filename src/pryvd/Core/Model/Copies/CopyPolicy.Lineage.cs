@@ -47,7 +47,7 @@ public static partial class CopyPolicy
             return StandbyVerdict.Replaced;
         }
 
-        if (assignment.History.Sync.InSync)
+        if (assignment.History.Sync.HasAllWrites)
         {
             return StandbyVerdict.Allowed;
         }

@@ -14,7 +14,9 @@ internal static class DataHistoryRow
             .OptionalNumber("used_ms", history.UsedMs)
             .OptionalNumber("sync_epoch", history.Sync.Epoch)
             .OptionalNumber("sync_stream", history.Sync.Stream)
-            .OptionalNumber("standby_in_sync", history.Sync.InSync ? 1 : 0);
+            .OptionalNumber("standby_in_sync", history.Sync.InSync ? 1 : 0)
+            .OptionalNumber("sync_intact_stream", history.Sync.IntactStream)
+            .OptionalNumber("sync_behind_ms", history.Sync.BehindMs);
 
     public static DataHistory Read(RowReader row) =>
         new()
@@ -29,6 +31,10 @@ internal static class DataHistoryRow
                 row.OptionalNumber("sync_epoch"),
                 row.OptionalNumber("sync_stream"),
                 row.Has("standby_in_sync")
-            ),
+            )
+            {
+                IntactStream = row.OptionalNumber("sync_intact_stream"),
+                BehindMs = row.OptionalNumber("sync_behind_ms"),
+            },
         };
 }

@@ -46,7 +46,7 @@ public static class AutomaticFailovers
         FailoverJob
             .Create(assignment.Instance, machineOff: false)
             .With(FailoverJob.ByItself, true)
-            .With(FailoverJob.WasInSync, assignment.History.Sync.InSync);
+            .With(FailoverJob.WasInSync, assignment.History.Sync.HasAllWrites);
 
     private static bool IsWanted(ClusterState state, Assignment assignment) =>
         state.Running.Components.GetValueOrDefault(assignment.Instance.Component) is { Stopped: false, Deleting: false } component
@@ -71,13 +71,13 @@ public static class AutomaticFailovers
 
         var lastWriteMs = StandbyLoss.LastContactMs(state, node.Id, silence, timeMs);
         var sync = assignment.History.Sync;
-        var wasCurrent = sync.IsMirrored ? sync.InSync : lastWriteMs - copy?.SnapshotTimeMs <= Standbys.MaxContinuousLagMs;
+        var wasCurrent = sync.IsMirrored ? sync.HasAllWrites : lastWriteMs - copy?.SnapshotTimeMs <= Standbys.MaxContinuousLagMs;
         return silence >= DelayOf(state, assignment, wasCurrent);
     }
 
     private static bool HasLostData(ClusterState state, Assignment assignment, long timeMs) =>
         state.Running.StatusOf(assignment) is { State: InstanceState.DataLost } lost
-        && timeMs - state.PastMs(lost.SinceMs) >= DelayOf(state, assignment, assignment.History.Sync.InSync).TotalMilliseconds;
+        && timeMs - state.PastMs(lost.SinceMs) >= DelayOf(state, assignment, assignment.History.Sync.HasAllWrites).TotalMilliseconds;
 
     private static TimeSpan DelayOf(ClusterState state, Assignment assignment, bool isStandbyCurrent) =>
         isStandbyCurrent ? Standbys.ShortestFailoverDelay(state, assignment) : Standbys.FailoverDelay(state, assignment);

@@ -17,7 +17,7 @@ public static class FailoverJob
     /// <summary>Set if the leader started the failover automatically.</summary>
     public static readonly JobField<bool> ByItself = JobField.Flag("by_itself");
 
-    /// <summary>Set if an automatic failover skipped the usual delay, because its standby was in sync.</summary>
+    /// <summary>Set if an automatic failover skipped the usual delay, because its standby had every confirmed write.</summary>
     public static readonly JobField<bool> WasInSync = JobField.Flag("was_in_sync");
 
     /// <summary>Set if an operator stated that the old machine is off, so that the job need not wait for its lease.</summary>
@@ -224,7 +224,7 @@ public static class FailoverJob
             return StepResult.RollBack($"the data of {assignment.Instance} was replaced after this failover began");
         }
 
-        if (job.Get(WasInSync) && !assignment.History.Sync.InSync)
+        if (job.Get(WasInSync) && !assignment.History.Sync.HasAllWrites)
         {
             return StepResult.RollBack($"the standby of {assignment.Instance} fell behind after this failover began");
         }
@@ -349,7 +349,7 @@ public static class FailoverJob
     /// </summary>
     private static bool LacksPromisedWrites(Job job, StepInput input, Assignment assignment, Promotion promoted)
     {
-        if (assignment.History.Sync.InSync)
+        if (assignment.History.Sync.HasAllWrites)
         {
             return promoted.Disproves(assignment.History.Sync);
         }

@@ -14,6 +14,9 @@ internal sealed record Promotion(long TimeMs, long Stream = 0, bool IsUnverified
     /// <summary>The standby's position in the stream. Only its own node knows it.</summary>
     public long Position { get; init; }
 
+    /// <summary>The sender whose flushed writes the standby has, if it had to keep some of them beside their files.</summary>
+    public long SetAsideStream { get; init; }
+
     /// <summary>Compares a mirrored standby's position with the one that it is known to have reached.</summary>
     /// <param name="known">The last position that another machine knows, or null if none does.</param>
     public static Promotion Check(long timeMs, long stream, long position, long? known) =>
@@ -27,16 +30,24 @@ internal sealed record Promotion(long TimeMs, long Stream = 0, bool IsUnverified
             Number(fields[0]),
             fields is [_, var stream, ..] ? Number(stream) : 0,
             fields is [_, _, UnverifiedWord]
-        );
+        )
+        {
+            SetAsideStream = fields is [_, "0", var setAside] ? Number(setAside) : 0,
+        };
     }
 
-    public bool IsLossless(StandbySync sync) => sync.InSync && Stream == sync.Stream;
+    public bool IsLossless(StandbySync sync) => sync.IsCompleteWith(Stream);
 
-    /// <summary>Whether the standby lacks writes although the cluster's record says that it is in sync.</summary>
-    public bool Disproves(StandbySync sync) => sync.InSync && !IsLossless(sync);
+    /// <summary>Whether the standby lacks writes although the cluster's record says that it has all.</summary>
+    public bool Disproves(StandbySync sync) => sync.HasAllWrites && !IsLossless(sync) && !sync.IsCompleteWith(SetAsideStream);
 
     public string Format()
     {
+        if (SetAsideStream != 0)
+        {
+            return $"{Text(TimeMs)} 0 {Text(SetAsideStream)}";
+        }
+
         var text = Stream == 0 ? Text(TimeMs) : $"{Text(TimeMs)} {Text(Stream)}";
         return IsUnverified ? $"{text} {UnverifiedWord}" : text;
     }

@@ -148,7 +148,7 @@ internal sealed class MirrorReceiver(ClusterSession session, AgentPaths paths, I
         var reply = await receiver.CallAsync(request, cancel);
         var status = reply.Status!;
         var sync = session.Store.Read().State.Running.Assignments.Find(instance)?.History.Sync;
-        Record(folder, status, isInSync: sync is { InSync: true, Stream: var stream } && stream == status.Stream, confirmedMs: 0);
+        Record(folder, status, isInSync: sync?.IsCompleteWith(status.Stream) == true, confirmedMs: 0);
         return (folder.Take(job), reply);
     }
 

@@ -166,19 +166,23 @@ internal sealed class MirroredStandby(StandbyContext context, InstanceId instanc
 
     private async Task<Promotion> CheckAsync(StandbyStatus status, long timeMs, CancellationToken cancel)
     {
-        var needsWitness = status is { IsUnverified: true, Stream: not 0 };
-        var known = needsWitness ? await context.Witnesses.AskAsync(instance, status.Stream, cancel) : status.Position;
-        return Promotion.Check(timeMs, status.IsComplete ? status.Stream : 0, status.Position, known) with
-        {
-            Position = status.Position,
-        };
+        var stream = status.Stream != 0 ? status.Stream : status.SetAsideStream;
+        var needsWitness = status.IsUnverified && stream != 0;
+        var known = needsWitness ? await context.Witnesses.AskAsync(instance, stream, cancel) : status.Position;
+        var promotion = Promotion.Check(timeMs, status.IsComplete ? stream : 0, status.Position, known);
+        return status.Stream != 0
+            ? promotion with
+            {
+                Position = status.Position,
+            }
+            : new Promotion(timeMs) { SetAsideStream = promotion.Stream };
     }
 
     /// <summary>A sender would notice that the standby has lost writes, but its machine may be gone.</summary>
     private async Task CorrectRecordAsync(Assignment assignment, StandbyStatus status, CancellationToken cancel)
     {
         var sync = assignment.History.Sync;
-        if (!sync.InSync || !(await CheckAsync(status, status.TimeMs, cancel)).Disproves(sync))
+        if (!sync.HasAllWrites || !(await CheckAsync(status, status.TimeMs, cancel)).Disproves(sync))
         {
             return;
         }

@@ -5,6 +5,7 @@ using Pryvd.Commands;
 using Pryvd.Guard.Native;
 using Pryvd.Membership;
 using Pryvd.Mirror.Control;
+using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Sessions;
 
@@ -31,8 +32,21 @@ internal sealed class SyncRelay(ClusterSession session, LeaderCalls leader, Inst
     public static SenderRequest RequestFor(Assignment assignment)
     {
         var sync = assignment.History.Sync;
-        return new SenderRequest(new SyncRecord(sync.Epoch, sync.Stream, sync.InSync), StandbyId.Format(assignment.History));
+        var record = new SyncRecord(sync.Epoch, sync.Stream, sync.InSync) { IsIntact = sync.IntactStream != 0 };
+        return new SenderRequest(record, StandbyId.Format(assignment.History));
     }
+
+    /// <summary>While a node runs release 0.9, any standby that is behind may lack writes.</summary>
+    public static SetStandbySync CommandFor(ClusterState state, InstanceId instance, string node, SyncRecord wanted) =>
+        new()
+        {
+            Instance = $"{instance}",
+            NodeId = node,
+            Epoch = wanted.Epoch,
+            Stream = wanted.Stream,
+            InSync = wanted.InSync,
+            Intact = wanted.IsIntact && CommandVersions.FindNodeBehind(state, StandbySyncCommand.IntactVersion) is null,
+        };
 
     /// <summary>Runs until the sender exits. A sender that hangs is killed, because every user of its mount hangs with it.</summary>
     public async Task RunAsync(ControlConnection sender, SyncMonitor monitor, CancellationToken cancel)
@@ -61,20 +75,14 @@ internal sealed class SyncRelay(ClusterSession session, LeaderCalls leader, Inst
     /// <summary>Returns whether the cluster has accepted the record, and this node has applied it.</summary>
     public async Task<bool> TryRecordAsync(SyncRecord wanted, string cause, CancellationToken cancel)
     {
-        var command = new SetStandbySync
-        {
-            Instance = $"{instance}",
-            NodeId = session.NodeId,
-            Epoch = wanted.Epoch,
-            Stream = wanted.Stream,
-            InSync = wanted.InSync,
-        };
-        if (!session.Context.Trust.IsVerified || StandbySyncCommand.FindConflict(session.Store.Read().State, command) is not null)
+        var state = session.Store.Read().State;
+        var command = CommandFor(state, instance, session.NodeId, wanted);
+        if (!session.Context.Trust.IsVerified || StandbySyncCommand.FindConflict(state, command) is not null)
         {
             return false;
         }
 
-        var fallsBehind = !wanted.InSync && wanted.Stream != 0 && Assignment?.History.Sync.InSync == true;
+        var fallsBehind = command is { InSync: false, Intact: false, Stream: not 0 } && Assignment?.History.Sync.HasAllWrites == true;
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         timeout.CancelAfter(RequestTimeout);
         try
