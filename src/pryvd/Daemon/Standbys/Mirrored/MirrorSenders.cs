@@ -246,6 +246,7 @@ internal sealed class MirrorSenders(
         }
 
         await Task.Run(() => OwnershipMapper.Remap(patch.Home, assignment), cancel);
+        await RecordMissingWritesAsync(instance, cancel);
         await Task.Run(patch.End, cancel);
     }
 
@@ -314,7 +315,7 @@ internal sealed class MirrorSenders(
         session.Problems.Set(task, isOutdated ? new NodeWarning(NodeWarningKind.GuardOutdated, $"{instance}") : null);
         try
         {
-            await new SyncRelay(session, leader, instance).RunAsync(sender, Monitor, cancel);
+            await RelayOf(instance).RunAsync(sender, Monitor, cancel);
         }
         finally
         {
@@ -391,7 +392,7 @@ internal sealed class MirrorSenders(
     /// <summary>Nothing may write to the plain folder while the cluster could take the standby to be in sync.</summary>
     private async Task RecordNoMirrorAsync(InstanceId instance, CancellationToken cancel)
     {
-        var relay = new SyncRelay(session, leader, instance);
+        var relay = RelayOf(instance);
         for (var deadline = Deadline.In(Timeout); Find(instance)?.History.Sync is { IsMirrored: true } sync; )
         {
             if (!await relay.TryRecordAsync(new SyncRecord(sync.Epoch, Stream: 0, InSync: false), cause: "", cancel))
@@ -400,6 +401,21 @@ internal sealed class MirrorSenders(
             }
         }
     }
+
+    /// <summary>Until now, a failover would have found the data from before the restore, with every write of the service.</summary>
+    private async Task RecordMissingWritesAsync(InstanceId instance, CancellationToken cancel)
+    {
+        var relay = RelayOf(instance);
+        for (var deadline = Deadline.In(Timeout); Find(instance)?.History.Sync is { HasAllWrites: true } sync; )
+        {
+            if (!await relay.TryRecordAsync(new SyncRecord(sync.Epoch, sync.Stream, InSync: false), "its data was restored", cancel))
+            {
+                await WaitAsync(deadline, "no leader has recorded that the standby lacks the restored data", cancel);
+            }
+        }
+    }
+
+    private SyncRelay RelayOf(InstanceId instance) => new(session, leader, instance, new PendingPatch(paths.Home(instance)));
 
     private static Task WaitAsync(Deadline deadline, string failure, CancellationToken cancel) =>
         deadline.IsExpired ? throw new IOException(failure) : Task.Delay(PollInterval, TimeProvider.System, cancel);

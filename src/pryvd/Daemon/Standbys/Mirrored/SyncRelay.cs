@@ -1,6 +1,7 @@
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Pryv.Internal.V1;
+using Pryvd.Agent.Data;
 using Pryvd.Commands;
 using Pryvd.Guard.Native;
 using Pryvd.Membership;
@@ -12,7 +13,10 @@ using Pryvd.Sessions;
 namespace Pryvd.Agent.Mirroring;
 
 /// <summary>Carries the cluster's record to one sender, and the sender's requests to the leader. It decides nothing.</summary>
-internal sealed class SyncRelay(ClusterSession session, LeaderCalls leader, InstanceId instance)
+/// <param name="patch">
+/// No service runs while it is pending. The sender may then write alone, although the standby stays intact in the cluster's record.
+/// </param>
+internal sealed class SyncRelay(ClusterSession session, LeaderCalls leader, InstanceId instance, PendingPatch patch)
 {
     private const int PollMs = 2_000;
 
@@ -57,9 +61,17 @@ internal sealed class SyncRelay(ClusterSession session, LeaderCalls leader, Inst
             while (true)
             {
                 var request = Assignment is { } assignment ? RequestFor(assignment) : new SenderRequest();
+                if (request.Record is { IsIntact: true } record && patch.Exists)
+                {
+                    request = request with { Record = record with { IsIntact = false } };
+                }
+
                 var status = await CallAsync(sender, request with { WaitMs = PollMs }, cancel);
                 monitor.Note(instance, status);
-                if (status.Request is { } wanted && !await TryRecordAsync(wanted, status.Error, cancel))
+                if (
+                    status.Request is { } wanted
+                    && !await TryRecordAsync(patch.Exists ? wanted with { IsIntact = !wanted.InSync } : wanted, status.Error, cancel)
+                )
                 {
                     await Task.Delay(RetryDelay, TimeProvider.System, cancel);
                 }
