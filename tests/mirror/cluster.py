@@ -297,12 +297,13 @@ def loss_is_refused(notes: Notes) -> None:
 
 
 def standby_that_has_missed_nothing_takes_over(notes: Notes) -> None:
-    """The project restarts with a new sender while its standby is rebooting, and writes nothing."""
+    """The standby is rebooting, and falls behind through a single write that nothing waits for."""
+    log = f"{notes.home.data}/pryvd/homes/notes/0/log"
     with notes.writing:
-        notes.home.shell(f"sync {notes.home.data}/pryvd/homes/notes/0")
+        notes.home.shell(f"touch {log}; sync {log}")
         shut_down(notes.standby)
-        sender_crashes(notes)
-        until("the standby is behind", lambda: (found := notes.instance())["state"] == "healthy" and not found["standby"].get("inSync"))
+        notes.home.shell(f"setsid sh -c 'echo unflushed; exec sleep 600' >>{log} 2>/dev/null </dev/null &")
+        until("the standby is behind", lambda: (found := notes.instance()["standby"]) and not found.get("inSync"))
         notes.home.cut_power()
         notes.standby.power_on()
         until("the project fails over", lambda: notes.instance(notes.third).get("node") == notes.standby.name)

@@ -105,7 +105,7 @@ public sealed record SettingRule(string Key, long Default, long Minimum, long Ma
     /// </summary>
     public static readonly SettingRule StandbyHistoryHours = new("pryvd.standby.history_hours", 24, 0, 168);
 
-    /// <summary>Flushes do not wait for a continuous standby that is further away. With 0, they never wait.</summary>
+    /// <summary>If a file accepts a loss, flushes do not wait for a continuous standby that is further away.</summary>
     public static readonly SettingRule StandbyMaxRoundTrip = new("pryvd.standby.max_round_trip_ms", 10, 0, 500);
 
     /// <summary>How often each standby and its source are read and compared with their hashes. 0 means never.</summary>
