@@ -15,6 +15,12 @@ internal sealed class StrandedHomes
 
     private const string Anywhere = "anywhere";
 
+    /// <summary>Null if the cluster's state could not be read.</summary>
+    public Node? Node { get; private init; }
+
+    /// <summary>The instances whose standby is on the node.</summary>
+    public IReadOnlyList<string> Standbys { get; private init; } = [];
+
     private IReadOnlyList<Instance> Lost { get; init; } = [];
 
     private IReadOnlyList<Instance> Ending { get; init; } = [];
@@ -138,6 +144,8 @@ internal sealed class StrandedHomes
                         .SelectMany(component => component.Instances)
                         .Where(instance => instance.Node == name),
                 ],
+                Node = known.Node,
+                Standbys = [.. all.Where(instance => instance.Standby?.Node == name).Select(instance => instance.Id)],
                 DaemonCall = call,
                 LastCopies = known.LastCopiesWarning,
                 IsUnresponsive = known.Node?.State is "dead" or "unreachable",

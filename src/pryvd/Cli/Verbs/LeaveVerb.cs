@@ -47,6 +47,11 @@ internal static class LeaveVerb
             }
 
             await Question.Confirm(call, call.Value(yes), ConfirmationText(request) + stranded.Warning);
+            if (!request.Force)
+            {
+                await StandbyHandover.RunAsync(call, stranded.Node, stranded.Standbys);
+            }
+
             using var stream = call.Daemon.Cluster.Leave(request, call.StreamOptions(call.Timeout ?? DefaultTimeout));
             await ProgressLines.Show(call, stream, "the leave", "check 'pryvd status' and run the command again");
         });

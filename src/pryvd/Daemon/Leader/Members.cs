@@ -69,6 +69,7 @@ internal sealed class Members(NodeHost host, QuorumGate quorum)
         var node = session.Store.Read().State.Nodes.Find(name)
             ?? throw Errors.NotFound($"The cluster has no node {name}; see 'pryvd node list'.");
         var reply = new WriteReply { Index = node.Changed.Value };
+        var standbys = session.Store.Read().State.Running.Assignments.StandbysOn(node.Id).Select(item => $"{item.Instance}").ToList();
         if (!node.IsRemoved)
         {
             _leaving[node.Id] = true;
@@ -81,6 +82,13 @@ internal sealed class Members(NodeHost host, QuorumGate quorum)
             {
                 _leaving.TryRemove(node.Id, out _);
             }
+        }
+
+        if (standbys.Count > 0)
+        {
+            reply.Notes.Add(
+                $"{node.Name} had the standby of {Operations.JobMessages.Names(standbys)}. There is no failover until another node has a complete copy."
+            );
         }
 
         // Any member may have been a voter. One that is down is demoted, but cannot delete its keys.
