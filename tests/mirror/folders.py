@@ -196,6 +196,42 @@ def test_changes_behind_the_mount_are_found_in_any_folder(base: Path, _: int) ->
             pair.make_old()
 
 
+def test_edits_in_a_former_home_are_found_in_any_folder(base: Path, seed: int) -> None:
+    with Machines(base) as pair:
+        grow(pair.home, random.Random(seed), depth=3)
+        for end_sender in (pair.unmount, pair.cut_home):
+            for name in ("a/b/c/e", "b/c/d/e", "c/d/a/e"):
+                (pair.home / name).write_text("live")
+            pair.make_old()
+            end_sender()
+            with open(pair.home / "a/b/c/e", "a") as file:
+                file.write(" and edited")
+            (pair.home / "b/c/d/e").unlink()
+            (pair.home / "c/d/a/e").chmod(0o600)
+            (pair.home / "d/a/b" / end_sender.__name__).write_text("added")
+            pair.change_roles()
+            pair.assert_mirrored()
+
+
+def test_the_holes_of_a_sparse_file_are_not_compared(base: Path, _: int) -> None:
+    with Machines(base) as pair:
+        with open(pair.home / "map", "wb") as file:
+            file.truncate(1 << 40)
+        overwrite(pair.home / "map", 1 << 38, b"on both sides")
+        overwrite(pair.home / "map", 1 << 39, b"only on the standby")
+        pair.sync()
+        pair.unmount()
+        pair.log.unlink()
+        run("fallocate", "--punch-hole", "--offset", 1 << 39, "--length", MIB, pair.home / "map")
+        overwrite(pair.home / "map", 3 << 38, b"only on the home")
+        pair.start_sender()
+        sent = loopback_bytes()
+        pair.sync()
+        assert loopback_bytes() - sent < MIB
+        with pair.held(), open(pair.tree / "map", "rb") as file:
+            assert [os.pread(file.fileno(), 30, part << 38).rstrip(b"\0") for part in (1, 2, 3)] == [b"on both sides", b"", b"only on the home"]
+
+
 def test_a_file_changes_under_an_unknown_name_too(base: Path, _: int) -> None:
     """The sender has never seen the hard link in the other folder, and the catch-up passes that folder first."""
 

@@ -144,7 +144,16 @@ internal sealed class ReceiverSession(Standby standby, Link link)
                 Acknowledge(flushes: true);
                 break;
             case MessageKind.HashRange when _holdsTree:
-                SendHashes(body.ReadText(), body.Read<long>());
+                var (hashedPath, offset) = (body.ReadText(), body.Read<long>());
+                if (body.Rest.IsEmpty)
+                {
+                    SendHashes(hashedPath, offset);
+                }
+                else
+                {
+                    SendDataMap(hashedPath);
+                }
+
                 break;
             case MessageKind.ReadBlock when _holdsTree:
                 SendBlock(body.ReadText(), body.Read<long>());
@@ -305,6 +314,18 @@ internal sealed class ReceiverSession(Standby standby, Link link)
         if (unreadable != 0)
         {
             standby.Store.Damage.Add(DamageKind.StandbyUnreadable, path);
+        }
+
+        link.Send(_message);
+    }
+
+    private void SendDataMap(string path)
+    {
+        using var file = standby.Store.Tree.OpenBelow(path);
+        Link.Begin(MessageKind.Hashes, _message);
+        if (DataMap.Read(file) is { } offsets)
+        {
+            _message.WriteList(offsets, offset => _message.Write(offset));
         }
 
         link.Send(_message);

@@ -29,6 +29,9 @@ internal sealed class CatchUp(
     /// <summary>Leaves most of the queue to the service.</summary>
     private const long MaxUnreceivedBytes = FlowControl.MaxUnreceivedBytes / 4;
 
+    /// <summary>Comparing the holes of a smaller file costs less than a further round trip.</summary>
+    private const long MinSparseBytes = 256 << 20;
+
     private const int PollIntervalMs = 2;
 
     private readonly BlockHashes _blocks = new();
@@ -150,8 +153,43 @@ internal sealed class CatchUp(
 
     private FileToCompare? Narrow(FileToCompare compared)
     {
-        using var file = Plan.Filter is null ? null : nodes.TryOpen(compared.Node);
-        return file is null ? compared : Plan.Filter!.Narrow(compared, file, Plan.Start);
+        var isLarge = compared.StandbyBytes >= MinSparseBytes;
+        using var file = Plan.Filter is not null || isLarge ? nodes.TryOpen(compared.Node) : null;
+        if (file is null)
+        {
+            return compared;
+        }
+
+        var narrowed = Plan.Filter is { } filter ? filter.Narrow(compared, file, Plan.Start) : compared;
+        return isLarge && narrowed is not null ? WithoutCommonHoles(narrowed, file) : narrowed;
+    }
+
+    /// <summary>Data that the service writes into a hole from now on is streamed.</summary>
+    private FileToCompare WithoutCommonHoles(FileToCompare compared, Descriptor file)
+    {
+        if (DataMap.Read(file) is not { } own)
+        {
+            return compared;
+        }
+
+        // A receiver of release 0.9 ignores the last field, and finds no hashes beyond the end of the file.
+        link.Send(Link.Begin(MessageKind.HashRange).WriteText(compared.Counterpart!.Path).Write(compared.StandbyBytes).Write(true));
+        var reply = new ByteReader(Receive());
+        if (reply.Rest.IsEmpty)
+        {
+            return compared;
+        }
+
+        var ranges = new ChangedRanges();
+        foreach (var offset in own.Concat(reply.ReadList((ref item) => item.Read<long>())))
+        {
+            if (compared.Ranges?.Contains(offset) != false)
+            {
+                ranges.Add(offset, offset + BlockHashes.RangeBytes);
+            }
+        }
+
+        return compared with { Ranges = ranges };
     }
 
     /// <summary>Yields the standby's hashes for each range of each file.</summary>
