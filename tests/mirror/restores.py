@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Any
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "postgres"))
+from damage import flip_in_image
 from lab import Machine, attempt, create_cluster, enter, say, until
 
 SPACE_MIB, PHOTOS_MIB = 1024, 400
@@ -113,6 +114,44 @@ def undoes_a_restore_that_does_not_start(service: Service) -> None:
     assert service.state() == good
 
 
+def undoes_a_restore_without_its_standby(service: Service) -> None:
+    """The data folder's own history needs free space."""
+    def job() -> dict[str, Any]:
+        return max((job for job in service.home.api("Jobs/ListJobs")["jobs"] if job["kind"] == "restore"), key=lambda job: int(job["id"]))
+
+    service.home.shell(f"rm -f {service.home.data}/other")
+    service.shell("touch broken")
+    service.change("lonely")
+    point = service.point_with("lonely")
+    service.shell("rm broken")
+    good = service.change("newest")
+    service.home.pryvd("data", "restore", point, "--yes", "--detach")
+    until("the data is restored", lambda: job()["step"] == "start", interval=0.05)
+    service.standby.cut_power()
+    until("the job has ended", lambda: job()["state"] != "running", seconds=300)
+    assert "has its previous data again" in job()["message"], job()
+    until("the service runs", lambda: service.instance()["state"] == "healthy")
+    assert service.state() == good
+    service.standby.power_on()
+
+
+def repairs_a_block_that_the_disk_has_changed(service: Service) -> None:
+    """Only a small project is compared during the restore."""
+    service.shell("truncate -s 2M photos")
+    content = os.urandom(16).hex()
+    service.shell(f"printf {content} >table; sync table")
+    service.change("intact")
+    point = service.point_with("intact")
+    service.home.shell(f"sync -f {service.home.data}")
+    flip_in_image(service.home.disk, content.encode())
+    service.any.pryvd("data", "restore", point, "--yes")
+    service.home.shell(f"sync -f {service.home.data}")
+    service.home.cut_power()
+    service.home.power_on()
+    service.settle()
+    assert service.shell("cat table") == content
+
+
 def interrupt(service: Service, name: str) -> tuple[str, str]:
     """Freezes a restore that has changed some of the files, and returns the data from before and after it."""
     wanted, point = service.change(f"{name}-wanted", SMALL_FILES), service.point_with(f"{name}-wanted")
@@ -157,6 +196,7 @@ def restores_from_before_the_failover(service: Service) -> None:
 
 STEPS = [restores_and_returns_to_the_previous_data, rolls_back_an_update, undoes_a_restore_that_does_not_start]
 STEPS += [survives_a_crash_of_the_daemon, fails_over_to_the_old_data, restores_from_before_the_failover]
+STEPS += [undoes_a_restore_without_its_standby, repairs_a_block_that_the_disk_has_changed]
 
 
 def main() -> None:

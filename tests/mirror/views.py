@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 
 from model import count_links, fail_over, operate, start_operations
-from pair import MIRROR, Pair, Tree, assert_equal, describe, run, until
+from pair import KEEP_METADATA, KEEP_NOTHING, MIRROR, Pair, Tree, assert_equal, describe, run, until
 
 MIB = 1 << 20
 
@@ -259,7 +259,45 @@ def test_a_failover_keeps_a_deleted_file_for_each_point_that_has_one_of_its_name
             del points[min(points)]
 
 
-def test_a_history_whose_sender_has_crashed_is_never_read(base: Path, _: int) -> None:
+def test_the_history_survives_power_cuts_while_programs_change_the_promoted_tree(base: Path, seed: int) -> None:
+    dice = random.Random(seed)
+    with Pair(base) as pair:
+        for number in range(6):
+            (pair.home / f"table-{number}").write_bytes(dice.randbytes(3 * MIB))
+            (pair.home / f"uploads-{number}").mkdir()
+            for name in range(30):
+                (pair.home / f"uploads-{number}/{name}").write_bytes(dice.randbytes(100))
+        operate(dice.getrandbits(30), 500, pair.home / "shared")
+        pair.sync()
+        point, expected = pair.add_point()
+        fail_over(pair)
+        for number, keeps in enumerate([KEEP_NOTHING, KEEP_METADATA] * 3):
+            program = start_operations(dice.getrandbits(30), 100_000, pair.home / "shared")
+            for name in range(dice.randrange(30)):
+                (pair.home / f"uploads-{number}/{name}").unlink()
+            with open(pair.home / f"table-{number}", "r+b", buffering=0) as file:
+                for offset in [*range(0, MIB, 50_000), *dice.sample(range(3 * MIB), 5)]:
+                    os.pwrite(file.fileno(), dice.randbytes(50_000), offset)
+                os.fsync(file.fileno())
+            program.kill()
+            pair.sender.kill()
+            program.wait()
+            pair.remove_mount()
+            pair.receiver.kill()
+            pair.home_disk.cut_power(keeps)
+            pair.receiver.start()
+            assert_equal("the point differs after a power cut", expected, pair.read_point(point))
+            pair.sender.start(more=[f"{pair.former}.mirror"])
+
+        operate(dice.getrandbits(30), 200, pair.home / "shared")
+        pair.sync()
+        fail_over(pair)
+        apply_journal(pair)
+        assert_equal("the point differs in the next standby", expected, pair.read_point(point))
+
+
+def test_a_history_whose_log_may_lack_changes_is_never_read(base: Path, _: int) -> None:
+    """A sender of release 0.9 leaves such a log when it crashes."""
     with Pair(base) as pair:
         (pair.home / "note").write_text("old")
         pair.sync()
@@ -267,6 +305,7 @@ def test_a_history_whose_sender_has_crashed_is_never_read(base: Path, _: int) ->
         fail_over(pair)
         pair.sender.kill()
         pair.remove_mount()
+        os.truncate(f"{pair.former}.mirror/history/{point}/log", 0)
         (pair.home / "note").write_text("new")
         assert "interrupted" in failure_of(pair, point, "note")
         pair.sender.start(more=[f"{pair.former}.mirror"])

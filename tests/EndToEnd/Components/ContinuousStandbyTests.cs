@@ -82,6 +82,27 @@ public sealed class ContinuousStandbyTests(ITestOutputHelper output) : StandbyDa
 
     [LabFact]
     [Trait("Length", "Long")]
+    public async Task S8_a_machine_is_removed_only_when_another_has_a_complete_standby()
+    {
+        await Nodes.FormAsync(OnExt4(), OnExt4(), OnExt4());
+        await ApplyCounterAsync(Line);
+        var pair = await PairAsync(Name);
+        var third = Nodes.Nodes.Single(node => node != pair.Home && node != pair.Standby);
+        Shell.Run(Timeout, "sh", "-c", $"head -c 50M /dev/urandom >{HomeOn(pair.Home)}/large");
+        await WaitUntilInSyncAsync();
+
+        (await pair.Home.Cli("node", "decommission", pair.Standby.Name, "--yes")).Ok();
+
+        var standby = (await pair.Home.CliJson("component", "show", Name))
+            .Ok()
+            .Json.GetProperty("component")
+            .GetProperty("instances")[0]
+            .GetProperty("standby");
+        Assert.Equal((third.Name, true), (standby.GetProperty("node").GetString(), standby.GetProperty("in_sync").GetBoolean()));
+    }
+
+    [LabFact]
+    [Trait("Length", "Long")]
     public async Task S8_no_copy_starts_until_it_fits()
     {
         await Nodes.FormAsync(OnExt4(), OnExt4(700), OnExt4(700));
@@ -151,7 +172,7 @@ public sealed class ContinuousStandbyTests(ITestOutputHelper output) : StandbyDa
 
     [LabFact]
     [Trait("Length", "Long")]
-    public async Task S8_a_crash_after_a_failover_ends_the_earlier_history_with_an_alert()
+    public async Task S8_a_crash_after_a_failover_keeps_the_earlier_history()
     {
         await Nodes.FormAsync(OnExt4(), OnExt4(), OnExt4());
         await ApplyCounterAsync(Line);
@@ -167,8 +188,9 @@ public sealed class ContinuousStandbyTests(ITestOutputHelper output) : StandbyDa
         NodeProcesses.KillAll(pair.Standby);
         await pair.Standby.StartAsync();
 
-        await WaitForOutputAsync("the history from before the last failover was deleted", "status");
-        await Until.Holds("the point is no longer listed", () => Task.FromResult(!Directory.Exists(point)), Timeout);
+        await WaitUntilInSyncAsync();
+        Assert.True(Directory.Exists(point));
+        Assert.DoesNotContain("damaged", (await Any.Cli("status")).Out, StringComparison.Ordinal);
     }
 
     [LabFact("restic")]

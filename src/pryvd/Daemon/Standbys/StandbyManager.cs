@@ -186,6 +186,17 @@ internal sealed class StandbyManager(
     public void RecordDamage(InstanceId instance, string finding) =>
         new DamageRecord(finding, context.NowMs).Write(FolderOf(instance));
 
+    /// <summary>Makes a scrub due in a minute, which leaves the disks to the instance while it starts.</summary>
+    public void ScrubSoon(InstanceId instance)
+    {
+        var (folder, intervalMs) = (FolderOf(instance), SettingRule.Scrub.Read(context.State.Vars));
+        var (scrub, verifiedMs) = (ScrubRecord.Read(folder), context.NowMs + TimeSpan.MillisecondsPerMinute - intervalMs);
+        if (intervalMs > 0 && (scrub.VerifiedMs == 0 || scrub.VerifiedMs > verifiedMs))
+        {
+            (scrub with { VerifiedMs = verifiedMs }).Write(folder);
+        }
+    }
+
     /// <summary>Runs the next step of the standby's scrub, if one is due.</summary>
     public async Task ScrubAsync(InstanceId instance, CancellationToken cancel)
     {

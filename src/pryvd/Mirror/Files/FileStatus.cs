@@ -101,6 +101,7 @@ internal struct FileStatus
 /// <summary>The magic numbers of the file systems that need special care.</summary>
 internal enum DiskType : long
 {
+    Ext4 = 0xEF53,
     Xfs = 0x58465342,
     Zfs = 0x2FC12FC1,
 }

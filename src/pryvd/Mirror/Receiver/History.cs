@@ -70,22 +70,55 @@ internal sealed class History(Descriptor folder) : IDisposable
     /// <summary>Whether the history has been neither moved nor deleted.</summary>
     public bool IsIn(string work) => Descriptor.FindCachedId($"{work}/{FolderName}") == _folder.Stat().Id;
 
-    /// <summary>Whether a sender is adding to the newest record, or was interrupted at that.</summary>
-    public bool HasLog() => Points is [.., var newest] && _folder.Has($"{NameOf(newest)}/{UndoLog.FileName}");
+    /// <summary>Whether a sender is adding to the newest record.</summary>
+    public bool HasWriter()
+    {
+        using var log = OpenLog();
+        return log?.HasWriter == true;
+    }
 
     /// <summary>Whether the newest record may lack changes, which makes all points useless.</summary>
     public bool IsInterrupted()
     {
-        using var record = Points is [.., var newest] ? _folder.TryOpen(NameOf(newest), Posix.Folder) : null;
-        using var log = record is null ? null : UndoLog.TryOpen(record);
+        using var log = OpenLog();
         return log?.IsInterrupted() == true;
+    }
+
+    /// <summary>Completes the newest record if its sender has crashed.</summary>
+    /// <returns>False if the record may lack changes.</returns>
+    public bool TryRecover()
+    {
+        using var log = OpenLog();
+        if (log is null)
+        {
+            return true;
+        }
+
+        if (log.HasWriter || log.IsInterrupted())
+        {
+            return false;
+        }
+
+        try
+        {
+            using var record = OpenNewest()!;
+            log.ReadNew().ForEach(record.Index.AddLogged);
+            UnlinkLiveFiles(isAfterCrash: true);
+            record.EndLog();
+            return true;
+        }
+        catch (InvalidDataException damage)
+        {
+            _damage = damage.Message;
+            return false;
+        }
     }
 
     /// <summary>Deletes the points of any other tree, and those that lack changes of this one.</summary>
     public void AttachTo(Descriptor tree)
     {
         _folder.RemoveAll(DeletedName);
-        if (!BelongsTo(tree) || HasLog())
+        if (!BelongsTo(tree) || !TryRecover())
         {
             Clear();
             CheckedFile.Write(_folder, TreeName, new ByteWriter().WriteText(IdentityOf(tree)));
@@ -135,7 +168,8 @@ internal sealed class History(Descriptor folder) : IDisposable
     /// Removes the history's names of files that are still in the tree, because a service would count them as hard links. Points
     /// find those files in the tree.
     /// </summary>
-    public void UnlinkLiveFiles()
+    /// <param name="isAfterCrash">Whether a sender may have put a file into the trash, and not removed its name.</param>
+    public void UnlinkLiveFiles(bool isAfterCrash = false)
     {
         var linked = new Dictionary<ulong, List<(long Point, string Name)>>();
         foreach (var point in Points)
@@ -144,7 +178,7 @@ internal sealed class History(Descriptor folder) : IDisposable
             foreach (var name in trash.Names())
             {
                 var inode = ulong.Parse(name, CultureInfo.InvariantCulture);
-                if (name.StartsWith(LinkedPrefix, StringComparison.Ordinal))
+                if (name.StartsWith(LinkedPrefix, StringComparison.Ordinal) || (isAfterCrash && trash.Find(name) is { Type: not FileType.Folder, Links: > 1 }))
                 {
                     linked.TryAdd(inode, []);
                 }
@@ -234,6 +268,12 @@ internal sealed class History(Descriptor folder) : IDisposable
     public void Dispose() => _folder.Dispose();
 
     private static string NameOf(long point) => point.ToString(CultureInfo.InvariantCulture);
+
+    private UndoLog? OpenLog()
+    {
+        using var record = Points is [.., var newest] ? _folder.TryOpen(NameOf(newest), Posix.Folder) : null;
+        return record is null ? null : UndoLog.TryOpen(record);
+    }
 
     private void Delete(long point)
     {

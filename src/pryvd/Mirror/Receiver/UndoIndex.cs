@@ -44,6 +44,18 @@ internal sealed class UndoIndex
         return this;
     }
 
+    /// <summary>Adds an entry of a sender's log. An index that was stored from that log has its parts already.</summary>
+    public void AddLogged(byte[] addition)
+    {
+        var known = Parts.Count;
+        var reader = new ByteReader(addition);
+        Decode(ref reader);
+        if (known > 0 && known < Parts.Count && Parts[known].End <= Parts[known - 1].End)
+        {
+            Parts.RemoveRange(known, Parts.Count - known);
+        }
+    }
+
     public ByteWriter Encode()
     {
         var writer = new ByteWriter();

@@ -154,6 +154,17 @@ internal sealed class UndoRecord : IDisposable
         CheckedFile.Write(Folder, UndoIndex.FileName, Index.Encode());
     }
 
+    /// <summary>Flushes the parts that <see cref="WriteBlocks"/> has written. Another thread may save more meanwhile.</summary>
+    public void FlushBlocks() => _blocks.FlushData();
+
+    /// <summary>Stores the index, which then has everything in a sender's log, and deletes that log.</summary>
+    public void EndLog()
+    {
+        Store();
+        Folder.Remove(UndoLog.FileName);
+        Folder.Flush();
+    }
+
     public void Dispose()
     {
         _blocks.Dispose();

@@ -16,6 +16,7 @@ internal sealed class Difference
     private readonly PointReader _point;
     private readonly PointReader? _later;
     private readonly Dictionary<ulong, ExtentMap> _changed;
+    private readonly Dictionary<string, UInt128[]> _hashes;
 
     /// <summary>The names that must go, because the point has no such name or another file there.</summary>
     private readonly List<string> _removed = [];
@@ -29,9 +30,10 @@ internal sealed class Difference
     private readonly Dictionary<ulong, string?> _linked = [];
 
     /// <param name="later">Null for the tree as it is.</param>
-    public Difference(PointReader point, PointReader? later)
+    /// <param name="hashes">The <see cref="TreeHashes"/> of the folder that gets the steps, and should equal the later state.</param>
+    public Difference(PointReader point, PointReader? later, Dictionary<string, UInt128[]> hashes)
     {
-        (_point, _later) = (point, later);
+        (_point, _later, _hashes) = (point, later, hashes);
         _changed = point.ChangedRanges(before: later?.Point ?? long.MaxValue);
         NoteIfChanged(point.Root);
         Compare(NoteIfChanged, OnDifferent);
@@ -139,9 +141,39 @@ internal sealed class Difference
 
     private void NoteIfChanged(PointFile file)
     {
-        if (_changed.Remove(file.Inode, out var ranges))
+        _changed.Remove(file.Inode, out var ranges);
+        foreach (var block in FindDamagedBlocks(file))
+        {
+            (ranges ??= new ExtentMap()).Put(block);
+        }
+
+        if (ranges is not null)
         {
             _updated.Add((file, ranges));
+        }
+    }
+
+    private IEnumerable<Extent> FindDamagedBlocks(PointFile file)
+    {
+        if (
+            _later is null
+            || _hashes.Count == 0
+            || !_hashes.TryGetValue(PathOf(file), out var hashes)
+            || _later.Stat(file) is not { Type: FileType.Regular, Size: var size }
+        )
+        {
+            yield break;
+        }
+
+        var buffer = new byte[BlockHashes.BlockBytes];
+        for (long index = 0; index < hashes.Length || index * buffer.Length < size; index++)
+        {
+            var offset = index * buffer.Length;
+            var count = _later.Read(file, buffer, offset);
+            if (index >= hashes.Length || hashes[index] != BlockHashes.Hash(buffer.AsSpan(0, count)))
+            {
+                yield return new Extent(offset, offset + buffer.Length);
+            }
         }
     }
 

@@ -111,15 +111,7 @@ internal sealed class RecordReader : IDisposable
     {
         var reader = new ByteReader(addition);
         CountLostNames(new UndoIndex().Decode(ref reader));
-        reader = new ByteReader(addition);
-
-        // An index that the sender has just stored has these parts already.
-        var known = _index.Parts.Count;
-        _index.Decode(ref reader);
-        if (known > 0 && known < _index.Parts.Count && _index.Parts[known].End <= _index.Parts[known - 1].End)
-        {
-            _index.Parts.RemoveRange(known, _index.Parts.Count - known);
-        }
+        _index.AddLogged(addition);
     }
 
     private void CountLostNames(UndoIndex index)

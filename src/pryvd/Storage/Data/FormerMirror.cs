@@ -49,11 +49,11 @@ internal sealed record FormerMirror(string Path)
 
     public List<long> Points => PointsOf(Tree);
 
-    /// <summary>Whether a sender has ended without storing the old state of its changes.</summary>
+    /// <summary>Whether a sender has made changes without storing their old state.</summary>
     public bool IsInterrupted => Test(history => history.IsInterrupted());
 
     /// <summary>Whether a sender saves the old state of its changes here.</summary>
-    public bool IsContinued => Test(history => history.HasLog() && !history.IsInterrupted());
+    public bool IsContinued => Test(history => history.HasWriter());
 
     private string DataFile => $"{Path}/data";
 
@@ -103,6 +103,29 @@ internal sealed record FormerMirror(string Path)
                 CopyStore.Rename(standby.Mirrored + StandbyStore.WorkSuffix, former.Work);
                 CopyStore.Rename(standby.Mirrored, former.Tree);
             }
+        }
+    }
+
+    /// <summary>Makes the present state of a data folder a point, which its next sender continues. No sender may be running.</summary>
+    /// <param name="keep">Gets the point, and must give the retention a reason to keep it.</param>
+    public static void AddPoint(string home, long timeMs, Action<long> keep)
+    {
+        lock (CopyStore.RenameLock)
+        {
+            if (Of(home) is not { } former)
+            {
+                var parent = $"{System.IO.Path.GetDirectoryName(home)}/{ParentName}";
+                Directory.CreateDirectory(parent, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+                former = new FormerMirror($"{parent}/{System.IO.Path.GetFileName(home)}-{timeMs}");
+                DurableFile.CreateFolder(former.Path);
+                DurableFile.CreateFolder($"{former.Path}/{PromotedName}{StandbyStore.WorkSuffix}");
+                DurableFile.CreateFolder($"{former.Work}/{History.FolderName}");
+            }
+
+            using var tree = Mirror.Files.Descriptor.OpenPath(home, Mirror.Files.Posix.Folder);
+            using var history = History.OpenIn(former.Work);
+            history.AttachTo(tree);
+            keep(history.Add(timeMs));
         }
     }
 

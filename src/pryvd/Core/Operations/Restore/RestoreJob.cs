@@ -345,6 +345,16 @@ public static class RestoreJob
                     Job = done.With(Failure, failed.Detail),
                     NextStep = "put-back",
                 },
+                ({ State: WorkState.Failed } failed, _) when job.Get(PreviousCopy) is { Length: > 0 } previous => new StepResult(
+                    StepOutcome.Fail,
+                    $"{assignment.Instance} keeps the restored data. 'pryvd data restore {previous}' brings its previous data back "
+                        + $"when the node with that copy answers. The restore has failed, because {job.Get(Failure)}, and so has "
+                        + $"its undo: {failed.Detail}"
+                ) with
+                {
+                    Job = done,
+                    Instances = replaced,
+                },
                 ({ State: WorkState.Failed or WorkState.Lost } failed, _) => new StepResult(
                     StepOutcome.Halt,
                     $"the previous data of {assignment.Instance} could not be restored: {failed.Detail}"

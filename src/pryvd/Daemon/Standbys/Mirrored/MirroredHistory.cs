@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Logging;
 using Pryvd.Agent.Core;
 using Pryvd.Agent.Data;
 using Pryvd.Agent.Mirroring;
@@ -27,6 +28,9 @@ internal static class MirroredHistory
         marker.Write(placeholder);
     }
 
+    /// <summary>The placeholder of the point to which a restore would return. It ends with the job's staging folder.</summary>
+    public static string UndoPlaceholderIn(string staging) => $"{staging}/undo";
+
     public static string OwnersRecordOf(string tree) => $"{tree}{Mirror.Receiver.StandbyStore.WorkSuffix}/{OwnerChange.FileName}";
 
     /// <summary>Returns the history whose tree has the instance's present data, or null unless that history has the point.</summary>
@@ -49,18 +53,18 @@ internal static class MirroredHistory
     public static KeptPoints FindKept(string home, List<long> points)
     {
         List<long> pinned = PreUpdatePointOf(home) is { } point ? [point] : [];
-        var wanted = PlaceholdersOf(home).Select(placeholder => placeholder.Point).Concat(pinned);
+        var wanted = PlaceholdersOf(home).Select(placeholder => placeholder.Point).Concat(pinned).Concat(UndoPointsOf(home));
         return new KeptPoints(points.DefaultIfEmpty().Max(), [.. points.Intersect(wanted)]) { Pinned = pinned };
     }
 
     /// <summary>Deletes placeholders without a point, and former standbys that are not wanted or cannot be read.</summary>
-    public static void CleanUp(AgentPaths paths, IReadOnlyList<DataCopy> copies, long nowMs)
+    public static void CleanUp(AgentPaths paths, IReadOnlyList<DataCopy> copies, ILogger logger)
     {
         foreach (var former in FormerMirrors(paths))
         {
             lock (CopyStore.RenameLock)
             {
-                if (Directory.Exists(former.Path) && !IsWorthKeeping(former, nowMs))
+                if (Directory.Exists(former.Path) && !IsWorthKeeping(former, logger))
                 {
                     former.Discard();
                 }
@@ -95,7 +99,7 @@ internal static class MirroredHistory
             }
         });
 
-    private static bool IsWorthKeeping(FormerMirror former, long nowMs)
+    private static bool IsWorthKeeping(FormerMirror former, ILogger logger)
     {
         // The mount over a data folder may hang, so only its parent is read.
         var hasTree =
@@ -111,16 +115,21 @@ internal static class MirroredHistory
 
         if (former.IsInterrupted)
         {
-            new DamageRecord(
-                "the history from before the last failover was deleted, because the machine or the mirror's process has crashed "
-                    + "since. The live data, the standby and backups are not affected",
-                nowMs
-            ).Write(new StandbyFolder(former.Home + AgentPaths.StandbySuffix));
+            logger.LogWarning(
+                "The history in {Folder} is deleted, because it lacks changes. The mirror's log names the cause.",
+                former.Path
+            );
             return false;
         }
 
         return true;
     }
+
+    private static IEnumerable<long> UndoPointsOf(string home) =>
+        Directory
+            .GetDirectories(Path.GetDirectoryName(home)!, $"{Path.GetFileName(home)}{AgentPaths.StagingSuffix}*")
+            .Select(staging => PointPlaceholder.Read(UndoPlaceholderIn(staging)))
+            .OfType<long>();
 
     private static long? PreUpdatePointOf(string home)
     {

@@ -185,7 +185,7 @@ internal sealed class WorkLoop(AgentContext context, IReadOnlyList<WorkKind> kin
             .. CopyRetention.LeftBehind(remaining),
             .. StandbyScrubber.Warnings(context.StandbyManager.Context, remaining),
         ];
-        MirroredHistory.CleanUp(context.Self.Paths, remaining, context.Session.Time.NowMs);
+        MirroredHistory.CleanUp(context.Self.Paths, remaining, context.Session.Context.Logger);
         CopyStore.DeleteStaleRecords(context.Self.Paths);
         CopyStore.DeleteEmptyFolders(context.Self.Paths, State.Running);
         UserBackups.Prune(context.Self.Paths, State);

@@ -3,18 +3,22 @@ using System.Text.Json.Serialization;
 using Microsoft.Extensions.Logging;
 using Pryv.Internal.V1;
 using Pryvd.Agent.Data;
+using Pryvd.Agent.Mirroring;
 using Pryvd.Agent.Runner;
 using Pryvd.Commands;
 using Pryvd.Hosting;
+using Pryvd.Mirror.Views;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Copies;
 using Job = Pryvd.Model.Jobs.Job;
 
 namespace Pryvd.Operations.Work;
 
 /// <summary>
 /// Restores a point of a mirror's history by changing only what differs in the data folder. The previous data stays a point of
-/// the standby's history, and an undo is the same kind of restore. Each step can be repeated.
+/// the standby's history. Until the job ends, it is also a point of the data folder's own history, so an undo needs no other node.
+/// Each step can be repeated.
 /// </summary>
 internal sealed partial class PatchRestore(AgentContext context, Job job, Assignment assignment)
 {
@@ -27,6 +31,10 @@ internal sealed partial class PatchRestore(AgentContext context, Job job, Assign
     private string Staging => context.Self.Paths.Staging(assignment.Instance, job.Id);
 
     private string PlanPath => RecordFile.Beside(Staging, PatchPlan.Kind);
+
+    private string UndoPlaceholder => MirroredHistory.UndoPlaceholderIn(Staging);
+
+    private string PatchPath => $"{Staging}/patch";
 
     private string Home => context.Self.Paths.Home(assignment.Instance);
 
@@ -83,9 +91,8 @@ internal sealed partial class PatchRestore(AgentContext context, Job job, Assign
             plan = plan with { Previous = await KeepPresentAsync(SyncTimeout, cancel), ReplacedAt = marker.ReplacedAt };
             RecordFile.Write(PlanPath, plan, PlanFormat.Default.PatchPlan);
             new PendingThaws(context.Self.Paths).Write(assignment.Instance);
-            var source = new NodeId(plan.Node);
-            var range = new PatchRange { WantedCopy = plan.Copy, PresentCopy = source == context.Self.Node ? "" : plan.Previous };
-            await ApplyAsync(source, range, marker, cancel);
+            await FetchPatchAsync(plan, cancel);
+            await ApplyAsync(marker, point => MirroredHistory.WritePlaceholder(Home, point, UndoPlaceholder), cancel);
         }
 
         return plan.Previous!;
@@ -101,17 +108,17 @@ internal sealed partial class PatchRestore(AgentContext context, Job job, Assign
             return null;
         }
 
+        if (await TryWriteUndoPatchAsync(cancel) && HomeMarker.Read(UndoPlaceholder) is { } previous)
+        {
+            string? folder = null;
+            await ApplyAsync(previous with { IsReturned = true }, point => folder = KeepReplaced(point), cancel);
+            return CopyCatalog.Create(context.Session).Scan().FirstOrDefault(copy => $"{context.Self.Paths.Homes}/{copy.Folder}" == folder)?.Id;
+        }
+
         var tried = await KeepPresentAsync(CatchUpTimeout, cancel);
         var (_, _, marker) = await DescribeAsync(Standby, plan.Previous!, cancel);
-        await ApplyAsync(
-            Standby,
-            new PatchRange { WantedCopy = plan.Previous, PresentCopy = tried },
-            marker with
-            {
-                IsReturned = true,
-            },
-            cancel
-        );
+        await ReceivePatchAsync(Standby, new PatchRange { WantedCopy = plan.Previous, PresentCopy = tried }, hashes: [], cancel);
+        await ApplyAsync(marker with { IsReturned = true }, keepPresent: null, cancel);
         return tried;
     }
 
@@ -159,25 +166,82 @@ internal sealed partial class PatchRestore(AgentContext context, Job job, Assign
         return plan.ReplacedAt is not null && HomeMarker.Read(Home)?.ReplacedAt == plan.ReplacedAt;
     }
 
-    /// <summary>
-    /// The sender restarts, and learns no standby until the patch is applied. A failover therefore finds the data from before it.
-    /// </summary>
-    private async Task ApplyAsync(NodeId source, PatchRange range, HomeMarker marker, CancellationToken cancel)
+    /// <summary>The data folder may have damage that the standby lacks, so the standby compares its hashes.</summary>
+    private async Task FetchPatchAsync(PatchPlan plan, CancellationToken cancel)
     {
-        var (patch, markerFolder) = ($"{Staging}/patch", $"{Staging}/marker");
+        var source = new NodeId(plan.Node);
+        var isStandby = source != context.Self.Node;
+        using var hashes = new MemoryStream();
+        var range = new PatchRange
+        {
+            WantedCopy = plan.Copy,
+            PresentCopy = isStandby ? plan.Previous : "",
+            HasHashes =
+                isStandby
+                && CommandVersions.FindNodeBehind(State, PatchSource.HashesVersion) is null
+                && await TryRunAsync(hashes, cancel, PatchProgram.Hash, Home),
+        };
+        await ReceivePatchAsync(source, range, range.HasHashes ? hashes.ToArray() : [], cancel);
+    }
+
+    private async Task ReceivePatchAsync(NodeId source, PatchRange range, byte[] hashes, CancellationToken cancel)
+    {
         var reader = ReaderOf(source, range);
-        if (
-            await reader.ReadAsync(PatchSource.Stream.Name, () => File.Create(patch), SyncTimeout, cancel) is
-            { ExitCode: not 0 } end
-        )
+        var end = await reader.ReadAsync(PatchSource.Stream.Name, () => File.Create(PatchPath), SyncTimeout, cancel, hashes);
+        if (end.ExitCode != 0)
         {
             throw new WorkException($"the history on {reader.Name} cannot be read: {end.LastWords}");
         }
+    }
 
-        using (var file = Mirror.Files.Descriptor.OpenPath(patch, Mirror.Files.Posix.ReadOnly))
+    /// <returns>False if the data folder's own history has ended, as it does when the disk is short of space.</returns>
+    private async Task<bool> TryWriteUndoPatchAsync(CancellationToken cancel)
+    {
+        if (
+            PointPlaceholder.Read(UndoPlaceholder) is not { } point
+            || MirroredHistory.FindCurrent(context.Self.Paths, assignment.Instance, isHome: true, point) is not var (work, tree)
+        )
+        {
+            return false;
+        }
+
+        await using var patch = File.Create(PatchPath);
+        return await TryRunAsync(patch, cancel, PatchProgram.Write, work, tree, "0", $"{point}", HomeMarker.FileName);
+    }
+
+    private async Task<bool> TryRunAsync(Stream output, CancellationToken cancel, params string[] arguments)
+    {
+        var local = new FolderSource(context.Self.Name, context.Driver, _ => MirrorLauncher.CommandFor(arguments));
+        var end = (await local.ConnectAsync(arguments[0], Stream.Null, output, cancel)).Exit;
+        cancel.ThrowIfCancellationRequested();
+        if (end is not { ExitCode: 0 })
+        {
+            context.Session.Context.Logger.LogWarning("Job {Job} continues without '{Step}': {Reason}", job.Id, arguments[0], end?.LastWords);
+        }
+
+        return end is { ExitCode: 0 };
+    }
+
+    /// <summary>Lists a point of the data folder's history as a copy that a restore has replaced, and returns its folder.</summary>
+    private string KeepReplaced(long point)
+    {
+        var (unfinished, folder) = ($"{Staging}/replaced", context.Self.Paths.History(assignment.Instance, point, point));
+        MirroredHistory.WritePlaceholder(Home, point, unfinished);
+        CopyStore.Retire(unfinished, folder, new RetentionTerms(CopyReason.Replaced, ExpiresMs: null));
+        return folder;
+    }
+
+    /// <summary>
+    /// The sender restarts, and learns no standby until the patch is applied. A failover therefore finds the data from before it.
+    /// </summary>
+    /// <param name="keepPresent">If set, the present data becomes a point of the data folder's history, which this gets.</param>
+    private async Task ApplyAsync(HomeMarker marker, Action<long>? keepPresent, CancellationToken cancel)
+    {
+        var markerFolder = $"{Staging}/marker";
+        using (var file = Mirror.Files.Descriptor.OpenPath(PatchPath, Mirror.Files.Posix.ReadOnly))
         {
             file.Flush();
-            Mirror.Views.Patch.Verify(file);
+            Patch.Verify(file);
             CopySpaceCheck.Require(file.Stat().Size, Staging);
         }
 
@@ -186,7 +250,12 @@ internal sealed partial class PatchRestore(AgentContext context, Job job, Assign
         using (await context.Senders.SuspendAsync(assignment.Instance, cancel))
         {
             MountTable.RequireNoMount(Home);
-            new PendingPatch(Home).Begin(patch, $"{markerFolder}/{HomeMarker.FileName}");
+            if (keepPresent is not null)
+            {
+                FormerMirror.AddPoint(Home, context.Session.Time.NowMs, keepPresent);
+            }
+
+            new PendingPatch(Home).Begin(PatchPath, $"{markerFolder}/{HomeMarker.FileName}");
         }
 
         (await context.Senders.UseForStartAsync(assignment.Instance, cancel))?.Dispose();

@@ -17,6 +17,9 @@ namespace Pryvd.Operations.Work;
 /// </summary>
 internal sealed class PatchSource(AgentContext context, Model.Jobs.Job job, Assignment assignment)
 {
+    /// <summary>The command set from which nodes know <see cref="PatchRange.HasHashes"/>.</summary>
+    public const uint HashesVersion = 10;
+
     /// <summary>Sends the patch from the present data to the wanted copy.</summary>
     public static readonly StreamKind Stream = new("patch-send", (request, cancel) =>
         Task.Run(() => For(request).Send(request.Opening.Patch ?? DataCallText.ReadPatch(request.Opening)), cancel)
@@ -25,7 +28,7 @@ internal sealed class PatchSource(AgentContext context, Model.Jobs.Job job, Assi
     private InstanceId Instance => assignment.Instance;
 
     public BoundedCommand Send(PatchRange range) =>
-        Compare(PatchProgram.Write, Find(range.WantedCopy), range.PresentCopy.Length > 0 ? Find(range.PresentCopy) : null);
+        Compare(PatchProgram.Write, Find(range.WantedCopy), range.PresentCopy.Length > 0 ? Find(range.PresentCopy) : null, range.HasHashes ? [PatchProgram.HashesOption] : []);
 
     public async Task<DataReply> AnswerAsync(DataCall call, CancellationToken cancel)
     {
@@ -68,13 +71,13 @@ internal sealed class PatchSource(AgentContext context, Model.Jobs.Job job, Assi
     private long PointOf(DataCopy copy) =>
         PointPlaceholder.Read(FolderOf(copy)) ?? throw Errors.Conflict($"Copy {copy.Id} is not a point of a mirror's history.");
 
-    private BoundedCommand Compare(string mode, DataCopy copy, DataCopy? later)
+    private BoundedCommand Compare(string mode, DataCopy copy, DataCopy? later, params string[] options)
     {
         var point = PointOf(copy);
         var (work, tree) = MirroredHistory.FindCurrent(context.Self.Paths, Instance, assignment.Node == context.Self.Node, point)
             ?? throw Errors.Conflict($"Copy {copy.Id} belongs to the history of an earlier standby.");
         var laterPoint = later is null ? 0 : PointOf(later);
-        return MirrorLauncher.CommandFor(mode, work, tree, $"{laterPoint}", $"{point}", HomeMarker.FileName);
+        return MirrorLauncher.CommandFor([mode, work, tree, $"{laterPoint}", $"{point}", HomeMarker.FileName, .. options]);
     }
 
     private async Task<PatchDescription> DescribeAsync(DataCopy copy, CancellationToken cancel)
@@ -113,6 +116,7 @@ internal sealed class PatchSource(AgentContext context, Model.Jobs.Job job, Assi
             throw Errors.Conflict($"The standby of {Instance} on {context.Self.Name} has not caught up.");
         }
 
+        context.StandbyManager.ScrubSoon(Instance);
         var folder = await context.StandbyManager.KeepReplacedPointAsync(Instance, cancel);
         return CopyCatalog.Create(context.Session).Scan().FirstOrDefault(copy => FolderOf(copy) == folder)?.Id
             ?? throw Errors.Conflict($"The standby of {Instance} on {context.Self.Name} could not keep the present data.");

@@ -16,15 +16,17 @@ internal sealed class SourceReader(IHomeSource source, CopyProgress? progress)
 
     /// <param name="open">Opens the destination of the output. It is called again for each retry.</param>
     /// <param name="retryTimeout">How long to retry after a lost connection.</param>
+    /// <param name="input">The input of the remote process.</param>
     /// <returns>The exit status of the remote process.</returns>
     /// <exception cref="WorkException">The node rejects the request, its process fails repeatedly, or it is unreachable for too
     /// long.</exception>
-    public Task<StreamEnd> ReadAsync(string streamName, Func<Stream> open, TimeSpan retryTimeout, CancellationToken cancel) =>
+    public Task<StreamEnd> ReadAsync(string streamName, Func<Stream> open, TimeSpan retryTimeout, CancellationToken cancel, byte[]? input = null) =>
         RetryAsync(
             async () =>
             {
                 await using var output = open();
-                return await source.ConnectAsync(streamName, Stream.Null, output, cancel);
+                using var up = new MemoryStream(input ?? [], writable: false);
+                return await source.ConnectAsync(streamName, up, output, cancel);
             },
             retryTimeout,
             cancel
