@@ -626,7 +626,7 @@ internal static class SpecFields
                 s => s.StandbyMaxLossMs,
                 (s, ms) => s with { StandbyMaxLossMs = ms },
                 "how far behind the standby may be and still take over automatically; `0s` refuses any loss",
-                "an hour, or three standby intervals",
+                "`0s` for a continuous standby; otherwise an hour, or three standby intervals",
                 isHotReloadable: true,
                 scope: KeyScope.Component,
                 isReleased: true

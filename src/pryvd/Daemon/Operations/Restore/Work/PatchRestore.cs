@@ -172,16 +172,12 @@ internal sealed partial class PatchRestore(AgentContext context, Job job, Assign
         var source = new NodeId(plan.Node);
         var isStandby = source != context.Self.Node;
         using var hashes = new MemoryStream();
-        var range = new PatchRange
-        {
-            WantedCopy = plan.Copy,
-            PresentCopy = isStandby ? plan.Previous : "",
-            HasHashes =
-                isStandby
-                && CommandVersions.FindNodeBehind(State, PatchSource.HashesVersion) is null
-                && await TryRunAsync(hashes, cancel, PatchProgram.Hash, Home),
-        };
-        await ReceivePatchAsync(source, range, range.HasHashes ? hashes.ToArray() : [], cancel);
+        var hasHashes =
+            isStandby
+            && CommandVersions.FindNodeBehind(State, PatchSource.HashesVersion) is null
+            && await TryRunAsync(hashes, cancel, PatchProgram.Hash, Home);
+        var range = new PatchRange { WantedCopy = plan.Copy, PresentCopy = isStandby ? plan.Previous : "" };
+        await ReceivePatchAsync(source, range, hasHashes ? hashes.ToArray() : [], cancel);
     }
 
     private async Task ReceivePatchAsync(NodeId source, PatchRange range, byte[] hashes, CancellationToken cancel)

@@ -17,10 +17,10 @@ namespace Pryvd.Operations.Work;
 /// </summary>
 internal sealed class PatchSource(AgentContext context, Model.Jobs.Job job, Assignment assignment)
 {
-    /// <summary>The command set from which nodes know <see cref="PatchRange.HasHashes"/>.</summary>
+    /// <summary>The command set from which nodes read the input of <see cref="Stream"/>.</summary>
     public const uint HashesVersion = 10;
 
-    /// <summary>Sends the patch from the present data to the wanted copy.</summary>
+    /// <summary>Sends the patch from the present data to the wanted copy. Its input may have the hashes of the data folder.</summary>
     public static readonly StreamKind Stream = new("patch-send", (request, cancel) =>
         Task.Run(() => For(request).Send(request.Opening.Patch ?? DataCallText.ReadPatch(request.Opening)), cancel)
     );
@@ -28,7 +28,9 @@ internal sealed class PatchSource(AgentContext context, Model.Jobs.Job job, Assi
     private InstanceId Instance => assignment.Instance;
 
     public BoundedCommand Send(PatchRange range) =>
-        Compare(PatchProgram.Write, Find(range.WantedCopy), range.PresentCopy.Length > 0 ? Find(range.PresentCopy) : null, range.HasHashes ? [PatchProgram.HashesOption] : []);
+        range.PresentCopy.Length > 0
+            ? Compare(PatchProgram.Write, Find(range.WantedCopy), Find(range.PresentCopy), PatchProgram.HashesOption)
+            : Compare(PatchProgram.Write, Find(range.WantedCopy), later: null);
 
     public async Task<DataReply> AnswerAsync(DataCall call, CancellationToken cancel)
     {
