@@ -67,7 +67,13 @@ public sealed class ProtectionTests
     [InlineData(false, true, 10, "is too full for a standby, and the writes since the last sync are lost")]
     [InlineData(false, false, 12, "no flushed write is lost. Each flush of new waits for a round trip of 12 ms")]
     [InlineData(false, false, 12, "not certain, because the round trip between the nodes is 12 ms", 30_000)]
-    public void A_plan_promises_no_mirror_that_the_nodes_cannot_keep(bool lacksFuse, bool isFull, int roundTripMs, string inPlan, int? maxLossMs = null)
+    public void A_plan_promises_no_mirror_that_the_nodes_cannot_keep(
+        bool lacksFuse,
+        bool isFull,
+        int roundTripMs,
+        string inPlan,
+        int? maxLossMs = null
+    )
     {
         var (state, view) = (_cluster.State, ClusterView.Create(TimeSpan.Zero));
         var nodes = state.Nodes.Active.Select(node => node.Id).ToList();
@@ -89,7 +95,10 @@ public sealed class ProtectionTests
 
         Assert.Contains(
             inPlan,
-            string.Join(' ', loss.Describe(state.Running.Components["blog"].Spec with { Name = "new", StandbyMaxLossMs = maxLossMs })),
+            string.Join(
+                ' ',
+                loss.Describe(state.Running.Components["blog"].Spec with { Name = "new", StandbyMaxLossMs = maxLossMs })
+            ),
             StringComparison.Ordinal
         );
     }

@@ -86,7 +86,11 @@ public sealed class SlowStandbyTests
 
     private sealed class SimulatedLink(int uploads, int roundTripMs = 5)
     {
-        private readonly FlowControl _flow = new(stream: 1) { Record = new SyncRecord(Epoch: 1, Stream: 1, InSync: true), RoundTripMs = roundTripMs };
+        private readonly FlowControl _flow = new(stream: 1)
+        {
+            Record = new SyncRecord(Epoch: 1, Stream: 1, InSync: true),
+            RoundTripMs = roundTripMs,
+        };
         private readonly long[] _uploadPositions = new long[uploads];
         private readonly Queue<long> _acknowledgements = new(new long[roundTripMs]);
         private (long Position, long SinceMs) _commit;

@@ -37,7 +37,11 @@ internal static class NodeDecommission
                 $"{node} is removed permanently: its certificate is revoked, and it can rejoin only with a new token.{stranded.Warning}"
             );
             var addresses = await DelegatedName.TryReadAsync(call);
-            if (!call.Value(acceptLoss) && !call.Value(force) && await StandbyHandover.RunAsync(call, stranded.Node, stranded.Standbys))
+            if (
+                !call.Value(acceptLoss)
+                && !call.Value(force)
+                && await StandbyHandover.RunAsync(call, stranded.Node, stranded.Standbys)
+            )
             {
                 stranded = await StrandedHomes.Find(call, node);
             }

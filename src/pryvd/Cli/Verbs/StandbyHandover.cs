@@ -20,7 +20,9 @@ internal static class StandbyHandover
     public static async Task<bool> RunAsync(Call call, Pryv.V1.Node? node, IReadOnlyList<string> standbys)
     {
         // A drained node may have copies that are being replaced, and are no longer listed as standbys.
-        var isNeeded = node is { State: "draining", Cordoned: true } || (standbys.Count > 0 && node?.State is "ready" or "draining" or "maintenance");
+        var isNeeded =
+            node is { State: "draining", Cordoned: true }
+            || (standbys.Count > 0 && node?.State is "ready" or "draining" or "maintenance");
         if (!isNeeded)
         {
             return false;

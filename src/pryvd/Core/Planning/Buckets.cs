@@ -371,9 +371,8 @@ internal static class Buckets
                     input.StandbyOf(assignment),
                     input.View.SilenceOf(assignment.Node, input.Now),
                     input.TimeMs
-                ) =>
-                $"the standby on node {input.NameOf(standbyNode)} {DescribeExcessLoss(input, assignment)}. Start the "
-                    + $"machine, or accept the loss of {LossOf(input, assignment)} with 'pryvd component failover {assignment.Instance}'",
+                ) => $"the standby on node {input.NameOf(standbyNode)} {DescribeExcessLoss(input, assignment)}. Start the "
+                + $"machine, or accept the loss of {LossOf(input, assignment)} with 'pryvd component failover {assignment.Instance}'",
             ({ } standbyNode, HomePolicy.Standby)
                 when Standbys.ShortestFailoverDelay(input.State, assignment) < Standbys.FailoverDelay(input.State, assignment) =>
                 $"the instance fails over to its standby on node {input.NameOf(standbyNode)} at once if that standby was "

@@ -69,7 +69,11 @@ internal sealed class Members(NodeHost host, QuorumGate quorum)
         var node = session.Store.Read().State.Nodes.Find(name)
             ?? throw Errors.NotFound($"The cluster has no node {name}; see 'pryvd node list'.");
         var reply = new WriteReply { Index = node.Changed.Value };
-        var standbys = session.Store.Read().State.Running.Assignments.StandbysOn(node.Id).Select(item => $"{item.Instance}").ToList();
+        var standbys = session
+            .Store.Read()
+            .State.Running.Assignments.StandbysOn(node.Id)
+            .Select(item => $"{item.Instance}")
+            .ToList();
         if (!node.IsRemoved)
         {
             _leaving[node.Id] = true;

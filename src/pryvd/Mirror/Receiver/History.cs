@@ -178,7 +178,10 @@ internal sealed class History(Descriptor folder) : IDisposable
             foreach (var name in trash.Names())
             {
                 var inode = ulong.Parse(name, CultureInfo.InvariantCulture);
-                if (name.StartsWith(LinkedPrefix, StringComparison.Ordinal) || (isAfterCrash && trash.Find(name) is { Type: not FileType.Folder, Links: > 1 }))
+                if (
+                    name.StartsWith(LinkedPrefix, StringComparison.Ordinal)
+                    || (isAfterCrash && trash.Find(name) is { Type: not FileType.Folder, Links: > 1 })
+                )
                 {
                     linked.TryAdd(inode, []);
                 }

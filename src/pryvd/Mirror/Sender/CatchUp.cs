@@ -173,7 +173,9 @@ internal sealed class CatchUp(
         }
 
         // A receiver of release 0.9 ignores the last field, and finds no hashes beyond the end of the file.
-        link.Send(Link.Begin(MessageKind.HashRange).WriteText(compared.Counterpart!.Path).Write(compared.StandbyBytes).Write(true));
+        link.Send(
+            Link.Begin(MessageKind.HashRange).WriteText(compared.Counterpart!.Path).Write(compared.StandbyBytes).Write(true)
+        );
         var reply = new ByteReader(Receive());
         if (reply.Rest.IsEmpty)
         {
@@ -189,7 +191,10 @@ internal sealed class CatchUp(
             }
         }
 
-        return compared with { Ranges = ranges };
+        return compared with
+        {
+            Ranges = ranges,
+        };
     }
 
     /// <summary>Yields the standby's hashes for each range of each file.</summary>

@@ -163,7 +163,8 @@ internal sealed class FlowControl(long stream)
             || IsEnding
             || Standby?.Phase == ReceiverPhase.CatchingUp
             || (Standby is not null && !_agreement.IsStandbyCertain);
-        return _agreement.NextRequest(hasAllFlushes: isKeepingUp && Standby?.Durable >= _confirmedAlone,
+        return _agreement.NextRequest(
+            hasAllFlushes: isKeepingUp && Standby?.Durable >= _confirmedAlone,
             mustLeave,
             mustContinueAlone: IsEnding || (isCallWaiting && !isKeepingUp)
         );

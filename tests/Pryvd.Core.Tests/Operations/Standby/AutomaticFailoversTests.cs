@@ -29,7 +29,14 @@ public sealed class AutomaticFailoversTests
         var world = new PlanWorld();
         world.AddNode("n1", new NodeCapacity(8_000, 8_000));
         world.AddNode("n2", new NodeCapacity(8_000, 8_000));
-        world.PutComponent(TestSpec.Create("db", 1, HomePolicy.Standby) with { StandbyMs = standbyMs, StandbyAfterMs = afterMs, StandbyMaxLossMs = 300_000 });
+        world.PutComponent(
+            TestSpec.Create("db", 1, HomePolicy.Standby) with
+            {
+                StandbyMs = standbyMs,
+                StandbyAfterMs = afterMs,
+                StandbyMaxLossMs = 300_000,
+            }
+        );
         world.Settle();
         var assignment = world.State.Running.Assignments.Find(new InstanceId("db", 0))!;
         var lastContactMs = world.Input.TimeMs + 1_000_000;

@@ -77,7 +77,8 @@ public static class AutomaticFailovers
 
     private static bool HasLostData(ClusterState state, Assignment assignment, long timeMs) =>
         state.Running.StatusOf(assignment) is { State: InstanceState.DataLost } lost
-        && timeMs - state.PastMs(lost.SinceMs) >= DelayOf(state, assignment, assignment.History.Sync.HasAllWrites).TotalMilliseconds;
+        && timeMs - state.PastMs(lost.SinceMs)
+            >= DelayOf(state, assignment, assignment.History.Sync.HasAllWrites).TotalMilliseconds;
 
     private static TimeSpan DelayOf(ClusterState state, Assignment assignment, bool isStandbyCurrent) =>
         isStandbyCurrent ? Standbys.ShortestFailoverDelay(state, assignment) : Standbys.FailoverDelay(state, assignment);

@@ -408,7 +408,13 @@ internal sealed class MirrorSenders(
         var relay = RelayOf(instance);
         for (var deadline = Deadline.In(Timeout); Find(instance)?.History.Sync is { HasAllWrites: true } sync; )
         {
-            if (!await relay.TryRecordAsync(new SyncRecord(sync.Epoch, sync.Stream, InSync: false), "its data was restored", cancel))
+            if (
+                !await relay.TryRecordAsync(
+                    new SyncRecord(sync.Epoch, sync.Stream, InSync: false),
+                    "its data was restored",
+                    cancel
+                )
+            )
             {
                 await WaitAsync(deadline, "no leader has recorded that the standby lacks the restored data", cancel);
             }

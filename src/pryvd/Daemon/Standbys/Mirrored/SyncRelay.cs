@@ -70,7 +70,11 @@ internal sealed class SyncRelay(ClusterSession session, LeaderCalls leader, Inst
                 monitor.Note(instance, status);
                 if (
                     status.Request is { } wanted
-                    && !await TryRecordAsync(patch.Exists ? wanted with { IsIntact = !wanted.InSync } : wanted, status.Error, cancel)
+                    && !await TryRecordAsync(
+                        patch.Exists ? wanted with { IsIntact = !wanted.InSync } : wanted,
+                        status.Error,
+                        cancel
+                    )
                 )
                 {
                     await Task.Delay(RetryDelay, TimeProvider.System, cancel);
@@ -94,7 +98,8 @@ internal sealed class SyncRelay(ClusterSession session, LeaderCalls leader, Inst
             return false;
         }
 
-        var fallsBehind = command is { InSync: false, Intact: false, Stream: not 0 } && Assignment?.History.Sync.HasAllWrites == true;
+        var fallsBehind =
+            command is { InSync: false, Intact: false, Stream: not 0 } && Assignment?.History.Sync.HasAllWrites == true;
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         timeout.CancelAfter(RequestTimeout);
         try

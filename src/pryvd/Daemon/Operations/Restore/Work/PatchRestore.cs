@@ -112,7 +112,11 @@ internal sealed partial class PatchRestore(AgentContext context, Job job, Assign
         {
             string? folder = null;
             await ApplyAsync(previous with { IsReturned = true }, point => folder = KeepReplaced(point), cancel);
-            return CopyCatalog.Create(context.Session).Scan().FirstOrDefault(copy => $"{context.Self.Paths.Homes}/{copy.Folder}" == folder)?.Id;
+            return CopyCatalog
+                .Create(context.Session)
+                .Scan()
+                .FirstOrDefault(copy => $"{context.Self.Paths.Homes}/{copy.Folder}" == folder)
+                ?.Id;
         }
 
         var tried = await KeepPresentAsync(CatchUpTimeout, cancel);
@@ -212,7 +216,12 @@ internal sealed partial class PatchRestore(AgentContext context, Job job, Assign
         cancel.ThrowIfCancellationRequested();
         if (end is not { ExitCode: 0 })
         {
-            context.Session.Context.Logger.LogWarning("Job {Job} continues without '{Step}': {Reason}", job.Id, arguments[0], end?.LastWords);
+            context.Session.Context.Logger.LogWarning(
+                "Job {Job} continues without '{Step}': {Reason}",
+                job.Id,
+                arguments[0],
+                end?.LastWords
+            );
         }
 
         return end is { ExitCode: 0 };

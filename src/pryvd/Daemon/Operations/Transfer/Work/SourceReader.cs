@@ -20,7 +20,13 @@ internal sealed class SourceReader(IHomeSource source, CopyProgress? progress)
     /// <returns>The exit status of the remote process.</returns>
     /// <exception cref="WorkException">The node rejects the request, its process fails repeatedly, or it is unreachable for too
     /// long.</exception>
-    public Task<StreamEnd> ReadAsync(string streamName, Func<Stream> open, TimeSpan retryTimeout, CancellationToken cancel, byte[]? input = null) =>
+    public Task<StreamEnd> ReadAsync(
+        string streamName,
+        Func<Stream> open,
+        TimeSpan retryTimeout,
+        CancellationToken cancel,
+        byte[]? input = null
+    ) =>
         RetryAsync(
             async () =>
             {
