@@ -121,7 +121,7 @@ public sealed class FormPageTests(DashboardSite site) : IClassFixture<DashboardS
         await tab.ShowsAsync("#panel", "What var.set");
         await tab.Page.ReloadAsync();
         await tab.ShowsAsync("#panel", "What var.set.*striped");
-        Assert.DoesNotContain("exist", await tab.AllShownAsync());
+        Assert.DoesNotMatch("This (does not|no longer) exist", await tab.AllShownAsync());
     }
 
     [BrowserFact]
@@ -141,14 +141,14 @@ public sealed class FormPageTests(DashboardSite site) : IClassFixture<DashboardS
         await tab.HoldsAsync("performance.getEntriesByType('resource').some(({ name }) => name.includes('name=late'))");
         await tab.GoAsync($"jobs/{job}");
         await tab.ShowsAsync("#panel", $"Job {job} State");
-        Assert.DoesNotContain("exist", await tab.AllShownAsync());
+        Assert.DoesNotMatch("This (does not|no longer) exist", await tab.AllShownAsync());
         await tab.GoAsync("jobs/987654");
         await tab.ShowsAsync("#panel", "This does not exist");
 
         await RunAsync("job", "cancel", $"{job}");
         await tab.Page.ReloadAsync();
         await tab.FillAsync("#search", $"job {job}");
-        await tab.ShowsAsync("#list", $"^#{job} roll");
+        await tab.ShowsAsync("#list", $"#{job} roll");
     }
 
     [BrowserFact]

@@ -85,6 +85,10 @@ public sealed class OutagePageTests(ITestOutputHelper output) : AlertClusterTest
         var inSync = $@"The standby has every flushed write\. Standby in sync, on {standby.Name}";
         await tab.ShowsAsync(Safety, inSync);
 
+        // A machine without power closes no connection. Its silence is all that the others notice at first.
+        standby.Pause();
+        await tab.HoldsAsync(@"[...shown].some(line => /every flushed write\. This was last confirmed \d+ s ago/.test(line))");
+        await tab.PictureAsync("standby-silent");
         NodeProcesses.KillAll(standby);
         await tab.ShowsAsync(Safety, $"All its data would be lost.* Standby not in sync, on {standby.Name}");
         await tab.PictureAsync("standby-off");

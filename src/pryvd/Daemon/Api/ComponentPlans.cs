@@ -60,6 +60,7 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop, NodeHost host
         {
             if (ComponentMessages.StandbyOf(input.State, assignment, input.StandbyOf(assignment)) is { } standby)
             {
+                standby.SilentMs = (long)input.View.SilenceOf(assignment.Standby!.Value, input.Now).TotalMilliseconds;
                 standbys[$"{assignment.Instance}"] = standby;
             }
         }

@@ -115,7 +115,7 @@ export class Panel {
   // The summary of a project is drawn on its own, because it may contain an age.
   #updateFacts(kind, id, found) {
     const nodes = [...this.#cluster.nodes.values()].map(nodeWord);
-    const look = JSON.stringify([kind === 'component' ? { ...found, summary: undefined, safety: undefined } : found, kind === 'node' ? this.#cluster.instancesOf.get(id) : nodes], withoutStandbys);
+    const look = JSON.stringify([kind === 'component' ? { ...found, summary: undefined, safety: undefined } : found, kind === 'node' ? this.#cluster.instancesOf.get(id) : nodes, this.#cluster.status?.quorum], withoutStandbys);
     if (look !== this.#look) {
       this.#look = look;
       if (TITLE[kind]) {
@@ -445,7 +445,7 @@ const stated = (kind, text) => h('span', {}, mark(kind), text);
 function instances(all, cluster, linkTo, end) {
   const shown = [...all].sort(worstFirst).slice(0, MAX_INSTANCES);
   return [
-    h('h3', {}, count(all.length, 'instance')),
+    h('h3', {}, count(all.length, 'instance'), cluster.status?.quorum === false ? ', as last known' : ''),
     h('ul', {}, shown.map(instance => h('li', {}, h('a', { href: linkTo(`instance:${instance.id}`) },
       mark(instance.summary.level), h('b', {}, instance.id), h('span', {}, `${hasProblem(instance) && instance.summary.text ? '' : instance.summary.state} ${instance.role}`.trim()), h('span', { 'data-why': instance.id }), h('span', { 'data-used-by': instance.id }), h('span', {}, end(instance)))))),
     all.length > shown.length ? h('p', { class: 'note' }, `${count(all.length - shown.length, 'more', 'more')}: search for them among the nodes.`) : '',

@@ -118,6 +118,7 @@ function problems(cluster, search, isSearch) {
   const lost = [...cluster.nodes.values()].filter(node => ['dead', 'unreachable'].includes(node.state));
   const causes = Map.groupBy(alerts, alert => lost.find(node => followsFrom(cluster, alert, node)));
   const subjects = new Set(alerts.filter(alert => ['instance', 'run'].includes(alert.kind)).map(alert => alert.subject));
+  alerts.flatMap(alert => alert.instances).forEach(id => subjects.add(`instance/${id}`));
   const instances = [...cluster.components.values()].filter(component => component.summary.state !== 'unknown').flatMap(component => component.instances)
     .filter(instance => hasProblem(instance) && !subjects.has(`instance/${instance.id}`) && !lost.some(node => node.name === instance.node));
   const all = [
