@@ -46,7 +46,8 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
         bool needsYes = false,
         bool isVerbose = true,
         ComposeSelection? selection = null,
-        ConflictChoice? choice = null
+        ConflictChoice? choice = null,
+        bool mayClosePorts = false
     )
     {
         var sources = new List<(string Path, string Yaml)>();
@@ -71,6 +72,7 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
             running: null,
             selection,
             choice ?? ConflictChoice.None,
+            mayClosePorts,
             [.. others.Select(file => file.Path)]
         );
         ProjectFile.PrintNotes(call, project);

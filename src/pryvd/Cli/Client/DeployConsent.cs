@@ -5,7 +5,14 @@ namespace Pryvd.Cli.Client;
 
 /// <summary>What the user has allowed a deploy of a compose project to do. Each risk has its own flag.</summary>
 /// <param name="Yes">Answers only the ordinary question.</param>
-internal sealed record DeployConsent(bool Yes, bool WithoutData, bool Replace, bool UnsetSecrets, bool ShareSecrets)
+internal sealed record DeployConsent(
+    bool Yes,
+    bool WithoutData,
+    bool Replace,
+    bool UnsetSecrets,
+    bool ShareSecrets,
+    bool ClosePorts
+)
 {
     public sealed class Options
     {
@@ -26,8 +33,12 @@ internal sealed record DeployConsent(bool Yes, bool WithoutData, bool Replace, b
         {
             Description = "Give a namespace passwords and keys that production also has",
         };
+        private readonly Option<bool> _closePorts = new("--close-ports")
+        {
+            Description = "Close the open ports whose routes the proxy serves",
+        };
 
-        public IEnumerable<Option> All => [_withoutData, _replace, _unsetSecrets, _shareSecrets, _yes];
+        public IEnumerable<Option> All => [_withoutData, _replace, _unsetSecrets, _shareSecrets, _closePorts, _yes];
 
         public DeployConsent Read(Call call) =>
             new(
@@ -35,7 +46,8 @@ internal sealed record DeployConsent(bool Yes, bool WithoutData, bool Replace, b
                 call.Value(_withoutData),
                 call.Value(_replace),
                 call.Value(_unsetSecrets),
-                call.Value(_shareSecrets)
+                call.Value(_shareSecrets),
+                call.Value(_closePorts)
             );
     }
 }

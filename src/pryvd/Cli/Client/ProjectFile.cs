@@ -51,7 +51,16 @@ internal sealed record ProjectFile(string Project, ComponentSpec Spec, Component
             return new ProjectFile(spec.Name, spec, loaded);
         }
 
-        var (imported, secrets) = await ImportedAsync(call, path, text, running, selection: null, choice: null, others);
+        var (imported, secrets) = await ImportedAsync(
+            call,
+            path,
+            text,
+            running,
+            selection: null,
+            choice: null,
+            mayClosePorts: false,
+            others
+        );
         PrintNotes(call, imported);
         var files = await ComponentFiles.FromSources(
             call,
@@ -83,6 +92,7 @@ internal sealed record ProjectFile(string Project, ComponentSpec Spec, Component
         ContainerSettingsLookup? running,
         ComposeSelection? selection,
         ConflictChoice? choice,
+        bool mayClosePorts,
         params string[] others
     )
     {
@@ -94,6 +104,7 @@ internal sealed record ProjectFile(string Project, ComponentSpec Spec, Component
         {
             IsTakenOver = running is not null,
             IsApplied = true,
+            MayClosePorts = mayClosePorts,
             IsInNamespace = call.IsOutsideDefaultNamespace,
             Namespace = call.IsOutsideDefaultNamespace ? call.Namespace! : "",
             Domain = space?.Domain ?? "",

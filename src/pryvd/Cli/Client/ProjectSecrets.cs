@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using Grpc.Core;
 using Pryv.V1;
 using Pryvd.Cli.Folders;
+using Pryvd.Hosting;
 using Pryvd.Model;
 using Pryvd.Model.Namespaces;
 using Pryvd.Planning;
@@ -50,7 +51,11 @@ internal sealed record ProjectSecrets(string Component, IReadOnlyDictionary<stri
             return (project, None);
         }
 
-        environment = environment with { ClusterKeys = await FindInClusterAsync(call, project.Unset) };
+        environment = environment with
+        {
+            ClusterKeys = await FindInClusterAsync(call, project.Unset),
+            HasProxy = project.PublishesRoutedPort && await HasProxyAsync(call),
+        };
         var known = await ExistingProject.LoadAsync(call, call.Qualify(project.Name), existing =>
             import(existing.AddTo(environment))
         );
@@ -202,6 +207,12 @@ internal sealed record ProjectSecrets(string Component, IReadOnlyDictionary<stri
         }
 
         return found;
+    }
+
+    private static async Task<bool> HasProxyAsync(Call call)
+    {
+        var found = await Task.WhenAll(FrontDoorFile.Components.Select(name => new ProjectServices(call, name).FindAsync()));
+        return Array.TrueForAll(found, component => component is not null);
     }
 
     private static string ScopeOf(string component) => $"{VarScope.ForComponent(component)}";

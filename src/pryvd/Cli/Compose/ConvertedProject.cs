@@ -26,7 +26,8 @@ internal sealed class ConvertedProject
     public static async Task<ConvertedProject> LoadAsync(
         LocalProject local,
         IEnumerable<string> enabled,
-        ConflictChoice? choice = null
+        ConflictChoice? choice = null,
+        bool mayClosePorts = false
     )
     {
         var selection = local.Selection with { EnabledServices = local.Model.WithDependencies(enabled) };
@@ -37,6 +38,7 @@ internal sealed class ConvertedProject
             running: null,
             selection,
             choice,
+            mayClosePorts,
             [.. selection.Files.Skip(1)]
         );
         return new ConvertedProject(local, secrets);

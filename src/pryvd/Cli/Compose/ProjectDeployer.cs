@@ -21,10 +21,10 @@ internal sealed record ProjectDeployer(LocalProject Project, ImageOptions Images
         var call = Project.Call;
         var before = (await Project.Services.FindAsync())?.Component;
         var deployed = before is null ? [] : ProjectServices.NamesIn(before);
-        var converted = await ConvertedProject.LoadAsync(Project, updated.Union(deployed), Choice);
+        var converted = await ConvertedProject.LoadAsync(Project, updated.Union(deployed), Choice, Consent.ClosePorts);
         if (before is null && await new VolumeRemover(Project).FinishAsync(converted.Applied.Existing))
         {
-            converted = await ConvertedProject.LoadAsync(Project, updated, Choice);
+            converted = await ConvertedProject.LoadAsync(Project, updated, Choice, Consent.ClosePorts);
         }
 
         ProjectFile.PrintNotes(call, converted.Imported);

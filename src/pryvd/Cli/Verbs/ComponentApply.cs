@@ -101,7 +101,8 @@ internal static class ComponentApply
                 needsYes,
                 call.Value(verbose),
                 selection,
-                new ConflictChoice(call.Value(prefer))
+                new ConflictChoice(call.Value(prefer)),
+                mayClosePorts: consent.ClosePorts || (!consent.Yes && call.Terminal.CanPrompt)
             );
             if (loaded.Secrets.Project is { } project)
             {

@@ -3,6 +3,7 @@ using Pryv.V1;
 using Pryvd.Agent.Artifacts;
 using Pryvd.Agent.Images;
 using Pryvd.Commands;
+using Pryvd.Hosting;
 using Pryvd.Model;
 using Pryvd.Model.Namespaces;
 using Pryvd.Operations;
@@ -48,6 +49,7 @@ internal sealed class ComposeRequests(ProjectWrites projects, ArtifactService ar
             IsApplied = true,
             IsInNamespace = space != NamespaceName.Default,
             Namespace = space == NamespaceName.Default ? "" : space,
+            HasProxy = FrontDoorFile.Components.All(state.Running.Components.ContainsKey),
             Domain = state.Settings.Namespaces.GetValueOrDefault(space)?.Domain ?? "",
             NamespaceVariables = VarResolution.KeysOfNamespace(state.Vars, space),
             ClusterKeys =

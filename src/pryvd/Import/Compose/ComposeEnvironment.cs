@@ -82,6 +82,12 @@ public sealed record ComposeEnvironment(Func<string, string?> Variable, Func<str
     /// <summary>The name of that namespace, whose file <c>.env.NAME</c> takes precedence over <c>.env</c>. Empty for default.</summary>
     internal string Namespace { get; init; } = "";
 
+    /// <summary>Whether the built-in proxy serves the project's routes, so that their ports need not be open to the outside.</summary>
+    internal bool HasProxy { get; init; }
+
+    /// <summary>Whether a person agrees, or will be asked, before a port closes that is open now.</summary>
+    internal bool MayClosePorts { get; init; }
+
     /// <summary>The domain below which the project's namespace moves its host names, or empty.</summary>
     public string Domain { get; init; } = "";
 

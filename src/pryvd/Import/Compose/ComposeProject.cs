@@ -122,6 +122,7 @@ public static partial class ComposeProject
         )
         {
             Details = details,
+            PublishesRoutedPort = project.PublishesRoutedPort,
             Sources = project.Sources,
             NodeFolders = ExtensionKeys.NodeFoldersOf(root),
             Unset = interpolator.Unset,

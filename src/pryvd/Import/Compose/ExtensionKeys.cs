@@ -80,6 +80,14 @@ internal static class ExtensionKeys
             .Where(port => (own!.Find("ports") as YamlMap)?.Find(port) is null);
     }
 
+    /// <summary>Returns the names of the ports to which the project's routes lead, except those of private routes.</summary>
+    internal static IEnumerable<string> PublicRoutePorts(ComposeSection project) =>
+        (((project.Peek(ExtensionKey) as YamlMap)?.Find("routes") as YamlMap)?.Entries ?? [])
+            .Where(route => route.Value is not YamlMap keys || ComposeUnits.Flag(keys.Text("private")) != true)
+            .Select(route => route.Value is YamlMap map ? map.Find("port") : route.Value)
+            .OfType<YamlText>()
+            .Select(port => port.Value);
+
     private static YamlMap Merge(YamlMap lower, YamlMap upper, int depth) =>
         depth == 0
             ? upper

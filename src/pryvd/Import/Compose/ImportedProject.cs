@@ -39,6 +39,9 @@ public sealed record ImportedProject(
     /// <summary>The images that the caller must build. Empty unless <see cref="ComposeEnvironment.BuildsImages"/>.</summary>
     public IReadOnlyList<ServiceBuild> Builds { get; init; } = [];
 
+    /// <summary>Whether the result depends on <see cref="ComposeEnvironment.HasProxy"/>.</summary>
+    internal bool PublishesRoutedPort { get; init; }
+
     internal IReadOnlyList<ImportedService> Details { get; init; } = [];
 
     /// <inheritdoc cref="ProjectFolders.Sources"/>

@@ -27,6 +27,9 @@ internal sealed class ProjectComponent(
     /// <summary>The updated project record, which maps volumes to data folders. Available after <see cref="Write"/>.</summary>
     public ProjectRecord Record => _folders.Names.ToRecord();
 
+    /// <summary>Whether a route leads to a port that is also published. Available after <see cref="Write"/>.</summary>
+    public bool PublishesRoutedPort { get; private set; }
+
     public string Write()
     {
         var component = new ComponentFileWriter();
@@ -38,6 +41,8 @@ internal sealed class ProjectComponent(
 
         var ports = new ProjectPorts(services);
         ports.AddExposed(ExtensionKeys.UndeclaredRoutePorts(document));
+        PublishesRoutedPort =
+            !environment.IsInNamespace && ports.CloseRouted(ExtensionKeys.PublicRoutePorts(document), environment);
         ports.Write(component, opensFreePorts: !environment.IsInNamespace);
         var (others, networks) = (
             new ServiceGraph(services),

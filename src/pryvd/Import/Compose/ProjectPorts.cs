@@ -1,4 +1,5 @@
 using System.Globalization;
+using Pryvd.Model.Projects;
 
 namespace Pryvd.Specs.Compose;
 
@@ -62,6 +63,44 @@ internal sealed class ProjectPorts
                 )
             );
         }
+    }
+
+    /// <summary>
+    /// Closes the published ports behind the proxy, which would bypass its HTTPS and logins. A port that is open now stays so
+    /// until a person agrees.
+    /// </summary>
+    /// <param name="routed">The ports of the routes under x-pryvd.</param>
+    /// <returns>Whether the project has such a port if there is a proxy.</returns>
+    public bool CloseRouted(IEnumerable<string> routed, ComposeEnvironment environment)
+    {
+        var names = routed.Concat(_routes.Select(route => route.Port)).ToHashSet(StringComparer.Ordinal);
+        var exposed = _published.FindAll(open =>
+            open is { Protocol: "tcp", IsLocal: false, Port: { Published: not null, Public: null } } && names.Contains(open.Name)
+        );
+        var deployed = environment.Versions.Take(1).SelectMany(version => version.WithAllParts().Ports).ToList();
+        foreach (var open in environment.HasProxy ? exposed : [])
+        {
+            var before = deployed.FindAll(port => port.Part == open.Service.Name && port.Inside == open.Port.Number);
+            var staysOpen = !environment.MayClosePorts && (environment.IsTakenOver || before.Exists(port => port.IsPublic));
+            if (!staysOpen)
+            {
+                _published[_published.IndexOf(open)] = open with { IsClosed = true };
+            }
+
+            if (staysOpen || before.Count == 0 || before.Exists(port => port.IsPublic))
+            {
+                var effect = staysOpen
+                    ? "is open to the outside, and bypasses the proxy's HTTPS and logins. A deploy with --close-ports closes it"
+                    : "will be closed to the outside, because the proxy serves its route";
+                open.Service.Keys.AddNote(
+                    open.Port.At,
+                    "ports",
+                    $"port {open.Port.Number} of '{open.Service.Name}' {effect}. 'x-pryvd: {{ public: true }}' in the port's long syntax keeps it open"
+                );
+            }
+        }
+
+        return exposed.Count > 0;
     }
 
     public void Write(ComponentFileWriter component, bool opensFreePorts)
@@ -216,6 +255,8 @@ internal sealed class ProjectPorts
         /// <summary>Comma-separated bind addresses; empty for all.</summary>
         public string Address { get; init; } = "";
 
+        public bool IsClosed { get; init; }
+
         public IEnumerable<(string Key, string Value)> Entries(bool opensFreePorts)
         {
             yield return ("part", Service.Name);
@@ -238,14 +279,14 @@ internal sealed class ProjectPorts
             {
                 yield return ("address", Address);
             }
-            else if (Port is { IsEphemeral: true, Public: null } && opensFreePorts)
+            else if (Port is { IsEphemeral: true, Public: null } && opensFreePorts && !IsClosed)
             {
                 // Compose publishes this port on a random free host port, so the port has no fixed number on the node. Mark it as
                 // public, because pryvd's private network would otherwise block such a port.
                 yield return ("public", "true");
             }
 
-            if (Port.Public is { } exposure)
+            if ((IsClosed ? "false" : Port.Public) is { } exposure)
             {
                 yield return ("public", exposure);
             }

@@ -179,7 +179,7 @@ public sealed class SuppliedValueTests
         return ComposeProject.Import("compose.yaml", FileOf(settings), environment);
     }
 
-    private static ComponentSpec SpecOf(ImportedProject project)
+    internal static ComponentSpec SpecOf(ImportedProject project)
     {
         var image = new ArtifactInfo(new string('0', 64), 0, $"sha256:{new string('0', 64)}");
         var (specs, faults) = SpecFiles.Read([
