@@ -17,7 +17,7 @@ public sealed class PasswordRollbackTests
 
     public PasswordRollbackTests()
     {
-        var secrets = "DB1 DB2 URL1 URL2 API1 API2"
+        var secrets = "DB1 DB2 URL1 URL2 API1 API2 sealed.MODE1 sealed.MODE2"
             .Split(' ')
             .Select(key => new VarWrite
             {
@@ -39,6 +39,16 @@ public sealed class PasswordRollbackTests
 
         Assert.Equal("API1 DB2 URL2", KeysAfterRollback(withData: false));
         Assert.Equal("API1 DB1 URL1", KeysAfterRollback(withData: true));
+    }
+
+    [Fact]
+    public void A_sealed_setting_that_changed_with_the_password_is_taken_back()
+    {
+        const string settings = "environment: { POSTGRES_PASSWORD: '${var.DB#}', MODE: '${var.sealed.MODE#}' }";
+        _cluster.Deploy(File(settings, database: 1, api: 1));
+        _cluster.Deploy(File(settings, database: 2, api: 1));
+
+        Assert.Equal("API1 DB2 URL2 sealed.MODE1", KeysAfterRollback(withData: false));
     }
 
     [Fact]

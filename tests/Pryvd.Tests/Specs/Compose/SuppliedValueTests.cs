@@ -1,3 +1,4 @@
+using Pryvd.Agent.Core;
 using Pryvd.Model.Components;
 using Pryvd.Specs;
 using Pryvd.Specs.Compose;
@@ -36,6 +37,14 @@ public sealed class SuppliedValueTests
             )
         );
     }
+
+    [Theory]
+    [InlineData("sealed.MODE", "production", "production")]
+    [InlineData("sealed.PORT", "8080", "8080")]
+    [InlineData("sealed.HOOK", "https://hooks/T0", "${var.sealed.HOOK}")]
+    [InlineData("DB_PASSWORD", "production", "${var.DB_PASSWORD}")]
+    public void Messages_keep_a_sealed_value_that_is_an_ordinary_word(string key, string value, string expected) =>
+        Assert.Equal(expected, Redactor.Create([KeyValuePair.Create($"\"{value}\"", $"var.{key}")]).Redact(value));
 
     [Fact]
     public void Values_that_the_cluster_interprets_stay_readable()
