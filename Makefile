@@ -303,6 +303,8 @@ else ifeq ($(firstword $(ARGS)),mariadb)
 	PRYVD=$(OUT)/publish/pryvd tests/Benchmarks/Mirror/mariadb.py $(OUT)/releases/0.8/pryvd $(wordlist 2,$(words $(ARGS)),$(ARGS))
 else ifeq ($(firstword $(ARGS)),costs)
 	PRYVD=$(OUT)/publish/pryvd tests/Benchmarks/Costs/costs.py $(wordlist 2,$(words $(ARGS)),$(ARGS))
+else ifeq ($(firstword $(ARGS)),proxy)
+	PRYVD=$(OUT)/publish/pryvd tests/Benchmarks/Proxy/compare.py $(wordlist 2,$(words $(ARGS)),$(ARGS))
 else ifeq ($(ARGS),patroni)
 	for product in patroni patroni-fast pryvd; do PRYVD=$(OUT)/publish/pryvd tests/postgres/patroni.py $$product || exit; done
 else

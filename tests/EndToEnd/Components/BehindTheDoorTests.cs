@@ -76,7 +76,7 @@ public sealed class BehindTheDoorTests(ITestOutputHelper output) : ClusterTest(o
             string.Concat(Applications.Append("ana").Select(name => $"10.77.0.1 {name}.example.com\n"))
         );
         Shell.Run("chmod", "711", Path.GetDirectoryName(_folder)!); // same mode as /var/lib
-        await File.WriteAllTextAsync($"{_folder}/https.yaml", await File.ReadAllTextAsync(ExampleTests.Example("https")));
+        await File.WriteAllTextAsync($"{_folder}/https.yaml", BuiltIn.Https());
         (await Nodes[0].Cli("var", "set", "https.email=ops@example.com", "https.behind=10.77.0.3")).Ok();
         (
             await Nodes[0]

@@ -46,7 +46,7 @@ public sealed class DoorTests(ITestOutputHelper output) : ClusterTest(output)
             await File.ReadAllTextAsync($"{folder}/site.pem") + await File.ReadAllTextAsync($"{folder}/key.pem")
         );
         File.Copy(Shell.Script("visits.py"), $"{folder}/visits.py", overwrite: true);
-        await File.WriteAllTextAsync($"{folder}/https.yaml", await File.ReadAllTextAsync(ExampleTests.Example("https")));
+        await File.WriteAllTextAsync($"{folder}/https.yaml", BuiltIn.Https());
         await File.WriteAllTextAsync(
             $"{folder}/visits.yaml",
             $$"""

@@ -97,11 +97,12 @@ internal sealed class PryvSite(TestCluster nodes, LabNetwork network, int machin
         }
 
         File.SetUnixFileMode(Path.Combine(Folder, "database.sh"), Executable);
+        await File.WriteAllTextAsync(Path.Combine(Folder, "https.yaml"), BuiltIn.Https());
         await RunAsync(
             "component",
             "apply",
             Path.Combine(Folder, "pryv.yaml"),
-            ExampleTests.Example("https"),
+            Path.Combine(Folder, "https.yaml"),
             "--yes",
             "--timeout",
             "5m"

@@ -1,10 +1,10 @@
 using EndToEnd.Faults.Lab;
-using Pryvd.Tests.House;
+using EndToEnd.Harness;
 using Xunit.Abstractions;
 
 namespace EndToEnd.Network;
 
-/// <summary>The proxy of examples/https in front of more instances than nginx could try one after the other.</summary>
+/// <summary>The built-in proxy in front of more instances than nginx could try one after the other.</summary>
 public sealed class UserRouteTests(ITestOutputHelper output) : NetworkTest(output, nodes: 1)
 {
     private const int Instances = 15;
@@ -46,7 +46,7 @@ public sealed class UserRouteTests(ITestOutputHelper output) : NetworkTest(outpu
             routes: { "{user}.example.com": http }
             """
         );
-        await ApplyAsync(await File.ReadAllTextAsync(Path.Combine(Repository.Root, "examples/https/https.yaml")));
+        await ApplyAsync(BuiltIn.Https());
         (await node.Cli("user", "add", "user14", "--to", "core/14")).Ok();
         await WaitForOutputAsync("14", () => Task.FromResult(Post("user14", "first")));
         File.Delete(log);

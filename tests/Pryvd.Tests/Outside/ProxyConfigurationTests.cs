@@ -1,7 +1,3 @@
-using System.Diagnostics;
-using System.Security.Cryptography;
-using System.Security.Cryptography.X509Certificates;
-using System.Text.Json.Nodes;
 using Pryvd.Agent.Core;
 using Pryvd.Agent.Files;
 using Pryvd.Alerts;
@@ -9,13 +5,13 @@ using Pryvd.Api;
 using Pryvd.Hosting;
 using Pryvd.Model;
 using Pryvd.Tests.Commands;
-using Pryvd.Tests.Identity;
 using Pryvd.Tests.Networking;
+using Pryvd.Tests.Outside.Proxy;
 
 namespace Pryvd.Tests.Outside;
 
 /// <summary>Renders the built-in proxy's files from routes that the log accepts.</summary>
-public sealed class ProxyConfigurationTests : IDisposable
+public sealed class ProxyConfigurationTests : IAsyncLifetime
 {
     private static readonly string[] Paths =
     [
@@ -32,26 +28,19 @@ public sealed class ProxyConfigurationTests : IDisposable
         "/-",
     ];
 
-    private readonly TemporaryFolder _folder = new();
-    private readonly NetworkWorld _world = new();
+    private readonly ProxySite _site = new();
 
-    public ProxyConfigurationTests()
+    private NetworkWorld World => _site.World;
+
+    public Task InitializeAsync()
     {
-        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        var now = DateTimeOffset.UtcNow;
-        using var certificate = new CertificateRequest("CN=a", key, HashAlgorithmName.SHA256).CreateSelfSigned(
-            now,
-            now.AddDays(1)
-        );
-        Set("cluster", "https.pem", $"{certificate.ExportCertificatePem()}\n{key.ExportPkcs8PrivateKeyPem()}");
-        _world.Ok(Make.Set("cluster", "pryvd.namespace.qa", """{"unconfined":true}"""));
-        _world.Ok(Make.Set("cluster", "pryvd.namespace.pr", """{"unconfined":true}"""));
-        var proxy = FrontDoorFile.Read().Split("\n---\n")[0];
-        _world.Run(proxy.Replace("count: each_node", "count: 2", StringComparison.Ordinal), "n1", "n2");
+        World.Ok(Make.Set("cluster", "pryvd.namespace.qa", """{"unconfined":true}"""));
+        World.Ok(Make.Set("cluster", "pryvd.namespace.pr", """{"unconfined":true}"""));
         Run("shop", "shop.example: http");
+        return Task.CompletedTask;
     }
 
-    public void Dispose() => _folder.Dispose();
+    public async Task DisposeAsync() => await _site.DisposeAsync();
 
     [ProgramFact("nginx")]
     [Trait("Length", "Slow")]
@@ -66,8 +55,8 @@ public sealed class ProxyConfigurationTests : IDisposable
             var configuration = await RenderAsync();
 
             Assert.Contains("server_name shop.example;", configuration, StringComparison.Ordinal);
-            Assert.Contains("upstream others {", configuration, StringComparison.Ordinal);
-            await RequireValidAsync(configuration);
+            await using var proxy = new RunningProxy();
+            await _site.StartFirstAsync(proxy);
         }
     }
 
@@ -86,7 +75,7 @@ public sealed class ProxyConfigurationTests : IDisposable
         Assert.Contains("server_name shop.example;", configuration, StringComparison.Ordinal);
         Assert.Contains("server_name z.pr.example;", configuration, StringComparison.Ordinal);
         Assert.Contains("server_name a1.qa.example;", configuration, StringComparison.Ordinal);
-        Assert.Equal("namespace/qa", Assert.Single(OmittedRoutes.Collect(_world.State)).Subject);
+        Assert.Equal("namespace/qa", Assert.Single(OmittedRoutes.Collect(World.State)).Subject);
     }
 
     [Theory]
@@ -98,7 +87,7 @@ public sealed class ProxyConfigurationTests : IDisposable
     {
         var file = new Pryv.V1.ComponentFile { Name = "web.yaml", Yaml = Yaml("web", $"{HostOf(hostLength)}{path}: http") };
 
-        var failure = Record.Exception(() => Pryvd.Operations.SpecCompiler.Compile(_world.State, [file], previous: null, "qa"));
+        var failure = Record.Exception(() => Pryvd.Operations.SpecCompiler.Compile(World.State, [file], previous: null, "qa"));
 
         Assert.Equal(isAccepted, failure is null);
         Assert.Contains("cannot be served", failure?.Message ?? "cannot be served", StringComparison.Ordinal);
@@ -110,27 +99,46 @@ public sealed class ProxyConfigurationTests : IDisposable
         Run("_qa_web", "qa.example: http");
         Run("_pr_web", "pr.example: http");
         string[] hosts = ["qa.example", "pr.example", "shop.example"];
-        Array.ForEach(hosts, host => Set("namespace/qa", $"https.login.{host}", "ana:secret"));
+        Array.ForEach(hosts, host => _site.Set("namespace/qa", $"https.login.{host}", "ana:secret"));
 
         var configuration = await RenderAsync();
 
         Assert.Equal(
             ["qa.example"],
-            hosts.Where(host => configuration.Contains($"default \"{host}\";", StringComparison.Ordinal))
+            hosts.Where(host => configuration.Contains($"if ($host = \"{host}\")", StringComparison.Ordinal))
         );
         Assert.Equal(
             ["qa.example"],
             hosts.Where(host =>
-                FrontDoorVars.FindWarning(_world.State, new VarName(VarScope.ForNamespace("qa"), $"https.login.{host}")) is null
+                FrontDoorVars.FindWarning(World.State, new VarName(VarScope.ForNamespace("qa"), $"https.login.{host}")) is null
             )
         );
+    }
+
+    [Theory]
+    [InlineData("cluster", "shop.example", true)]
+    [InlineData("cluster", "SHOP.example.", true)]
+    [InlineData("cluster", "admin.qa.example", true)]
+    [InlineData("namespace/qa", "admin.qa.example", true)]
+    [InlineData("namespace/pr", "admin.qa.example", false)]
+    [InlineData("cluster", "qa.example", false)]
+    [InlineData("cluster", "shop.example/admin", false)]
+    [InlineData("component/shop", "shop.example", false)]
+    public async Task A_login_either_applies_or_causes_a_warning(string scope, string host, bool applies)
+    {
+        Run("_qa_web", "'*.qa.example': http");
+        _site.Set(scope, $"https.login.{host}", "ana:secret");
+        Assert.True(VarScope.TryParse(scope, out var parsed));
+
+        Assert.Equal(applies, (await RenderAsync()).Contains("auth_basic $realm", StringComparison.Ordinal));
+        Assert.Equal(applies, FrontDoorVars.FindWarning(World.State, new VarName(parsed, $"https.login.{host}")) is null);
     }
 
     [Fact]
     public async Task The_host_names_of_namespaces_are_requested_in_another_certificate()
     {
         Run("_qa_web", "qa.example: http");
-        var files = Specs.Files.One(FrontDoorFile.Read().Split("\n---\n")[1]).Files;
+        var files = Specs.Files.One(FrontDoorFile.Read(FrontDoorFile.Certificates)).Files;
 
         Assert.Equal("shop.example ", await Loader().RenderAsync(files.Single(file => file.Path == "routes"), default));
         Assert.Equal("qa.example ", await Loader().RenderAsync(files.Single(file => file.Path == "namespaces/routes"), default));
@@ -161,49 +169,16 @@ public sealed class ProxyConfigurationTests : IDisposable
     private static string Yaml(string name, string routes) =>
         $"component: {name}\ncommand: [serve]\nports: {{ http: auto }}\nroutes: {{ {routes} }}";
 
-    private void Run(string name, string routes) => _world.Run(Yaml(name, routes), "n2");
+    private void Run(string name, string routes) => World.Run(Yaml(name, routes), "n2");
 
-    private void Set(string scope, string key, string text) =>
-        _world.Ok(Make.Set(scope, key, JsonValue.Create(text).ToJsonString()));
-
-    private AgentSelf Self => new(new NodeId("id1"), "run", "n1", "", "10.0.0.1", "/socket", new AgentPaths(_folder.In("data")));
+    private static AgentSelf Self => new(new NodeId("id1"), "run", "n1", "", "10.0.0.1", "/socket", new AgentPaths("/data"));
 
     private ConfigurationLoader Loader() =>
-        new(_world.Records.Assigned("proxy", 0), new TemplateData(_world.State, Self, previous: null), SecretCache.Masked);
+        new(World.Records.Assigned("proxy", 0), new TemplateData(World.State, Self, previous: null), SecretCache.Masked);
 
-    private Task<string> RenderAsync(string path = "nginx.conf")
+    private Task<string> RenderAsync(string path = "routes.conf")
     {
         var loader = Loader();
         return loader.RenderAsync(loader.Assignment.Spec.Files.Single(file => file.Path == path), CancellationToken.None);
-    }
-
-    /// <summary>The test of nginx binds the ports, so they are replaced by Unix sockets.</summary>
-    private async Task RequireValidAsync(string configuration)
-    {
-        var proxy = _world.Records.Assigned("proxy", 0);
-        var data = Directory.CreateDirectory(Self.Paths.DataOf(proxy)).FullName;
-        var files = Directory.CreateDirectory(Self.Paths.FilesOf(proxy.Instance)).FullName;
-        var temporary = string.Concat(
-            "client_body proxy fastcgi uwsgi scgi".Split(' ').Select(kind => $"{kind}_temp_path {data};")
-        );
-        await File.WriteAllTextAsync($"{data}/listen.conf", $"listen unix:{_folder.In("443")} ssl;");
-        await File.WriteAllTextAsync($"{files}/https.pem", await RenderAsync("https.pem"));
-        await File.WriteAllTextAsync(
-            $"{files}/nginx.conf",
-            configuration
-                .Replace("listen [::]:80 default_server;", "", StringComparison.Ordinal)
-                .Replace("listen 80", $"listen unix:{_folder.In("80")}", StringComparison.Ordinal)
-                .Replace("listen 127.255.0.1:", $"listen unix:{_folder.In("relay")}", StringComparison.Ordinal)
-                .Replace("\nhttp {", $"\nhttp {{ {temporary}", StringComparison.Ordinal)
-        );
-        using var nginx = Process.Start(
-            new ProcessStartInfo("nginx", ["-t", "-p", data, "-e", "stderr", "-c", $"{files}/nginx.conf"])
-            {
-                RedirectStandardError = true,
-            }
-        )!;
-        var errors = await nginx.StandardError.ReadToEndAsync().WaitAsync(TimeSpan.FromMinutes(1));
-        await nginx.WaitForExitAsync();
-        Assert.True(nginx.ExitCode == 0, errors);
     }
 }

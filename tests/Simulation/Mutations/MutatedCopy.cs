@@ -20,8 +20,8 @@ public sealed class MutatedCopy : IDisposable
 
     public MutatedCopy()
     {
-        // Build output is copied too, so that only the mutated project has to be compiled. The program embeds the HTTPS example.
-        foreach (var folder in (string[])["src/Pryv.Consensus", "src/pryvd", "examples/https"])
+        // Build output is copied too, so that only the mutated project has to be compiled.
+        foreach (var folder in (string[])["src/Pryv.Consensus", "src/pryvd"])
         {
             CopyFolder(Path.Combine(Repository, folder), Path.Combine(_root, folder));
         }

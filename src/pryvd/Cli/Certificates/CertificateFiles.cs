@@ -6,7 +6,7 @@ using Pryvd.Certificates;
 
 namespace Pryvd.Cli.Certificates;
 
-/// <summary>Reads the files of the component 'certificates', which examples/https/https.yaml defines.</summary>
+/// <summary>Reads the files of the built-in component 'certificates'.</summary>
 internal sealed class CertificateFiles(string folder)
 {
     public string Server => Read("server").Trim();

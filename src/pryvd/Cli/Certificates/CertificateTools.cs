@@ -7,6 +7,7 @@ using Pryvd.Cli.Client;
 using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Verbs;
 using Pryvd.Hosting;
+using Pryvd.Model.Networking;
 
 namespace Pryvd.Cli.Certificates;
 
@@ -14,15 +15,16 @@ namespace Pryvd.Cli.Certificates;
 internal sealed class CertificateTools(Call call, CertificateFiles files, string legoFolder) : ICertificateTools
 {
     /// <summary>
-    /// Other servers answer these requests too, mostly with a redirect. Only the proxy answers 204. A withdrawn proxy fails
-    /// <c>/alive</c>, but still serves challenges.
+    /// Other servers answer these requests too, but only the proxy answers 204. Like an authority, the check follows redirects
+    /// and accepts any certificate. A proxy that an operator has derived from that of release 0.9 has only <c>/running</c>.
     /// </summary>
     public bool IsRouted(string host, int retries) =>
-        StatusOf($"http://{host}/alive", retries) switch
+        !LacksRecord(host)
+        && StatusOf($"http://{host}/.well-known/acme-challenge/pryvd", retries) switch
         {
             "204" => true,
-            "503" => StatusOf($"http://{host}/running", retries: 0) == "204",
-            _ => false,
+            "000" => false,
+            _ => StatusOf($"http://{host}/running", retries: 0) == "204",
         };
 
     public DateTimeOffset? FindRenewalTime(IssuedCertificate certificate)
@@ -69,8 +71,16 @@ internal sealed class CertificateTools(Call call, CertificateFiles files, string
         VarSet.Send(call, new SetVarsRequest { Scope = ScopeText.Default, Vars = { assignment } }).GetAwaiter().GetResult();
     }
 
+    /// <summary>A private authority may serve names that exist only in a hosts file or in the resolver.</summary>
+    private bool LacksRecord(string host)
+    {
+        var zone = FrontDoorState.VariableAsync(call, PublicZone.Key).GetAwaiter().GetResult() ?? "";
+        var isPublic = zone.Length > 0 || files.Server.Contains(".letsencrypt.org/", StringComparison.Ordinal);
+        return isPublic && AuthoritativeDns.LookUpAsync(host, zone, call.Stop).GetAwaiter().GetResult() is { HasAddress: false };
+    }
+
     private string StatusOf(string url, int retries) =>
-        Run("curl", "-sm5", "--retry", $"{retries}", "--retry-connrefused", "-o/dev/null", "-w%{http_code}", url).Output;
+        Run("curl", "-skLm5", "--retry", $"{retries}", "--retry-connrefused", "-o/dev/null", "-w%{http_code}", url).Output;
 
     private JsonObject? Fetch(string url)
     {

@@ -15,6 +15,23 @@ internal static class FrontDoorState
         return reply.Vars.FirstOrDefault(variable => variable.Key == key) is { } found ? ExtraVar.Unquote(found.Json) : null;
     }
 
+    /// <exception cref="CliException">A node lacks one of the programs and cannot install it.</exception>
+    public static async Task RequireProgramsAsync(Call call, IEnumerable<Prerequisite> programs)
+    {
+        var request = new TestProgramsRequest { Programs = { programs.Select(program => program.Name) } };
+        var reply = await call.Once(
+            options => call.Daemon.Nodes.TestProgramsAsync(request, options),
+            2 * ProgramPreflight.Timeout
+        );
+        if (reply.Problems.Count > 0)
+        {
+            throw CliException.Failed(
+                string.Join('\n', reply.Problems),
+                "nothing was changed; fix the problem and run the command again"
+            );
+        }
+    }
+
     public static async Task<string> FingerprintAsync(Call call)
     {
         var specs = new List<string>();

@@ -33,7 +33,7 @@ internal static class DnsEnable
             }
 
             var before = await DelegatedName.ReadAsync(call, checkEnable: true);
-            var file = new ComponentFile { Name = FrontDoorFile.DnsName, Yaml = FrontDoorFile.Read(FrontDoorFile.DnsName) };
+            var file = new ComponentFile { Name = FrontDoorFile.DnsName, Yaml = FrontDoorFile.Read(PublicZone.Component) };
             var planRequest = new PlanComponentsRequest { Files = { file } };
             var plan = await call.Read(options => call.Daemon.Components.PlanComponentsAsync(planRequest, options));
             if (before.Zone.Length == 0 && plan.Components.Any(diff => diff.Change == "changed"))
@@ -45,6 +45,7 @@ internal static class DnsEnable
                 );
             }
 
+            await FrontDoorState.RequireProgramsAsync(call, [Prerequisite.Gdnsd, Prerequisite.Curl, Prerequisite.Ip]);
             var replaced = before.Zone.Length > 0 && before.Zone != zone ? $" {before.Zone} stops resolving." : "";
             await Question.Confirm(
                 call,

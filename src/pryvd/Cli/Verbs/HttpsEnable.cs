@@ -12,6 +12,8 @@ internal static class HttpsEnable
 {
     private const int MaxCaBytes = 32 << 10;
 
+    private static readonly string[] ExampleDomains = ["example.com", "example.net", "example.org"];
+
     public static Verb Create(GlobalOptions globals)
     {
         var email = new Argument<string>("EMAIL") { Description = "Contact address for the certificate authority" };
@@ -33,7 +35,7 @@ internal static class HttpsEnable
         return new Verb(
             "enable",
             "Serve the host names of all routes over HTTPS on every node, with certificates that renew automatically",
-            "pryvd https enable ops@example.com",
+            "pryvd https enable you@your-domain.org",
             "pryvd https enable ops@example.com --server https://ca.example/acme/directory --server-ca ca.pem"
         )
         {
@@ -72,6 +74,15 @@ internal static class HttpsEnable
             throw CliException.Usage($"'{Visible.Sanitize(email)}' is not a valid email address.");
         }
 
+        if (
+            server is null
+            && ExampleDomains.Contains(email.Split('@')[1], StringComparer.OrdinalIgnoreCase)
+            && await FrontDoorState.VariableAsync(call, "https.server") is null
+        )
+        {
+            throw CliException.Usage($"Let's Encrypt refuses {Visible.Sanitize(email)}, which is only an example. Give your own address.");
+        }
+
         List<VarAssignment> settings = [Assignment("https.email", email)];
         if (server is not null)
         {
@@ -102,26 +113,10 @@ internal static class HttpsEnable
 
     private static async Task RequireProgramsAsync(Call call)
     {
-        var request = new TestProgramsRequest { Programs = { Prerequisite.Nginx.Name } };
-
         // An operator who has supplied a certificate may not want any to be requested.
         var variables = await Pages.All(call, new ListVarsRequest { Scope = ScopeText.Default, Prefix = "https.pem" });
-        if (variables.Vars.Count == 0)
-        {
-            request.Programs.Add([Prerequisite.Lego.Name, Prerequisite.Curl.Name, Prerequisite.OpenSsl.Name]);
-        }
-
-        var reply = await call.Once(
-            options => call.Daemon.Nodes.TestProgramsAsync(request, options),
-            2 * ProgramPreflight.Timeout
-        );
-        if (reply.Problems.Count > 0)
-        {
-            throw CliException.Failed(
-                string.Join('\n', reply.Problems),
-                "nothing was changed; fix the problem and run the command again"
-            );
-        }
+        Prerequisite[] forCertificates = variables.Vars.Count == 0 ? [Prerequisite.Lego, Prerequisite.Curl, Prerequisite.OpenSsl] : [];
+        await FrontDoorState.RequireProgramsAsync(call, [Prerequisite.Nginx, .. forCertificates]);
     }
 
     private static async Task RequireUnmodifiedAsync(Call call, PlanComponentsReply plan)

@@ -18,7 +18,7 @@ internal static class OmittedRoutes
         select Describe([.. routes]);
 
     private static IEnumerable<IGrouping<string, OmittedRoute>> ByNamespace(ClusterState state) =>
-        ProxyRoutes.From(RouteTable.Build(state)).Omitted.GroupBy(route => route.Namespace);
+        ProxyRoutes.From(state, RouteTable.Build(state)).Omitted.GroupBy(route => route.Namespace);
 
     private static string Describe(List<OmittedRoute> routes)
     {

@@ -4,6 +4,7 @@ using Pryvd.Identity;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Namespaces;
+using Pryvd.Model.Networking;
 
 namespace Pryvd.Api;
 
@@ -14,6 +15,7 @@ namespace Pryvd.Api;
 internal static class FrontDoorVars
 {
     private const int MaxHostsShown = 5;
+    private const uint WildcardLoginsVersion = 10;
 
     private static readonly string[] ClusterKeys =
     [
@@ -21,6 +23,7 @@ internal static class FrontDoorVars
         "https.hosts",
         "https.away",
         "https.behind",
+        "https.proxy_protocol",
         "https.email",
         "https.server",
     ];
@@ -37,7 +40,7 @@ internal static class FrontDoorVars
             or "https.namespaces.previous.pem" when ServerPem.Validate(ExtraVar.Unquote(json)) is { } error =>
                 $"{key} was not changed, because {error}. The value must contain the certificate, its chain and its key "
                     + "in PEM format.",
-            "https.behind" when !ExtraVar.Unquote(json).Split(' ', StringSplitOptions.RemoveEmptyEntries).All(IsNetwork) =>
+            "https.behind" or "https.proxy_protocol" when !ExtraVar.Unquote(json).Split(' ', StringSplitOptions.RemoveEmptyEntries).All(IsNetwork) =>
                 $"{key} was not changed: the value must be addresses or networks, separated by spaces, such as 10.0.0.0/8.",
             _ when HostLogins.HostOf(key) is not null && HostLogins.Validate(name.Scope, json) is { } error =>
                 $"{key} was not changed: {error}.",
@@ -45,39 +48,79 @@ internal static class FrontDoorVars
         };
     }
 
-    /// <summary>Returns a warning if a variable looks like a setting of the proxies, but they will not use it. Otherwise null.</summary>
+    /// <summary>Returns a warning if a variable looks like a setting of the proxies, but may not do what it should. Otherwise null.</summary>
     public static string? FindWarning(ClusterState state, VarName name)
     {
-        if (NamespaceName.OfScope(name.Scope) is not { } space || space == NamespaceName.Default)
+        var space = NamespaceName.OfScope(name.Scope) ?? NamespaceName.Default;
+        if (HostLogins.HostOf(name.Key) is { } host)
         {
-            return null;
+            return FindLoginWarning(state, name, space, host);
         }
 
-        if (HostLogins.HostOf(name.Key) is not { } host)
+        if (space != NamespaceName.Default && ClusterKeys.Contains(name.Key))
         {
-            return ClusterKeys.Contains(name.Key)
-                ? $"The cluster's proxies ignore {name.Key} in a namespace. An administrator can set it in the scope cluster."
-                : null;
+            return $"The cluster's proxies ignore {name.Key} in a namespace. An administrator can set it in the scope cluster.";
         }
 
-        if (name.Scope.Kind != VarScopeKind.Namespace)
+        return name.Key == "https.behind"
+            ? "The proxies trust X-Forwarded-For from these addresses, so list only balancers that end TLS and set that header. "
+                + "List a balancer that passes TCP through in https.proxy_protocol instead."
+            : null;
+    }
+
+    private static string? FindLoginWarning(ClusterState state, VarName name, string space, string host)
+    {
+        var isNamespaced = space != NamespaceName.Default;
+        if (isNamespaced && name.Scope.Kind != VarScopeKind.Namespace)
         {
             return $"The proxies ignore {name.Key} in the scope of a component. Set it in the scope namespace/{space}.";
         }
 
-        var hosts = RouteTable
-            .Build(state)
-            .Where(route => NamespaceName.Matches(space, route.Namespace))
-            .Select(route => route.Host)
-            .ToList();
-        if (!hosts.Contains(host))
+        if (name.Scope.Kind == VarScopeKind.Component && name.Scope.Name != ServingNodes.Proxy)
         {
-            var known = hosts.Count > 0 ? $" Its host names include {string.Join(", ", hosts.Take(MaxHostsShown))}." : "";
-            return $"{name.Key} protects nothing until the namespace {space} has a route for {host}.{known}";
+            return $"The proxies ignore {name.Key} in the scope of another component. Set it in the scope cluster.";
         }
 
-        return null;
+        if (host.Contains('/'))
+        {
+            return $"{name.Key} protects nothing, because a login applies to a whole host name and not to a path.";
+        }
+
+        var hosts = RouteTable
+            .Build(state)
+            .Where(route => !isNamespaced || NamespaceName.Matches(space, route.Namespace))
+            .Select(route => HostPattern.ToWildcard(route.Host))
+            .ToList();
+        if (!hosts.Intersect(HostPattern.MatchingWildcards(host).Prepend(host)).Any())
+        {
+            var owner = isNamespaced ? $"the namespace {space}" : "the cluster";
+            var known = hosts.Count > 0 ? $" Its host names include {string.Join(", ", hosts.Take(MaxHostsShown))}." : "";
+            return $"{name.Key} protects nothing until {owner} has a route for {host}.{known}";
+        }
+
+        if (hosts.Contains(name.Key[HostLogins.Prefix.Length..]))
+        {
+            return null;
+        }
+
+        if (CommandVersions.FindNodeBehind(state, WildcardLoginsVersion) is { } node)
+        {
+            return $"The proxy on {node.Name} ignores {name.Key}, and serves the site without a login, until that node is upgraded.";
+        }
+
+        var proxy = state.Running.Components.GetValueOrDefault(ServingNodes.Proxy);
+        return proxy?.Spec.Files.Any(file => file.Template.Contains("route.logins", StringComparison.Ordinal)) == false
+            ? $"The component proxy ignores {name.Key}, because it is not the current built-in one. Give {host} a route of its "
+                + "own, or run 'pryvd https enable EMAIL --replace'."
+            : null;
     }
 
-    private static bool IsNetwork(string text) => IPAddress.TryParse(text, out _) || IPNetwork.TryParse(text, out _);
+    /// <summary>.NET also reads 10.1 as an address, and accepts a zone or brackets. nginx does not.</summary>
+    private static bool IsNetwork(string text)
+    {
+        var address = text.Split('/')[0];
+        return (IPAddress.TryParse(text, out _) || IPNetwork.TryParse(text, out _))
+            && address.AsSpan().IndexOfAny('%', '[') < 0
+            && (address.Contains(':') || address.Count('.') == 3);
+    }
 }

@@ -50,16 +50,27 @@ internal sealed class PublicAddressMonitor(MemberSession session, Func<bool> isF
 
     private static async Task<string?> FindLookupErrorAsync(PublicZone zone, CancellationToken cancel)
     {
+        var answer =
+            await AuthoritativeDns.LookUpAsync(zone.Marker.Alias, zone.Name, cancel)
+            ?? await AskResolverAsync(zone.Marker.Alias, cancel);
+        if (!answer.HasAddress)
+        {
+            return "it does not resolve";
+        }
+
+        return answer.Name == zone.Marker.Target ? null : "another server answers for it";
+    }
+
+    private static async Task<DnsAnswer> AskResolverAsync(string name, CancellationToken cancel)
+    {
         try
         {
-            var entry = await Dns.GetHostEntryAsync($"{zone.Marker.Alias}.", cancel);
-            return entry.HostName.TrimEnd('.').Equals(zone.Marker.Target, StringComparison.OrdinalIgnoreCase)
-                ? null
-                : "another server answers for it";
+            var entry = await Dns.GetHostEntryAsync($"{name}.", cancel);
+            return new DnsAnswer(entry.HostName.TrimEnd('.').ToLowerInvariant(), HasAddress: true);
         }
         catch (SocketException)
         {
-            return "it does not resolve";
+            return new DnsAnswer(name, HasAddress: false);
         }
     }
 

@@ -38,6 +38,7 @@ internal sealed partial record Prerequisite(string Name, string? Minimum, string
     public static readonly Prerequisite Lego = new("lego", "4", "certificates") { DnfPackage = "/usr/bin/lego" };
     public static readonly Prerequisite Curl = new("curl", "7.52", "certificates");
     public static readonly Prerequisite OpenSsl = new("openssl", "1.1.1", "certificates") { VersionArguments = "version" };
+    public static readonly Prerequisite Gdnsd = new("gdnsd", "3", "a delegated name") { VersionArguments = "2>&1" };
 
     public static readonly IReadOnlyList<Prerequisite> Programs =
     [
@@ -57,6 +58,7 @@ internal sealed partial record Prerequisite(string Name, string? Minimum, string
         Lego,
         Curl,
         OpenSsl,
+        Gdnsd,
     ];
 
     public static IEnumerable<Prerequisite> All => [Linux, Glibc, .. Programs];

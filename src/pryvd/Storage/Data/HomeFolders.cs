@@ -343,7 +343,7 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
             marker.Write(folder);
         }
 
-        var mustExist = assignment.HomeMade && !(marker is null && assignment.Spec.KeepsOnlyAccessLog);
+        var mustExist = assignment.HomeMade && !(marker is null && assignment.Spec.HasNothingToLose);
         if ((mustExist || marker is not null) && FindDataError(assignment, folder, marker) is { } lost)
         {
             // The folder is a separately mounted disk with older data than expected. Report an I/O error, because reporting data

@@ -68,6 +68,14 @@ public sealed class HomeFoldersTests : IDisposable
     }
 
     [Fact]
+    public void The_built_in_name_server_starts_empty_on_a_replacement_machine()
+    {
+        var server = Specs.Files.One(FrontDoorFile.Read("public-dns")) with { User = null };
+
+        Assert.Null(Folders.Ensure(Make.Assignment(Make.Core0, 7, server) with { HomeMade = true }));
+    }
+
+    [Fact]
     public void No_home_is_created_beneath_the_mount_point_of_an_image()
     {
         File.WriteAllText($"{Paths.Homes}.img", "");

@@ -198,10 +198,10 @@ public sealed record ComponentSpec : ProcessSpec
     public bool KeepsData => Home != HomePolicy.Anywhere;
 
     /// <summary>
-    /// Whether this is a proxy on each node that is excluded from backups. Its data folder holds the access log of one machine,
-    /// so a replacement machine starts with an empty folder.
+    /// Whether this is a proxy or the name server on each node, and is excluded from backups. Its data folder holds only a log
+    /// and generated files, so a replacement machine starts with an empty folder.
     /// </summary>
-    public bool KeepsOnlyAccessLog => OnEachNode && !Backup && Traffic.Length > 0;
+    public bool HasNothingToLose => OnEachNode && !Backup && (Traffic.Length > 0 || Name == Networking.PublicZone.Component);
 
     /// <summary>
     /// Returns true if the id's instance number and replica number are within the counts that the spec defines.

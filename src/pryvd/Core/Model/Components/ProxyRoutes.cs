@@ -14,14 +14,15 @@ internal sealed record ProxyRoutes(IReadOnlyList<Route> Served, IReadOnlyList<Om
     /// <summary>The longest name that fits into one bucket of nginx's table of server names.</summary>
     private const int MaxHostLength = 238;
 
-    /// <summary>A rendered file has at most 1 MiB. The rest is left for the proxy's other settings and for logins.</summary>
+    /// <summary>A rendered file has at most 1 MiB. The rest is left for the proxy's other settings.</summary>
     private const int MaxConfigurationBytes = 900_000;
 
     // These are the approximate sizes of the blocks in the built-in proxy's configuration, without the names in them.
-    private const int HostBytes = 1_300;
-    private const int PathBytes = 550;
-    private const int TargetBytes = 60;
+    private const int HostBytes = 1_000;
+    private const int PathBytes = 500;
+    private const int TargetBytes = 120;
 
+    /// <summary>The proxy of release 0.9 has these locations, and so have those that operators have derived from it.</summary>
     private static readonly string[] ReservedPaths = ["/away.html", "/.pryvd-home"];
 
     /// <summary>Returns why no proxy could serve a route of the spec, or null.</summary>
@@ -35,11 +36,11 @@ internal sealed record ProxyRoutes(IReadOnlyList<Route> Served, IReadOnlyList<Om
             select $"The route {Clip.To(route.Host, 64)}{route.Path} of {spec.Name} cannot be served: {error}."
         ).FirstOrDefault();
 
-    public static ProxyRoutes From(IReadOnlyList<Route> table)
+    public static ProxyRoutes From(ClusterState state, IReadOnlyList<Route> table)
     {
         var omitted = new List<OmittedRoute>();
         var valid = new List<Route>();
-        foreach (var route in table)
+        foreach (var route in HostLogins.Attach(state, table))
         {
             if ((FindHostError(route.Host) ?? FindNameClash(route)) is { } error)
             {
@@ -111,6 +112,7 @@ internal sealed record ProxyRoutes(IReadOnlyList<Route> Served, IReadOnlyList<Om
             + route.Host.Length
             + route.Redirect.Length
             + route.Paths.Sum(path => PathBytes + (2L * path.Path.Length))
+            + route.Logins.Sum(login => 3L * login.Size)
             + route.AllTargets.Sum(target => TargetBytes + (long)target.Instance.Component.Length);
         return HostPattern.IsPerUser(route.Host) ? 3 * bytes : bytes;
     }

@@ -53,6 +53,7 @@ public static class RouteTable
                             IsSticky = declared.GetValueOrDefault(host.Key + path.Key) is { IsSticky: true },
                         }),
                 ],
+                HasRoot = host.Value.ContainsKey(""),
                 IsSticky = declared.GetValueOrDefault(host.Key) is { IsSticky: true },
                 Redirect = declared.GetValueOrDefault(host.Key)?.Redirect ?? "",
 
@@ -111,6 +112,7 @@ public static class RouteTable
                     )
                     {
                         NodeHost = node.Host,
+                        OwnPort = assignment.Spec.Ports.FirstOrDefault(port => port.Name == route.Port)?.Inside ?? number,
                         IsHttps = assignment.Spec.ProcessSpecs.Any(process =>
                             process.Checks.Any(check => check.Kind == CheckKind.Https && check.Port == route.Port)
                         ),
@@ -152,6 +154,12 @@ public sealed record Route(string Host, IReadOnlyList<RouteTarget> Targets)
 {
     public IReadOnlyList<RoutePath> Paths { get; init; } = [];
 
+    /// <summary>False if only <see cref="Paths"/> have routes.</summary>
+    public bool HasRoot { get; init; } = true;
+
+    /// <summary>The variables with logins for the names that this route serves. Only the routes of proxies have them.</summary>
+    public IReadOnlyList<ExtraVar> Logins { get; init; } = [];
+
     /// <inheritdoc cref="RouteSpec.IsSticky"/>
     public bool IsSticky { get; init; }
 
@@ -167,6 +175,8 @@ public sealed record Route(string Host, IReadOnlyList<RouteTarget> Targets)
     public bool Equals(Route? other) =>
         other is not null
         && (Host, IsSticky, Redirect, Namespace) == (other.Host, other.IsSticky, other.Redirect, other.Namespace)
+        && HasRoot == other.HasRoot
+        && Logins.SequenceEqual(other.Logins)
         && Targets.SequenceEqual(other.Targets)
         && Paths.SequenceEqual(other.Paths);
 
@@ -195,6 +205,9 @@ public sealed record RouteTarget(InstanceId Instance, string Node, string Addres
 {
     /// <summary>The node's regular host name or IP address, as opposed to its address in the private network.</summary>
     public string NodeHost { get; init; } = Address;
+
+    /// <summary>The port on which the program listens. It differs from <see cref="Port"/> in a container.</summary>
+    public int OwnPort { get; init; } = Port;
 
     /// <summary>True if the port serves HTTPS, as inferred from an HTTPS check on it.</summary>
     public bool IsHttps { get; init; }

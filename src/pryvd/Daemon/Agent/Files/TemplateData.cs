@@ -20,7 +20,7 @@ internal sealed class TemplateData(ClusterState state, AgentSelf self, TemplateD
     private readonly ListCache _cache = previous?._cache ?? new ListCache();
     private TemplateList<TemplateNode>? _nodes;
     private readonly Dictionary<string, TemplateList<Route>> _routes = new(StringComparer.Ordinal);
-    private ILookup<string, string>? _namespaceOfHost;
+    private ILookup<string, string>? _namespaceOfLogin;
 
     public AgentSelf Self => self;
 
@@ -94,7 +94,7 @@ internal sealed class TemplateData(ClusterState state, AgentSelf self, TemplateD
                 NamespaceName.Matches(pattern, NamespaceName.OfComponent(component))
             );
             list = TemplateList<Route>.CreateOrReuse(
-                [.. ProxyRoutes.From(routes).Served],
+                [.. ProxyRoutes.From(state, routes).Served],
                 _cache.Routes.GetValueOrDefault(pattern),
                 TemplateValues.From
             );
@@ -114,13 +114,15 @@ internal sealed class TemplateData(ClusterState state, AgentSelf self, TemplateD
     /// <summary>Lets the proxy of the default namespace read the login that another namespace has set for its own host name.</summary>
     private ExtraVar? NamespaceLogin(string component, string key)
     {
-        if (HostLogins.HostOf(key) is not { } host || NamespaceName.IsQualified(component))
+        if (HostLogins.HostOf(key) is null || NamespaceName.IsQualified(component))
         {
             return null;
         }
 
-        _namespaceOfHost ??= RoutesIn(AllNamespaces).Items.ToLookup(route => route.Host, route => route.Namespace);
-        return _namespaceOfHost[host].FirstOrDefault() is { } space ? HostLogins.Find(state, space, key) : null;
+        _namespaceOfLogin ??= RoutesIn(AllNamespaces)
+            .Items.SelectMany(route => route.Logins, (route, login) => (login.Name.Key, route.Namespace))
+            .ToLookup(login => login.Key, login => login.Namespace);
+        return _namespaceOfLogin[key].FirstOrDefault() is { } space ? HostLogins.Find(state, space, key) : null;
     }
 
     private TemplateInstance? ToTemplateInstance(Assignment assignment) =>

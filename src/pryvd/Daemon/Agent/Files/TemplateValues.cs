@@ -61,6 +61,8 @@ internal static class TemplateValues
             ),
             ("sticky", BooleanValue.Create(route.IsSticky)),
             ("redirect", Text(route.Redirect)),
+            ("has_root", BooleanValue.Create(route.HasRoot)),
+            ("logins", ArrayValue.Create([.. route.Logins.Select(login => login.Name.Key).Distinct().Select(Text)])),
             ("by_user", BooleanValue.Create(HostPattern.IsPerUser(route.Host)))
         );
 
@@ -73,6 +75,7 @@ internal static class TemplateValues
             ("node", Text(target.Node)),
             ("address", Text(target.Address)),
             ("port", NumberValue.Create(target.Port)),
+            ("own_port", NumberValue.Create(target.OwnPort)),
             ("scheme", Text(target.IsHttps ? "https" : "http"))
         );
 

@@ -4,7 +4,7 @@ using Pryvd.Model.Networking;
 
 namespace Pryvd.Agent.Files;
 
-/// <summary>The delegated name as the templates of examples/https/dns.yaml see it.</summary>
+/// <summary>The delegated name as the templates of the built-in component public-dns see it.</summary>
 internal static class TemplateZone
 {
     public const string Name = "public_dns";

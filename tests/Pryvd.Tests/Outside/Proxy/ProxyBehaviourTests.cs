@@ -1,0 +1,157 @@
+using System.Text.RegularExpressions;
+using Pryvd.Specs;
+using Pryvd.Tests.Api;
+using Pryvd.Tests.Commands;
+
+namespace Pryvd.Tests.Outside.Proxy;
+
+/// <summary>T4: what the proxy adds to a request, with real nginx.</summary>
+[Trait("Length", "Slow")]
+public sealed class ProxyBehaviourTests
+{
+    private static readonly Visit Shop = new("shop.example");
+
+    [ProgramFact("nginx")]
+    public async Task Requests_share_their_connections_to_the_application()
+    {
+        await using var site = new ProxySite();
+        await StartAsync(site);
+
+        var connections = new HashSet<string>();
+        foreach (var method in Enumerable.Repeat<string[]>(["GET", "POST", "DELETE"], 40).SelectMany(methods => methods))
+        {
+            connections.Add(Assert.Single((await site.SendAsync(Shop with { Method = method })).Arrivals).Connection);
+        }
+
+        Assert.InRange(connections.Count, 1, 30);
+    }
+
+    [ProgramFact("nginx")]
+    public async Task Requests_without_content_wait_for_an_instance_that_starts()
+    {
+        await using var site = new ProxySite();
+        site.Run("late", 9103, "late.example: http", "n2");
+        await StartAsync(site);
+        string[] methods = ["GET", "HEAD", "DELETE", "POST"];
+
+        var waiting = methods.Select(method => site.SendAsync(new Visit("late.example", method))).ToList();
+        var upload = await site.SendAsync(new Visit("late.example", "PUT") { ContentBytes = 10 });
+        await site.Application.ListenAsync(site.Address(2), 9103);
+
+        Assert.Equal(503, upload.Status);
+        Assert.Equal(methods, (await Task.WhenAll(waiting)).Select(exchange => Assert.Single(exchange.Arrivals).Method));
+    }
+
+    [ProgramFact("nginx")]
+    public async Task Logs_name_the_target_but_neither_the_visitor_nor_the_query()
+    {
+        await using var site = new ProxySite();
+        await StartAsync(site);
+
+        await site.SendAsync(new Visit("shop.example", "DELETE", "/a?token=secret") { Death = Death.BeforeResponse });
+
+        var target = $"{site.Address(2)}:{ProxySite.ApplicationPort}";
+        await Within.UntilAsync(() => site.Proxy.Output.Contains(target, StringComparison.Ordinal));
+        await Within.UntilAsync(() => site.Proxy.AccessLog.Contains($"{target}\",\"status\":503", StringComparison.Ordinal));
+        Assert.DoesNotMatch($"secret|{Regex.Escape(site.Visitor)}|_hash", site.Proxy.Output + site.Proxy.AccessLog);
+    }
+
+    [ProgramFact("nginx")]
+    public async Task Redirects_to_the_applications_own_address_lead_to_the_site()
+    {
+        await using var site = new ProxySite();
+        const string yaml = """
+            component: box
+            parts: { web: { image: app } }
+            ports: { http: { part: web, node: 9103, port: 8080 } }
+            routes: { box.example: http }
+            """;
+        var hash = new string('a', 64);
+        var images = new Dictionary<string, ArtifactInfo> { ["app"] = new(hash, 1, $"sha256:{hash}") };
+        site.World.Ok(ComponentCommandBuilder.Put(SpecFiles.Read([new SpecFile("box.yaml", yaml, images)]).Specs[0]));
+        site.World.Decide("place", "box", 0, "n2");
+        site.World.Report("box", 0, "healthy");
+        await StartAsync(site);
+        await site.Application.ListenAsync(site.Address(2), 9103);
+        (string Host, string Sent, string Expected)[] redirects =
+        [
+            ("box.example", "http://box.example/a", "https://box.example/a"),
+            ("box.example", "http://box.example:8080/a", "https://box.example/a"),
+            ("box.example", "https://box.example:9103/a", "https://box.example/a"),
+            ("box.example:8443", "http://box.example:8443/a", "https://box.example:8443/a"),
+            ("box.example", "http://box.example:9000/a", "http://box.example:9000/a"),
+            ("box.example", "http://other.example/a", "http://other.example/a"),
+        ];
+
+        foreach (var (host, sent, expected) in redirects)
+        {
+            foreach (var method in (string[])["GET", "PUT"])
+            {
+                var exchange = await site.SendAsync(new Visit(host, method) { Status = 302, ResponseHeaders = [("Location", sent)] });
+                Assert.Equal(expected, exchange.Headers["location"]);
+            }
+        }
+    }
+
+    [ProgramFact("nginx")]
+    public async Task A_path_without_a_route_is_not_found_but_challenges_and_checks_are_answered()
+    {
+        await using var site = new ProxySite();
+        site.Run("api", 9103, "api.example/api: http", "n2");
+        site.Set("cluster", "https.login.shop.example", "ana:secret");
+        await StartAsync(site);
+        var challenge = Shop with { Target = "/.well-known/acme-challenge/pryvd" };
+
+        Assert.Equal(404, (await site.SendAsync(new Visit("api.example", Target: "/favicon.ico"))).Status);
+        Assert.Equal(200, (await site.SendAsync(Shop with { Target = "/alive" }, "http", 1, ProxySite.HttpPort)).Status);
+        Assert.Equal(204, (await site.SendAsync(challenge, "http", 1, ProxySite.HttpPort)).Status);
+        Assert.Equal(204, (await site.SendAsync(challenge)).Status);
+    }
+
+    [ProgramFact("nginx")]
+    public async Task A_balancer_that_ends_TLS_is_trusted_only_if_it_is_listed()
+    {
+        var visit = Shop with { Headers = [("X-Forwarded-For", "192.0.2.1, 192.0.2.9"), ("X-Forwarded-Proto", "https")] };
+        foreach (var isListed in (bool[])[true, false])
+        {
+            await using var site = new ProxySite();
+            site.Set("cluster", "https.behind", isListed ? site.Visitor : site.Address(8));
+            site.Set("cluster", "https.login.staff.example", "ana:secret");
+            await StartAsync(site);
+            var stranger = visit with { Host = "staff.example", Headers = [.. visit.Headers, ("Pryvd_Login", "yes")] };
+
+            var plain = await site.SendAsync(visit, "http", 1, ProxySite.HttpPort);
+
+            Assert.Equal(isListed ? 200 : 308, plain.Status);
+            Assert.All(plain.Arrivals, arrival => Assert.Equal("192.0.2.9", arrival.Headers["x-real-ip"]));
+            Assert.Equal(isListed ? "192.0.2.9" : site.Visitor, AddressIn(await site.SendAsync(visit)));
+            Assert.Equal(isListed ? 401 : 308, (await site.SendAsync(stranger, "http", 1, ProxySite.HttpPort)).Status);
+            Assert.Equal(308, (await site.SendAsync(Shop, "http", 1, ProxySite.HttpPort)).Status);
+        }
+    }
+
+    [ProgramFact("nginx")]
+    public async Task A_balancer_that_passes_TCP_names_the_visitor_with_the_PROXY_protocol()
+    {
+        const string prelude = "PROXY TCP4 192.0.2.7 192.0.2.100 4711 443\r\n";
+        var visit = Shop with { Protocol = Protocol.Http2, Headers = [("X-Forwarded-For", "192.0.2.9")] };
+        foreach (var isListed in (bool[])[true, false])
+        {
+            await using var site = new ProxySite();
+            site.Set("cluster", "https.proxy_protocol", isListed ? site.Visitor : site.Address(8));
+            await StartAsync(site);
+
+            Assert.Equal(isListed ? "192.0.2.7" : site.Visitor, AddressIn(await site.SendAsync(visit, "https", 1, 7443, prelude)));
+            Assert.Equal(site.Visitor, AddressIn(await site.SendAsync(visit)));
+            Assert.Equal(308, (await site.SendAsync(visit, "http", 1, 7480, prelude)).Status);
+        }
+    }
+
+    private static string AddressIn(Exchange exchange) => Assert.Single(exchange.Arrivals).Headers["x-real-ip"];
+
+    private static Task StartAsync(ProxySite site)
+    {
+        site.Run("shop", ProxySite.ApplicationPort, "shop.example: http, staff.example: http", "n2");
+        return site.StartAsync();
+    }
+}
