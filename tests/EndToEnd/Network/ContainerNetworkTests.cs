@@ -64,6 +64,11 @@ public sealed class ContainerNetworkTests(ITestOutputHelper output) : NetworkTes
         Lab.Network.Ip(Stranger, "route", "add", direct, "via", AddressOf(home));
         Assert.False(Answers(Stranger, direct, 6379));
 
+        // The reload of a firewall also removes the engine's rules.
+        Lab.Run(home, "sh", "-ec", "nft flush ruleset; ip -4 route flush dev pryvd0; echo 0 >/proc/sys/net/ipv4/ip_forward");
+        await WaitForAnswerAsync(Stranger, AddressOf(home), PublishedPort);
+        await ExpectAllReachableAsync();
+
         (await Nodes[0].Cli("component", "move", "shop/0", "--to", Nodes[1 - home].Name, "--timeout", "90s")).Ok();
         await ExpectAllReachableAsync();
 

@@ -54,6 +54,25 @@ public sealed class NetworkPlannerTests
         IEnumerable<TableElement> Forwarded() => _world.Plan().Elements.Where(element => element.Set == Ruleset.Forwarded);
     }
 
+    [Fact]
+    public void A_forwarded_connection_ends_with_its_target_but_not_with_a_failed_check()
+    {
+        _world.Run("component: git\ncommand: [serve]\nports: { ssh: { node: 2222, public: all_nodes } }", "n2");
+        var before = _world.Plan();
+        var line = "tcp 6 300 ESTABLISHED src=192.0.2.1 dst=10.0.0.1 sport=4711 dport=2222";
+        var flow = Flow.Parse($"{line} src={_world.AddressOfNode("id2")} dst={before.Address} sport=2222 dport=4711")!;
+
+        _world.Report("git", 0, "unhealthy");
+
+        Assert.Empty(_world.Plan().RevokedForwards(before));
+        Assert.False(_world.Plan().IsStaleForward(flow));
+
+        _world.Ok(Make.State("n2", "ready", "unreachable"));
+        _world.Ok(Make.State("n2", "unreachable", "dead"));
+        Assert.Equal([2222], _world.Plan(down: "id2").RevokedForwards(before));
+        Assert.True(_world.Plan(down: "id2").IsStaleForward(flow));
+    }
+
     [Theory]
     [InlineData("node: auto")]
     [InlineData("node: 53, protocol: udp")]

@@ -26,6 +26,22 @@ public sealed record NetworkPlan(
     /// <summary>Whether this node passes connections from the outside on to another node.</summary>
     public bool ForwardsPorts => Elements.Any(element => element.Set == Ruleset.Forwarded);
 
+    /// <summary>For each port on all nodes, the targets to which connections may stay forwarded.</summary>
+    public IReadOnlyDictionary<int, Target[]> Forwards { get; init; } = new Dictionary<int, Target[]>();
+
+    /// <summary>Returns the ports on all nodes that may have connections to a target that is gone.</summary>
+    public IEnumerable<int> RevokedForwards(NetworkPlan? earlier) =>
+        Forwards
+            .Where(item => earlier is null || earlier.Forwards.GetValueOrDefault(item.Key, []).Except(item.Value).Any())
+            .Select(item => item.Key);
+
+    /// <summary>Whether a connection from the outside is still forwarded to a target that is gone.</summary>
+    public bool IsStaleForward(Flow flow) =>
+        !Network.Contains(flow.Service.Address)
+        && Network.Contains(flow.Target.Address)
+        && Forwards.TryGetValue(flow.Service.Port, out var allowed)
+        && !allowed.Contains(flow.Target);
+
     /// <summary>Returns the private addresses of this node's containers that lead elsewhere than in an earlier plan.</summary>
     public IEnumerable<string> RedirectedSince(NetworkPlan? earlier) =>
         AddressesIn(Elements.Where(element => earlier?.Elements.Contains(element) != true));

@@ -16,6 +16,7 @@ public sealed class NetworkPlanner
     private readonly Dictionary<NodeId, (Node Node, Ipv4 Address, List<Ipv4> Containers)> _nodes = [];
     private readonly Dictionary<Service, Candidates> _services = [];
     private readonly HashSet<TableElement> _elements = [];
+    private readonly Dictionary<int, Target[]> _forwards = [];
 
     private NetworkPlanner(ClusterState state, LocalNetwork local, PrivateNetwork network) =>
         (_state, _local, _network) = (state, local, network);
@@ -79,7 +80,7 @@ public sealed class NetworkPlanner
                 StringComparer.Ordinal
             );
         var services = _services.ToDictionary(item => item.Key, item => item.Value.ToTargets());
-        return new NetworkPlan(_network, address, peers, services, _elements);
+        return new NetworkPlan(_network, address, peers, services, _elements) { Forwards = _forwards };
     }
 
     private void AddNodes()
@@ -365,7 +366,8 @@ public sealed class NetworkPlanner
                 }
             }
 
-            var targets = candidates.ToTargets().Active;
+            var (targets, allowed) = candidates.ToTargets();
+            _forwards[number] = allowed;
             var isTaken = _state
                 .Running.Assignments.On(_local.Node)
                 .Any(other => other.Instance.Component != component && other.AllPorts.Values.Contains(number));

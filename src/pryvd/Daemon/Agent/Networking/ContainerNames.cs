@@ -31,6 +31,9 @@ internal sealed class ContainerNames(ClusterSession session, Func<Engine> engine
     private long _listedAt;
     private bool _isStale = true;
 
+    /// <summary>The list is replaced whenever the containers change.</summary>
+    public IReadOnlyList<RunningContainer> Running => _running;
+
     public IReadOnlyDictionary<InstanceId, Ipv4> Addresses =>
         WithAddress.DistinctBy(item => item.Instance).ToDictionary(item => item.Instance, item => item.Address!.Value);
 

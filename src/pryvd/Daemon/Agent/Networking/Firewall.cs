@@ -110,12 +110,19 @@ internal sealed class Firewall(NetworkTools tools)
     /// </summary>
     public async Task AllowForwardingAsync(string range, CancellationToken cancel)
     {
-        if ((await File.ReadAllTextAsync(ForwardingSetting, cancel)).Trim() == "0")
+        await EnableForwardingAsync(tools, cancel);
+        await AddDockerRuleAsync(ByTarget, range, cancel);
+    }
+
+    public static async Task<bool> IsForwardingAsync(CancellationToken cancel) =>
+        (await File.ReadAllTextAsync(ForwardingSetting, cancel)).Trim() != "0";
+
+    public static async Task EnableForwardingAsync(NetworkTools tools, CancellationToken cancel)
+    {
+        if (!await IsForwardingAsync(cancel))
         {
             await tools.RunAsync(["tee", ForwardingSetting], cancel, "1");
         }
-
-        await AddDockerRuleAsync(ByTarget, range, cancel);
     }
 
     private async Task AddDockerRuleAsync(string match, string range, CancellationToken cancel)
@@ -139,6 +146,30 @@ internal sealed class Firewall(NetworkTools tools)
     public async Task ResetAsync(NetworkPlan plan, IReadOnlyDictionary<Ipv4, int> pids, CancellationToken cancel)
     {
         var stale = (await ListFlowsAsync(plan, cancel)).Where(flow => !plan.Allows(flow)).ToList();
+        await EndAsync(stale, pids, cancel);
+    }
+
+    /// <summary>
+    /// Forgets the connections from the outside whose target is gone. The next packet of such a client then gets a reset from the
+    /// new target, or from this node.
+    /// </summary>
+    /// <inheritdoc cref="ResetAsync" path="/param"/>
+    public async Task ResetForwardedAsync(
+        NetworkPlan? earlier,
+        NetworkPlan plan,
+        IReadOnlyDictionary<Ipv4, int> pids,
+        CancellationToken cancel
+    )
+    {
+        foreach (var port in plan.RevokedForwards(earlier))
+        {
+            var listed = await tools.RunAsync(["conntrack", "-L", "-f", "ipv4", "-p", "tcp", "--dport", Text(port)], cancel);
+            await EndAsync([.. listed.Split('\n').Select(Flow.Parse).OfType<Flow>().Where(plan.IsStaleForward)], pids, cancel);
+        }
+    }
+
+    private async Task EndAsync(List<Flow> stale, IReadOnlyDictionary<Ipv4, int> pids, CancellationToken cancel)
+    {
         await CloseClientsAsync(stale, pids, cancel);
         foreach (var (service, target) in stale.Select(flow => (flow.Service, flow.Target)).Distinct())
         {

@@ -49,6 +49,7 @@ internal sealed partial class NodeNetwork : IDisposable
     private readonly Func<string> _bind;
     private readonly Tunnel _tunnel;
     private readonly Firewall _firewall;
+    private readonly EngineFirewall _engineFirewall;
     private readonly LinkMonitor _links;
     private readonly NetworkKeyReporter _keyReporter;
     private readonly ContainerNames _containers;
@@ -89,6 +90,7 @@ internal sealed partial class NodeNetwork : IDisposable
         _keyReporter = new NetworkKeyReporter(session, leader);
         _tunnel = new Tunnel(tools);
         _firewall = new Firewall(tools);
+        _engineFirewall = new EngineFirewall(tools, session.Context.Logger, Clock);
         _links = new LinkMonitor(_tunnel, Self, Clock);
         _containers = new ContainerNames(session, engine, WakeUp);
         Forwarder = new ContainerForwarder(session, tools, engine, WakeUp);
@@ -117,7 +119,7 @@ internal sealed partial class NodeNetwork : IDisposable
     }
 
     private string Problem =>
-        new[] { _error, _keyReporter.Rejection, _hostsError, _dockerError }.FirstOrDefault(text => text.Length > 0, "");
+        new[] { _error, _keyReporter.Rejection, _hostsError, _dockerError, _engineFirewall.Problem }.FirstOrDefault(text => text.Length > 0, "");
 
     /// <summary>Whether the tunnel is not up yet, and no attempt to set it up has failed.</summary>
     private bool IsSettingUp => _plan is null && _error.Length == 0;
@@ -188,6 +190,11 @@ internal sealed partial class NodeNetwork : IDisposable
             Supervise("reporting this node's network key", PollInterval, WhenOn(_keyReporter.ReportAsync)),
             Supervise("naming containers", PollInterval, WhenOn(NameContainersAsync)),
             Supervise("watching the firewall rules", PollInterval, WhenOn(_ => WatchRulesAsync())),
+            Supervise(
+                "watching the container engine's rules",
+                PollInterval,
+                WhenOn(cancel => _engineFirewall.WatchAsync(_containers.Running, cancel))
+            ),
             Supervise("probing unresponsive nodes", PollInterval, WhenOn(FindDownAsync)),
             Supervise("probing the private network", ProbeInterval, WhenOn(WatchLinksAsync))
         );
@@ -485,6 +492,7 @@ internal sealed partial class NodeNetwork : IDisposable
         }
 
         (_plan, _hostsError, _dockerError, _keyReporter.Key) = (null, "", "", "");
+        _engineFirewall.Forget();
         await RemoveWithNamesAsync(cancel);
     }
 
@@ -523,6 +531,7 @@ internal sealed partial class NodeNetwork : IDisposable
                 "Another program removed rules or interfaces of the private network; restoring them"
             );
             (_plan, _wasRemoved) = (null, true);
+            _engineFirewall.Suspect();
         }
     }
 
@@ -565,6 +574,7 @@ internal sealed partial class NodeNetwork : IDisposable
             await _firewall.ResetAsync(plan, _containers.Pids, cancel);
         }
 
+        await _firewall.ResetForwardedAsync(current, plan, _containers.Pids, cancel);
         if (_containers.Addresses.Count > 0 && (current is null || isLookupDue || !current.Elements.SetEquals(plan.Elements)))
         {
             await _firewall.PassDockerAsync(plan.Network.Range, cancel);

@@ -84,6 +84,7 @@ internal sealed class Tunnel(NetworkTools tools)
             link set {Ruleset.MirrorB} arp off up
             address replace {plan.Address}/{PrivateNetwork.PrefixBits} dev {Ruleset.Tunnel}
             link set {Ruleset.Tunnel} mtu {plan.Network.Mtu} up
+            route replace {plan.Network.Range} dev {Ruleset.Tunnel} proto kernel scope link src {plan.Address}
             {RouteToMirror($"{plan.Network.Mirror}", plan)}
 
             """
