@@ -690,7 +690,7 @@ def outdated_proxy(notes: Notes) -> None:
         assert alive_status() == "503"
         notes.home.shell("nft delete table inet cut")
     notes.settle()
-    assert alive_status() == "204"
+    assert alive_status() == "200"
     notes.deploy()
 
 

@@ -78,7 +78,8 @@ public sealed class CertificateBackoffTests(ITestOutputHelper output) : NetworkT
 
         // Only the test starts the check.
         await ApplyAsync(
-            BuiltIn.Https()
+            BuiltIn
+                .Https()
                 .Split("\n---\n")[1]
                 .Replace("17 * * * *", "0 0 29 2 *", StringComparison.Ordinal)
                 .Replace("retries: 3", "retries: 0", StringComparison.Ordinal)

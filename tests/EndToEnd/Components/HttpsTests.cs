@@ -278,7 +278,8 @@ public sealed class HttpsTests(ITestOutputHelper output) : ClusterTest(output)
         );
         await File.WriteAllTextAsync(
             file,
-            BuiltIn.Https()
+            BuiltIn
+                .Https()
                 .Replace("--dns.disable-cp", "--dns.disable-cp --dns.resolvers 10.77.0.1:53", StringComparison.Ordinal)
                 .Replace("wait 1s", "wait 1s --dns.resolvers 10.77.0.1:53", StringComparison.Ordinal)
                 .Replace(

@@ -144,7 +144,8 @@ public sealed class NoGapTests(ITestOutputHelper output) : ClusterTest(output)
         string[] selfSigned = ["req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes"];
         Shell.Run("openssl", [.. selfSigned, "-keyout", key, "-out", certificate, "-subj", "/CN=shop.example"]);
         await File.WriteAllTextAsync(both, await File.ReadAllTextAsync(certificate) + await File.ReadAllTextAsync(key));
-        var proxy = BuiltIn.Https()
+        var proxy = BuiltIn
+            .Https()
             .Split("\n---\n")[0]
             .Replace("node: 80,", "node: 18480,", StringComparison.Ordinal)
             .Replace("node: 443,", "node: 18443,", StringComparison.Ordinal)

@@ -7,19 +7,25 @@ public sealed class OrderResultTests
 {
     private const string Problem = "one or more domains had a problem:";
     private const string Unauthorized = "acme: error: 403 :: urn:ietf:params:acme:error:unauthorized :: wrong answer";
-    private const string Caa = "acme: error: 403 :: POST :: https://ca/finalize/1 :: urn:ietf:params:acme:error:caa :: b.test forbids it";
+    private const string Caa =
+        "acme: error: 403 :: POST :: https://ca/finalize/1 :: urn:ietf:params:acme:error:caa :: b.test forbids it";
 
     private static readonly string[] Names = ["a.test", "b.test", "*.c.test"];
 
     [Theory]
     [InlineData($"2027/01/15 08:00:00 error: {Problem}\n[*.c.test] {Unauthorized}\n[b.test] {Unauthorized} from a.test")]
-    [InlineData($"08:00:00 ERROR Error error=\"resolver: {Problem} [*.c.test: {Unauthorized}] [b.test: {Unauthorized} from a.test]\"")]
+    [InlineData(
+        $"08:00:00 ERROR Error error=\"resolver: {Problem} [*.c.test: {Unauthorized}] [b.test: {Unauthorized} from a.test]\""
+    )]
     public void A_failed_challenge_refuses_only_its_own_name(string log)
     {
         var order = new OrderResult(null, log);
 
         Assert.Equal(["*.c.test", "b.test"], order.FailedChallenges);
-        Assert.Equal([null, "unauthorized :: wrong answer from a.test", "unauthorized :: wrong answer"], Names.Select(order.FindError));
+        Assert.Equal(
+            [null, "unauthorized :: wrong answer from a.test", "unauthorized :: wrong answer"],
+            Names.Select(order.FindError)
+        );
     }
 
     [Theory]

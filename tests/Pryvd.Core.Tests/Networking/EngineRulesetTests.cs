@@ -64,5 +64,9 @@ public sealed class EngineRulesetTests
 
     [Fact]
     public void The_operators_limits_for_published_ports_come_back_with_the_ports() =>
-        Assert.Contains("-A DOCKER-USER -s 192.0.2.1/32 -j DROP", EngineRuleset.Restoration(Docker, ""), StringComparison.Ordinal);
+        Assert.Contains(
+            "-A DOCKER-USER -s 192.0.2.1/32 -j DROP",
+            EngineRuleset.Restoration(Docker, ""),
+            StringComparison.Ordinal
+        );
 }

@@ -80,7 +80,9 @@ internal static class HttpsEnable
             && await FrontDoorState.VariableAsync(call, "https.server") is null
         )
         {
-            throw CliException.Usage($"Let's Encrypt refuses {Visible.Sanitize(email)}, which is only an example. Give your own address.");
+            throw CliException.Usage(
+                $"Let's Encrypt refuses {Visible.Sanitize(email)}, which is only an example. Give your own address."
+            );
         }
 
         List<VarAssignment> settings = [Assignment("https.email", email)];
@@ -115,7 +117,8 @@ internal static class HttpsEnable
     {
         // An operator who has supplied a certificate may not want any to be requested.
         var variables = await Pages.All(call, new ListVarsRequest { Scope = ScopeText.Default, Prefix = "https.pem" });
-        Prerequisite[] forCertificates = variables.Vars.Count == 0 ? [Prerequisite.Lego, Prerequisite.Curl, Prerequisite.OpenSsl] : [];
+        Prerequisite[] forCertificates =
+            variables.Vars.Count == 0 ? [Prerequisite.Lego, Prerequisite.Curl, Prerequisite.OpenSsl] : [];
         await FrontDoorState.RequireProgramsAsync(call, [Prerequisite.Nginx, .. forCertificates]);
     }
 

@@ -302,7 +302,7 @@ internal static class MachineAlerts
             ? $"expired on {warning.Expires:yyyy-MM-dd}, so browsers reject the site"
             : $"expires on {warning.Expires:yyyy-MM-dd} and was not renewed; browsers will then reject the site";
         var text =
-            $"The HTTPS certificate of {warning.Subject} {state}. If examples/https renews it, 'pryvd logs "
+            $"The HTTPS certificate of {warning.Subject} {state}. If pryvd renews it, 'pryvd logs "
             + "certificates' shows why the renewal failed. To use your own certificate, run 'pryvd var set --secret "
             + "https.pem=@FILE'.";
         return new Notice(AlertCode.HttpsCertificateExpiring, $"host/{warning.Subject}", text) { IsOutage = hasExpired };

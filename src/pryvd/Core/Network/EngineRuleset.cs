@@ -23,7 +23,9 @@ internal static partial class EngineRuleset
         {
             var (before, now) = (LinesOf(saved, table), LinesOf(current, table));
             var chains = before.Where(line => line.StartsWith(':')).Select(line => line[1..].Split(' ')[0]);
-            var missing = chains.Where(chain => EngineName().IsMatch(chain) && !now.Exists(line => IsRuleOf(line, chain))).ToList();
+            var missing = chains
+                .Where(chain => EngineName().IsMatch(chain) && !now.Exists(line => IsRuleOf(line, chain)))
+                .ToList();
             var inner = before.Where(line => missing.Exists(chain => IsRuleOf(line, chain)));
             var entries = before.Where(line => KernelChain().IsMatch(line) && IsEngineRule(line) && !now.Contains(line));
             List<string> lines =

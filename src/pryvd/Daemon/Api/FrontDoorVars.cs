@@ -40,7 +40,9 @@ internal static class FrontDoorVars
             or "https.namespaces.previous.pem" when ServerPem.Validate(ExtraVar.Unquote(json)) is { } error =>
                 $"{key} was not changed, because {error}. The value must contain the certificate, its chain and its key "
                     + "in PEM format.",
-            "https.behind" or "https.proxy_protocol" when !ExtraVar.Unquote(json).Split(' ', StringSplitOptions.RemoveEmptyEntries).All(IsNetwork) =>
+            "https.behind"
+            or "https.proxy_protocol"
+                when !ExtraVar.Unquote(json).Split(' ', StringSplitOptions.RemoveEmptyEntries).All(IsNetwork) =>
                 $"{key} was not changed: the value must be addresses or networks, separated by spaces, such as 10.0.0.0/8.",
             _ when HostLogins.HostOf(key) is not null && HostLogins.Validate(name.Scope, json) is { } error =>
                 $"{key} was not changed: {error}.",

@@ -50,8 +50,7 @@ internal sealed class PublicAddressMonitor(MemberSession session, Func<bool> isF
 
     private static async Task<string?> FindLookupErrorAsync(PublicZone zone, CancellationToken cancel)
     {
-        var answer =
-            await AuthoritativeDns.LookUpAsync(zone.Marker.Alias, zone.Name, cancel)
+        var answer = await AuthoritativeDns.LookUpAsync(zone.Marker.Alias, zone.Name, cancel)
             ?? await AskResolverAsync(zone.Marker.Alias, cancel);
         if (!answer.HasAddress)
         {

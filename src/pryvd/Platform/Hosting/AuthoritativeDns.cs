@@ -75,7 +75,11 @@ internal static class AuthoritativeDns
         {
             var parent = $"{string.Join('.', labels[first..])}.";
             var reply = await resolver.QueryAsync(parent, QueryType.NS, cancellationToken: cancel);
-            if (reply.Answers.NsRecords().Any(record => record.DomainName.Value.Equals(parent, StringComparison.OrdinalIgnoreCase)))
+            if (
+                reply
+                    .Answers.NsRecords()
+                    .Any(record => record.DomainName.Value.Equals(parent, StringComparison.OrdinalIgnoreCase))
+            )
             {
                 return await AddressesAsync(resolver, reply, cancel);
             }
@@ -85,7 +89,11 @@ internal static class AuthoritativeDns
     }
 
     /// <summary>Returns the addresses of the name servers that a reply names.</summary>
-    private static async Task<IPAddress[]> AddressesAsync(LookupClient resolver, IDnsQueryResponse reply, CancellationToken cancel)
+    private static async Task<IPAddress[]> AddressesAsync(
+        LookupClient resolver,
+        IDnsQueryResponse reply,
+        CancellationToken cancel
+    )
     {
         var addresses = reply.Additionals.ARecords().Select(record => record.Address).Take(MaxServers).ToList();
         var servers = addresses.Count > 0 ? [] : reply.Answers.Concat(reply.Authorities).NsRecords().Take(MaxServers).ToList();

@@ -87,7 +87,9 @@ public sealed class ProxyBehaviourTests
         {
             foreach (var method in (string[])["GET", "PUT"])
             {
-                var exchange = await site.SendAsync(new Visit(host, method) { Status = 302, ResponseHeaders = [("Location", sent)] });
+                var exchange = await site.SendAsync(
+                    new Visit(host, method) { Status = 302, ResponseHeaders = [("Location", sent)] }
+                );
                 Assert.Equal(expected, exchange.Headers["location"]);
             }
         }
@@ -141,7 +143,10 @@ public sealed class ProxyBehaviourTests
             site.Set("cluster", "https.proxy_protocol", isListed ? site.Visitor : site.Address(8));
             await StartAsync(site);
 
-            Assert.Equal(isListed ? "192.0.2.7" : site.Visitor, AddressIn(await site.SendAsync(visit, "https", 1, 7443, prelude)));
+            Assert.Equal(
+                isListed ? "192.0.2.7" : site.Visitor,
+                AddressIn(await site.SendAsync(visit, "https", 1, 7443, prelude))
+            );
             Assert.Equal(site.Visitor, AddressIn(await site.SendAsync(visit)));
             Assert.Equal(308, (await site.SendAsync(visit, "http", 1, 7480, prelude)).Status);
         }

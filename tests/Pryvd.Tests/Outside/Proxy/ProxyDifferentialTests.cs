@@ -25,7 +25,15 @@ public sealed class ProxyDifferentialTests
     ];
 
     /// <summary>Each connection has its own.</summary>
-    private static readonly string[] Framing = ["connection", "content-length", "transfer-encoding", "te", "date", Exchange.IdHeader];
+    private static readonly string[] Framing =
+    [
+        "connection",
+        "content-length",
+        "transfer-encoding",
+        "te",
+        "date",
+        Exchange.IdHeader,
+    ];
 
     private readonly Random _random = new(
         int.Parse(Environment.GetEnvironmentVariable("TEST_SEED") ?? "1", CultureInfo.InvariantCulture)
@@ -102,7 +110,13 @@ public sealed class ProxyDifferentialTests
         Assert.InRange(served, 10, Rounds);
         for (var round = 0; round < Rounds / 3; round++)
         {
-            var host = Pick("admin.wild.example", "ADMIN.Wild.example", "admin.wild.example.:443", "a.b.wild.example", "staff.example");
+            var host = Pick(
+                "admin.wild.example",
+                "ADMIN.Wild.example",
+                "admin.wild.example.:443",
+                "a.b.wild.example",
+                "staff.example"
+            );
             var visit = NextHttpVisit() with { Host = host, ContentBytes = null };
             var stranger = await site.SendAsync(visit with { Headers = [("Pryvd-Login", "yes"), ("Pryvd-Passed", "yes")] });
             var member = await site.SendAsync(visit with { Headers = [password] });
@@ -139,7 +153,10 @@ public sealed class ProxyDifferentialTests
     }
 
     private static string Lines(IEnumerable<KeyValuePair<string, string>> headers) =>
-        string.Join('\n', headers.ExceptBy(Framing, header => header.Key).Select(header => $"{header}").Order(StringComparer.Ordinal));
+        string.Join(
+            '\n',
+            headers.ExceptBy(Framing, header => header.Key).Select(header => $"{header}").Order(StringComparer.Ordinal)
+        );
 
     private Visit NextVisit() =>
         _random.Next(5) > 0
@@ -150,7 +167,11 @@ public sealed class ProxyDifferentialTests
                 Protocol = Protocol.Grpc,
 
                 // The proxy leaves this spelling to servers of gRPC, which do not take it for another.
-                Headers = [("Token", new string('v', Pick(1, 30_000))), (Pick(Array.FindAll(ForgedHeaders, name => name != "X_Rewrite_URL")), "forged")],
+                Headers =
+                [
+                    ("Token", new string('v', Pick(1, 30_000))),
+                    (Pick(Array.FindAll(ForgedHeaders, name => name != "X_Rewrite_URL")), "forged"),
+                ],
                 Method = "POST",
                 ContentBytes = Pick(5, 70_000, 1_000_000),
                 AnnouncesLength = false,
@@ -186,5 +207,6 @@ public sealed class ProxyDifferentialTests
 
     private T Pick<T>(params T[] choices) => choices[_random.Next(choices.Length)];
 
-    private string Repeat(int max, Func<string> next) => string.Concat(Enumerable.Range(0, _random.Next(max + 1)).Select(_ => next()));
+    private string Repeat(int max, Func<string> next) =>
+        string.Concat(Enumerable.Range(0, _random.Next(max + 1)).Select(_ => next()));
 }

@@ -105,5 +105,6 @@ internal sealed class EngineFirewall(NetworkTools tools, ILogger logger, TimePro
         }
     }
 
-    private void LogRestored() => logger.LogWarning("Another program removed the firewall rules of the container engine; restored them");
+    private void LogRestored() =>
+        logger.LogWarning("Another program removed the firewall rules of the container engine; restored them");
 }

@@ -119,7 +119,10 @@ internal sealed partial class NodeNetwork : IDisposable
     }
 
     private string Problem =>
-        new[] { _error, _keyReporter.Rejection, _hostsError, _dockerError, _engineFirewall.Problem }.FirstOrDefault(text => text.Length > 0, "");
+        new[] { _error, _keyReporter.Rejection, _hostsError, _dockerError, _engineFirewall.Problem }.FirstOrDefault(
+            text => text.Length > 0,
+            ""
+        );
 
     /// <summary>Whether the tunnel is not up yet, and no attempt to set it up has failed.</summary>
     private bool IsSettingUp => _plan is null && _error.Length == 0;
