@@ -22,7 +22,6 @@ internal sealed class LostFileRecovery(ClusterSession session, CancellationToken
     /// <summary>Keeps the reply below the limit of a message.</summary>
     private const int MaxListed = 5_000;
 
-    private const long NanosPerMs = 1_000_000;
 
     private ClusterState State => session.Store.Read().State;
 
@@ -72,7 +71,7 @@ internal sealed class LostFileRecovery(ClusterSession session, CancellationToken
                     {
                         Path = file.DisplayPath,
                         Bytes = file.Length,
-                        WrittenMs = file.Written / NanosPerMs,
+                        WrittenMs = Snapshots.FileTime.ToDate(file.Written).ToUnixTimeMilliseconds(),
                         Missing = file.IsMissing,
                     }),
             },

@@ -164,7 +164,7 @@ internal static class LostFiles
                 owners[^1].Apply(content.SafeFileHandle);
                 File.SetLastWriteTimeUtc(
                     content.SafeFileHandle,
-                    DateTime.UnixEpoch.AddTicks(written / TimeSpan.NanosecondsPerTick)
+                    FileTime.ToDate(written).UtcDateTime
                 );
                 DurableFile.Flush(content.SafeFileHandle, home);
                 if (!parent.TryLink(TemporaryName, parent, names[^1]))

@@ -4,7 +4,7 @@ namespace Pryvd.Snapshots;
 
 /// <summary>The statx result for a file, folder or other directory entry.</summary>
 /// <param name="Changed">The ctime in nanoseconds, which no program can set.</param>
-/// <param name="Written">The mtime in nanoseconds, which programs can set freely.</param>
+/// <param name="Written">The mtime as a <see cref="FileTime"/>, which programs can set freely.</param>
 /// <param name="Bytes">The allocated disk space.</param>
 internal sealed record DiskEntry(
     ulong Inode,
@@ -26,7 +26,6 @@ internal sealed record DiskEntry(
     public const uint FileKind = 0x8000;
     public const uint LinkKind = 0xa000;
 
-    private const long NanosPerSecond = 1_000_000_000;
     private const int BytesPerBlock = 512;
 
     /// <summary>The major and minor number of a device file, as mknod takes them.</summary>
@@ -62,5 +61,5 @@ internal sealed record DiskEntry(
     private static ulong MakeDevice(ulong major, ulong minor) => (major << 8) | (minor & 0xff) | ((minor & ~0xffUL) << 12);
 
     private static long TimeAt(ReadOnlySpan<byte> time) =>
-        (MemoryMarshal.Read<long>(time) * NanosPerSecond) + MemoryMarshal.Read<uint>(time[8..]);
+        FileTime.Pack(MemoryMarshal.Read<long>(time), MemoryMarshal.Read<uint>(time[8..]));
 }

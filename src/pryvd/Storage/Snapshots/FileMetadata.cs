@@ -6,14 +6,13 @@ using Pryvd.Hosting;
 namespace Pryvd.Snapshots;
 
 /// <summary>The attributes of a file or folder that a copy preserves.</summary>
-/// <param name="Written">The modification time in nanoseconds.</param>
+/// <param name="Written">The modification time as a <see cref="FileTime"/>.</param>
 /// <param name="Extended">The extended attributes, such as ACLs, sorted by name. A null character follows each name and each
 /// value, and values are in base 64.</param>
 internal readonly record struct FileMetadata(uint Permissions, uint User, uint Group, long Written, string Extended)
 {
     private const uint PermissionBits = 0xfff;
     private const int MaxAttributeBytes = 64 << 10;
-    private const long NanosPerSecond = 1_000_000_000;
 
     // Error numbers: ENODATA and EOPNOTSUPP.
     private const int NoSuchAttribute = 61;
@@ -69,8 +68,7 @@ internal readonly record struct FileMetadata(uint Permissions, uint User, uint G
             Require(DiskCalls.ChangeMode(folder.Handle, key, Permissions, flags: 0));
         }
 
-        var nanos = ((Written % NanosPerSecond) + NanosPerSecond) % NanosPerSecond;
-        var seconds = (Written - nanos) / NanosPerSecond;
+        var (seconds, nanos) = FileTime.Unpack(Written);
         Require(DiskCalls.SetTimes(folder.Handle, key, [seconds, nanos, seconds, nanos], Libc.SymlinkNoFollow));
     }
 

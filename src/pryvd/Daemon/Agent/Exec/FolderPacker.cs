@@ -65,6 +65,6 @@ internal sealed class FolderPacker(Stream output, ContainerFiles? container, Tex
             Mode = (UnixFileMode)(stat.Mode & ~DiskEntry.KindBits),
             Uid = (int)Math.Min(stat.User, int.MaxValue),
             Gid = (int)Math.Min(stat.Group, int.MaxValue),
-            ModificationTime = DateTimeOffset.UnixEpoch.AddTicks(Math.Max(0, stat.Written) / TimeSpan.NanosecondsPerTick),
+            ModificationTime = new[] { DateTimeOffset.UnixEpoch, FileTime.ToDate(stat.Written) }.Max(),
         };
 }
