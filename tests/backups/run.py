@@ -2,7 +2,8 @@
 """Plays a random history of writes, backups, restores, purges and accidents of the repository on a real daemon. Requires root.
 
 After each step, the backup that pryvd shows can be restored, or an alert says otherwise. No restore returns rows that an earlier
-restore has replaced, or rows of another project with the same name, unless it names that backup.
+restore has replaced, or rows of another project with the same name, unless it names that backup. A backup of a busy
+database passes its integrity check, or it has failed.
 """
 
 import argparse
@@ -13,12 +14,15 @@ import random
 import shutil
 import sys
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass, field
 from datetime import datetime
 from pathlib import Path
 from subprocess import CompletedProcess
 from typing import Any
+
+import bank
 
 sys.path.append(str(Path(__file__).resolve().parents[1] / "postgres"))
 from lab import Machine, attempt, enter, say, until
@@ -276,9 +280,60 @@ def lose_cluster(world: World, project: Project) -> None:
     world.await_new_backups(list(world.projects.values()), began)
 
 
+@contextmanager
+def busy_database(world: World, megabytes: int) -> Iterator[Project]:
+    """Afterwards, every backup of the database that does not count as failed must be sound."""
+    text = f"component: bank\ncommand: [{sys.executable}, {bank.__file__}, '{megabytes}']\nupdate: {{ healthy_for: 0s }}\n"
+    world.machine.pryvd("component", "apply", "-", "--yes", text=text)
+    until("the database is filled", (world.home(project := Project("bank")) / "open").exists)
+    world.await_jobs()
+    yield project
+    for backup in world.backups("bank"):
+        if backup["one_moment"] and not backup["of_deleted_project"]:
+            assert world.download("bank/0", "--from", backup["id"]) is not None and bank.is_sound(Path("download")), backup
+    world.await_jobs()
+    world.machine.pryvd("component", "delete", "bank", "--purge", "--yes")
+    until("the purge", lambda: not world.home(project).exists())
+    world.machine.pryvd("backup", "create", "cluster")
+
+
+@contextmanager
+def free_space(world: World, megabytes: int) -> Iterator[None]:
+    disk = Path(f"/proc/{world.machine.pid}/root{world.machine.data}")
+    with open(disk / "other-files", "wb") as file:
+        os.posix_fallocate(file.fileno(), 0, shutil.disk_usage(disk).free - (megabytes << 20))
+    yield
+    (disk / "other-files").unlink()
+
+
+def fill_disk(world: World, _: Project) -> None:
+    """The snapshot first fits only into the last tenth of the disk, and then not at all."""
+    with busy_database(world, megabytes=40) as database:
+        with free_space(world, megabytes=random.randrange(80, 95)):
+            refusal = world.attempt("backup", "create", "bank")
+            assert refusal.returncode == 1 and "space" in refusal.stderr, refusal
+            until("the alert", lambda: world.has_alert("backup_failed"))
+            assert not world.shown(database) and world.download("bank/0") is None
+            assert world.attempt("backup", "restore", "bank", "--yes").returncode == 4
+            assert world.download("bank/0", "--from", world.backups("bank")[0]["id"]) is not None
+        with free_space(world, megabytes=random.randrange(130, 190)):
+            world.machine.pryvd("backup", "create", "bank")
+        assert world.shown(database) and world.backups("bank")[0]["one_moment"]
+        until("the alert ends", lambda: not world.has_alert("backup_failed"))
+
+
+def exceed_short_pause(world: World, _: Project) -> None:
+    """The database and the pause are both a hundredth of their real size."""
+    with busy_database(world, megabytes=200):
+        world.machine.pryvd("var", "set", "pryvd.hold_ms=10")
+        world.machine.pryvd("backup", "create", "bank")
+        assert world.backups("bank")[0]["one_moment"]
+        world.machine.pryvd("var", "delete", "pryvd.hold_ms")
+
+
 ALL: list[Callable[[World, Project], None]] = [
     write, back_up, restore_newest, restore_older, reuse_name, change_repository, empty_repository, delete_repository, delete_file,
-    forget_newest, lose_cluster,
+    forget_newest, lose_cluster, fill_disk, exceed_short_pause,
 ]
 
 

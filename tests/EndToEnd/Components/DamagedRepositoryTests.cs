@@ -43,6 +43,8 @@ public sealed class DamagedRepositoryTests(ITestOutputHelper output) : ClusterTe
 
         (await Nodes[0].Cli("backup", "create", "db")).Ok();
         Assert.True(await HasAlertAsync());
+        var kept = Directory.GetFiles(Nodes[0].PathOf("backups/damaged"), "*", SearchOption.AllDirectories);
+        Assert.Equal(content, await File.ReadAllBytesAsync(Assert.Single(kept)));
         (await Nodes[0].Cli("backup", "verify", "db")).Ok();
         await Until.Holds("the alert ends", async () => !await HasAlertAsync());
     }
@@ -62,6 +64,24 @@ public sealed class DamagedRepositoryTests(ITestOutputHelper output) : ClusterTe
         (await Nodes[0].Cli("backup", "create", "db")).Ok();
         (await Nodes[0].Cli("backup", "verify", "db")).Ok();
         await Until.Holds("the alert ends", async () => !await HasAlertAsync());
+    }
+
+    [LabFact("restic")]
+    public async Task A_repository_in_the_data_of_a_project_is_refused_and_no_restore_replaces_one_that_got_there()
+    {
+        await BackUpAsync();
+        var (node, inside) = (Nodes[0], $"{Nodes[0].DataDir}/homes/db/0/backups");
+        File.CreateSymbolicLink(node.PathOf("share"), $"{node.DataDir}/homes/db/0");
+        foreach (var location in new[] { inside, $"n1:{inside}", $"local:{inside}", node.PathOf("share/backups") })
+        {
+            (await node.Cli("backup", "setup", location)).Refused(1, "homes/db/0");
+        }
+
+        Directory.Move(node.PathOf("backups"), inside);
+        File.CreateSymbolicLink(node.PathOf("backups"), inside);
+        (await node.Cli("backup", "restore", "db", "--yes")).Refused(1, "outside");
+        (await node.Cli("backup", "create", "db")).Refused(1, "outside");
+        Assert.True(File.Exists($"{inside}/config"));
     }
 
     /// <returns>The file of the repository that has the instance's data.</returns>

@@ -16,8 +16,6 @@ public sealed class AlertCoverageTests
         AlertCode.ReceiverUnreadable,
         // The alert begins three weeks after the credential was granted, at the earliest.
         AlertCode.CredentialExpiring,
-        // Only a job of release 0.9 raises this alert.
-        AlertCode.BackupInconsistent,
     ];
 
     [Fact]

@@ -375,6 +375,24 @@ public sealed partial class BackupCatalogTests : IDisposable
         );
     }
 
+    /// <summary>Restic's check also names a file whose download was interrupted.</summary>
+    [ResticFact]
+    public async Task A_repair_touches_only_a_file_that_the_repository_has_with_wrong_content()
+    {
+        await PrepareAsync();
+        await ShellAsync("head -c 300000 /dev/urandom >data");
+        await SaveAsync("core/1");
+        var packs = new DirectoryInfo(_folder.In("place/data")).GetFiles("*", SearchOption.AllDirectories);
+        var changed = packs.MaxBy(file => file.Length)!;
+        await RunAsync("/", $"chmod +w {changed}; printf changed | dd of={changed} seek=100000 bs=1 conv=notrunc 2>&1");
+        var repair = new RepositoryRepair(Open(), _progress.Add);
+
+        var confirmed = await repair.ConfirmAsync(packs.Select(file => file.Name), default);
+
+        Assert.True(packs.Length > 1);
+        Assert.Equal([changed.Name], confirmed);
+    }
+
     [ResticFact]
     public async Task An_incomplete_backup_is_retained_separately_and_old_backups_are_pruned_by_policy()
     {

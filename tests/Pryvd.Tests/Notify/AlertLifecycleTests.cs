@@ -299,7 +299,6 @@ public sealed class AlertLifecycleTests
 
     [Theory]
     [InlineData("backup_failed")]
-    [InlineData("backup_inconsistent")]
     public void An_alert_about_the_backup_of_an_instance_ends_when_the_instance_is_deleted(string situation) =>
         Assert.Empty(new AlertRig(StateOf(situation) with { Running = new Planning.PlanWorld().State.Running }).Active);
 

@@ -73,7 +73,6 @@ internal static class AlertSituations
             world.Set(BackupSettings.ScheduleKey, "\"0 3 * * *\"");
         }),
         ["backup_failed"] = world => WithJob(world.State, Backup("f")),
-        ["backup_inconsistent"] = world => WithJob(world.State, Backup("t")),
         ["restore_unfinished"] = world =>
             world.State with
             {

@@ -20,7 +20,11 @@ public sealed class FileTimeTests
         File.WriteAllText($"{source}/photo", "data");
         File.SetLastWriteTimeUtc($"{source}/photo", new DateTime(year, 1, 1, 0, 0, 0, 250, DateTimeKind.Utc));
 
-        var tree = new TreeCopy(source.FullName, copy.FullName, DateTimeOffset.UtcNow, readAt: null) { UsesHardLinks = false, MinFreeBytes = 0 };
+        var tree = new TreeCopy(source.FullName, copy.FullName, DateTimeOffset.UtcNow, readAt: null)
+        {
+            UsesHardLinks = false,
+            MinFreeBytes = 0,
+        };
         tree.Update(isFrozen: false, CancellationToken.None);
 
         Assert.Equal(File.GetLastWriteTimeUtc($"{source}/photo"), File.GetLastWriteTimeUtc($"{copy}/photo"));

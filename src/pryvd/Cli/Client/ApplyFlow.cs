@@ -19,7 +19,7 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
     public static readonly TimeSpan ReportDelay = TimeSpan.FromSeconds(1);
 
     /// <summary>The daemon spends up to half of this time on copying the data for a restore point.</summary>
-    private static readonly TimeSpan ApplyTimeout = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan ApplyTimeout = Call.DefaultLongTimeout;
 
     /// <summary>Whether a compose project gets the full plan and the progress of each instance, as a component file does.</summary>
     public bool IsVerbose { get; init; } = true;

@@ -22,7 +22,7 @@ internal sealed class DataRollbackFlow(Call call, string project, ComponentVersi
         Cause = "component rollback --data",
     };
 
-    public async Task RunAsync(bool yes, bool detach)
+    public async Task RunAsync(bool yes, bool detach, bool withoutMovedUsers)
     {
         if (await ProjectReport.ReadAsync(call, project, withParts: false) is { Component.Update.State: "paused" })
         {
@@ -35,6 +35,11 @@ internal sealed class DataRollbackFlow(Call call, string project, ComponentVersi
 
         var code = new ApplyFlow(call, ComponentFiles.None, new FormerVersion { Component = project, Version = target.Version });
         var (changes, plan) = (await code.Plan(), await PlanRestoreAsync());
+        if (!withoutMovedUsers)
+        {
+            RestoreFlow.RequireNoMovedUsers(plan);
+        }
+
         code.Show(ComponentFormatter.Lines(changes.Components.Where(diff => diff.Change != "unchanged")));
         Describe(plan).ToList().ForEach(line => Report.Note(call.Terminal, line));
         await Question.Confirm(call, yes, $"{project} returns to version {target.Version} and to that data.");

@@ -1,3 +1,4 @@
+using System.CommandLine;
 using System.Text.Json.Nodes;
 using Pryv.V1;
 using Pryvd.Backup;
@@ -12,6 +13,22 @@ internal sealed class RestoreFlow(Call call, RestoreDataRequest request)
 {
     private readonly CopyListing _listing = new(call);
 
+    public static Option<bool> WithoutMovedUsers() =>
+        new(MovedUsers.Flag) { Description = "Restore although users who have moved to the instance since then lose their data" };
+
+    /// <exception cref="CliException">The plan would leave a moved user without data.</exception>
+    public static void RequireNoMovedUsers(RestorePlan plan)
+    {
+        if (plan.Warnings.Where(warning => warning.Code == RestoreCodes.MovedUsers).ToList() is [_, ..] moved)
+        {
+            throw new CliException(
+                ExitCode.Conflict,
+                $"Nothing was changed. {string.Join(' ', moved.Select(warning => warning.Message))}",
+                $"then run the command again with {MovedUsers.Flag}"
+            );
+        }
+    }
+
     /// <summary>Returns the plan and prints its warnings.</summary>
     /// <exception cref="CliException">An instance of the target cannot be restored.</exception>
     public async Task<RestorePlan> PlanAsync()
@@ -21,9 +38,14 @@ internal sealed class RestoreFlow(Call call, RestoreDataRequest request)
         return request.Lost || plan.Obstacles.Count == 0 ? plan : throw ErrorOf(plan.Obstacles[0], request.OnlyBackups);
     }
 
-    public async Task<int> RunAsync(bool yes, bool detach)
+    public async Task<int> RunAsync(bool yes, bool detach, bool withoutMovedUsers)
     {
         var plan = await PlanAsync();
+        if (!withoutMovedUsers && !request.Lost)
+        {
+            RequireNoMovedUsers(plan);
+        }
+
         if (plan.Copies.Count > 0)
         {
             await ConfirmAsync(plan, yes);

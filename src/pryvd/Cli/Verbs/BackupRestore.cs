@@ -31,6 +31,7 @@ internal static class BackupRestore
         var (cause, mayLeave) = (NodeOperation.Cause(), NodeOperation.MayLeave());
         var detach = JobStart.Detach();
         var yes = Flags.Yes();
+        var withoutMoved = RestoreFlow.WithoutMovedUsers();
         return new Verb(
             "restore",
             "Restore an instance from a backup. The instance keeps running until the backup is fetched and verified, "
@@ -53,6 +54,7 @@ internal static class BackupRestore
             location.Location,
             location.KeyFile,
             mayLeave,
+            withoutMoved,
             cause,
             detach,
             yes,
@@ -98,7 +100,7 @@ internal static class BackupRestore
                 MayLeave = call.Value(mayLeave),
                 Cause = call.Value(cause) ?? "",
             };
-            return await new RestoreFlow(call, request).RunAsync(call.Value(yes), call.Value(detach));
+            return await new RestoreFlow(call, request).RunAsync(call.Value(yes), call.Value(detach), call.Value(withoutMoved));
         });
     }
 

@@ -12,6 +12,7 @@ internal static class ComponentRestore
         var at = PastTime.Option("The time to return to, such as '10 minutes ago' or '2026-05-01 12:00'");
         at.Required = true;
         var (cause, detach, yes) = (NodeOperation.Cause(), JobStart.Detach(), Flags.Yes());
+        var withoutMoved = RestoreFlow.WithoutMovedUsers();
         var verb = new Verb(
             "restore",
             "Restore the data of an earlier time from the history or a backup. The current data is kept for a day",
@@ -22,6 +23,7 @@ internal static class ComponentRestore
         {
             target,
             at,
+            withoutMoved,
             cause,
             detach,
             yes,
@@ -35,7 +37,7 @@ internal static class ComponentRestore
                 AtMs = time.ToUnixTimeMilliseconds(),
                 Cause = call.Value(cause) ?? "",
             };
-            return new RestoreFlow(call, request).RunAsync(call.Value(yes), call.Value(detach));
+            return new RestoreFlow(call, request).RunAsync(call.Value(yes), call.Value(detach), call.Value(withoutMoved));
         });
     }
 }

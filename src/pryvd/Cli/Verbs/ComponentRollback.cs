@@ -17,6 +17,7 @@ internal static class ComponentRollback
         );
         var detach = ComponentArguments.Detach();
         var yes = Flags.Yes();
+        var withoutMoved = RestoreFlow.WithoutMovedUsers();
         var data = new Option<bool>("--data")
         {
             Description =
@@ -34,6 +35,7 @@ internal static class ComponentRollback
             name,
             to,
             data,
+            withoutMoved,
             detach,
             yes,
         }.WithAction(globals, async call =>
@@ -54,7 +56,11 @@ internal static class ComponentRollback
             if (call.Value(data) && history.Deleted is null && target is { RestorePointMs: > 0 })
             {
                 NoteEarlierFailure(call, history, version);
-                await new DataRollbackFlow(call, component, target).RunAsync(call.Value(yes), call.Value(detach));
+                await new DataRollbackFlow(call, component, target).RunAsync(
+                    call.Value(yes),
+                    call.Value(detach),
+                    call.Value(withoutMoved)
+                );
             }
             else
             {

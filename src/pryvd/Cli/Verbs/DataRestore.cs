@@ -18,6 +18,7 @@ internal static class DataRestore
                 + "instance's node is unresponsive",
         };
         var (cause, detach, yes) = (NodeOperation.Cause(), JobStart.Detach(), Flags.Yes());
+        var withoutMoved = RestoreFlow.WithoutMovedUsers();
         var verb = new Verb(
             "restore",
             "Replace the data of an instance with a copy. Its current data is kept for a day",
@@ -26,6 +27,7 @@ internal static class DataRestore
         {
             copy,
             machineOff,
+            withoutMoved,
             cause,
             detach,
             yes,
@@ -33,7 +35,13 @@ internal static class DataRestore
         return verb.WithAction(globals, async call =>
         {
             var id = call.Value(copy);
-            var options = new Options(call.Value(yes), call.Value(machineOff), call.Value(cause) ?? "", call.Value(detach));
+            var options = new Options(
+                call.Value(yes),
+                call.Value(machineOff),
+                call.Value(cause) ?? "",
+                call.Value(detach),
+                call.Value(withoutMoved)
+            );
             var listing = new CopyListing(call);
             var reply = await listing.OnNodesAsync("", measure: !options.Yes);
             if (reply.Copies.FirstOrDefault(item => item.Id == id) is { } onNode)
@@ -50,7 +58,7 @@ internal static class DataRestore
                 AcceptWarnings = true,
                 Cause = options.Cause,
             };
-            return await new RestoreFlow(call, request).RunAsync(options.Yes, options.Detach);
+            return await new RestoreFlow(call, request).RunAsync(options.Yes, options.Detach, options.WithoutMovedUsers);
         });
     }
 
@@ -103,7 +111,12 @@ internal static class DataRestore
             return ExitCode.Done;
         }
 
-        var request = new RestoreCopyRequest { Id = copy.Id, Cause = options.Cause };
+        var request = new RestoreCopyRequest
+        {
+            Id = copy.Id,
+            Cause = options.Cause,
+            WithoutMovedUsers = options.WithoutMovedUsers,
+        };
         var reply = await call.Write(request, callOptions => call.Daemon.Data.RestoreCopyAsync(request, callOptions));
         return await JobStart.FollowAsync(call, reply, options.Detach, $"restores {copy.Instance}");
     }
@@ -111,5 +124,5 @@ internal static class DataRestore
     private static string Warning(string instance, string description) =>
         $"The data of {instance} will be replaced with {description}. Data written after that copy will be missing.";
 
-    private sealed record Options(bool Yes, bool MachineOff, string Cause, bool Detach);
+    private sealed record Options(bool Yes, bool MachineOff, string Cause, bool Detach, bool WithoutMovedUsers);
 }

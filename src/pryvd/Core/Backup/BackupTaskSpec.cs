@@ -69,6 +69,9 @@ public sealed partial record BackupTaskSpec
     /// <summary>Whether that repair first reads the whole repository, to find the files whose bytes have changed.</summary>
     public bool FindsChangedFiles { get; init; }
 
+    /// <summary>The folder on this node in which that repair keeps the damaged files of a repository on a server.</summary>
+    public string SafetyFolder { get; init; } = "";
+
     /// <summary>How many backups, from <see cref="Copy"/> backwards, a download passes over because they do not start.</summary>
     public int FailedBases { get; init; }
 

@@ -101,6 +101,7 @@ public static class FeatureVersions
     public const uint YieldingJobs = 9;
 
     // Release 0.10
+    internal const uint BackupsAfterRemovals = 10;
     internal const uint CheckTrials = 10;
     internal const uint ResumingRollbacks = 10;
     internal const uint TypedRestores = 10;

@@ -131,7 +131,7 @@ internal static class UserCommands
             removed.Add(user);
         }
 
-        CountAndEmit(transaction, "user.removed", command.Component, removed, isAdded: false);
+        RecordRemoval(transaction, command.Component, removed);
         return Reply.Ok();
     }
 
@@ -226,7 +226,7 @@ internal static class UserCommands
         {
             transaction.Remove(user);
             UserReplicaCommand.RemoveReplicas(transaction, user);
-            CountAndEmit(transaction, "user.removed", user.Component, [user], isAdded: false);
+            RecordRemoval(transaction, user.Component, [user]);
         }
     }
 
@@ -332,6 +332,18 @@ internal static class UserCommands
     /// Updates the user counts and emits events. Each event lists many users, because one event per user would push all other
     /// events out of the history.
     /// </summary>
+    private static void RecordRemoval(StateTransaction transaction, string component, IReadOnlyList<User> users)
+    {
+        CountAndEmit(transaction, "user.removed", component, users, isAdded: false);
+        if (
+            transaction.State.Cluster is { ClusterVersion: >= FeatureVersions.BackupsAfterRemovals }
+            && BackupSettings.From(transaction.State.Vars).To.Length > 0
+        )
+        {
+            transaction.PutBackup(BackupSettings.UserRemovedKey);
+        }
+    }
+
     private static void CountAndEmit(
         StateTransaction transaction,
         string kind,

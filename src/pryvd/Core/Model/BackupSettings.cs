@@ -31,6 +31,9 @@ public sealed partial record BackupSettings
     /// <summary>The key of the time at which backups were last found to have vanished.</summary>
     internal const string LostKey = "pryvd.repository.lost";
 
+    /// <summary>The key of the time at which a user was last removed, which the next backup of the state must know.</summary>
+    internal const string UserRemovedKey = "pryvd.users.removed";
+
     /// <summary>
     /// The message for a backup whose files changed while they were read. It is for display only; to detect this case, check the
     /// result code.

@@ -303,15 +303,6 @@ internal static class NodeAlerts
                 Sentence.WithPeriod($"The last backup of {BackupJob.DisplayName(name)} failed: {why}")
             );
         }
-
-        foreach (var inconsistent in BackupJob.InconsistentBackups(cluster))
-        {
-            yield return new Notice(
-                AlertCode.BackupInconsistent,
-                SubjectOf(inconsistent.Split(' ')[0]),
-                Sentence.WithPeriod($"The last backup of {inconsistent}")
-            );
-        }
     }
 
     private static string SubjectOf(string name)

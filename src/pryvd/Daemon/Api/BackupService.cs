@@ -18,7 +18,7 @@ namespace Pryvd.Api;
 internal sealed class BackupService(NodeHost host, LeaderCalls leader, Writes writes, ClusterBackups backups)
     : Backups.BackupsBase
 {
-    private const string CreateMethod = "/pryv.v1.Backups/CreateBackup";
+    public const string CreateMethod = "/pryv.v1.Backups/CreateBackup";
 
     private const string RestoreMethod = "/pryv.v1.Backups/RestoreBackup";
 

@@ -80,6 +80,11 @@ internal sealed class ComponentService(
 
         // The command line of 0.9 still asks for these two.
         (plan.RefreshesFiles, plan.SingleServices) = (true, true);
+        if (request.Former is null)
+        {
+            plan.Notes.Add(await new NewImagePoints(host.RequireSession(), leader, specs).PlanAsync(context.CancellationToken));
+        }
+
         IEnumerable<string> paths = Caller.GrantOf(context) is { IsRestricted: true } ? [] : request.NodePaths;
         await new MachineInspection(host).AddToAsync(plan, specs, paths, context.CancellationToken);
         return plan;
@@ -106,6 +111,7 @@ internal sealed class ComponentService(
         }
         else
         {
+            notes = notes.Concat(await new NewImagePoints(host.RequireSession(), leader, specs).TakeAsync(context));
             notes = notes.Concat(await RestorePointRequests.RunAsync(host.RequireSession(), specs, context));
         }
 

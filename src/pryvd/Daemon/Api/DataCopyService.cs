@@ -192,6 +192,17 @@ internal sealed class DataCopyService(
         }
 
         var instance = Restores.TargetOf(state, copy.Instance!.Value.First).Instance;
+        if (
+            !request.WithoutMovedUsers
+            && copy.TimeMs > 0
+            && session.Store.Users.MovedInSince(instance.First, copy.TimeMs) is { Count: > 0 } moved
+        )
+        {
+            throw Errors.Conflict(
+                $"Nothing was restored. {MovedUsers.Describe(instance.First, moved)} {MovedUsers.Flag} restores without them."
+            );
+        }
+
         var cause = request.Cause.Length > 0 ? request.Cause : RestoreCause;
         await _rehoming.EnsureAsync(instance, to: "", cause, mayLeave: false, context);
         request.Instance = instance.First.ToString();

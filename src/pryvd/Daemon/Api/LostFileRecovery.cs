@@ -22,7 +22,6 @@ internal sealed class LostFileRecovery(ClusterSession session, CancellationToken
     /// <summary>Keeps the reply below the limit of a message.</summary>
     private const int MaxListed = 5_000;
 
-
     private ClusterState State => session.Store.Read().State;
 
     /// <exception cref="RpcException">There is no such copy or file, or a node has failed.</exception>

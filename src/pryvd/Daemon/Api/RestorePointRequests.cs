@@ -45,13 +45,18 @@ internal static class RestorePointRequests
         return [.. warnings.OfType<string>()];
 
         async Task<string?> WarningOfAsync(Assignment assignment, NodeId node) =>
-            await RequestAsync(session, assignment, node, limit.Token) is { } error
-                ? $"The data of {assignment.Instance} was not copied before this deploy ({error}), so 'rollback --data' would need an older copy."
+            await RequestAsync(session, new DataCall { TakeRestorePoint = new() }, assignment, node, limit.Token) is { } error
+                ? Warning(assignment, error)
                 : null;
     }
 
-    private static async Task<string?> RequestAsync(
+    public static string Warning(Assignment assignment, string error) =>
+        $"The data of {assignment.Instance} was not copied before this deploy ({error}), so 'rollback --data' would need an older copy.";
+
+    /// <returns>Why the node has not done its work, or null.</returns>
+    public static async Task<string?> RequestAsync(
         ClusterSession session,
+        DataCall call,
         Assignment assignment,
         NodeId id,
         CancellationToken cancel
@@ -67,9 +72,10 @@ internal static class RestorePointRequests
         }
 
         var source = new HomeSource(session, node, what => new StreamOpening { What = what, Replica = $"{assignment.Instance}" });
-        return await source.CallAsync(new DataCall { TakeRestorePoint = new() }, cancel) switch
+        return await source.CallAsync(call, cancel) switch
         {
             { Exit: not null } => null,
+            { Failure.StatusCode: StatusCode.Unimplemented } => $"{node.Name} needs a newer pryvd for that",
             { Failure: { } failure } when !cancel.IsCancellationRequested =>
                 $"on {node.Name}, {ConnectionFailure.Reason(failure)}",
             _ => $"{node.Name} did not finish in time",

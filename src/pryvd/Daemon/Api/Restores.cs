@@ -81,6 +81,7 @@ internal sealed class Restores(NodeHost host, LeaderCalls leader, Writes writes,
         {
             Running = state.Running,
             RestoredFrom = instance => RestoreJob.RestoredFrom(state, instance),
+            MovedInSince = session.Store.Users.MovedInSince,
         }.Plan(components);
     }
 
@@ -166,6 +167,14 @@ internal sealed class Restores(NodeHost host, LeaderCalls leader, Writes writes,
         if (!request.Lost && plan.Obstacles.Count > 0)
         {
             throw Errors.NotFound($"Nothing was restored. {plan.Obstacles[0].Message}");
+        }
+
+        if (
+            request is { Lost: false, AcceptWarnings: false }
+            && plan.Warnings.FirstOrDefault(warning => warning.Code == RestoreCodes.MovedUsers) is { } moved
+        )
+        {
+            throw Errors.Conflict($"Nothing was restored. {moved.Message} 'accept_warnings' restores without them.");
         }
 
         reply.Warnings.Add(plan.Warnings);

@@ -51,7 +51,7 @@ internal sealed class StateServices
         _tokens = new TokenService(host, leader, reads, writes);
         _grants = new GrantService(host, leader, reads, writes);
         _nodes = new NodeService(host, reads, writes, watches);
-        _vars = new VarService(reads, writes, watches, new Secrets(host, leader, Audit));
+        _vars = new VarService(host, reads, writes, watches, new Secrets(host, leader, Audit));
         _events = new EventService(reads, watches);
         _snapshots = new SnapshotService(host, bounds);
         _artifacts = new ArtifactService(artifacts, new ImageExport(host, leader, artifacts), Caller.GrantOf);

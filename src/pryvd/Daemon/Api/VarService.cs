@@ -3,8 +3,10 @@ using Grpc.Core;
 using Pryv.Internal.V1;
 using Pryv.V1;
 using Pryvd.Health;
+using Pryvd.Membership;
 using Pryvd.Model;
 using Pryvd.Model.Receivers;
+using Pryvd.Operations.Work;
 using Pryvd.Rpc;
 using Pryvd.Store;
 using ResolvedVar = Pryv.V1.ResolvedVar;
@@ -12,7 +14,7 @@ using ResolvedVar = Pryv.V1.ResolvedVar;
 namespace Pryvd.Api;
 
 /// <summary>Sets, deletes, reads, resolves and watches variables.</summary>
-internal sealed class VarService(Reads reads, Writes writes, Watches watches, Secrets secrets) : Vars.VarsBase
+internal sealed class VarService(NodeHost host, Reads reads, Writes writes, Watches watches, Secrets secrets) : Vars.VarsBase
 {
     private const string SetMethod = "/pryv.v1.Vars/SetVars";
     private const string DeleteMethod = "/pryv.v1.Vars/DeleteVar";
@@ -41,6 +43,11 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
         var requested = VarRequests.Writes(request);
         var (before, _) = await reads.GetViewAsync(new ReadMode { Stale = true }, context);
         var names = requested.ConvertAll(write => VarRequests.Name(write.Scope, write.Key));
+        if (request.Vars.FirstOrDefault(item => item.Key == BackupSettings.ToKey) is { } location)
+        {
+            RequireSafeRepository(location.Json);
+        }
+
         var notes = KeepSecrets(request, names, before);
         var reply = await writes.SendAsync<WriteReply>(
             request,
@@ -56,6 +63,19 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
 
         reply.Notes.AddRange(names.Select(name => FrontDoorVars.FindWarning(before.State, name)).OfType<string>());
         return await WithUsesAsync(reply, before, names, context);
+    }
+
+    /// <summary>'backup setup' sets a folder on the node that has it.</summary>
+    private void RequireSafeRepository(string json)
+    {
+        var homes = new Agent.Core.AgentPaths(host.Folder.Path).Homes;
+        if (
+            BackupSettings.Validate(BackupSettings.ToKey, json) is null
+            && RepositoryFolder.FindError(ExtraVar.Unquote(json), host.RequireSession().NodeName, homes) is { } error
+        )
+        {
+            throw Errors.Invalid($"Nothing was changed: {error}.");
+        }
     }
 
     public override async Task<WriteReply> DeleteVar(DeleteVarRequest request, ServerCallContext context)

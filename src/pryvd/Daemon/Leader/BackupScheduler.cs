@@ -30,7 +30,7 @@ internal sealed class BackupScheduler(MemberSession session)
         else if (DeployBackups.IsDue(state, session.Time.NowMs))
         {
             var backup = new JobChange(DeployBackups.CreateJob(state), []);
-            await StartAsync(backup, BackupSettings.ToKey, "a backup of the cluster state after a deploy");
+            await StartAsync(backup, BackupSettings.ToKey, "a backup of the cluster state after a change");
         }
         else if (TestedRestores.FindDue(state, session.Time.NowMs) is { } component)
         {

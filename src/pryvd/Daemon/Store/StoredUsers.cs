@@ -102,6 +102,33 @@ public sealed class StoredUsers(StateStore store)
         });
     }
 
+    /// <summary>Returns the names of an instance's users who were in another instance at the given time.</summary>
+    internal IReadOnlyList<string> MovedInSince(InstanceId instance, long timeMs)
+    {
+        store.TryFlush();
+        var later = store.ReadRows(database =>
+        {
+            using var rows = database.PrepareOnce(
+                "SELECT key, value FROM former_users WHERE key > ?1 AND key < ?2 AND json_extract(value, '$.time_ms') > ?3"
+            );
+            rows.Bind(1, $"{instance.Component}/").Bind(2, $"{instance.Component}/{UserRow.End}").Bind(3, timeMs);
+            return ReadRemoved(rows);
+        });
+
+        // A move has deleted the data that it left. A pending deletion belongs to a removal or to a read replica.
+        return
+        [
+            .. from departures in later.Where(item => !item.IsDeletionPending).GroupBy(item => item.Key)
+            let user = Get(instance.Component, departures.Key)
+            where user?.Instance == instance
+            let first = departures
+                .Where(item => string.CompareOrdinal(item.RemovedAt, user!.CreatedAt) > 0)
+                .MinBy(item => item.RemovedAt, StringComparer.Ordinal)
+            where first is not null && first.Instance != instance
+            select user!.Name,
+        ];
+    }
+
     /// <summary>
     /// Returns the row keys of removed users' records that are older than the given time, up to a limit. Each instance's oldest
     /// records come first.

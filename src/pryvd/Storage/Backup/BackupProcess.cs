@@ -2,7 +2,6 @@ using System.Diagnostics;
 using System.Runtime.Versioning;
 using System.Text.Json;
 using Pryvd.Backup.Snapshots;
-using Pryvd.Model;
 
 namespace Pryvd.Backup;
 
@@ -126,7 +125,7 @@ public static class BackupProcess
         await writer.WaitAsync(cancel);
         if (task.RepairsIndex)
         {
-            await writer.RepairAsync(task.FindsChangedFiles, cancel);
+            await writer.RepairAsync(task, cancel);
         }
 
         var pointInTime = task with { Tags = [.. task.Tags, StoredBackup.PointInTimeTag] };
@@ -158,22 +157,41 @@ public static class BackupProcess
             return await SaveInPlaceAsync(writer, pointInTime, folder, hooks, cancel);
         }
 
-        // Most of these files are usually good, and they may be all that is left when the disk fails.
-        var torn = await SaveInPlaceAsync(
-            writer,
-            task with
-            {
-                Tags = [.. task.Tags, StoredBackup.TornTag],
-            },
-            folder,
-            hooks,
-            cancel
-        );
+        var salvage = await SalvageAsync(writer, task, folder, hooks, cancel);
         throw new IOException(
             $"no point-in-time copy was possible: {reason}. A backup after 'pryvd component stop "
-                + $"{StoredBackup.ComponentOf(task.Subject)}' needs no snapshot. The live files ({torn}) may be inconsistent, "
-                + "and are restored only with --from"
+                + $"{StoredBackup.ComponentOf(task.Subject)}' needs no snapshot. {salvage}"
         );
+    }
+
+    /// <summary>Saves the live files. Most of them are usually good, and they may be all that is left when the disk fails.</summary>
+    /// <returns>A sentence about the outcome.</returns>
+    private static async Task<string> SalvageAsync(
+        BackupWriter writer,
+        BackupTaskSpec task,
+        string folder,
+        IBackupHooks hooks,
+        CancellationToken cancel
+    )
+    {
+        try
+        {
+            var saved = await SaveInPlaceAsync(
+                writer,
+                task with
+                {
+                    Tags = [.. task.Tags, StoredBackup.TornTag],
+                },
+                folder,
+                hooks,
+                cancel
+            );
+            return $"The live files ({saved}) may be inconsistent, and are restored only with --from";
+        }
+        catch (ResticException failure) when (!failure.IsDamaged)
+        {
+            return failure.Message;
+        }
     }
 
     /// <summary>A schedule, a restart or an operator can start a stopped instance while restic reads its files.</summary>

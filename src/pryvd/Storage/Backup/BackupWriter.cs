@@ -30,8 +30,8 @@ internal sealed class BackupWriter(Repository repository, Action<string> report)
         new Restic(repository) { ReportWaiting = report, RunTimeout = Restic.OpenTimeout }.WaitAsync(cancel);
 
     /// <inheritdoc cref="RepositoryRepair.RunAsync"/>
-    public Task RepairAsync(bool findsChangedFiles, CancellationToken cancel) =>
-        new RepositoryRepair(repository, report).RunAsync(findsChangedFiles, cancel);
+    public Task RepairAsync(BackupTaskSpec task, CancellationToken cancel) =>
+        new RepositoryRepair(repository, report) { SafetyFolder = task.SafetyFolder }.RunAsync(task.FindsChangedFiles, cancel);
 
     /// <param name="folder">The directory to which the task's paths are relative.</param>
     /// <param name="parentId">

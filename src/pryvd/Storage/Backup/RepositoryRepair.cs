@@ -1,15 +1,19 @@
 using System.Security.Cryptography;
 using System.Text.RegularExpressions;
+using Pryvd.Hosting;
 
 namespace Pryvd.Backup;
 
 /// <summary>Makes restic forget data that the repository has lost. It does not store data again that its index lists.</summary>
 internal sealed partial class RepositoryRepair(Repository repository, Action<string> report)
 {
-    /// <summary>The subfolder of a repository for the files that restic cannot repair. Their other data may still be good.</summary>
+    /// <summary>The subfolder of a repository for its damaged files. Their other data may still be good.</summary>
     private const string DamagedFolder = "damaged";
 
     private const int MaxChangedFiles = 500;
+
+    /// <inheritdoc cref="BackupTaskSpec.SafetyFolder"/>
+    public string SafetyFolder { get; init; } = "";
 
     private Restic Restic => new(repository) { ReportWaiting = report };
 
@@ -55,37 +59,78 @@ internal sealed partial class RepositoryRepair(Repository repository, Action<str
         }
         catch (ResticException failure)
         {
-            report($"{changed.Count} files have changed: {failure.Message}");
+            report($"{changed.Count} files may have changed: {failure.Message}");
         }
 
-        return changed;
+        return await ConfirmAsync(changed, cancel);
+    }
+
+    /// <summary>
+    /// Returns the files that the repository really has with wrong content. Restic reports an interrupted download in the same
+    /// words, and its repair drops whatever it cannot read. Only two complete downloads with the same wrong hash count.
+    /// </summary>
+    internal async Task<IReadOnlyCollection<string>> ConfirmAsync(IEnumerable<string> ids, CancellationToken cancel)
+    {
+        var damaged = new List<string>();
+        foreach (var id in ids)
+        {
+            if (await TryHashAsync(id, cancel) is { } hash && hash != id && await TryHashAsync(id, cancel) == hash)
+            {
+                damaged.Add(id);
+            }
+        }
+
+        return damaged;
+    }
+
+    private async Task<string?> TryHashAsync(string id, CancellationToken cancel)
+    {
+        using var content = new MemoryStream();
+        try
+        {
+            await new Restic(repository) { Output = content }.RunAsync(
+                ["cat", "pack", id, "--no-lock", "--no-cache"],
+                "/",
+                _ => { },
+                cancel
+            );
+        }
+        catch (ResticException failure)
+        {
+            report($"file {id[..8]} stays as it is, because it could not be downloaded: {failure.Message}");
+            return null;
+        }
+
+        return Convert.ToHexStringLower(SHA256.HashData(content.GetBuffer().AsSpan(0, (int)content.Length)));
     }
 
     private async Task RemoveAsync(IReadOnlyCollection<string> ids, CancellationToken cancel)
     {
+        var folder = Environment.GetEnvironmentVariable(Repository.LocationVariable) is ['/', ..] path ? path : null;
+        var damaged = folder is null ? SafetyFolder : $"{folder}/{DamagedFolder}";
         if (ResticOutput.RepairsPacks(await Restic.QueryAsync(["version"], cancel)))
         {
-            // Restic leaves a copy of each file in its working directory, which must not be the instance's data folder.
-            var scratch = Directory.CreateTempSubdirectory("pryvd-repair-");
+            // Restic copies each file to its working directory first, and fails if that name exists. The copy is all that remains
+            // of a part whose download fails during the repair.
+            var copies = $"{damaged}/{Guid.NewGuid():N}";
+            Directory.CreateDirectory(copies);
+            report($"the damaged files are kept in {copies}");
+            using var freeSpace = new FreeSpaceGuard(copies, cancel);
             try
             {
-                await Restic.RunAsync(["repair", "packs", .. ids], scratch.FullName, _ => { }, cancel);
+                await Restic.RunAsync(["repair", "packs", .. ids], copies, _ => { }, freeSpace.Token);
             }
-            finally
+            catch (OperationCanceledException) when (freeSpace.AbortReason is { } shortage)
             {
-                Array.ForEach(scratch.GetFiles(), file => file.Delete());
-                scratch.Delete();
+                throw new IOException(shortage);
             }
         }
-        else if (Environment.GetEnvironmentVariable(Repository.LocationVariable) is ['/', ..] folder)
+        else if (folder is not null)
         {
+            Directory.CreateDirectory(damaged);
             foreach (var id in ids)
             {
-                var file = $"{folder}/data/{id[..2]}/{id}";
-                if (Convert.ToHexStringLower(SHA256.HashData(await File.ReadAllBytesAsync(file, cancel))) != id)
-                {
-                    File.Move(file, $"{Directory.CreateDirectory($"{folder}/{DamagedFolder}").FullName}/{id}", overwrite: true);
-                }
+                File.Move($"{folder}/data/{id[..2]}/{id}", $"{damaged}/{id}", overwrite: true);
             }
         }
         else

@@ -162,10 +162,7 @@ internal static class LostFiles
             {
                 Copy(reader.BaseStream, content, length);
                 owners[^1].Apply(content.SafeFileHandle);
-                File.SetLastWriteTimeUtc(
-                    content.SafeFileHandle,
-                    FileTime.ToDate(written).UtcDateTime
-                );
+                File.SetLastWriteTimeUtc(content.SafeFileHandle, FileTime.ToDate(written).UtcDateTime);
                 DurableFile.Flush(content.SafeFileHandle, home);
                 if (!parent.TryLink(TemporaryName, parent, names[^1]))
                 {

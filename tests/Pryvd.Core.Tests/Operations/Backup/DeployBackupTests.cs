@@ -82,6 +82,55 @@ public sealed class DeployBackupTests
     }
 
     [Fact]
+    public void A_changed_variable_and_a_removed_user_are_saved_at_once_and_a_setting_waits()
+    {
+        _nowMs += 20_000;
+        Apply(
+            Make.Envelope(envelope =>
+                envelope.AddUsers = new AddUsers
+                {
+                    Component = "shop",
+                    Users =
+                    {
+                        new UserRecord { Name = "ana", Home = 0 },
+                    },
+                }
+            )
+        );
+        Apply(Make.Set("cluster", "pryvd.hold_ms", "2000"));
+        Assert.Null(SecondsUntilDue());
+
+        CommandEnvelope[] changes =
+        [
+            Make.Set("cluster", "mail.password", "1"),
+            Make.Envelope(envelope => envelope.RemoveUsers = new RemoveUsers { Component = "shop", Keys = { "ana" } }),
+            Make.Delete("cluster", "mail.password"),
+        ];
+        foreach (var change in changes)
+        {
+            Apply(change);
+            Assert.Equal(0, SecondsUntilDue());
+            Start(DeployBackups.CreateJob(State));
+            Finish(WorkState.Done);
+            Assert.Null(SecondsUntilDue());
+        }
+    }
+
+    [Fact]
+    public void A_variable_that_keeps_changing_is_saved_once_a_minute()
+    {
+        var startMs = 0L;
+        for (var change = 0; change < 5; change++)
+        {
+            startMs = Start(DeployBackups.CreateJob(State));
+            Finish(WorkState.Done);
+            Apply(Make.Set("cluster", "counter", $"{change}"));
+        }
+
+        Assert.Equal(60, SecondsUntilDue() + ((_nowMs - startMs) / 1_000));
+    }
+
+    [Fact]
     public void A_backup_by_hand_waits_for_it()
     {
         Start(DeployBackups.CreateJob(State));

@@ -467,15 +467,6 @@ public sealed record AlertCode(
         "pryvd backup create"
     );
 
-    public static readonly AlertCode BackupInconsistent = Register(
-        "backup_inconsistent",
-        NoticeKind.Backup,
-        AlertSeverity.Warning,
-        "The last backup was taken while the instance was writing.",
-        "The backup may not open after a restore.",
-        "pryvd backup list"
-    );
-
     public static readonly AlertCode RestoreUnfinished = Register(
         "restore_unfinished",
         NoticeKind.Backup,

@@ -17,6 +17,10 @@ public static class RestorePoints
     public static bool ChangesPrograms(ComponentSpec before, ComponentSpec after) =>
         !ProgramsOf(before).SequenceEqual(ProgramsOf(after));
 
+    /// <summary>Whether a change starts an image that the project did not have. Any service can migrate the data of another.</summary>
+    internal static bool BringsNewImage(ComponentSpec before, ComponentSpec after) =>
+        ImagesOf(after).Except(ImagesOf(before)).Any();
+
     /// <summary>With <c>rollback: data</c>, the update makes a copy of its own.</summary>
     public static bool AppliesTo(ComponentSpec deployed) =>
         !deployed.EffectiveUpdatePolicy.RollsBackData && Project.MemberSpecsOf(deployed).Any(DataSet.HasFiles);
@@ -50,6 +54,12 @@ public static class RestorePoints
         before.Outcome != VersionOutcome.Failed
         && !version.Cause.StartsWith(RollbackCause, StringComparison.Ordinal)
         && ChangesPrograms(before.Spec, version.Spec);
+
+    private static IEnumerable<string> ImagesOf(ComponentSpec project) =>
+        from member in Project.MemberSpecsOf(project)
+        from process in member.ProcessSpecs
+        where process.Image is not null
+        select process.Image!.Id;
 
     private static IEnumerable<string> ProgramsOf(ComponentSpec project) =>
         Project.MemberSpecsOf(project).Select(member => RuntimeSpec.Fingerprint(member, withFiles: true));

@@ -32,9 +32,9 @@ public static partial class CopyPolicy
     /// <summary>Time for an instance that has destroyed its data to be recognized as failing.</summary>
     private const long MinSafetyCopyMs = 10 * MsPerMinute;
 
-    /// <summary>Whether a sync set this copy aside because the newer data looked wrong.</summary>
+    /// <summary>Whether this copy was set aside because the newer data looked wrong, or could become so.</summary>
     public static bool IsSafetyCopy(DataCopy copy) =>
-        copy is { Role: CopyRole.Retired, Reason: CopyReason.Shrunk or CopyReason.Diverged };
+        copy is { Role: CopyRole.Retired, Reason: CopyReason.Shrunk or CopyReason.Diverged or CopyReason.BeforeDeploy };
 
     /// <summary>Returns how long older snapshots of a standby copy are kept, in milliseconds, or 0 if none are kept.</summary>
     public static long HistoryMs(ClusterState state) => SettingRule.StandbyHistoryHours.Read(state.Vars) * MsPerHour;

@@ -163,4 +163,7 @@ public enum CopyReason
 
     /// <summary>The standby from before the instance's data changed on the disk without a write.</summary>
     Diverged,
+
+    /// <summary>The data from just before a deploy gave it to a new image.</summary>
+    BeforeDeploy,
 }

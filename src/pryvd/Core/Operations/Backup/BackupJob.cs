@@ -32,16 +32,13 @@ public static class BackupJob
     private static readonly JobField<bool> ReadsRepository = JobField.Flag("reads_repository");
 
     /// <summary>
-    /// One character per finished backup, giving its result. Unlike <see cref="Failures"/>, this field is never truncated.
+    /// One character per finished backup, giving its result. Unlike <see cref="Failures"/>, this field is never truncated. A job
+    /// of release 0.9 has the result 't' for an inconsistent backup, which counts as a failure.
     /// </summary>
     private static readonly JobField<string> Results = JobField.Text("results");
     private const char SavedResult = 's';
-
-    /// <summary>Only a leader of release 0.9 records this result.</summary>
-    private const char InconsistentResult = 't';
     private const char FailedResult = 'f';
-    private const string ReasonNotRecorded =
-        "the reason was not recorded, because too many backups had problems; 'pryvd backup create' retries the backup";
+    private const string ReasonNotRecorded = "the reason was not recorded; 'pryvd backup create' retries the backup";
     private const int MaxFailuresLength = 2_000;
 
     /// <summary>The delays after the first and further failed attempts at the backup that an archived log needs.</summary>
@@ -68,8 +65,10 @@ public static class BackupJob
         // Databases come first, because their log can then be replayed to the moment of the project's files.
         var ordered = names.OrderBy(name => JobOn(state, name) is not null).ThenByDescending(IsDatabase).ToList();
 
-        // The backup after a deploy starts by itself, so a request for the cluster state waits for it instead of being refused.
-        var waits = ordered[0] == Cluster && JobOn(state, Cluster)?.Get(DeployBackups.IsAfterDeploy) == true;
+        // The backup after a change starts by itself, so a request for the cluster state waits for it instead of being refused.
+        var waits =
+            ordered[0] == Cluster
+            && (JobOn(state, Cluster)?.Get(DeployBackups.IsAfterDeploy) ?? DeployBackups.HasUrgentChange(state));
         return new Job
         {
             Kind = Name,
@@ -469,26 +468,19 @@ public static class BackupJob
             );
     }
 
-    /// <summary>Returns a message for each instance whose latest backup release 0.9 has accepted although it is inconsistent.</summary>
-    public static IEnumerable<string> InconsistentBackups(ClusterState state) =>
-        WithLastResult(state, InconsistentResult).Select(item => $"{item.Name} is {BackupSettings.Inconsistent}");
-
     /// <summary>
     /// Returns the name and the error of everything whose latest backup failed. Instances that no longer exist are omitted.
     /// </summary>
-    public static IEnumerable<(string Name, string Why)> FailedBackups(ClusterState state) =>
-        WithLastResult(state, FailedResult).Select(item => (item.Name, FailureOf(item.Job, item.Name) ?? ReasonNotRecorded));
-
-    private static IEnumerable<(string Name, Job Job)> WithLastResult(ClusterState state, char wanted)
+    public static IEnumerable<(string Name, string Why)> FailedBackups(ClusterState state)
     {
         var seen = new HashSet<string>(StringComparer.Ordinal);
         foreach (var job in state.Jobs.Values.Reverse().Where(job => job.Kind == Name))
         {
             foreach (var (name, result) in Finished(job))
             {
-                if (seen.Add(name) && result == wanted && StillExists(state, name))
+                if (seen.Add(name) && result != SavedResult && StillExists(state, name))
                 {
-                    yield return (name, job);
+                    yield return (name, FailureOf(job, name) ?? ReasonNotRecorded);
                 }
             }
         }

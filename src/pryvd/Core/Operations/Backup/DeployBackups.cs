@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
@@ -6,7 +7,8 @@ namespace Pryvd.Operations;
 
 /// <summary>
 /// Decides when the cluster state and the images are backed up because a component was applied, deleted or restored. Archived
-/// logs and backups of single components would otherwise be newer than the code that a restore can start.
+/// logs and backups of single components would otherwise be newer than the code that a restore can start. A removed user and a
+/// changed variable are saved at once, because a restore must not bring back what they replaced.
 /// </summary>
 public static class DeployBackups
 {
@@ -17,12 +19,24 @@ public static class DeployBackups
     private const long RetryIntervalMs = 600_000;
     private const long UnscheduledIntervalMs = 86_400_000;
 
+    /// <summary>So many backups can follow each other at once. More keep <see cref="MinIntervalMs"/>, as for a variable that is a counter.</summary>
+    private const int MaxBurst = 5;
+
+    private const long BurstWindowMs = 600_000;
+
+    /// <summary>The leader asks every second, and there can be 100,000 variables.</summary>
+    private static readonly ConditionalWeakTable<VarTable, StrongBox<long>> VarsChangedMs = [];
+
     public static readonly JobField<bool> IsAfterDeploy = JobField.Flag("after_deploy");
 
     /// <summary>The <see cref="FingerprintOf">fingerprint</see> from just before the job saved the cluster state.</summary>
     internal static readonly JobField<string> Fingerprint = JobField.Text("deployed");
 
-    public static Job CreateJob(ClusterState state) => BackupJob.Create(state, [BackupJob.Cluster]).With(IsAfterDeploy, true);
+    public static Job CreateJob(ClusterState state) =>
+        BackupJob.Create(state, [BackupJob.Cluster]).With(IsAfterDeploy, true) with
+        {
+            Subjects = [BackupJob.Cluster],
+        };
 
     public static bool IsDue(ClusterState state, long nowMs)
     {
@@ -34,13 +48,19 @@ public static class DeployBackups
         }
 
         var jobs = state.Jobs.Values.Where(job => job.Kind == BackupJob.Kind.Name).ToList();
-        if (jobs.Exists(job => job.IsOpen && BackupJob.AwaitsSave(job, BackupJob.Cluster)) || IsTooSoon(state, jobs, nowMs))
+        if (jobs.Exists(job => job.IsOpen && BackupJob.AwaitsSave(job, BackupJob.Cluster)))
         {
             return false;
         }
 
         var saved = jobs.FindLast(job => BackupJob.HasSaved(job, BackupJob.Cluster));
         var savedMs = state.PastMs(saved?.StartedMs ?? state.Backups.GetValueOrDefault(BackupJob.Cluster));
+        var isUrgent = state.PastMs(LastUrgentChangeMs(state)) > Math.Max(savedMs, setupMs);
+        if (IsTooSoon(state, jobs, nowMs, isUrgent))
+        {
+            return false;
+        }
+
         var restoredMs = LastRestoreMs(state);
         var firstUnsavedMs = Deployed(state)
             .SelectMany(component => state.Running.Versions.ForComponent(component.Name))
@@ -58,14 +78,37 @@ public static class DeployBackups
         // Frequent backups cannot be restored without a backup of the state, and only a backup job frees their space.
         var isMissing = savedMs <= setupMs || (settings.Schedule.Length == 0 && nowMs > savedMs + UnscheduledIntervalMs);
         hasChanged |= isMissing && Deployed(state).Any(component => Standbys.IsContinuous(component.Spec));
-        return hasChanged && nowMs >= (firstUnsavedMs ?? setupMs) + DelayMs;
+        return (hasChanged || isUrgent) && nowMs >= (firstUnsavedMs ?? setupMs) + DelayMs;
     }
 
-    /// <summary>Returns a text that changes when a component is created, changed or deleted.</summary>
+    /// <summary>Whether a backup of the state may start at any moment.</summary>
+    internal static bool HasUrgentChange(ClusterState state) =>
+        LastUrgentChangeMs(state)
+        > Math.Max(state.Backups.GetValueOrDefault(BackupJob.Cluster), BackupSettings.From(state.Vars).RepositorySetMs);
+
+    private static long LastUrgentChangeMs(ClusterState state) =>
+        Math.Max(
+            state.Backups.GetValueOrDefault(BackupSettings.UserRemovedKey),
+            VarsChangedMs.GetValue(state.Vars, vars => new StrongBox<long>(LastChangeMs(vars))).Value
+        );
+
+    /// <summary>Settings wait for the next backup unless they are secret. Those of the repository are in the recovery file.</summary>
+    private static long LastChangeMs(VarTable vars) =>
+        vars.All()
+            .Concat(vars.AllDeleted())
+            .Where(item => item.IsSecret || item.Deleted || !item.Name.Key.StartsWith(Settings.Prefix, StringComparison.Ordinal))
+            .Where(item => !item.Name.Key.StartsWith(BackupSettings.Prefix, StringComparison.Ordinal))
+            .Select(item => item.TimeMs)
+            .DefaultIfEmpty()
+            .Max();
+
+    /// <summary>Returns a text that changes when a component is created, changed or deleted, or a credential is revoked.</summary>
     internal static string FingerprintOf(ClusterState state)
     {
         var components = Deployed(state).ToList();
-        return FormattableString.Invariant($"{components.Count}-{components.Sum(item => item.Created + item.Version)}");
+        var sum = components.Sum(item => item.Created + item.Version);
+        sum += state.Grants.Values.Where(grant => grant.Revoked).Sum(grant => grant.CreatedMs);
+        return FormattableString.Invariant($"{components.Count}-{sum}");
     }
 
     /// <summary>
@@ -83,7 +126,7 @@ public static class DeployBackups
             select (long?)state.PastMs(job.ChangedMs)
         ).Max();
 
-    private static bool IsTooSoon(ClusterState state, List<Job> jobs, long nowMs)
+    private static bool IsTooSoon(ClusterState state, List<Job> jobs, long nowMs, bool isUrgent)
     {
         if (jobs.FindLast(job => job.Get(IsAfterDeploy)) is not { } last)
         {
@@ -91,6 +134,12 @@ public static class DeployBackups
         }
 
         var hasRecovered = jobs.Exists(job => job.Id >= last.Id && BackupJob.HasSaved(job, BackupJob.Cluster));
+        var recent = jobs.Count(job => job.Get(IsAfterDeploy) && state.PastMs(job.StartedMs) > nowMs - BurstWindowMs);
+        if (isUrgent && hasRecovered && recent < MaxBurst)
+        {
+            return false;
+        }
+
         return nowMs < state.PastMs(last.StartedMs) + (hasRecovered ? MinIntervalMs : RetryIntervalMs);
     }
 

@@ -1,4 +1,3 @@
-using System.Text.Json.Nodes;
 using Pryv.V1;
 using Pryvd.Backup;
 using Pryvd.Model;
@@ -32,6 +31,9 @@ public sealed class RestorePlanner(
 
     /// <inheritdoc cref="RestoreJob.RestoredFrom"/>
     internal Func<InstanceId, PastRestore?> RestoredFrom { get; init; } = _ => null;
+
+    /// <summary>Returns the names of the users who have moved to an instance after a time.</summary>
+    internal Func<InstanceId, long, IReadOnlyList<string>> MovedInSince { get; init; } = (_, _) => [];
 
     private long? AtMs => request.HasAtMs ? request.AtMs : null;
 
@@ -88,13 +90,6 @@ public sealed class RestorePlanner(
             }
 
             plan.Warnings.Add(project.Warnings(plan.Copies, request.HasAtMs ? moment : null));
-            if (instances.Count > 0 && JsonNode.Parse(component.SpecJson)?["hooks"]?[HookNames.Import] is not null)
-            {
-                var warning =
-                    $"Users of {component.Name} who have moved to another instance since then will have no data at all in "
-                    + "the restored instances. Save each of them first with 'pryvd backup create --user NAME'.";
-                plan.Warnings.Add(Notice(RestoreCodes.MovedUsers, "", warning));
-            }
         }
 
         if (!request.Lost && plan.Copies.Count + plan.Obstacles.Count == 0)
@@ -190,6 +185,13 @@ public sealed class RestorePlanner(
         if (DatabasePasswords.DescribeRestore(Running, instance, fromMs) is { } password)
         {
             plan.Warnings.Add(Notice(RestoreCodes.OlderPassword, instance, password));
+        }
+
+        var exactMs = fromMs + (choice.Backup?.Millisecond ?? 0);
+        if (InstanceId.TryParse(instance, out var id) && MovedInSince(id, exactMs) is { Count: > 0 } moved)
+        {
+            var message = lost is null ? MovedUsers.Describe(id, moved) : MovedUsers.DescribeLost(id, moved);
+            plan.Warnings.Add(Notice(RestoreCodes.MovedUsers, instance, message));
         }
 
         plan.Copies.Add(CopyOf(instance, choice));

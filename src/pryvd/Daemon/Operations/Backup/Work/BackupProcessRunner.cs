@@ -16,6 +16,9 @@ internal sealed class BackupProcessRunner(AgentContext context)
         Stop = new("SIGINT", 30_000),
     };
 
+    /// <inheritdoc cref="BackupTaskSpec.SafetyFolder"/>
+    public string SafetyFolder => $"{context.Self.Paths.Data}/damaged-backups";
+
     private ClusterState State => context.Session.Store.Read().State;
 
     /// <summary>
@@ -90,6 +93,7 @@ internal sealed class BackupProcessRunner(AgentContext context)
                         ReadsAllFiles = BackupJob.IsRepair(request.Job),
                         RepairsIndex = BackupJob.RepairsIndexNow(request.Job, State),
                         FindsChangedFiles = BackupJob.FindsChangedFiles(request.Job),
+                        SafetyFolder = SafetyFolder,
                     },
                     cancel
                 );

@@ -18,6 +18,8 @@ internal sealed class BackupWork(AgentContext context, BackupProcessRunner runne
     /// <summary>Disk space that must remain free for this node's Raft log and cluster state.</summary>
     private const long ReservedBytes = 64L << 20;
 
+    private static readonly TimeSpan SafetyCopyRetention = TimeSpan.FromDays(30);
+
     private readonly WriteFreezer _writes = new(context.Self.Paths, context.Hooks, context.Driver);
     private readonly BackupHookCopies _copies = new(context.Self.Paths, context.Hooks, context.Driver);
 
@@ -25,7 +27,7 @@ internal sealed class BackupWork(AgentContext context, BackupProcessRunner runne
 
     /// <summary>
     /// Periodically deletes the files that describe an instance's last backup, if the instance is no longer assigned to this
-    /// node.
+    /// node, and the old safety copies of a repair.
     /// </summary>
     public PeriodicTask Cleanup => new("cleaning up after backups", TimeSpan.FromHours(1), () =>
         {
@@ -43,6 +45,14 @@ internal sealed class BackupWork(AgentContext context, BackupProcessRunner runne
                 if (!needed.Contains(Path.GetFileName(file).Split('~')[0]))
                 {
                     File.Delete(file);
+                }
+            }
+
+            foreach (var copies in Directory.Exists(runner.SafetyFolder) ? Directory.GetDirectories(runner.SafetyFolder) : [])
+            {
+                if (DateTime.UtcNow - Directory.GetLastWriteTimeUtc(copies) > SafetyCopyRetention)
+                {
+                    CopyStore.Delete(copies);
                 }
             }
         }) { DelaysFirstRun = true };
@@ -134,6 +144,11 @@ internal sealed class BackupWork(AgentContext context, BackupProcessRunner runne
         if (HomeFolders.FindDataError(assignment, home) is { } lost)
         {
             throw new WorkException($"{assignment.Instance} has no data on {context.Self.Name}: {lost.TrimEnd('.')}");
+        }
+
+        if (RepositoryFolder.FindError(context.Session.Store.Read().State, context.Self.Name, home) is { } inside)
+        {
+            throw new WorkException(inside);
         }
 
         var backupRequest = runner.CreateSaveRequest(assignment);

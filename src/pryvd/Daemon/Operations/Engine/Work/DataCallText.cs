@@ -25,7 +25,7 @@ internal static class DataCallText
         [Kind.SetMirrorTarget] = "standby-mirror",
     };
 
-    public static string NameOf(DataCall call) => Names[call.KindCase];
+    public static string NameOf(DataCall call) => Names.GetValueOrDefault(call.KindCase, $"{call.KindCase}");
 
     public static void AddArguments(StreamOpening opening)
     {

@@ -19,6 +19,7 @@ internal static class DataCalls
             Kind.Swap => RoleSwap.AnswerAsync(request, cancel),
             Kind.DescribePatch or Kind.KeepPresent => PatchSource.For(request).AnswerAsync(call, cancel),
             Kind.TakeRestorePoint => RestorePointCopier.AnswerAsync(request, cancel),
+            Kind.TakeDeploySnapshot or Kind.CheckDeploySnapshot => DeploySnapshot.AnswerAsync(request, call, cancel),
             Kind.SyncLast => LastRounds.AnswerAsync(request, cancel),
             Kind.AwaitChange => StandbyStream.AwaitChangeAsync(request, cancel),
             Kind.SetMirrorTarget => StandbyStream.SetMirrorTargetAsync(request, call.SetMirrorTarget, cancel),

@@ -30,7 +30,7 @@ internal sealed class RestorePointCopier(AgentContext context, InstanceId instan
         return sinceMs;
     }
 
-    private static NodeId? BackupNodeOf(ClusterState state, Assignment assignment) =>
+    public static NodeId? BackupNodeOf(ClusterState state, Assignment assignment) =>
         FrequentBackupSchedule.HasArchivedDatabase(state, assignment.Instance.Component)
             ? FrequentBackupSchedule.NodeOf(state, assignment)
             : null;

@@ -34,6 +34,12 @@ internal sealed class RestoreWork(AgentContext context, BackupProcessRunner back
             throw new WorkException(mounted);
         }
 
+        var home = context.Self.Paths.Home(assignment.Instance);
+        if (RepositoryFolder.FindError(context.Session.Store.Read().State, context.Self.Name, home) is { } inside)
+        {
+            throw new WorkException(inside);
+        }
+
         var folder = context.Self.Paths.Staging(assignment.Instance, request.Job.Id);
         var origin = CloneJob.OriginOf(request.Job, assignment.Instance);
         var prepared = new PreparedBackup(
