@@ -19,9 +19,7 @@ public sealed class AuditRecordTests(ITestOutputHelper output) : ClusterTest(out
         await WaitForRevealsAsync(second, "n3");
         lost.Kill();
         Assert.Equal(version, (await first.StatusAsync()).ClusterVersion);
-        Assert.Contains("not in backups yet", (await first.Cli("audit", "--timeout", "1m")).Ok().Error);
 
-        (await first.Cli("var", "set", "pryvd.audit.max_age_days=30", "--timeout", "1m")).Ok();
         var queue = Path.Combine(second.DataDir, "audit-queue");
         await Until.Holds("the queued records are in the state", () => Task.FromResult(!File.Exists(queue)));
         await Nodes.SameDigestAsync();

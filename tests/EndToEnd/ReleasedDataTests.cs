@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Net;
 using System.Text.Json;
 using EndToEnd.Harness;
+using Pryvd.Commands;
 using Xunit.Abstractions;
 
 namespace EndToEnd;
@@ -32,11 +33,16 @@ public sealed class ReleasedDataTests(ITestOutputHelper output) : ClusterTest(ou
             Directory.Move(folder.In(node.Name), node.DataDir);
         }
 
-        await Task.WhenAll(
-            Nodes.Nodes.Select(
-                (node, i) => node.StartAsync("--datacenter", $"dc{(i + 2) / 2}", "--group", "eu", "--tag", "disk=ssd")
-            )
-        );
+        // The raise of the cluster's version takes several log entries. All daemons are killed after each progress towards it.
+        var before = -1L;
+        for (var status = new Pryv.V1.StatusReply(); status.ClusterVersion < CommandVersions.Floor; before = status.AppliedIndex)
+        {
+            await StartAllAsync();
+            await Until.Holds("another entry is applied", async () => (status = await Nodes[0].StatusAsync()).AppliedIndex > before);
+            Nodes.Nodes.ToList().ForEach(node => node.Kill());
+        }
+
+        await StartAllAsync();
         await Nodes.VotersAsync(3);
         foreach (var node in Nodes.Nodes)
         {
@@ -100,8 +106,12 @@ public sealed class ReleasedDataTests(ITestOutputHelper output) : ClusterTest(ou
         await node.StartAsync();
 
         await Until.Holds("it leads", async () => (await node.StatusAsync()).Quorum);
+        await Until.Holds("the dead nodes do not hold the version down", async () => (await node.StatusAsync()).ClusterVersion >= CommandVersions.Floor);
         Assert.Equal(Variables(folder.Json("var.json")), Variables((await node.CliJson("var", "list")).Ok().Json));
     }
+
+    private Task StartAllAsync() =>
+        Task.WhenAll(Nodes.Nodes.Select((node, i) => node.StartAsync("--datacenter", $"dc{(i + 2) / 2}", "--group", "eu", "--tag", "disk=ssd")));
 
     private static bool IsHealthy(JsonElement instance) => instance.GetProperty("state").GetString() == "healthy";
 
