@@ -1,5 +1,4 @@
 using EndToEnd.Faults.Lab;
-using EndToEnd.Harness;
 
 namespace EndToEnd.Dashboard;
 

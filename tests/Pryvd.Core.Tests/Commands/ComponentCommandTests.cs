@@ -1,5 +1,4 @@
 using Pryv.Internal.V1;
-using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Rows;

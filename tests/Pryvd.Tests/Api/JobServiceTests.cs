@@ -3,7 +3,6 @@ using Pryv.Internal.V1;
 using Pryv.V1;
 using Pryvd.Api;
 using Pryvd.Operations;
-using Pryvd.Tests.Commands;
 
 namespace Pryvd.Tests.Api;
 

@@ -2,7 +2,6 @@ using Google.Protobuf;
 using Pryv.Internal.V1;
 using Pryvd.Agent.Core;
 using Pryvd.Agent.Drivers;
-using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Schema;

@@ -1,4 +1,3 @@
-using Grpc.Core;
 using Pryv.V1;
 using Pryvd.Cli.Contexts;
 using Pryvd.Cli.Parsing;

@@ -1,4 +1,3 @@
-using Grpc.Core;
 using Pryvd.Cli.Client;
 using Pryvd.Cli.Compose;
 using Pryvd.Model.Components;

@@ -4,7 +4,6 @@ using Pryv.V1;
 using Pryvd.Cli.Client;
 using Pryvd.Cli.Formatting;
 using Pryvd.Cli.Parsing;
-using Pryvd.Hosting;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 

@@ -1,6 +1,5 @@
 using Pryv.Consensus;
 using Pryv.Internal.V1;
-using Pryvd.Commands;
 using Pryvd.Health;
 using Pryvd.Model;
 using Pryvd.Model.Components;

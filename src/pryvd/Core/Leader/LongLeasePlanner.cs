@@ -1,5 +1,4 @@
 using Pryv.Internal.V1;
-using Pryvd.Commands;
 using Pryvd.Health;
 using Pryvd.Model.Components;
 using Pryvd.Planning;

@@ -1,8 +1,5 @@
 using System.Globalization;
-using Pryvd.Model.Alerts;
 using Pryvd.Model.Components;
-using Pryvd.Model.Namespaces;
-using Pryvd.Model.Receivers;
 
 namespace Pryvd.Model;
 

@@ -1,4 +1,3 @@
-using Pryvd.Commands;
 using Pryvd.Model.Components;
 using Pryvd.Operations;
 

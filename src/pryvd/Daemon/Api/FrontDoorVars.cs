@@ -1,5 +1,4 @@
 using System.Net;
-using Pryvd.Commands;
 using Pryvd.Identity;
 using Pryvd.Model;
 using Pryvd.Model.Components;

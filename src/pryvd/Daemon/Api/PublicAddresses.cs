@@ -1,7 +1,6 @@
 using System.Net.Sockets;
 using Grpc.Core;
 using Pryv.V1;
-using Pryvd.Commands;
 using Pryvd.Hosting;
 using Pryvd.Model;
 using Pryvd.Model.Networking;

@@ -1,7 +1,4 @@
-using System.Runtime.InteropServices;
-using Pryvd.Agent.Drivers;
 using Pryvd.Hosting;
-using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Images;
 

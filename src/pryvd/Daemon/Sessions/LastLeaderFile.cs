@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Logging;
-using Pryvd.Commands;
 using Pryvd.Hosting;
 using Pryvd.Model;
 

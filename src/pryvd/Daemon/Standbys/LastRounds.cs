@@ -1,6 +1,5 @@
 using Microsoft.Extensions.Logging;
 using Pryv.Internal.V1;
-using Pryvd.Agent.Runner;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Rpc;

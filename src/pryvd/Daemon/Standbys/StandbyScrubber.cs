@@ -1,7 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Pryvd.Agent.Data;
 using Pryvd.Agent.Runner;
-using Pryvd.Commands;
 using Pryvd.Hosting;
 using Pryvd.Model;
 using Pryvd.Model.Components;

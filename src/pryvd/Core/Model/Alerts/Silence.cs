@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text.Json;
-using Pryvd.Model.Receivers;
 using Pryvd.Model.Rows;
 
 namespace Pryvd.Model.Alerts;

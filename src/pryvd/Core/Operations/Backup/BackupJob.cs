@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;

@@ -1,4 +1,3 @@
-using Pryvd.Commands;
 using Pryvd.Health;
 using Pryvd.Model;
 using Pryvd.Model.Components;

@@ -1,5 +1,4 @@
 using Pryv.V1;
-using Pryvd.Model;
 using Pryvd.Model.Components;
 
 namespace Pryvd.Operations;

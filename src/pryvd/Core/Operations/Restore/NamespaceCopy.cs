@@ -1,6 +1,5 @@
 using Pryv.V1;
 using Pryvd.Backup;
-using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;

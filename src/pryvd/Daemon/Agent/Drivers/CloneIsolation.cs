@@ -1,10 +1,7 @@
 using Pryv.Internal.V1;
 using Pryvd.Agent.Core;
-using Pryvd.Guard;
 using Pryvd.Guard.Containers;
 using Pryvd.Guard.Native;
-using Pryvd.Guard.Protocol;
-using Pryvd.Guard.Units;
 using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Drivers;

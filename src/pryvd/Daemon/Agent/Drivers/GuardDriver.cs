@@ -5,7 +5,6 @@ using Pryvd.Guard.Native;
 using Pryvd.Guard.Protocol;
 using Pryvd.Hosting;
 using Pryvd.Model.Components;
-using Pryvd.Model.Namespaces;
 
 namespace Pryvd.Agent.Drivers;
 

@@ -5,7 +5,6 @@ using System.Text;
 using System.Threading.Channels;
 using Microsoft.Extensions.Logging;
 using Pryvd.Agent.Core;
-using Pryvd.Commands;
 using Pryvd.Guard;
 using Pryvd.Guard.Containers;
 using Pryvd.Model;

@@ -2,7 +2,6 @@ using System.Net;
 using Pryvd.Agent.Artifacts;
 using Pryvd.Agent.Core;
 using Pryvd.Agent.HostInfo;
-using Pryvd.Commands;
 using Pryvd.Guard.Native;
 using Pryvd.Hosting;
 using Pryvd.Model;

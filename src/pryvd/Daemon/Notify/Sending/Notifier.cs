@@ -5,8 +5,6 @@ using Pryv.Consensus;
 using Pryv.Internal.V1;
 using Pryvd.Alerts;
 using Pryvd.Api;
-using Pryvd.Commands;
-using Pryvd.Discovery;
 using Pryvd.Hosting;
 using Pryvd.Membership;
 using Pryvd.Model;

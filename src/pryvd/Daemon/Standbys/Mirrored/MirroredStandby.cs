@@ -3,7 +3,6 @@ using Pryv.Internal.V1;
 using Pryvd.Agent.Data;
 using Pryvd.Agent.Mirroring;
 using Pryvd.Agent.Runner;
-using Pryvd.Commands;
 using Pryvd.Hosting;
 using Pryvd.Membership;
 using Pryvd.Mirror.Control;

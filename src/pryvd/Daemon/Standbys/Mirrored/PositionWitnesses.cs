@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using Grpc.Core;
 using Pryv.Internal.V1;
-using Pryvd.Commands;
 using Pryvd.Hosting;
 using Pryvd.Model;
 using Pryvd.Model.Components;

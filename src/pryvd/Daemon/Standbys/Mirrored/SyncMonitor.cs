@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Globalization;
-using Pryvd.Commands;
 using Pryvd.Hosting;
 using Pryvd.Mirror.Control;
 using Pryvd.Mirror.Wire;

@@ -2,7 +2,6 @@ using Pryv.Internal.V1;
 using Pryvd.Agent.Data;
 using Pryvd.Agent.Mirroring;
 using Pryvd.Agent.Runner;
-using Pryvd.Commands;
 using Pryvd.Model.Components;
 using Pryvd.Rpc;
 using Job = Pryvd.Model.Jobs.Job;
