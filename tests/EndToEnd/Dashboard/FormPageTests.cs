@@ -218,9 +218,22 @@ public sealed class FormPageTests(DashboardSite site) : IClassFixture<DashboardS
     public async Task V1_the_page_of_a_project_moves_it_and_labels_the_copy_that_a_restore_has_replaced()
     {
         await ApplyAsync("diary", "command: [sh, -c, 'date >>\"$PRYVD_DATA/rows\"; exec sleep infinity']");
+        await using var tab = await OpenAsync("components/diary");
+        var target = (await ShowAsync("diary")).Instances[0].Node == "n1" ? "n2" : "n1";
+        await tab.ChooseAsync("Move");
+        await tab.FillAsync("dialog [name=to]", target);
+        await tab.ConfirmAsync();
+        await tab.ShowsAsync("#panel", "move diary/0.* State done");
+        Assert.Equal(target, (await ShowAsync("diary")).Instances[0].Node);
+
         await RunAsync("backup", "setup", site.Leader.PathOf("backups"));
         await RunAsync("backup", "create", "diary");
-        await using var tab = await OpenAsync("components/diary");
+        await Until.Holds(
+            "all backups have ended",
+            async () => (await site.Leader.Jobs.ListJobsAsync(new())).Jobs.All(job => job.State != "running"),
+            DashboardSite.Timeout
+        );
+        await tab.GoAsync("components/diary");
         await tab.ClickAsync("#panel .copies summary");
         await tab.ClickAsync("#panel .copies button", "Restore");
         await tab.ConfirmAsync();
@@ -230,13 +243,6 @@ public sealed class FormPageTests(DashboardSite site) : IClassFixture<DashboardS
         await tab.ClickAsync("#panel .copies summary");
         await tab.ShowsAsync("#panel .copies", @"retired on n\d, replaced by a restore");
         await tab.PictureAsync("copies");
-
-        var target = (await ShowAsync("diary")).Instances[0].Node == "n1" ? "n2" : "n1";
-        await tab.ChooseAsync("Move");
-        await tab.FillAsync("dialog [name=to]", target);
-        await tab.ConfirmAsync();
-        await tab.ShowsAsync("#panel", "move diary/0.* State done");
-        Assert.Equal(target, (await ShowAsync("diary")).Instances[0].Node);
     }
 
     [BrowserFact]
