@@ -102,7 +102,10 @@ public static class FeatureVersions
 
     // Release 0.10
     internal const uint BackupsAfterRemovals = 10;
+    public const uint AcceptedAlerts = 10;
     internal const uint CheckTrials = 10;
+    public const uint IntactStandbys = 10;
+    public const uint PatchHashes = 10;
     internal const uint ResumingRollbacks = 10;
     internal const uint TypedRestores = 10;
 }

@@ -85,7 +85,7 @@ public static class SettingWrites
             return Silence.Validate(json);
         }
 
-        if (clusterVersion >= AcceptedAlerts.Since && name.Key == AcceptedAlerts.Key)
+        if (clusterVersion >= FeatureVersions.AcceptedAlerts && name.Key == AcceptedAlerts.Key)
         {
             return AcceptedAlerts.Validate(json);
         }

@@ -8,9 +8,6 @@ namespace Pryvd.Commands;
 /// <summary>Records whether the standby of a mirrored instance is in sync. Only the instance's node can ask for that state.</summary>
 internal static class StandbySyncCommand
 {
-    /// <summary>The cluster version from which the record says whether a standby that is behind lacks a confirmed write.</summary>
-    public const uint IntactVersion = 10;
-
     /// <summary>Returns why the command would be rejected, or null.</summary>
     public static string? FindConflict(ClusterState state, SetStandbySync command)
     {
@@ -65,7 +62,7 @@ internal static class StandbySyncCommand
     private static StandbySync NextRecord(StateTransaction transaction, StandbySync old, SetStandbySync command)
     {
         var next = new StandbySync(command.Epoch + 1, command.Stream, command.InSync);
-        if (command.InSync || transaction.State.Cluster is not { ClusterVersion: >= IntactVersion })
+        if (command.InSync || transaction.State.Cluster is not { ClusterVersion: >= FeatureVersions.IntactStandbys })
         {
             return next;
         }

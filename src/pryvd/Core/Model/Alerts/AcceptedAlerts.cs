@@ -5,8 +5,6 @@ public static class AcceptedAlerts
 {
     public const string Key = Settings.Prefix + "alerts.accepted";
 
-    public const uint Since = 10;
-
     /// <summary>The alerts that can be accepted. Commands validate against this list, so it grows only with a new command set.</summary>
     public static readonly IReadOnlyList<string> Codes =
     [

@@ -49,7 +49,7 @@ internal sealed class SyncRelay(ClusterSession session, LeaderCalls leader, Inst
             Epoch = wanted.Epoch,
             Stream = wanted.Stream,
             InSync = wanted.InSync,
-            Intact = wanted.IsIntact && CommandVersions.FindNodeBehind(state, StandbySyncCommand.IntactVersion) is null,
+            Intact = wanted.IsIntact && CommandVersions.FindNodeBehind(state, FeatureVersions.IntactStandbys) is null,
         };
 
     /// <summary>Runs until the sender exits. A sender that hangs is killed, because every user of its mount hangs with it.</summary>

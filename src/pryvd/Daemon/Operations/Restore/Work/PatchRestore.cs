@@ -178,7 +178,7 @@ internal sealed partial class PatchRestore(AgentContext context, Job job, Assign
         using var hashes = new MemoryStream();
         var hasHashes =
             isStandby
-            && CommandVersions.FindNodeBehind(State, PatchSource.HashesVersion) is null
+            && CommandVersions.FindNodeBehind(State, FeatureVersions.PatchHashes) is null
             && await TryRunAsync(hashes, cancel, PatchProgram.Hash, Home);
         var range = new PatchRange { WantedCopy = plan.Copy, PresentCopy = isStandby ? plan.Previous : "" };
         await ReceivePatchAsync(source, range, hasHashes ? hashes.ToArray() : [], cancel);

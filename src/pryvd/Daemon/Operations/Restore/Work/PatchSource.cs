@@ -17,9 +17,6 @@ namespace Pryvd.Operations.Work;
 /// </summary>
 internal sealed class PatchSource(AgentContext context, Model.Jobs.Job job, Assignment assignment)
 {
-    /// <summary>The command set from which nodes read the input of <see cref="Stream"/>.</summary>
-    public const uint HashesVersion = 10;
-
     /// <summary>Sends the patch from the present data to the wanted copy. Its input may have the hashes of the data folder.</summary>
     public static readonly StreamKind Stream = new("patch-send", (request, cancel) =>
         Task.Run(() => For(request).Send(request.Opening.Patch ?? DataCallText.ReadPatch(request.Opening)), cancel)
