@@ -70,12 +70,21 @@ internal static class ComponentApply
             .. allowances.All,
         ];
         Array.ForEach(options, verb.Add);
+        var envFiles = Compose.ComposeNoun.Repeated("--env-file", "FILE", "Read variables from this file instead of .env");
+        if (isUp)
+        {
+            verb.Add(envFiles);
+        }
+
         return verb.WithAction(globals, async call =>
         {
             var (rehearse, consent) = (rehearsal.Read(call), allowances.Read(call));
             var named = call.Optional(files!) ?? [];
             var selection = isUp
-                ? new ComposeSelection { Files = named }.Resolve(Directory.GetCurrentDirectory(), call.Terminal.Environment)
+                ? new ComposeSelection { Files = named, EnvFiles = call.Value(envFiles) ?? [] }.Resolve(
+                    Directory.GetCurrentDirectory(),
+                    call.Terminal.Environment
+                )
                 : null;
             var paths = selection?.Files ?? named;
             if (
