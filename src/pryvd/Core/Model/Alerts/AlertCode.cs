@@ -372,7 +372,7 @@ public sealed record AlertCode(
         "failover_blocked",
         NoticeKind.Instance,
         AlertSeverity.Critical,
-        "Failover is blocked because an unreachable replica may have newer writes.",
+        "A failover or the start of a primary is blocked, because an unreachable replica may have newer writes.",
         "{name} accepts no writes.",
         "pryvd component explain {name}"
     );
@@ -670,7 +670,7 @@ public sealed record AlertCode(
     public static readonly AlertCode CollationChanged = Register(
         "collation_changed",
         NoticeKind.Instance,
-        AlertSeverity.Warning,
+        AlertSeverity.Critical,
         "The image of a PostgreSQL database may sort text differently than the one that built its indexes.",
         "Queries of {name} may miss rows, and unique indexes may accept duplicates.",
         "pryvd logs {name}"
