@@ -5,6 +5,7 @@ using Pryv.Consensus;
 using Pryv.Internal.V1;
 using Pryvd.Alerts;
 using Pryvd.Api;
+using Pryvd.Discovery;
 using Pryvd.Hosting;
 using Pryvd.Membership;
 using Pryvd.Model;
