@@ -40,7 +40,6 @@ def on_config(config: MkDocsConfig) -> None:
 
 def on_page_markdown(markdown: str, page: Page, **_: object) -> str:
     path = page.file.src_uri
-    # Only the pointers at old addresses, which are in no folder, may be unlisted.
     if "/" in path and page.parent is None:
         log.warning("docs/%s is missing from the index, docs/README.md", path)
     return re.sub(r"<!-- man: (\S+) -->", lambda found: from_man_page(found[1]), from_github(markdown))

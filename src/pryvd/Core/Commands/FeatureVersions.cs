@@ -7,7 +7,6 @@ namespace Pryvd.Commands;
 public static class FeatureVersions
 {
     // Release 0.2
-    public const uint Jobs = 2;
     public const uint OrphanedHomes = 2;
     public const uint RenderedFiles = 2;
     public const uint Replicas = 2;
@@ -39,65 +38,38 @@ public static class FeatureVersions
     // Release 0.5
     public const uint DataHistory = 5;
     public const uint DataRollbackRecords = 5;
-    public const uint FailoverToDrainedNodes = 5;
     public const uint Incidents = 5;
-    public const uint NodeWarnings = 5;
-    public const uint OldDiskRecords = 5;
     public const uint PreviousRuns = 5;
     public const uint ReplyWording = 5;
     public const uint RunRecordedAtStop = 5;
-    public const uint StatusReasons = 5;
-    public const uint ThawAfterFailover = 5;
     public const uint UpdateBatches = 5;
 
     // Release 0.6
-    public const uint AuditRecords = 6;
     public const uint ClusterRestore = 6;
-    public const uint ContainerForwarding = 6;
-    public const uint CopyPorts = 6;
     public const uint CreationIndex = 6;
     public const uint FirstRunRecord = 6;
-    public const uint LongLeases = 6;
     public const uint Namespaces = 6;
     public const uint ProjectVariables = 6;
-    public const uint StandbyReadiness = 6;
     public const uint StandbyRemoval = 6;
 
     // Release 0.7
     public const uint BackupDataTime = 7;
-    public const uint DatabaseWarnings = 7;
     public const uint ForgottenNodeNames = 7;
-    public const uint FrequentBackups = 7;
-    public const uint NamespaceCopies = 7;
-    public const uint NamespaceLogins = 7;
-    public const uint PostgresWrappers = 7;
-    public const uint Promises = 7;
     public const uint PurgedBackupRecords = 7;
     public const uint PurgedVariableHistory = 7;
     public const uint QuietFrequentRuns = 7;
     public const uint RestoredVersions = 7;
     public const uint ScheduledParts = 7;
-    public const uint SharedVariables = 7;
 
     // Release 0.8
     public const uint ForgottenFailures = 8;
-    public const uint MachineFaults = 8;
     public const uint SingleServices = 8;
 
     // Release 0.9
     internal const uint ApprovedVersions = 9;
-    public const uint BackupCorrections = 9;
-    public const uint RefreshedFiles = 9;
     public const uint CompletePurges = 9;
-    internal const uint Drills = 9;
-    public const uint EarlierBaseBackups = 9;
     internal const uint OverlappingOperations = 9;
-    public const uint PatchRestores = 9;
-    public const uint PossibleShutdowns = 9;
-    internal const uint PublicDns = 9;
-    public const uint ReplicationWarnings = 9;
     internal const uint RoleSwaps = 9;
-    public const uint StandbyChecks = 9;
     public const uint YieldingJobs = 9;
 
     // Release 0.10
@@ -108,4 +80,5 @@ public static class FeatureVersions
     public const uint PatchHashes = 10;
     internal const uint ResumingRollbacks = 10;
     internal const uint TypedRestores = 10;
+    public const uint WildcardLogins = 10;
 }

@@ -1,4 +1,5 @@
 using System.Net;
+using Pryvd.Commands;
 using Pryvd.Identity;
 using Pryvd.Model;
 using Pryvd.Model.Components;
@@ -14,7 +15,6 @@ namespace Pryvd.Api;
 internal static class FrontDoorVars
 {
     private const int MaxHostsShown = 5;
-    private const uint WildcardLoginsVersion = 10;
 
     private static readonly string[] ClusterKeys =
     [
@@ -104,7 +104,7 @@ internal static class FrontDoorVars
             return null;
         }
 
-        if (CommandVersions.FindNodeBehind(state, WildcardLoginsVersion) is { } node)
+        if (CommandVersions.FindNodeBehind(state, FeatureVersions.WildcardLogins) is { } node)
         {
             return $"The proxy on {node.Name} ignores {name.Key}, and serves the site without a login, until that node is upgraded.";
         }
