@@ -31,7 +31,6 @@ internal sealed class ComponentService(
 ) : Pryv.V1.Components.ComponentsBase
 {
     private const string ApplyMethod = "/pryv.v1.Components/ApplyComponents";
-    private const string ChangeMethod = "/pryv.v1.Components/ChangeComponent";
     private const string ScaleMethod = "/pryv.v1.Components/ScaleComponent";
     private const string DeleteMethod = "/pryv.v1.Components/DeleteComponent";
     private const int DefaultPageSize = 100;
@@ -44,22 +43,12 @@ internal sealed class ComponentService(
 
     /// <summary>
     /// Registers the write handlers that run on the leader. The handlers that need the planner are registered by the leader's
-    /// background tasks: PlanComponents, PlanInstanceMoves, ExplainInstance, GetReplicas and GetRestarts.
+    /// background tasks: ChangeComponent, PlanComponents, PlanInstanceMoves, ExplainInstance, GetReplicas and GetRestarts.
     /// </summary>
     public void Register()
     {
         leader.Register<ApplyComponentsRequest, ApplyComponentsReply>(ApplyMethod, ApplyAsync);
         leader.Register<ScaleComponentRequest, ApplyComponentsReply>(ScaleMethod, ScaleAsync);
-        writes.Register<ChangeComponentRequest>(
-            ChangeMethod,
-            "component change",
-            request => request.RequestId,
-            (request, envelope) =>
-                envelope.ChangeComponent = PartStops.IncludeInStart(
-                    host.RequireStore().Read().State,
-                    ComponentRequests.Change(request)
-                )
-        );
         writes.Register<DeleteComponentRequest>(
             DeleteMethod,
             "component delete",
@@ -251,14 +240,12 @@ internal sealed class ComponentService(
 
     private async Task AwaitBudgetAsync(ChangeComponent command, ServerCallContext context)
     {
-        var deadline = Deadline.FromCall(context.Deadline, TimeSpan.FromSeconds(2), TimeSpan.FromMinutes(5));
+        var deadline = Deadline.FromCall(context.Deadline, TimeSpan.FromSeconds(2), RestartCheck.MaxWait);
         while (RestartCheck.FindHold(host.RequireStore().Read().State, command) is { } hold)
         {
             if (hold.NeedsOperator || deadline.IsExpired)
             {
-                throw Errors.Conflict(
-                    $"Nothing was restarted: {hold.Reason.TrimEnd('.')}. --force restarts the instance anyway."
-                );
+                throw Errors.Conflict(RestartCheck.Refusal(hold));
             }
 
             await Task.Delay(TimeSpan.FromMilliseconds(200), host.Clock, context.CancellationToken);
