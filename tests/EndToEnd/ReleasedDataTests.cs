@@ -38,7 +38,9 @@ public sealed class ReleasedDataTests(ITestOutputHelper output) : ClusterTest(ou
         for (var status = new Pryv.V1.StatusReply(); status.ClusterVersion < CommandVersions.Floor; before = status.AppliedIndex)
         {
             await StartAllAsync();
-            await Until.Holds("another entry is applied", async () => (status = await Nodes[0].StatusAsync()).AppliedIndex > before);
+            await Until.Holds("another entry is applied", async () =>
+                (status = await Nodes[0].StatusAsync()).AppliedIndex > before
+            );
             Nodes.Nodes.ToList().ForEach(node => node.Kill());
         }
 
@@ -106,12 +108,18 @@ public sealed class ReleasedDataTests(ITestOutputHelper output) : ClusterTest(ou
         await node.StartAsync();
 
         await Until.Holds("it leads", async () => (await node.StatusAsync()).Quorum);
-        await Until.Holds("the dead nodes do not hold the version down", async () => (await node.StatusAsync()).ClusterVersion >= CommandVersions.Floor);
+        await Until.Holds("the dead nodes do not hold the version down", async () =>
+            (await node.StatusAsync()).ClusterVersion >= CommandVersions.Floor
+        );
         Assert.Equal(Variables(folder.Json("var.json")), Variables((await node.CliJson("var", "list")).Ok().Json));
     }
 
     private Task StartAllAsync() =>
-        Task.WhenAll(Nodes.Nodes.Select((node, i) => node.StartAsync("--datacenter", $"dc{(i + 2) / 2}", "--group", "eu", "--tag", "disk=ssd")));
+        Task.WhenAll(
+            Nodes.Nodes.Select(
+                (node, i) => node.StartAsync("--datacenter", $"dc{(i + 2) / 2}", "--group", "eu", "--tag", "disk=ssd")
+            )
+        );
 
     private static bool IsHealthy(JsonElement instance) => instance.GetProperty("state").GetString() == "healthy";
 

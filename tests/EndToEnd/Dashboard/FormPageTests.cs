@@ -1,4 +1,5 @@
 using EndToEnd.Faults.Lab;
+using EndToEnd.Harness;
 
 namespace EndToEnd.Dashboard;
 
