@@ -1,5 +1,4 @@
 using EndToEnd.Faults.Lab;
-using EndToEnd.Harness;
 using Xunit.Abstractions;
 
 namespace EndToEnd.Components;

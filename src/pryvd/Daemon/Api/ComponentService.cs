@@ -4,7 +4,6 @@ using Pryv.Internal.V1;
 using Pryv.V1;
 using Pryvd.Agent.Artifacts;
 using Pryvd.Alerts;
-using Pryvd.Commands;
 using Pryvd.Hosting;
 using Pryvd.Membership;
 using Pryvd.Model.Components;
