@@ -10,9 +10,9 @@ public sealed class ComponentListTests
     private static readonly DateTimeOffset Now = DateTimeOffset.UtcNow;
 
     [Theory]
-    [InlineData("healthy healthy", "running", "2/2")]
-    [InlineData("healthy crash_loop", "crash_loop", "1/2")]
-    [InlineData("healthy backoff", "running", "1/2")]
+    [InlineData("healthy healthy", "healthy", "2/2")]
+    [InlineData("healthy crash_loop", "degraded", "1/2")]
+    [InlineData("healthy backoff", "degraded", "1/2")]
     [InlineData("starting starting", "starting", "0/2")]
     [InlineData("done done", "done", "2/2")]
     public async Task A_component_that_does_not_run_is_not_shown_as_running(string states, string state, string healthy)

@@ -62,8 +62,8 @@ public static partial class SpecRules
         );
 
     /// <summary>Returns all validation errors, in the order of the component file's keys.</summary>
-    /// <param name="hasVars">Whether the spec may reference <see cref="ClusterVariables"/>. False for log entries of cluster
-    /// version 1.</param>
+    /// <param name="hasVars">Whether the spec may reference <see cref="ClusterVariables"/>. False for the oldest log
+    /// entries.</param>
     public static IReadOnlyList<SpecError> Validate(ComponentSpec spec, bool hasVars = true) =>
         spec.Parts.Count > 0 || spec.HasDatabases
             ? ValidateWithParts(spec.WithAllParts(), hasVars)

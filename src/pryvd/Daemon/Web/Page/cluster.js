@@ -332,7 +332,8 @@ const LOOKUPS = {
   job: async (id, mode) => (await get('Jobs/GetJob', { id, ...mode })).job,
   async var(name, mode) {
     const colon = name.indexOf(':');
-    return (await get('Vars/GetVar', { scope: name.slice(0, colon), key: name.slice(colon + 1), ...mode })).var;
+    const [scope, key] = [name.slice(0, colon), name.slice(colon + 1)];
+    return (await get('Vars/GetVar', { scope, key, ...mode })).var;
   },
   async event(position, mode) {
     const before = position.replace(/\d+$/, number => Number(number) + 1);
