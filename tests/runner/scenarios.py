@@ -9,7 +9,9 @@ MIRROR = "tests/mirror/cluster.py"
 PROTECTION = "tests/protection/run.py"
 ON_DOCKER = 'PATH="$PWD/out/docker:$PATH" ENGINE=docker'
 UPGRADED_PROJECT = f'export RELEASED="$PWD/out/machines/released/pryvd" ARGS=upgraded\n{SUITES["compose"].script()}'
-RELEASED_HISTORY = 'RELEASED="$PWD/out/machines/released/pryvd" tests/mirror/released.py'
+RELEASED_HISTORY = """tests/releases.sh out/releases 0.8
+RELEASED="$PWD/out/machines/released/pryvd" HISTORY_OF="$PWD/out/releases/0.8/pryvd" tests/mirror/released.py"""
+MIXED_MIRROR = 'RELEASED="$PWD/out/machines/released/pryvd" tests/mirror/mixed.py'
 HALF_DEAD = "disk_hangs disk_fails disk_is_full engine_dies engine_hangs guard_hangs other_guard_hangs network_outage"
 
 
@@ -47,6 +49,7 @@ SCENARIOS = [
     Scenario("mirror-half-dead", f"HOMES_DISK=1 {MIRROR} {HALF_DEAD}", f"HOMES_DISK=1 {MIRROR} disk_hangs engine_dies", checks_time_limits=True),
     with_steps("mirror-upgrade", f'RELEASED="$PWD/out/machines/released/pryvd" {MIRROR}', "upgrade_mirror machine_dies"),
     Scenario("mirror-released", RELEASED_HISTORY, RELEASED_HISTORY),
+    Scenario("mirror-mixed", MIXED_MIRROR, MIXED_MIRROR),
     Scenario("postgres", POSTGRES, POSTGRES),
     with_steps("postgres-user", f"{ON_DOCKER} {POSTGRES}", "create_with_own_user cut_primary"),
     with_steps("postgres-alone", f"{POSTGRES} --nodes 1", "create_plain add_archive restart_with_archive restore_to_second",

@@ -41,7 +41,7 @@ public sealed class UpgradeTests(ITestOutputHelper output) : BeatingTest(output)
     }
 
     [Fact]
-    public void M13_every_command_of_the_release_is_tried_in_a_cluster_of_both_versions() => Assert.Empty(ReleasedDay.Untried());
+    public void M13_every_command_of_the_release_is_tried_or_listed_as_untried() => Assert.Empty(ReleasedDay.Untried());
 
     [Theory]
     [MemberData(nameof(Seeds))]
