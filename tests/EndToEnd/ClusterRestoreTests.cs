@@ -135,10 +135,7 @@ public sealed class ClusterRestoreTests(ITestOutputHelper output) : AlertCluster
             Component("store", $"{LogsStarts}\nreplicas: 2\nhooks: {{ follow: ['true'], promote: ['true'] }}")
         );
         var request = await SetUpBackupsAsync();
-        (await Nodes[0].Cli("backup", "create", "--detach")).Ok();
-        await WaitAsync("all data is backed up", async () =>
-            !(await Nodes[0].StatusAsync()).Backups.Contains(" yet", StringComparison.Ordinal)
-        );
+        (await Nodes[0].Cli("backup", "create")).Ok();
         return request;
     }
 

@@ -369,8 +369,9 @@ async function readFailovers(_, signal) {
 async function findUsers({ text: prefix, pages }, signal) {
   const { counts } = await get('Users/ListUsers', { pageSize: 1 }, signal);
   const components = prefix ? new Set(counts.map(({ instance }) => componentOf({ id: instance }))) : [];
-  const replies = await Promise.all([...components].map(component => get('Users/ListUsers', { component, prefix, pageSize: Math.min(MAX_USERS, pages * PAGE_SIZE) }, signal)));
-  return { counts, found: replies.flatMap(reply => reply.users), hasMore: pages * PAGE_SIZE < MAX_USERS && replies.some(reply => reply.nextPageToken) };
+  const pageSize = Math.min(MAX_USERS, pages * PAGE_SIZE);
+  const replies = await Promise.all([...components].map(component => get('Users/ListUsers', { component, prefix, pageSize }, signal)));
+  return { counts, found: replies.flatMap(reply => reply.users), hasMore: pageSize < MAX_USERS && replies.some(reply => reply.nextPageToken) };
 }
 
 async function readTraffic(_, signal) {
