@@ -216,6 +216,13 @@ internal sealed class ReleasedDay(TestCluster nodes, Action<string> log)
                         .Replace("{id}", id, StringComparison.Ordinal)
                 );
 
+            if (line == "job approve {id}")
+            {
+                await Until.Holds("the roll waits for approval", async () =>
+                    (await apiNode.CliJson("job", "show", id)).Ok().Json.GetProperty("state").GetString() == "waiting"
+                );
+            }
+
             // The option comes first, because 'exec' passes everything after the instance on to its command.
             var result = await PryvdProgram.RunAsync(["--socket", apiNode.Socket, .. arguments], program: program);
             id = line.EndsWith("-o json", StringComparison.Ordinal) && result.ExitCode == 0 ? IdIn(result.Out) : id;
