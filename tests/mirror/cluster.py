@@ -736,7 +736,8 @@ def purge(notes: Notes) -> None:
 
 
 FAULTS = [machine_dies, power_cut_damages_containers, standby_dies, all_machines_die, daemon_hangs, all_daemons_hang, sender_crashes, sender_hangs, receiver_crashes, receiver_hangs]
-FAULTS += [random_reboots, standby_disk_is_reset_while_both_are_off, loss_is_refused, standby_that_has_missed_nothing_takes_over, distant_standby, mirror_is_unmounted]
+FAULTS += [random_reboots, standby_disk_is_reset_while_both_are_off, loss_is_refused,
+           standby_that_has_missed_nothing_takes_over, distant_standby, mirror_is_unmounted]
 FAULTS += [failover_is_reported, machine_reboots, all_machines_reboot, standby_returns_with_old_disk, home_returns_with_old_disk, failover_in_namespace]
 OPERATIONS = [roles_are_swapped, machines_are_awaited, line_is_added_during_a_sync, replace_daemons, history, history_after_failover, history_after_move, backup, backup_during_failover, scrub, rollback_with_data]
 HALF_DEAD = [*map(half_dead_step, half_dead.FAULTS), standby_disk_hangs, forced_failover, busy_machine, network_outage, cut_off_proxy, outdated_proxy]

@@ -3,8 +3,8 @@ using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Cli.Client;
 
-/// <summary>What the user has allowed a deploy of a compose project to do. Each risk has its own flag.</summary>
-/// <param name="Yes">Answers only the ordinary question.</param>
+/// <summary>The command-line flags that confirm risky changes in a compose deploy, one flag for each risk.</summary>
+/// <param name="Yes">Skips the confirmation prompt, but confirms none of the risky changes.</param>
 internal sealed record DeployConsent(
     bool Yes,
     bool WithoutData,

@@ -103,7 +103,8 @@ public static partial class ComposeProject
                 root.AddNote(
                     new SourcePosition(1, 1),
                     key,
-                    $"the secret that an earlier deploy has stored hides the namespace's variable; remove it with 'pryvd var delete {key} {interpolator.Scope}--namespace {environment.Namespace}'"
+                    $"the secret that an earlier deploy has stored hides the namespace's variable; remove it with "
+                        + $"'pryvd var delete {key} {interpolator.Scope}--namespace {environment.Namespace}'"
                 );
             }
         }

@@ -48,7 +48,8 @@ internal sealed record ServiceRestart(bool IsOnce, int? Retries, bool IsExplicit
         if (!isKnown || (count.Length > 0 && !isNumber))
         {
             var reason =
-                $"'{Model.Clip.To(string.Join(':', fields).TrimEnd(':'), 64)}' is not a restart policy; write \"no\", always, unless-stopped, on-failure or on-failure:3";
+                $"'{Model.Clip.To(string.Join(':', fields).TrimEnd(':'), 64)}' is not a restart policy; "
+                + "write \"no\", always, unless-stopped, on-failure or on-failure:3";
             service.Refuse(service.PositionOf(key), reason);
             service.AddNote(key, reason);
         }
