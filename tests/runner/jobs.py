@@ -22,6 +22,7 @@ ALL_STANDBY_FAULTS = 28
 MACHINE_CLUSTERS = Limit("clusters of machines", CPUS)
 # Each of these projects uses all CPUs by itself.
 UNIT_TESTS = Limit("unit tests", 1)
+MIRROR_TESTS = Limit("tests of the mirror", 2)
 UNIT_PROJECTS = ("Pryvd.Core.Tests", "Pryv.Consensus.Tests", "Pryvd.Tests")
 SLOW_PROJECTS = {**dict.fromkeys(UNIT_PROJECTS, Mode.ALONE), "Simulation": Mode.BACKGROUND}
 # Chooses among test classes, given the changed files and a seed.
@@ -42,7 +43,8 @@ LONG_MACHINE_TESTS = (
     "test_setup.OperatingFromLaptop", "test_network.Traffic", "test_network.Firewalls", "test_network.Moves", "test_network.Failovers",
     "test_machines.Rolling", "test_machines.Upgrading", "test_visitors.Visitors",
 )
-CI_MIRROR_TESTS = "rules. damage. likeness. versions. views. model. returns. folders. power_cuts. sqlite"
+# In one job, these tests would leave a CPU idle for minutes after all others have ended.
+CI_MIRROR_TESTS = {"mirror": "rules. damage. likeness. versions. views. power_cuts. sqlite", "mirror-returns": "returns. folders.", "mirror-model": "model."}
 CI_DEMO_CASES = "user without_fuse lost_write"
 # CI plays one of these for each commit, and then pulls a plug. None may take much longer than the first.
 CI_STORY_STEPS = ("deploy", "failing_orders network_outage", "reboots")
@@ -193,9 +195,10 @@ def ci_jobs() -> Iterator[Job]:
         yield from unpackaged_jobs()
         return
     yield from slow_jobs(dict.fromkeys(SLOW_PROJECTS, schedule.select_changed))
+    for name, tests in CI_MIRROR_TESTS.items():
+        yield Job(name, f"{PACKAGED_FOR_SCRIPTS}; CUTS=6 RETURNS=4 tests/mirror/run.py {tests}", after=(PACKAGES.name,), limit=MIRROR_TESTS)
     groups = schedule.select(schedule.list_groups(dotnet.assembly("EndToEnd")), int(os.environ.get("TEST_SECONDS", CI_DAEMON_SECONDS)))
     yield from daemon_jobs(groups, Limit("groups with real daemons", 3))
-    yield Job("mirror", f"{PACKAGED_FOR_SCRIPTS}; CUTS=6 RETURNS=4 tests/mirror/run.py {CI_MIRROR_TESTS}", after=(PACKAGES.name,))
     yield costs_job("--scale 0.02 --only move standby_reboots restore")
     yield demo_job(CI_DEMO_CASES)
     yield machine_job("test_packages", Mode.SHARED)
