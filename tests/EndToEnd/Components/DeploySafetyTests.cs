@@ -20,18 +20,21 @@ public sealed class DeploySafetyTests(ITestOutputHelper output) : ClusterTest(ou
         await StartAsync();
         Write(".env", "HOOK=https://hooks/marker-env\nARGUMENT=marker-argument\nCONTENT=marker-content\nCHECK=marker-check\n");
         Write("web.env", "APP_KEYS=marker-file\n");
+        Directory.CreateDirectory($"{Folder}/tls");
+        Write("tls/site.key", "marker-key");
+        Write("tls/binary", "\0\0");
         WriteProject(
             "web",
             "command: [sh, -c, 'echo ${ARGUMENT} >/tmp/seen; exec sleep 1000'], environment: [HOOK, SALT], env_file: web.env, "
-                + "configs: [site], healthcheck: { test: ': ${CHECK}', interval: 1s }",
+                + "volumes: ['./tls:/tls:ro'], configs: [site], healthcheck: { test: ': ${CHECK}', interval: 1s }",
             "configs: { site: { content: 'id ${CONTENT}' } }"
         );
         var caller = new Dictionary<string, string> { ["SALT"] = "marker-caller" };
         var shown = (await PryvdAsync(["up", $"{Folder}/compose.yaml", "--yes", "--verbose"], caller)).Ok().Out;
 
         Assert.Equal(
-            "https://hooks/marker-env marker-caller marker-file\nmarker-argument\nid marker-content",
-            await ShellAsync("echo $HOOK $SALT $APP_KEYS; cat /tmp/seen /site")
+            "https://hooks/marker-env marker-caller marker-file\nmarker-argument\nid marker-contentmarker-key",
+            await ShellAsync("echo $HOOK $SALT $APP_KEYS; cat /tmp/seen /site /tls/site.key")
         );
         await ShellAsync(": marker-caller");
         await Until.Holds("the command is audited", async () =>
@@ -49,6 +52,7 @@ public sealed class DeploySafetyTests(ITestOutputHelper output) : ClusterTest(ou
             Nodes[0].PathOf("saved"),
             .. Directory.GetFiles(Nodes[0].DataDir, "*.db*"),
             .. Directory.GetFiles($"{Nodes[0].DataDir}/log"),
+            .. Directory.GetFiles($"{Nodes[0].DataDir}/artifacts"),
         ];
         Assert.DoesNotContain(stored, path => Contains(path, "marker-"));
         Assert.Contains(stored, path => Contains(path, "sealed.HOOK"));

@@ -122,8 +122,9 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
                 {
                     // The daemon reports a missing bundle, with its line number.
                     var folder = Path.TrimEndingDirectorySeparator(ResolvePath(path, bundle));
+                    var hidden = SpecFiles.HiddenFiles(file.Yaml, bundle);
                     var packed = folders?.Folders.FirstOrDefault(item => item.LocalPath == folder)?.Bundle
-                        ?? (Path.Exists(folder) ? await LocalBundle.PackAsync(folder, included: null, [], call.Stop) : null);
+                        ?? (Path.Exists(folder) ? await LocalBundle.PackAsync(folder, included: null, [], hidden, call.Stop) : null);
                     if (packed is not null)
                     {
                         file.Artifacts[content.Name] = new ArtifactContent { Sha256 = packed.Sha256, Size = packed.Size };

@@ -29,29 +29,31 @@ internal static partial class LocalBundle
     /// <summary>Hashes the archive of a folder or file.</summary>
     /// <param name="included">The paths to pack, or null for all.</param>
     /// <param name="kept">The paths that are left out, but not deleted.</param>
+    /// <param name="hidden">The files that are packed without their content, because other files are mounted over them.</param>
     public static async Task<Packed> PackAsync(
         string path,
         IReadOnlySet<string>? included,
         IReadOnlyList<string> kept,
+        IReadOnlyList<string> hidden,
         CancellationToken stop
     )
     {
-        await using var archive = Pack(path, included, kept);
+        await using var archive = Pack(path, included, kept, hidden);
         return new Packed(Convert.ToHexStringLower(await SHA256.HashDataAsync(archive, stop)), archive.Length, () =>
-            Pack(path, included, kept)
+            Pack(path, included, kept, hidden)
         );
     }
 
     /// <summary>Summarizes the content of a folder or file. Stops at the first problem found.</summary>
-    public static LocalContent Inspect(string path) => Inspect(Path.Exists(path) ? Entries(path).Select(item => item.Entry) : []);
+    public static LocalContent Inspect(string path) => Inspect(Path.Exists(path) ? Entries(path) : []);
 
-    public static LocalContent Inspect(IEnumerable<FileSystemInfo> entries)
+    public static LocalContent Inspect(IEnumerable<(string Path, FileSystemInfo Entry)> entries)
     {
         var content = new LocalContent(0);
         var bytes = 0L;
         try
         {
-            foreach (var entry in entries)
+            foreach (var (path, entry) in entries)
             {
                 var size = entry is FileInfo { LinkTarget: null } file ? file.Length : 0;
                 var isDatabase =
@@ -61,7 +63,7 @@ internal static partial class LocalBundle
                 {
                     Files = content.Files + (entry is DirectoryInfo { LinkTarget: null } ? 0 : 1),
                     HasLinks = content.HasLinks || entry.LinkTarget is not null,
-                    SecretFile = size > 0 && SecretFileName().IsMatch(entry.Name) ? entry.Name : content.SecretFile,
+                    SecretFiles = size > 0 && SecretFileName().IsMatch(entry.Name) ? [.. content.SecretFiles, path] : content.SecretFiles,
                     DatabaseFile = isDatabase ? entry.Name : content.DatabaseFile,
                 };
                 if (bytes > MaxImportedBytes)
@@ -80,7 +82,7 @@ internal static partial class LocalBundle
 
     /// <summary>Returns the archive as a temporary file that is deleted when it is closed.</summary>
     /// <exception cref="CliException">A file cannot be read.</exception>
-    internal static FileStream Pack(string path, IReadOnlySet<string>? included = null, IReadOnlyList<string>? kept = null)
+    internal static FileStream Pack(string path, IReadOnlySet<string>? included = null, IReadOnlyList<string>? kept = null, IReadOnlyList<string>? hidden = null)
     {
         var archive = new FileStream(
             Path.GetTempFileName(),
@@ -99,7 +101,7 @@ internal static partial class LocalBundle
                         .Where(item => item.Path.Length == 0 || included?.Contains(item.Path) != false)
                 )
                 {
-                    using var content = OpenContent(entry);
+                    using var content = hidden?.Contains(name) == true ? null : OpenContent(entry);
                     var header = EntryOf(BundleSpec.RootEntry + name, entry);
                     if (content is not null)
                     {

@@ -167,7 +167,7 @@ internal sealed class OutgoingFolder(Call call, AppliedProject project, Imported
         }
 
         var (included, kept) = plan.Bundle();
-        var content = LocalBundle.Inspect(included.Select(path => states.Local[path].Entry));
+        var content = LocalBundle.Inspect(included.Select(path => (path, states.Local[path].Entry)));
         Content = content with
         {
             Files = content.Files + kept.Count,
@@ -181,7 +181,7 @@ internal sealed class OutgoingFolder(Call call, AppliedProject project, Imported
             return;
         }
 
-        Bundle = Content.HasBundle ? await LocalBundle.PackAsync(LocalPath, included, kept, call.Stop) : null;
+        Bundle = Content.HasBundle ? await LocalBundle.PackAsync(LocalPath, included, kept, hidden: [], call.Stop) : null;
 
         // Another bundle would restart the services for nothing, unless it has the files that a one-off container has sent.
         if (!plan.Changes.Any() && Bundle?.Sha256 != _liveContent && Deployed.Count == 1)
@@ -193,7 +193,7 @@ internal sealed class OutgoingFolder(Call call, AppliedProject project, Imported
     private void KeepDeployed(LocalContent content)
     {
         Bundle = Deployed is [{ } deployed] ? new LocalBundle.Packed(deployed.Sha256, deployed.Size, Open: null) : null;
-        Content = content with { HasBundle = Bundle is not null, SecretFile = "" };
+        Content = content with { HasBundle = Bundle is not null, SecretFiles = [] };
     }
 
     private void Pack(List<FileEdit> edits, Stream output)

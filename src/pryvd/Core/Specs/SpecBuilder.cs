@@ -182,6 +182,18 @@ internal sealed class SpecBuilder(YamlMap document, IReadOnlyDictionary<string, 
             .Select(bundle => bundle.Text("source"))
             .Where(source => source.Length > 0);
 
+    /// <summary>For each mount of a bundle, returns the paths in it at which one of 'files' is mounted.</summary>
+    public IEnumerable<IEnumerable<string>> HiddenFiles(string source)
+    {
+        IEnumerable<YamlMap> Items(string key) => ((document.Find(key) as YamlList)?.Items ?? []).OfType<YamlMap>();
+
+        var files = Items("files").Select(file => file.Text("mount")).ToList();
+        return from bundle in Items("bundles")
+            where bundle.Text("source") == source
+            let mount = bundle.Text("mount").TrimEnd('/')
+            select files.Where(file => file.StartsWith($"{mount}/", StringComparison.Ordinal)).Select(file => file[mount.Length..]);
+    }
+
     /// <summary>Whether the image is given as a file next to the component file, rather than as an image name.</summary>
     public static bool IsImageFile(string image) =>
         image.StartsWith('.')

@@ -74,6 +74,18 @@ public static class SpecFiles
         }
     }
 
+    /// <summary>Lists the files of a bundle that no container sees, as paths such as /tls/site.key.</summary>
+    public static IReadOnlyList<string> HiddenFiles(string yaml, string source)
+    {
+        var mounts = YamlTreeReader
+            .Read("", yaml)
+            .Documents.OfType<YamlMap>()
+            .Select(document => new SpecBuilder(document, NoTemplates))
+            .SelectMany(builder => builder.Parts().Prepend(builder))
+            .SelectMany(builder => builder.HiddenFiles(source));
+        return [.. mounts.DefaultIfEmpty([]).Aggregate((common, next) => common.Intersect(next))];
+    }
+
     /// <summary>Lists the external templates that a file references, as far as it can be parsed.</summary>
     public static IReadOnlyList<string> TemplatePaths(string yaml) =>
         [

@@ -20,8 +20,8 @@ public sealed record LocalContent(int Files)
     /// </summary>
     public string Obstacle { get; init; } = "";
 
-    /// <summary>A file whose name suggests a private key or passwords; empty if there is none.</summary>
-    public string SecretFile { get; init; } = "";
+    /// <summary>The files whose names suggest a private key or passwords, as paths such as /tls/site.key.</summary>
+    public IReadOnlyList<string> SecretFiles { get; init; } = [];
 
     /// <summary>A file that identifies the folder as a database server's data directory; empty if there is none.</summary>
     public string DatabaseFile { get; init; } = "";

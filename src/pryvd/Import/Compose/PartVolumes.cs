@@ -28,7 +28,7 @@ internal sealed partial class PartVolumes
     private readonly List<string> _hostMounts = [];
     private readonly List<string> _shares = [];
     private readonly List<string> _readOnly = [];
-    private readonly int _namedFileCount;
+    private readonly List<ProjectFiles.File> _named;
 
     /// <summary>Classifies the volumes of a service.</summary>
     /// <param name="folders">Assigns names to the data folders.</param>
@@ -39,11 +39,10 @@ internal sealed partial class PartVolumes
         _folders = folders;
         _projectFiles = files;
         _environment = environment;
-        var named = files.ConfigsAndSecretsOf(service).ToList();
-        _namedFileCount = named.Count;
+        _named = [.. files.ConfigsAndSecretsOf(service)];
         service.Volumes.Where(volume => !volume.IsTmpfs).ToList().ForEach(Add);
-        _files.AddRange(named.Where(file => !file.IsBundle));
-        _bundles.AddRange(named.Where(file => file.IsBundle).Select(file => (file.Content, file.Mount)));
+        _files.AddRange(_named.Where(file => !file.IsBundle));
+        _bundles.AddRange(_named.Where(file => file.IsBundle).Select(file => (file.Content, file.Mount)));
     }
 
     /// <summary>The container settings that the service's volumes require, keyed by setting name.</summary>
@@ -55,7 +54,7 @@ internal sealed partial class PartVolumes
             [ContainerSettings.ReadOnlyData] = _readOnly,
         };
 
-    private int RemainingFileCount => SpecLimits.Files - _namedFileCount - _files.Count;
+    private int RemainingFileCount => SpecLimits.Files - _named.Count - _files.Count;
 
     /// <summary>
     /// Whether the compose service lists the folders to upload itself, under x-pryvd.bundles. That list replaces the one that the
@@ -165,7 +164,7 @@ internal sealed partial class PartVolumes
         }
         else if (content is { Files: > 0, Obstacle: "" })
         {
-            AddBundle(volume);
+            AddBundle(volume, sealedFiles: volume.IsFile ? [] : SealFiles(volume, content.SecretFiles));
         }
         else if (volume.IsFile)
         {
@@ -208,12 +207,35 @@ internal sealed partial class PartVolumes
         || files.Any(file => file.Key == "template")
         || _folders.Existing.IsEmbedded(_service, volume);
 
-    private void AddBundle(ServiceVolume volume)
+    /// <summary>
+    /// Mounts the keys in a read-only folder from secrets, so that the bundle need not contain them. Returns those that it mounted.
+    /// </summary>
+    private List<string> SealFiles(ServiceVolume volume, IReadOnlyList<string> paths)
+    {
+        var sealedFiles = new List<string>();
+        var inner = _service.Volumes.Select(other => other.Target).Where(target => ProjectPath.IsBelow(target, volume.Target));
+        var taken = inner.Concat(_named.Select(file => file.Mount)).ToList();
+        foreach (var path in paths.Take(Math.Min(RemainingFileCount, ComposeEnvironment.MaxEmbeddedFiles)))
+        {
+            var mount = volume.Target.TrimEnd('/') + path;
+            var isTaken = taken.Exists(other => other == mount || ProjectPath.IsBelow(mount, other));
+            if (!isTaken && _projectFiles.ReadSecret(volume, path) is { } file)
+            {
+                _files.Add(file);
+                sealedFiles.Add(path);
+            }
+        }
+
+        return sealedFiles;
+    }
+
+    private void AddBundle(ServiceVolume volume, IReadOnlyList<string> sealedFiles)
     {
         _bundles.Add((volume.Source, volume.Target));
         var content = _environment.Outgoing.GetValueOrDefault(volume.Source) ?? _environment.ContentOf(volume.Source);
-        if (content.SecretFile is { Length: > 0 } secret)
+        if (content.SecretFiles.Except(sealedFiles).LastOrDefault() is { } path)
         {
+            var secret = Path.GetFileName(volume.Source + path);
             AddNote(
                 volume,
                 $"{volume.Source} is stored unencrypted on the nodes, including {secret}. To store that file as a "
@@ -325,7 +347,7 @@ internal sealed partial class PartVolumes
             NoteLostFiles(volume, content, before: outgoing is null ? recorded : content.Files + content.Deletions);
             if (content.HasBundle)
             {
-                AddBundle(volume);
+                AddBundle(volume, sealedFiles: []);
             }
 
             _folders.SetRecord(volume, folder with { Files = content.Files });

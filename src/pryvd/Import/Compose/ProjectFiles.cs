@@ -73,6 +73,21 @@ internal sealed partial class ProjectFiles(ComposeSection document, ComposeEnvir
         ];
     }
 
+    /// <summary>Returns a file of a mounted folder as a secret, or null if it is not text or is too large.</summary>
+    /// <param name="inside">The path in the folder, such as /tls/site.key.</param>
+    public File? ReadSecret(ServiceVolume volume, string inside)
+    {
+        var path = volume.Source.TrimEnd('/') + inside;
+        if (environment.ReadConfigFile(path) is not { } text)
+        {
+            return null;
+        }
+
+        var name = RelativePathOf(path);
+        var mount = volume.Target.TrimEnd('/') + inside;
+        return new File(name, "template", SecretReference(name.Replace('/', '.'), text), IsPath: false, mount, environment.ModeOf(path));
+    }
+
     /// <summary>
     /// Creates the component file entry for a mounted file that the service writes to. The imported content is used only as the
     /// file's initial content.
