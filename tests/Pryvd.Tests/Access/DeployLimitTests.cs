@@ -27,13 +27,18 @@ public sealed class DeployLimitTests(TenantCluster cluster) : IClassFixture<Tena
         await AssertRefusedAsync(client, "DataCopies/CreateClone", $"'component':'{TenantCluster.Foreign}',{files}", reason);
     }
 
-    [Fact]
-    public async Task Reading_the_time_zone_of_the_node_needs_no_administrator()
+    [Theory]
+    [InlineData("default")]
+    [InlineData("staging")]
+    public async Task Reading_the_time_zone_of_the_node_needs_no_administrator(string space)
     {
-        using var client = await cluster.LogInAsync("deploy", "default");
+        using var client = await cluster.LogInAsync("deploy", space);
         var files = cluster.Files("clock", "container: { machine: [\"/etc/localtime:/etc/localtime:ro\"] }");
 
-        Assert.Equal(StatusCode.OK, (await client.CallAsync("Components/ApplyComponents", files)).Code);
+        Assert.Equal(
+            StatusCode.OK,
+            (await client.CallAsync("Components/ApplyComponents", $"'namespace':'{space}',{files}")).Code
+        );
     }
 
     [Fact]

@@ -9,7 +9,8 @@ public sealed class RoleTableTests(TenantCluster cluster) : IClassFixture<Tenant
 {
     /// <summary>
     /// Each line has a method, the role that it needs, a request, and for a stream the text at which to stop reading. A request
-    /// with a $ is made for each namespace. Requests that would disturb the cluster fail after they have been authorized.
+    /// with a $ is made for each namespace. Requests that would disturb the cluster fail after they have been authorized. The word
+    /// before a role says that it is needed for the cluster, or for a whole namespace.
     /// </summary>
     private const string Table = """
         Artifacts/FindArtifact         | deploy        |
@@ -79,7 +80,7 @@ public sealed class RoleTableTests(TenantCluster cluster) : IClassFixture<Tenant
         Events/ListEvents              | view          | 'since':'1:1:0'
         Events/WatchEvents             | view          | 'since':'1:1:0' | user/_staging_shop
         Figures/GetFigures             | view          |
-        Grants/CreateGrant             | admin         | 'name':'for-$NS','role':'admin','namespace':'$NS'
+        Grants/CreateGrant             | space admin   | 'name':'for-$NS','role':'admin','namespace':'$NS'
         Grants/CreateGrant             | cluster admin | 'name':'for-all','role':'view'
         Grants/CreateGrant             | cluster admin | 'name':'for-more','role':'view','namespace':'staging*'
         Grants/ListGrants              | admin         |
@@ -115,7 +116,7 @@ public sealed class RoleTableTests(TenantCluster cluster) : IClassFixture<Tenant
         Nodes/WatchNodes               | cluster view  |
         Ports/ForwardPort              | deploy        | 'target':{'instance':'$C/none'}
         Programs/RunProgram            | deploy        | 'order':{'instance':'$C/web'}
-        Programs/RunProgram            | deploy        | 'order':{'instance':'_staging_web'}
+        Programs/RunProgram            | space deploy  | 'order':{'instance':'_staging_web'}
         Raft/GetDigest                 | cluster view  |
         Raft/ListPeers                 | cluster view  |
         Raft/Recover                   | root          |
@@ -149,7 +150,7 @@ public sealed class RoleTableTests(TenantCluster cluster) : IClassFixture<Tenant
         Users/WatchUsers               | view          | 'component':'$C'
         Users/WatchUsers               | cluster view  |
         Vars/DeleteVar                 | deploy        | 'scope':'component/$C','key':'x'
-        Vars/GetVar                    | view          | 'scope':'component/$C-none','key':'password'
+        Vars/GetVar                    | space view    | 'scope':'component/$C-none','key':'password'
         Vars/GetVar                    | deploy        | 'scope':'component/$C','key':'password','reveal':true
         Vars/GetVar                    | cluster view  | 'key':'x'
         Vars/GetVar                    | cluster admin | 'key':'x','reveal':true
@@ -160,7 +161,7 @@ public sealed class RoleTableTests(TenantCluster cluster) : IClassFixture<Tenant
         Vars/ResolveVars               | view          | 'node':'n1','component':'$C'
         Vars/ResolveVars               | cluster admin | 'node':'n1','component':'$C','reveal':true
         Vars/RollbackVar               | deploy        | 'scope':'component/$C','key':'x'
-        Vars/SetVars                   | deploy        | 'scope':'namespace/staging','vars':[{'key':'x','json':'1'}]
+        Vars/SetVars                   | space deploy  | 'scope':'namespace/staging','vars':[{'key':'x','json':'1'}]
         Vars/SetVars                   | deploy        | 'scope':'namespace/staging','vars':[{'scope':'component/$C','key':'x','json':'1'}]
         Vars/SetVars                   | cluster admin | 'vars':[{'key':'x','json':'1'}]
         Vars/SetVars                   | cluster admin | 'scope':'node/n1','vars':[{'key':'x','json':'1'}]
@@ -170,7 +171,7 @@ public sealed class RoleTableTests(TenantCluster cluster) : IClassFixture<Tenant
 
     private static readonly List<string> Roles = ["view", "deploy", "admin", "root"];
 
-    private static IEnumerable<string[]> Rows =>
+    internal static IEnumerable<string[]> Rows =>
         Table.Split('\n').Select(line => line.Split('|', StringSplitOptions.TrimEntries));
 
     [Fact]
@@ -192,22 +193,36 @@ public sealed class RoleTableTests(TenantCluster cluster) : IClassFixture<Tenant
     public async Task A_role_may_call_what_the_table_says_and_learns_nothing_of_other_namespaces(string role, string space)
     {
         var credential = await cluster.GrantAsync("ana", role, space);
+        await CallAllAsync(cluster, credential, role, Rows, seesOthers: space == "", (tenant, scope) =>
+            space == "" || (tenant.Namespace == space && scope != "cluster")
+        );
+    }
+
+    /// <param name="isInScope">Gets the target of a request, and the first word of the role that the request needs.</param>
+    internal static async Task CallAllAsync(
+        TenantCluster cluster,
+        string credential,
+        string role,
+        IEnumerable<string[]> rows,
+        bool seesOthers,
+        Func<TenantCluster.Tenant, string, bool> isInScope
+    )
+    {
         var wrong = new List<string>();
         foreach (var node in new[] { cluster.Leader, cluster.Other })
         {
             using var client = new CredentialClient(node.Host.Address, credential);
-            foreach (var row in Rows)
+            foreach (var row in rows)
             {
                 foreach (var tenant in row[2].Contains('$') ? cluster.Tenants : cluster.Tenants[..1])
                 {
                     var needs = row[1].Split(' ');
-                    var isInScope = space == "" || (tenant.Namespace == space && needs[0] != "cluster");
-                    var isAllowed = isInScope && Roles.IndexOf(role) >= Roles.IndexOf(needs[^1]);
+                    var isAllowed = isInScope(tenant, needs[0]) && Roles.IndexOf(role) >= Roles.IndexOf(needs[^1]);
                     var request = tenant.Fill(row[2]);
 
                     var (code, text) = await client.CallAsync(row[0], request, row.ElementAtOrDefault(3) ?? "");
 
-                    var isLeak = space != "" && text.Contains(TenantCluster.Foreign) && !request.Contains(TenantCluster.Foreign);
+                    var isLeak = !seesOthers && text.Contains(TenantCluster.Foreign) && !request.Contains(TenantCluster.Foreign);
                     var isFault =
                         code
                         is StatusCode.Unknown
@@ -216,7 +231,7 @@ public sealed class RoleTableTests(TenantCluster cluster) : IClassFixture<Tenant
                             or StatusCode.DeadlineExceeded;
                     if (isLeak || isFault || isAllowed == (code == StatusCode.PermissionDenied))
                     {
-                        wrong.Add($"{node.Session.NodeName} {row[0]} {row[2]} in {tenant.Namespace}: {code} {text}");
+                        wrong.Add($"{node.Session.NodeName} {row[0]} {row[2]} for {tenant.Component}: {code} {text}");
                     }
                 }
             }

@@ -44,10 +44,8 @@ public sealed class TenantCluster : IAsyncLifetime
         _image = await PutImageAsync(Leader.Channel, "first");
         foreach (var (space, name) in new[] { ("default", Foreign), ($"{Foreign}-space", Foreign), ("staging", "shop") })
         {
-            Tenants.Insert(0, await AddTenantAsync(space, name));
+            await AddTenantAsync(space, name);
         }
-
-        await Other.Session.ReadIndexAsync();
     }
 
     public async Task DisposeAsync()
@@ -109,7 +107,8 @@ public sealed class TenantCluster : IAsyncLifetime
     internal async Task<CredentialClient> LogInAsync(string role, string space) =>
         new(Other.Host.Address, await GrantAsync("ana", role, space));
 
-    private async Task<Tenant> AddTenantAsync(string space, string name)
+    /// <summary>The new tenant becomes the first one.</summary>
+    internal async Task AddTenantAsync(string space, string name)
     {
         if (space != "default")
         {
@@ -157,7 +156,8 @@ public sealed class TenantCluster : IAsyncLifetime
         var home = Directory.CreateDirectory($"{new AgentPaths(Leader.Host.Folder.Path).Homes}/{component}/0");
         await File.WriteAllTextAsync($"{home}/data", "1");
         var copies = ListCopiesReply.Parser.ParseJson(await AsRootAsync("DataCopies/ListCopies", $"'component':'{component}'"));
-        return new Tenant(space, component, files, job, copies.Copies.Single().Id);
+        Tenants.Insert(0, new Tenant(space, component, files, job, copies.Copies.Single().Id));
+        await Other.Session.ReadIndexAsync();
     }
 
     internal sealed record Tenant(string Namespace, string Component, string Files, long Job, string Copy)

@@ -124,7 +124,11 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
                     var folder = Path.TrimEndingDirectorySeparator(ResolvePath(path, bundle));
                     var hidden = SpecFiles.HiddenFiles(file.Yaml, bundle);
                     var packed = folders?.Folders.FirstOrDefault(item => item.LocalPath == folder)?.Bundle
-                        ?? (Path.Exists(folder) ? await LocalBundle.PackAsync(folder, included: null, [], hidden, call.Stop) : null);
+                        ?? (
+                            Path.Exists(folder)
+                                ? await LocalBundle.PackAsync(folder, included: null, [], hidden, call.Stop)
+                                : null
+                        );
                     if (packed is not null)
                     {
                         file.Artifacts[content.Name] = new ArtifactContent { Sha256 = packed.Sha256, Size = packed.Size };

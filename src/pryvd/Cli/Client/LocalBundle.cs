@@ -63,7 +63,8 @@ internal static partial class LocalBundle
                 {
                     Files = content.Files + (entry is DirectoryInfo { LinkTarget: null } ? 0 : 1),
                     HasLinks = content.HasLinks || entry.LinkTarget is not null,
-                    SecretFiles = size > 0 && SecretFileName().IsMatch(entry.Name) ? [.. content.SecretFiles, path] : content.SecretFiles,
+                    SecretFiles =
+                        size > 0 && SecretFileName().IsMatch(entry.Name) ? [.. content.SecretFiles, path] : content.SecretFiles,
                     DatabaseFile = isDatabase ? entry.Name : content.DatabaseFile,
                 };
                 if (bytes > MaxImportedBytes)
@@ -82,7 +83,12 @@ internal static partial class LocalBundle
 
     /// <summary>Returns the archive as a temporary file that is deleted when it is closed.</summary>
     /// <exception cref="CliException">A file cannot be read.</exception>
-    internal static FileStream Pack(string path, IReadOnlySet<string>? included = null, IReadOnlyList<string>? kept = null, IReadOnlyList<string>? hidden = null)
+    internal static FileStream Pack(
+        string path,
+        IReadOnlySet<string>? included = null,
+        IReadOnlyList<string>? kept = null,
+        IReadOnlyList<string>? hidden = null
+    )
     {
         var archive = new FileStream(
             Path.GetTempFileName(),

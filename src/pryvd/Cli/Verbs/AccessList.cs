@@ -40,7 +40,13 @@ internal static class AccessList
         );
     }
 
-    public static string ScopeOf(GrantInfo grant) => grant.Namespace.Length == 0 ? "cluster" : $"namespace {grant.Namespace}";
+    public static string ScopeOf(GrantInfo grant) =>
+        grant switch
+        {
+            { Namespace: "" } => "cluster",
+            { Projects.Count: 0 } => $"namespace {grant.Namespace}",
+            _ => $"project {string.Join(", ", grant.Projects)} in {grant.Namespace}",
+        };
 
     public static JsonObject ToJson(GrantInfo grant) =>
         new()
@@ -48,6 +54,7 @@ internal static class AccessList
             ["name"] = grant.Name,
             ["role"] = grant.Role,
             ["namespace"] = JsonText.OrNull(grant.Namespace),
+            ["projects"] = JsonText.Array(grant.Projects, name => (JsonNode)name),
             ["state"] = grant.State,
             ["expires"] = Times.Rfc3339(grant.ExpiresMs),
             ["created_by"] = grant.CreatedBy,

@@ -55,6 +55,15 @@ public static class CommandVersions
     public static Node? FindNodeBehind(ClusterState state, uint version) =>
         state.Nodes.Active.FirstOrDefault(node => node.CommandVersion < version);
 
+    /// <summary>Returns the state with the version at which a deploy would be applied, so that its plan comes to the same result.</summary>
+    public static ClusterState AsRaised(ClusterState state) =>
+        state.Cluster is { } cluster && FindNodeBehind(state, Known) is null
+            ? state with
+            {
+                Cluster = cluster with { ClusterVersion = Known },
+            }
+            : state;
+
     /// <summary>
     /// Checks that all nodes support a command before the leader appends it to the log. A node stops applying the log at the
     /// first command or cluster version that it does not support.

@@ -164,7 +164,11 @@ internal static class ComponentCommands
 
     /// <summary>Returns why a valid spec cannot be stored in this cluster, or null.</summary>
     public static string? FindObstacle(ClusterState state, ComponentSpec spec) =>
-        NamespaceRules.FindObstacle(state, spec) ?? DerivedComponents.FindObstacle(state, spec);
+        NamespaceRules.FindObstacle(state, ToConfine(state, spec)) ?? DerivedComponents.FindObstacle(state, spec);
+
+    /// <summary>Returns the part of a spec that a namespace must be able to confine.</summary>
+    internal static ComponentSpec ToConfine(ClusterState state, ComponentSpec spec) =>
+        state.Cluster is { ClusterVersion: >= FeatureVersions.TimeZoneMounts } ? Confinement.WithoutTimeZones(spec) : spec;
 
     public static string Subject(string component) => "component/" + component;
 

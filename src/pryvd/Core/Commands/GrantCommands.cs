@@ -10,6 +10,7 @@ internal static class GrantCommands
 {
     private const int MaxGrants = 1_000;
     public const long MaxLifetimeSeconds = 3_650L * 24 * 3_600;
+    private const int MaxProjects = 100;
     private const int HashBytes = 32;
 
     public static CommandReply Apply(StateTransaction transaction, CreateGrant command)
@@ -76,6 +77,7 @@ internal static class GrantCommands
             Name = command.Name,
             Role = Grant.ParseRole(command.Role)!.Value,
             Namespace = command.Namespace,
+            Projects = [.. command.Projects],
             KeyHash = command.KeyHash,
             ProofKey = command.ProofKey,
             CreatedMs = now,
@@ -166,6 +168,11 @@ internal static class GrantCommands
             return $"'{Clip.To(command.Namespace, Names.MaxName)}' is neither a namespace nor a pattern such as pr-*";
         }
 
+        if (command.Projects.Count > 0 && ValidateProjects(command) is { } error)
+        {
+            return error;
+        }
+
         if (command.LifetimeSeconds is < 1 or > MaxLifetimeSeconds)
         {
             return "the lifetime of a credential must be from one second to 3650 days";
@@ -174,6 +181,29 @@ internal static class GrantCommands
         return command.KeyHash.Length == HashBytes && command.ProofKey.Length == HashBytes
             ? null
             : $"key_hash and proof_key must have {HashBytes} bytes each";
+    }
+
+    private static string? ValidateProjects(CreateGrant command)
+    {
+        if (!NamespaceName.IsValid(command.Namespace))
+        {
+            return "the projects of a credential must be in one namespace; name it instead of a pattern";
+        }
+
+        if (command.Projects.Count > MaxProjects)
+        {
+            return $"a credential can have at most {MaxProjects} projects; grant it their namespace instead";
+        }
+
+        return command
+            .Projects.Where(name =>
+                NamespaceName.OfComponent(name) != command.Namespace || !Names.IsName(NamespaceName.Local(name))
+            )
+            .Select(name =>
+                $"'{Clip.To(NamespaceName.Local(name), Names.MaxName)}' is not the name of a project in the namespace "
+                + $"{command.Namespace}; 'pryvd component list' shows the existing ones"
+            )
+            .FirstOrDefault();
     }
 
     private static void Change(StateTransaction transaction, Grant? old, Grant grant, string kind)

@@ -145,7 +145,12 @@ internal static class VarWrites
 
         var before = transaction.State.Settings.Namespaces;
         transaction.UseSettingsFromVars();
-        if (NamespaceRules.FindConflict(transaction.State, before) is { } conflict)
+        if (
+            NamespaceRules.FindConflict(transaction.State, before, spec =>
+                ComponentCommands.ToConfine(transaction.State, spec)
+            ) is
+            { } conflict
+        )
         {
             return Reply.Conflict(conflict);
         }

@@ -1,4 +1,7 @@
 using Google.Protobuf;
+using Pryvd.Model.Components;
+using Pryvd.Model.Namespaces;
+using Pryvd.Model.Projects;
 
 namespace Pryvd.Model;
 
@@ -13,6 +16,9 @@ public sealed record Grant
 
     /// <summary>A namespace, the beginning of names followed by *, or empty for the cluster.</summary>
     public required string Namespace { get; init; }
+
+    /// <summary>The full names of the projects to which the grant is limited, or empty for all of its namespaces.</summary>
+    public IReadOnlyList<string> Projects { get; init; } = [];
 
     /// <summary>The SHA-256 of the credential's public key.</summary>
     public required ByteString KeyHash { get; init; }
@@ -43,8 +49,26 @@ public sealed record Grant
         return index < 0 ? null : (AccessRole)index;
     }
 
-    /// <summary>Whether the grant applies to a namespace, or to everything that another grant's namespace stands for.</summary>
-    public bool Covers(string name) => IsClusterWide || (name.Length > 0 && Namespaces.NamespaceName.Matches(Namespace, name));
+    /// <summary>Whether the grant applies to all of a namespace, or to everything that another grant's namespace stands for.</summary>
+    public bool Covers(string name) => Projects.Count == 0 && Reaches(name);
+
+    /// <summary>Whether the grant applies to a namespace, or to some projects in it.</summary>
+    public bool Reaches(string name) => IsClusterWide || (name.Length > 0 && NamespaceName.Matches(Namespace, name));
+
+    /// <summary>A project includes its generated members and its clones. Their names alone prove nothing.</summary>
+    /// <param name="name">A component, an instance or a part.</param>
+    public bool CoversComponent(ComponentTables running, string name)
+    {
+        if (Projects.Count == 0)
+        {
+            return Covers(NamespaceName.OfComponent(name));
+        }
+
+        var component = name.Split('/')[0];
+        var project = Project.Find(running, component);
+        return Projects.Contains(project?.Name ?? component)
+            || (project?.Main.Spec.Cloned is { } clone && Projects.Contains(Project.NameOf(running, clone.Of)));
+    }
 
     public bool IsActive(long nowMs) => !Revoked && nowMs < ExpiresMs;
 

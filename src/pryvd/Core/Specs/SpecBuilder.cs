@@ -191,7 +191,9 @@ internal sealed class SpecBuilder(YamlMap document, IReadOnlyDictionary<string, 
         return from bundle in Items("bundles")
             where bundle.Text("source") == source
             let mount = bundle.Text("mount").TrimEnd('/')
-            select files.Where(file => file.StartsWith($"{mount}/", StringComparison.Ordinal)).Select(file => file[mount.Length..]);
+            select files
+                .Where(file => file.StartsWith($"{mount}/", StringComparison.Ordinal))
+                .Select(file => file[mount.Length..]);
     }
 
     /// <summary>Whether the image is given as a file next to the component file, rather than as an image name.</summary>

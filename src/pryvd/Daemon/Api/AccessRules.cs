@@ -1,5 +1,6 @@
 using Pryv.V1;
 using Pryvd.Model;
+using Pryvd.Model.Namespaces;
 using Pryvd.Operations;
 
 namespace Pryvd.Api;
@@ -34,8 +35,10 @@ internal static class AccessRules
             ["Vars/ListVars"] = View.On<ListVarsRequest>((may, r) => CheckVarList(may, r.Scope, r.Reveal)),
 
             // These services also check the specs with DeployLimits, once they have parsed the files.
-            ["Components/PlanComponents"] = Deploy.On<PlanComponentsRequest>((may, r) => may.Namespace(r.Namespace)),
-            ["Components/ApplyComponents"] = Deploy.On<ApplyComponentsRequest>((may, r) => may.Namespace(r.Namespace)),
+            ["Components/PlanComponents"] = Deploy.On<PlanComponentsRequest>((may, r) => CheckApply(may, r.Namespace, r.Former)),
+            ["Components/ApplyComponents"] = Deploy.On<ApplyComponentsRequest>(
+                (may, r) => CheckApply(may, r.Namespace, r.Former)
+            ),
             ["DataCopies/PlanClone"] = Deploy.On<CreateCloneRequest>(CheckClone),
             ["DataCopies/CreateClone"] = Deploy.On<CreateCloneRequest>(CheckClone),
 
@@ -152,9 +155,7 @@ internal static class AccessRules
             ["Users/EraseUser"] = Admin.On<EraseUserRequest>((may, r) => may.Operate(r.Component)),
             ["Users/PlanUserMoves"] = ClusterView,
 
-            ["Namespaces/ListNamespaces"] = View.Trim<ListNamespacesReply>(
-                (sees, r) => r.Namespaces.Keep(item => sees.Covers(item.Name))
-            ),
+            ["Namespaces/ListNamespaces"] = View.Trim<ListNamespacesReply>(ReplyFilters.Namespaces),
             ["Namespaces/PutNamespace"] = Admin.On<PutNamespaceRequest>(
                 (may, r) =>
                     CheckNamespace(may, r.Name)
@@ -217,6 +218,15 @@ internal static class AccessRules
                 "this needs the role admin for the cluster, or for a pattern such as pr-*"
             );
 
+    private static void CheckApply(Permit may, string space, FormerVersion? previous)
+    {
+        may.Namespace(space);
+        if (previous is not null)
+        {
+            may.Read(NamespaceName.Qualify(space, previous.Component));
+        }
+    }
+
     private static void CheckVarList(Permit may, string scope, bool reveal)
     {
         if (scope.Length > 0 || (reveal && may.Grant is { IsRestricted: true }))
@@ -230,7 +240,7 @@ internal static class AccessRules
         may.Operate(request.Component).Each(request.Sources, source => may.Source(source.Id, source.NodeId));
         if (request.Name.Length > 0)
         {
-            may.Operate(request.Name);
+            may.NewClone(request.Name, request.Component);
         }
     }
 

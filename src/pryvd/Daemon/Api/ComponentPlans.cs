@@ -136,8 +136,9 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop, NodeHost host
         var space = RequestNames.Namespace(request.Namespace);
         var specs = SpecCompiler.Compile(input.State, request.Files, request.Former, space);
         DeployLimits.Require(grant, input.State, specs);
+        var raised = CommandVersions.AsRaised(input.State);
         if (
-            specs.Select(spec => ComponentCommands.FindObstacle(input.State, spec)).FirstOrDefault(text => text is not null) is
+            specs.Select(spec => ComponentCommands.FindObstacle(raised, spec)).FirstOrDefault(text => text is not null) is
             { } obstacle
         )
         {
@@ -150,7 +151,9 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop, NodeHost host
             throw Errors.Conflict(excess);
         }
 
-        bool IsShown(Model.Components.InstanceId instance) => NamespaceName.OfComponent(instance.Component) == space;
+        bool IsShown(Model.Components.InstanceId instance) =>
+            NamespaceName.OfComponent(instance.Component) == space
+            && grant?.CoversComponent(desired.Running, instance.Component) != false;
         var plan = Planner.Plan(desired);
         var reply = new PlanComponentsReply
         {
@@ -189,8 +192,13 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop, NodeHost host
         reply.Notes.AddRange(specs.SelectMany(loss.Describe));
         reply.Notes.AddRange(specs.SelectMany(spec => Model.Postgres.PostgresNotes.For(input.State, spec)));
         reply.Notes.AddRange(SharedHosts.FindWarnings(desired.Running, specs));
-        reply.Notes.AddRange(OmittedRoutes.FindWarnings(desired.State, space));
-        reply.Notes.AddRange(Network.ShortNameClashes.FindWarnings(input.State, desired.State));
+        if (grant is not { Projects.Count: > 0 })
+        {
+            // These name other projects.
+            reply.Notes.AddRange(OmittedRoutes.FindWarnings(desired.State, space));
+            reply.Notes.AddRange(Network.ShortNameClashes.FindWarnings(input.State, desired.State));
+        }
+
         reply.Notes.AddRange(specs.Select(spec => NetworkAlerts.NoteForChange(input.State, spec)).OfType<string>());
         reply.Notes.AddRange(MissingProtectionAlerts.ForNewComponents(input.State, specs));
         reply.Notes.AddRange(

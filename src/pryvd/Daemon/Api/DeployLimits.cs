@@ -24,12 +24,15 @@ internal static partial class DeployLimits
 
         foreach (var spec in specs)
         {
-            if (grant.Role < AccessRole.Deploy || !grant.Covers(NamespaceName.OfComponent(spec.Name)))
+            if (grant.Role < AccessRole.Deploy || !grant.CoversComponent(state.Running, spec.Name))
             {
                 throw Permit.Denied(grant, $"it cannot deploy {spec.Name}");
             }
 
-            if ((FindObstacle(state, spec) ?? FindObstacle(state, spec.Name)) is { } obstacle)
+            var obstacle = FindObstacle(state, spec)
+                ?? FindObstacle(state, spec.Name)
+                ?? ProjectClaims.FindForeign(grant, state, spec);
+            if (obstacle is not null)
             {
                 throw Permit.Denied(grant, obstacle);
             }

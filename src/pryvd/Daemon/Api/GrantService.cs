@@ -1,8 +1,12 @@
 using Grpc.Core;
 using Pryv.Internal.V1;
 using Pryv.V1;
+using Pryvd.Commands;
 using Pryvd.Membership;
 using Pryvd.Model;
+using Pryvd.Model.Components;
+using Pryvd.Model.Namespaces;
+using Pryvd.Model.Projects;
 using Pryvd.Rpc;
 using Actor = Pryvd.Model.Actor;
 
@@ -26,6 +30,12 @@ internal sealed class GrantService(NodeHost host, LeaderCalls leader, Reads read
             throw Errors.Invalid($"In events, '{request.Name}' would look like an account of a node. Choose another name.");
         }
 
+        if (request.Projects.Count > 0)
+        {
+            RequireProjectSupport();
+            request.Namespace = request.Namespace.Length > 0 ? request.Namespace : NamespaceName.Default;
+        }
+
         var generated = request.KeyHash.IsEmpty ? Credential.Generate() : null;
         if (generated is not null)
         {
@@ -33,9 +43,10 @@ internal sealed class GrantService(NodeHost host, LeaderCalls leader, Reads read
         }
 
         var scope = request.Namespace.Length == 0 ? "the cluster" : $"namespace/{request.Namespace}";
+        var projects = request.Projects.Count > 0 ? $" for {string.Join(", ", request.Projects)}" : "";
         var reply = await writes.SendAsync<CreateGrantReply>(
             request,
-            $"access/{request.Name}: {request.Role} in {scope}",
+            $"access/{request.Name}: {request.Role}{projects} in {scope}",
             context
         );
         reply.Credential = generated?.Reveal() ?? "";
@@ -58,6 +69,7 @@ internal sealed class GrantService(NodeHost host, LeaderCalls leader, Reads read
             Name = grant.Name,
             Role = grant.RoleName,
             Namespace = grant.Namespace,
+            Projects = { grant.Projects.Select(NamespaceName.Local) },
             ExpiresMs = grant.ExpiresMs,
             State = grant.StateAt(nowMs),
             CreatedBy = grant.CreatedBy,
@@ -71,6 +83,7 @@ internal sealed class GrantService(NodeHost host, LeaderCalls leader, Reads read
             Name = request.Name,
             Role = request.Role,
             Namespace = request.Namespace,
+            Projects = { request.Projects.Select(name => NamespaceName.Qualify(request.Namespace, name)).Distinct() },
             KeyHash = request.KeyHash,
             ProofKey = request.ProofKey,
             LifetimeSeconds = LifetimeOf(request),
@@ -81,8 +94,37 @@ internal sealed class GrantService(NodeHost host, LeaderCalls leader, Reads read
         var state = host.RequireStore().Read().State;
         var stored = state.Grants.GetValueOrDefault(request.Name);
         return stored is not null && stored.KeyHash == request.KeyHash
-            ? new CreateGrantReply { Grant = ToProto(stored, state.TimeMs) }
+            ? new CreateGrantReply { Grant = ToProto(stored, state.TimeMs), Notes = { Notes(state, stored) } }
             : throw Errors.Conflict("The request id has already been used. Send a new request with 'replace'.");
+    }
+
+    /// <summary>An older leader would ignore the projects, and grant the whole namespace.</summary>
+    private void RequireProjectSupport()
+    {
+        var state = host.RequireStore().Read().State;
+        if (CommandVersions.FindNodeBehind(state, FeatureVersions.ProjectCredentials) is { } node)
+        {
+            var release = CommandVersions.ReleaseOf(FeatureVersions.ProjectCredentials);
+            throw Errors.Conflict($"A credential for a project needs pryvd {release} on all nodes. Upgrade {node.Name} first.");
+        }
+    }
+
+    private static IEnumerable<string> Notes(ClusterState state, Grant grant)
+    {
+        var missing =
+            from name in grant.Projects
+            where Project.Find(state.Running, name)?.Name != name
+            select $"There is no project {NamespaceName.Describe(name)} yet. 'pryvd component list' shows the existing ones.";
+        var refused =
+            from component in state.Running.Components.Values
+            where grant is { IsRestricted: true, Role: >= AccessRole.Deploy }
+            where component is { Deleting: false, Spec.Kind: MemberKind.Main }
+            where
+                !Hosting.FrontDoorFile.Components.Contains(component.Name) && grant.CoversComponent(state.Running, component.Name)
+            let obstacle = DeployLimits.FindObstacle(state, component.Name)
+            where obstacle is not null
+            select $"{grant.Name} can only view {NamespaceName.Describe(component.Name)}: {obstacle}.";
+        return missing.Concat(refused);
     }
 
     /// <summary>After days without power, the cluster time stays in the past for an hour. The lifetime counts from today.</summary>
@@ -90,8 +132,8 @@ internal sealed class GrantService(NodeHost host, LeaderCalls leader, Reads read
     {
         var seconds = request.TtlSeconds == 0 ? DefaultLifetimeSeconds : request.TtlSeconds;
         var leap = host.RequireSession().Time.IgnoredLeap;
-        return seconds is > 0 and < Commands.GrantCommands.MaxLifetimeSeconds && leap < Health.ClusterTime.MaxOutage
-            ? Math.Min(seconds + (long)leap.TotalSeconds, Commands.GrantCommands.MaxLifetimeSeconds)
+        return seconds is > 0 and < GrantCommands.MaxLifetimeSeconds && leap < Health.ClusterTime.MaxOutage
+            ? Math.Min(seconds + (long)leap.TotalSeconds, GrantCommands.MaxLifetimeSeconds)
             : seconds;
     }
 

@@ -4,12 +4,13 @@ using Pryvd.Membership;
 using Pryvd.Model;
 using Pryvd.Model.Copies;
 using Pryvd.Model.Namespaces;
+using Pryvd.Model.Projects;
 using Pryvd.Operations;
 
 namespace Pryvd.Api;
 
 /// <summary>
-/// Checks the targets of one call against the caller's credential. A target in another namespace gets the same error whether
+/// Checks the targets of one call against the caller's credential. A target in another namespace or project gets the same error whether
 /// or not it exists.
 /// </summary>
 /// <param name="selected">The namespace to which the caller narrows lists, or empty.</param>
@@ -30,7 +31,12 @@ internal sealed class Permit(NodeHost host, ClusterBackups backups, ServerCallCo
 
     public static RpcException Denied(Grant grant, string reason)
     {
-        var scope = grant.IsClusterWide ? "for the cluster" : $"in namespace {grant.Namespace}";
+        var scope = grant switch
+        {
+            { IsClusterWide: true } => "for the cluster",
+            { Projects.Count: 0 } => $"in namespace {grant.Namespace}",
+            _ => $"for {string.Join(", ", grant.Projects.Select(NamespaceName.Local))} in namespace {grant.Namespace}",
+        };
         return new RpcException(
             new Status(
                 StatusCode.PermissionDenied,
@@ -43,17 +49,16 @@ internal sealed class Permit(NodeHost host, ClusterBackups backups, ServerCallCo
     public Permit Require(bool condition, string reason) => condition || !IsRestricted ? this : throw Denied(grant!, reason);
 
     public Permit Namespace(string name) =>
-        Require(grant?.Covers(name.Length == 0 ? NamespaceName.Default : name) != false, "the request is for another namespace");
+        Require(grant?.Reaches(name.Length == 0 ? NamespaceName.Default : name) != false, "the request is for another namespace");
 
     /// <param name="name">A component, an instance or a part.</param>
     public Permit Read(string name)
     {
         _namesTarget |= name.Length > 0;
         Require(name.Length > 0 || grant is { IsClusterWide: true }, "specify a component");
-        return Require(
-            grant?.Covers(NamespaceName.OfComponent(name)) != false,
-            $"'{Clip.To(name, Names.MaxName)}' is in another namespace"
-        );
+        var shown = Clip.To(name, Names.MaxName);
+        Require(grant?.Reaches(NamespaceName.OfComponent(name)) != false, $"'{shown}' is in another namespace");
+        return Require(grant?.CoversComponent(State.Running, name) != false, $"'{shown}' is none of its projects");
     }
 
     /// <summary>For a filter, where an empty name means everything that the caller sees.</summary>
@@ -66,6 +71,21 @@ internal sealed class Permit(NodeHost host, ClusterBackups backups, ServerCallCo
         Require(grant?.Role >= AccessRole.Deploy, "this needs the role deploy");
         var obstacle = IsRestricted ? DeployLimits.FindObstacle(State, name.Split('/')[0]) : null;
         return Require(obstacle is null, obstacle ?? "");
+    }
+
+    /// <summary>A clone gets the variables that are stored under its name, so a project may take only a name of its own.</summary>
+    public Permit NewClone(string name, string original)
+    {
+        if (grant is not { Projects.Count: > 0 } || grant.CoversComponent(State.Running, name))
+        {
+            return Operate(name);
+        }
+
+        var isUnused = Project.Find(State.Running, name) is null && !State.Vars.InScope(VarScope.ForComponent(name)).Any();
+        return Require(
+            isUnused && name.StartsWith($"{original}-", StringComparison.Ordinal),
+            $"a clone needs an unused name that starts with {NamespaceName.Local(Clip.To(original, Names.MaxName))}-"
+        );
     }
 
     public Permit Residency(bool mayLeave) =>
@@ -89,19 +109,22 @@ internal sealed class Permit(NodeHost host, ClusterBackups backups, ServerCallCo
             return Require(!operate && grant is { IsClusterWide: true }, "specify --scope component/NAME or namespace/NAME");
         }
 
-        Namespace(space);
+        if (scope.Kind == VarScopeKind.Component)
+        {
+            return operate ? Operate(scope.Name) : Read(scope.Name);
+        }
+
+        Namespace(space).Require(grant?.Covers(space) != false, "all projects of the namespace share these variables");
         if (!operate)
         {
             return this;
         }
 
         Require(grant?.Role >= AccessRole.Deploy, "this needs the role deploy");
-        return scope.Kind == VarScopeKind.Component
-            ? Operate(scope.Name)
-            : Each(
-                State.Running.Components.Keys.Where(name => NamespaceName.Matches(space, NamespaceName.OfComponent(name))),
-                Operate
-            );
+        return Each(
+            State.Running.Components.Keys.Where(name => NamespaceName.Matches(space, NamespaceName.OfComponent(name))),
+            Operate
+        );
     }
 
     public Permit Job(long id, bool operate) =>
@@ -119,7 +142,7 @@ internal sealed class Permit(NodeHost host, ClusterBackups backups, ServerCallCo
 
             var components =
                 State.Jobs.TryGetValue(id, out var job) && !Visibility.IsOfPreviousOwner(State, job)
-                    ? JobComponents.All(job)
+                    ? JobComponents.Owners(job)
                     : [];
             RequireOwn(components, $"job {id}").Each(operate ? components : [], name => Operate(name!));
         });
@@ -161,7 +184,7 @@ internal sealed class Permit(NodeHost host, ClusterBackups backups, ServerCallCo
 
     private Permit RequireOwn(IReadOnlyList<string?> components, string what) =>
         Require(
-            components.Count > 0 && components.All(name => name is not null && grant!.Covers(NamespaceName.OfComponent(name))),
+            components.Count > 0 && components.All(name => name is not null && grant!.CoversComponent(State.Running, name)),
             $"there is no {what} that it may use"
         );
 

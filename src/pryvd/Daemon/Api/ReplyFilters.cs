@@ -4,7 +4,7 @@ using Pryvd.Operations;
 
 namespace Pryvd.Api;
 
-/// <summary>Removes from replies what belongs to other namespaces.</summary>
+/// <summary>Removes from replies what belongs to other namespaces or projects.</summary>
 internal static class ReplyFilters
 {
     public static void Keep<T>(this RepeatedField<T> items, Func<T, bool> isVisible)
@@ -12,6 +12,16 @@ internal static class ReplyFilters
         var visible = items.Where(isVisible).ToList();
         items.Clear();
         items.Add(visible);
+    }
+
+    public static void Namespaces(Visibility sees, ListNamespacesReply reply)
+    {
+        reply.Namespaces.Keep(item => sees.Reaches(item.Name));
+        foreach (var space in reply.Namespaces)
+        {
+            space.Components.Keep(sees.CoversComponent);
+            space.DeletedComponents.Keep(sees.CoversComponent);
+        }
     }
 
     public static void Restarts(Visibility sees, GetRestartsReply reply)

@@ -33,18 +33,24 @@ internal sealed class Visibility(Grant? grant, string selected, ClusterState sta
     /// <summary>Ignores the selected namespace.</summary>
     public bool Covers(string name) => grant?.Covers(name) != false;
 
-    public bool Namespace(string? name) => name is null ? Cluster : Covers(name) && (selected.Length == 0 || selected == name);
+    /// <summary>Whether the caller has a project or any other right in the namespace. Ignores the selected namespace.</summary>
+    public bool Reaches(string name) => grant?.Reaches(name) != false;
+
+    /// <summary>Ignores the selected namespace.</summary>
+    public bool CoversComponent(string name) => grant?.CoversComponent(state.Running, name) != false;
 
     /// <param name="name">A component, an instance or a part.</param>
-    public bool Component(string? name) => Namespace(string.IsNullOrEmpty(name) ? null : NamespaceName.OfComponent(name));
+    public bool Component(string? name) =>
+        string.IsNullOrEmpty(name) ? Cluster : IsSelected(NamespaceName.OfComponent(name)) && CoversComponent(name);
 
-    public bool Scope(VarScope scope) => Namespace(NamespaceName.OfScope(scope));
+    public bool Scope(VarScope scope) =>
+        scope.Kind == VarScopeKind.Component ? Component(scope.Name) : Namespace(NamespaceName.OfScope(scope));
 
     public bool Scope(string text) => VarScope.TryParse(text, out var scope) ? Scope(scope) : Cluster;
 
     public bool Job(long id) =>
         state.Jobs.TryGetValue(id, out var job)
-            ? All(JobComponents.All(job)) && (Cluster || !IsOfPreviousOwner(state, job))
+            ? All(JobComponents.Owners(job)) && (Cluster || !IsOfPreviousOwner(state, job))
             : Cluster;
 
     /// <summary>Whether the job ended before one of its components was purged. Another team may have the name now.</summary>
@@ -68,6 +74,7 @@ internal sealed class Visibility(Grant? grant, string selected, ClusterState sta
         {
             ["job", var number] => long.TryParse(number, out var id) ? Job(id) : Cluster,
             ["host", var host] => Host(host),
+            _ when NamespaceName.ComponentOfSubject(subject) is { } component => Component(component),
             _ => Namespace(NamespaceName.OfSubject(subject)),
         };
 
@@ -102,6 +109,10 @@ internal sealed class Visibility(Grant? grant, string selected, ClusterState sta
             Command = $"pryvd component show {own[0]}",
         };
     }
+
+    private bool Namespace(string? name) => name is null ? Cluster : Covers(name) && IsSelected(name);
+
+    private bool IsSelected(string space) => selected.Length == 0 || selected == space;
 
     private long LastPurgeOf(string subject)
     {

@@ -85,7 +85,14 @@ internal sealed partial class ProjectFiles(ComposeSection document, ComposeEnvir
 
         var name = RelativePathOf(path);
         var mount = volume.Target.TrimEnd('/') + inside;
-        return new File(name, "template", SecretReference(name.Replace('/', '.'), text), IsPath: false, mount, environment.ModeOf(path));
+        return new File(
+            name,
+            "template",
+            SecretReference(name.Replace('/', '.'), text),
+            IsPath: false,
+            mount,
+            environment.ModeOf(path)
+        );
     }
 
     /// <summary>

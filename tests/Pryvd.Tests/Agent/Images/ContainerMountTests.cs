@@ -29,17 +29,47 @@ public sealed class ContainerMountTests : IDisposable
     public void An_untrusted_image_gets_no_volume_inside_a_folder_that_any_version_has_mounted()
     {
         _isTrusted = false;
-        Assert.Throws<IOException>(() => Start("", "/data", "/data/inner"));
+        Assert.Matches("^/data=parts/app/data /data/inner=anonymous-[0-9a-f]+$", Start("", "/data", "/data/inner"));
 
         Start("/pg=pg", "/www");
         Start("", "/other");
-        Assert.Throws<IOException>(() => Start("", "/www/inner"));
+        Assert.Matches("^/www/inner=anonymous-[0-9a-f]+$", Start("", "/www/inner"));
 
         Sh.Run($"mkdir {Home}/pg/inner; touch {Home}/pg/inner/file");
         Assert.Throws<IOException>(() => Start("/pg=pg", "/pg/inner"));
 
         Assert.Equal("/www=parts/app/www /www/inner=inner", Start("/www/inner=inner", "/www", "/www/inner"));
         Assert.Equal("/pg=pg /pg/data=parts/app/pg/data", Start("/pg=pg", "/pg/data"));
+    }
+
+    [RootFact]
+    public void Nested_volumes_keep_their_files_when_a_credential_gets_their_project()
+    {
+        string[] volumes = ["/a", "/a/b", "/a/b/c"];
+        Start("", volumes);
+        Sh.Run($"cd {Home}/parts/app/a; touch outer b/middle b/c/inner");
+
+        _isTrusted = false;
+        var mounts = Start("", volumes);
+
+        var folders = mounts.Split(' ').Select(mount => Path.Combine(Home, mount.Split('=')[1]));
+        var entries = folders.Select(folder => Path.GetFileName(Assert.Single(Directory.GetFileSystemEntries(folder))));
+        Assert.Equal(["outer", "middle", "inner"], entries);
+        Assert.Equal(mounts, Start("", volumes));
+    }
+
+    [RootFact]
+    public void A_link_in_place_of_a_nested_volume_is_neither_moved_nor_followed()
+    {
+        var outside = Directory.CreateDirectory(_folder.In("outside/c")).Parent!.FullName;
+        Start("", "/a");
+        File.CreateSymbolicLink($"{Home}/parts/app/a/b", outside);
+
+        _isTrusted = false;
+        var mounts = Start("", "/a", "/a/b", "/a/b/c").Split(' ');
+
+        Assert.All(mounts, mount => Assert.Null(new DirectoryInfo(Path.Combine(Home, mount.Split('=')[1])).LinkTarget));
+        Assert.True(Directory.Exists($"{outside}/c"));
     }
 
     [RootFact]

@@ -73,7 +73,8 @@ internal static class HostOwnership
 
     private static bool IsWithin(string domain, string host) => $".{host}".EndsWith($".{domain}", StringComparison.Ordinal);
 
-    private static bool Overlap(string one, string other) => Covers(one, other) || Covers(other, one);
+    /// <summary>Whether a request could match both host names, which may be patterns.</summary>
+    public static bool Overlap(string one, string other) => Covers(one, other) || Covers(other, one);
 
     private static bool Covers(string pattern, string host) =>
         NamesOf(host).SelectMany(name => HostPattern.MatchingWildcards(name).Append(name)).Intersect(NamesOf(pattern)).Any();

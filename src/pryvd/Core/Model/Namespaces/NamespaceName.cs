@@ -63,10 +63,16 @@ internal static class NamespaceName
     public static string? OfSubject(string subject) =>
         subject.Split('/') switch
         {
-            ["component" or "instance" or "user" or "ports" or "routes", var component, ..] => OfComponent(component),
-            ["var", "component", var component, ..] => OfComponent(component),
             ["var", "namespace", var name, ..] => name,
             ["namespace", var name] => name,
+            _ => ComponentOfSubject(subject) is { } component ? OfComponent(component) : null,
+        };
+
+    public static string? ComponentOfSubject(string subject) =>
+        subject.Split('/') switch
+        {
+            ["component" or "instance" or "user" or "ports" or "routes", var component, ..] => component,
+            ["var", "component", var component, ..] => component,
             _ => null,
         };
 }

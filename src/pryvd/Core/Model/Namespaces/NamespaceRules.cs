@@ -36,19 +36,32 @@ internal static class NamespaceRules
     }
 
     /// <summary>Checks the namespaces that a write to the variables has changed.</summary>
-    public static string? FindConflict(ClusterState state, IReadOnlyDictionary<string, NamespaceSetting> before)
+    /// <param name="examined">Returns the part of a stored spec that must be confined.</param>
+    public static string? FindConflict(
+        ClusterState state,
+        IReadOnlyDictionary<string, NamespaceSetting> before,
+        Func<ComponentSpec, ComponentSpec> examined
+    )
     {
         var after = state.Settings.Namespaces;
         return before.Keys.Except(after.Keys).FirstOrDefault() is { } deleted
             ? $"this variable is a namespace; 'pryvd namespace delete {deleted}' deletes it with its components"
-            : after.Values.Except(before.Values).Select(space => FindConflict(state, space)).OfType<string>().FirstOrDefault();
+            : after
+                .Values.Except(before.Values)
+                .Select(space => FindConflict(state, space, examined))
+                .OfType<string>()
+                .FirstOrDefault();
     }
 
-    private static string? FindConflict(ClusterState state, NamespaceSetting space) =>
+    private static string? FindConflict(
+        ClusterState state,
+        NamespaceSetting space,
+        Func<ComponentSpec, ComponentSpec> examined
+    ) =>
         HostOwnership.FindDomainConflict(state, space)
         ?? state
             .ComponentsIn(space.Name)
-            .Select(item => FindUnconfined(state, space, item.Spec))
+            .Select(item => FindUnconfined(state, space, examined(item.Spec)))
             .OfType<string>()
             .FirstOrDefault();
 

@@ -90,9 +90,10 @@ internal static class NamespaceSpecs
         return process with { Container = settings, Folders = folders };
     }
 
-    /// <summary>The folder of an anonymous volume could lie inside another volume, so it gets a name at the top of the home.</summary>
+    /// <summary>Returns a name at the top of the home for a private folder, which could lie inside another volume.</summary>
+    public static string SeparateFolder(string folder) =>
+        $"anonymous-{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(folder)))[..12]}";
+
     private static string FolderOf(string part, string path, string folder) =>
-        folder == $"{SpecRules.PrivateFolders}/{part}{path}"
-            ? $"anonymous-{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(folder)))[..12]}"
-            : folder;
+        folder == $"{SpecRules.PrivateFolders}/{part}{path}" ? SeparateFolder(folder) : folder;
 }

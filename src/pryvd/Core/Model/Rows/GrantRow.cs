@@ -6,6 +6,7 @@ internal static class GrantRow
         new CanonicalJson()
             .Text("role", grant.RoleName)
             .Text("namespace", grant.Namespace)
+            .OptionalTexts("projects", grant.Projects)
             .Bytes("key_hash", grant.KeyHash)
             .Bytes("proof_key", grant.ProofKey)
             .Number("created_ms", grant.CreatedMs)
@@ -19,6 +20,7 @@ internal static class GrantRow
         new CanonicalJson()
             .Text("role", grant.RoleName)
             .Text("namespace", grant.Namespace)
+            .OptionalTexts("projects", grant.Projects)
             .Number("expires_ms", grant.ExpiresMs)
             .Text("state", grant.StateAt(nowMs))
             .EndText();
@@ -28,6 +30,7 @@ internal static class GrantRow
             Name = key,
             Role = Grant.ParseRole(row.Text("role")) ?? throw new FormatException("no such role"),
             Namespace = row.Text("namespace"),
+            Projects = row.OptionalTexts("projects"),
             KeyHash = row.Bytes("key_hash"),
             ProofKey = row.Bytes("proof_key"),
             CreatedMs = row.Number("created_ms"),

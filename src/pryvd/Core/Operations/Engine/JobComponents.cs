@@ -10,6 +10,10 @@ internal static class JobComponents
     public static IReadOnlyList<string?> All(Job job) =>
         job.Kind == BackupJob.Kind.Name ? [.. BackupJob.AllOf(job).Select(OfBackup)] : [.. job.Subjects.Select(OfSubject)];
 
+    /// <summary>The job of a clone belongs to the original, because it may outlast the clone's record.</summary>
+    public static IReadOnlyList<string?> Owners(Job job) =>
+        job.Get(CloneJob.CloneName).Length > 0 ? [job.Get(Job.CloneOf)] : All(job);
+
     public static string? OfBackup(string subject) => StoredBackup.ComponentOf(subject);
 
     public static string? OfSubject(string subject) =>

@@ -144,7 +144,7 @@ internal sealed class ArtifactService(ArtifactStore store, ImageExport images, F
     private Model.Grant? NarrowedGrant(ServerCallContext context)
     {
         var grant = grantOf(context);
-        if (grant is null || grant.Covers(NamespaceName.Default))
+        if (grant is null || grant.Reaches(NamespaceName.Default))
         {
             return grant;
         }

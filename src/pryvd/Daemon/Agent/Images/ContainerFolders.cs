@@ -32,11 +32,6 @@ internal sealed partial class ContainerFolders(ContainerRequest container, Image
         }
 
         var located = container.PartFolder.Length > 0 && _targets.Count > 0 ? Locate() : container;
-        if (!isTrusted && _targets.Count > 0)
-        {
-            RequireNoNesting(located);
-        }
-
         var readOnly = container.Settings.GetValueOrDefault(ContainerSettings.ReadOnlyData, []);
 
         // Outer folders come first, so that they are populated from the image before nested folders are created.
@@ -61,31 +56,6 @@ internal sealed partial class ContainerFolders(ContainerRequest container, Image
         if (RenameEntry(from, to) != 0)
         {
             throw new IOException($"{from} could not be moved to {to}: {Libc.LastError()}.");
-        }
-    }
-
-    /// <summary>
-    /// A container that has an outer folder could replace an inner one with a link just before the engine mounts it. That
-    /// container may run any earlier version, so all folders that were ever mounted count. Named folders are checked with the spec.
-    /// </summary>
-    private void RequireNoNesting(ContainerRequest located)
-    {
-        var recordPath = HomeState.PathOf(container.Home, "mounted", "");
-        var mounted = HomeState.Read(recordPath) ?? [];
-        var added = _targets.Count(target => mounted.TryAdd(located.HomePathOf(target), target));
-        foreach (var target in _targets)
-        {
-            var folder = located.HomePathOf(target);
-            var isNamed = container.Folders.ContainsKey(target) && folder == container.HomePathOf(target);
-            if (!isNamed && mounted.Keys.FirstOrDefault(other => IsBelow(folder, other)) is { } outer)
-            {
-                throw new IOException($"The volume {target} lies inside {mounted[outer]}. Mount a named volume at {target}.");
-            }
-        }
-
-        if (added > 0)
-        {
-            HomeState.Write(recordPath, mounted);
         }
     }
 
@@ -119,8 +89,7 @@ internal sealed partial class ContainerFolders(ContainerRequest container, Image
         var recordPath = HomeState.PathOf(container.Home, "mounts", container.PartFolder);
         var isLegacyHome = IsLegacyHome(Path.GetDirectoryName(recordPath)!);
         var previous = HomeState.Read(recordPath);
-        var record = new Dictionary<string, string>(StringComparer.Ordinal);
-        var folders = container.Folders.ToDictionary(StringComparer.Ordinal);
+        var located = new Dictionary<string, string>(StringComparer.Ordinal);
         foreach (var target in _targets.OrderBy(target => target.Length))
         {
             var own = container.HomePathOf(target);
@@ -129,6 +98,19 @@ internal sealed partial class ContainerFolders(ContainerRequest container, Image
             used ??= container.Folders.ContainsKey(target)
                 ? LocateNamed(target, own, mayHaveLegacyData: previous is null && isLegacyHome)
                 : LocateImageVolume(target, own, last?[^1]);
+            located[target] = used;
+        }
+
+        if (!isTrusted)
+        {
+            NestedVolumes.Separate(container, located);
+        }
+
+        var record = new Dictionary<string, string>(StringComparer.Ordinal);
+        var folders = container.Folders.ToDictionary(StringComparer.Ordinal);
+        foreach (var (target, used) in located)
+        {
+            var own = container.HomePathOf(target);
             record[target] = $"{own}{Separator}{used}";
             if (used != own)
             {

@@ -44,7 +44,7 @@ internal sealed class ImageExport(NodeHost host, LeaderCalls leader, ArtifactSto
     {
         var name = request.Name;
         RequireName(name);
-        var visible = request.Components.Where(component => caller?.Covers(NamespaceName.OfComponent(component)) != false);
+        var visible = request.Components.Where(component => IsVisible(component, caller));
         var deployed = request.Pull ? null : _deployed.Find(visible, name);
         if (deployed is not null && (request.PulledId.Length == 0 || request.PulledId == deployed.Image!.Id))
         {
@@ -203,7 +203,7 @@ internal sealed class ImageExport(NodeHost host, LeaderCalls leader, ArtifactSto
     /// </summary>
     private string PresentId(string name, string id, Grant? caller) =>
         Components
-            .Where(component => caller?.Covers(NamespaceName.OfComponent(component.Name)) != false)
+            .Where(component => IsVisible(component.Name, caller))
             .SelectMany(component => component.ProcessSpecs)
             .Where(spec => spec.Image?.Name == name)
             .Select(spec => spec.Image!.Id)
@@ -216,19 +216,22 @@ internal sealed class ImageExport(NodeHost host, LeaderCalls leader, ArtifactSto
     private IEnumerable<ComponentSpec> Components =>
         host.Session?.Store.Read().State.Running.Components.Values.Select(component => component.Spec) ?? [];
 
-    private IEnumerable<(string Namespace, ProcessSpec Process)> UsesOf(string id) =>
+    private IEnumerable<(string Component, ProcessSpec Process)> UsesOf(string id) =>
         from spec in host.RequireStore().Read().State.Running.Versions.All.Select(version => version.Spec).Concat(Components)
         from process in spec.WithAllParts().ProcessSpecs
         where process.Image?.Id == id
-        select (NamespaceName.OfComponent(spec.Name), process);
+        select (spec.Name, process);
+
+    private bool IsVisible(string component, Grant? caller) =>
+        caller?.CoversComponent(host.RequireStore().Read().State.Running, component) != false;
 
     /// <summary>
-    /// All namespaces share the engine. An image in it that is new to the caller's namespace must also be available to the caller
+    /// All namespaces share the engine. An image in it that is new to the caller's projects must also be available to the caller
     /// from a registry. Pulling by digest shows that without moving the image's tag.
     /// </summary>
     private void RequireAccess(Engine engine, string name, string login, Grant caller)
     {
-        if (FindNamed(engine, name) is not { } local || UsesOf(IdOf(local)).Any(use => caller.Covers(use.Namespace)))
+        if (FindNamed(engine, name) is not { } local || UsesOf(IdOf(local)).Any(use => IsVisible(use.Component, caller)))
         {
             return;
         }

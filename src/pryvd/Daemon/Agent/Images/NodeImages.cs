@@ -130,7 +130,7 @@ internal sealed class NodeImages(string? enginePath)
         var mounts = new ContainerFolders(
             container,
             image,
-            isTrusted: !NamespaceName.IsQualified(request.Instance.Component)
+            isTrusted: ContainerTrust.IsTrusted(state, request.Instance.Component)
         ).Prepare();
         if (container.Files is { } files)
         {

@@ -64,7 +64,7 @@ internal sealed class RegistryLogins(NodeHost host, LeaderCalls leader)
             : Hub;
 
     private static ExtraVar? Find(VarTable vars, string node, string key, Grant? caller) =>
-        caller is null || caller.Covers(NamespaceName.Default)
+        caller is null || caller.Reaches(NamespaceName.Default)
             ? vars.Find(new VarName(VarScope.ForNode(node), key)) ?? vars.Find(new VarName(VarScope.Cluster, key))
             : vars.Find(new VarName(VarScope.ForNamespace(caller.Namespace), key));
 

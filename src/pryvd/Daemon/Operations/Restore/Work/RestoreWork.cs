@@ -138,10 +138,10 @@ internal sealed class RestoreWork(AgentContext context, BackupProcessRunner back
     }
 
     /// <summary>
-    /// A replicated database writes its own backup. In a namespace, any name such as <c>shop.db</c> may once have belonged to one.
+    /// A replicated database writes its own backup. Any name such as <c>shop.db</c> may once have belonged to one.
     /// </summary>
-    private static bool MayBeWrittenByContainer(Assignment assignment, InstanceId origin) =>
-        (NamespaceName.IsQualified(origin.Component) && origin.Component.Contains('.'))
+    private bool MayBeWrittenByContainer(Assignment assignment, InstanceId origin) =>
+        (origin.Component.Contains('.') && !ContainerTrust.IsTrusted(context.Session.Store.Read().State, origin.Component))
         || FindDatabase(assignment, origin) is not null;
 
     /// <summary>Returns the part that gets the data of a database member, or null if the origin is no such member.</summary>

@@ -1,0 +1,140 @@
+using Grpc.Core;
+using Pryv.V1;
+using Pryvd.Model.Namespaces;
+
+namespace Pryvd.Tests.Access;
+
+/// <summary>A credential for the project shop in the default namespace, beside projects with similar names.</summary>
+[Trait("Length", "Slow")]
+public sealed class ProjectCredentialTests(TenantCluster cluster) : IClassFixture<TenantCluster>, IAsyncLifetime
+{
+    private const string Own = "shop";
+
+    public async Task InitializeAsync()
+    {
+        if (cluster.Tenants[0].Component != Own)
+        {
+            await cluster.AddTenantAsync("default", $"{Own}.{TenantCluster.Foreign}");
+            await cluster.AddTenantAsync("default", $"{Own}-{TenantCluster.Foreign}");
+            await cluster.AddTenantAsync("default", Own);
+        }
+    }
+
+    public Task DisposeAsync() => Task.CompletedTask;
+
+    [Theory]
+    [InlineData("view")]
+    [InlineData("deploy")]
+    [InlineData("admin")]
+    public async Task Every_method_reaches_only_the_project_and_tells_nothing_of_others(string role)
+    {
+        var credential = (await GrantAsync("ci", role, Own)).Credential;
+        var rows = RoleTableTests
+            .Rows.Select(row =>
+                Array.ConvertAll(row, cell => cell.Replace("_staging_copy", $"{Own}-copy").Replace("_staging_", ""))
+            )
+            // A clone may have any unused name that starts with that of the project.
+            .Where(row => !row[2].Contains("$C-copy"));
+
+        await RoleTableTests.CallAllAsync(cluster, credential, role, rows, seesOthers: false, (tenant, scope) =>
+            tenant.Component == Own && scope is not ("cluster" or "space")
+        );
+    }
+
+    [Theory]
+    [InlineData("", "routes: { foreign.default.example: http }", "host name")]
+    [InlineData("", "routes: { foreign.default.example/admin: http }", "host name")]
+    [InlineData("", "routes: { \"*.default.example\": http }", "host name")]
+    [InlineData("networks: [backend]", "", "network backend")]
+    public async Task The_project_takes_nothing_that_belongs_to_others(string partKeys, string keys, string reason)
+    {
+        using var client = await LogInAsync(Own);
+        var files = cluster.Files(Own, partKeys, $"ports: {{ http: {{ part: web, port: 80 }} }}\n{keys}");
+
+        foreach (var method in (string[])["Components/PlanComponents", "Components/ApplyComponents"])
+        {
+            var (code, text) = await client.CallAsync(method, files);
+            Assert.True(code == StatusCode.PermissionDenied && text.Contains(reason), $"{method}: {code} {text}");
+        }
+    }
+
+    [Fact]
+    public async Task The_project_keeps_what_an_administrator_has_shared_with_it()
+    {
+        const string keys = "ports: { http: { part: web, port: 80, node: 8123 } }";
+        using var client = await LogInAsync("blog");
+        var files = cluster.Files("blog", "networks: [backend]", keys);
+        await cluster.AsRootAsync("Components/ApplyComponents", cluster.Files("foreign-blog", keys: keys));
+
+        Assert.Contains("port 8123", (await client.CallAsync("Components/ApplyComponents", files)).Text);
+        await cluster.AsRootAsync("Components/ApplyComponents", files);
+        Assert.Equal(StatusCode.OK, (await client.CallAsync("Components/ApplyComponents", files)).Code);
+    }
+
+    [Fact]
+    public async Task The_project_includes_its_replicated_database()
+    {
+        using var client = await LogInAsync("store");
+        var file = new ComponentFile
+        {
+            Yaml =
+                "component: store\nparts:\n  db: { image: \"postgres:16\", replicas: 2, data: { pg: /var/lib/postgresql/data } }",
+            Artifacts = { ["postgres:16"] = await TenantCluster.PutImageAsync(client.Channel, "postgres") },
+        };
+
+        Assert.Equal(StatusCode.PermissionDenied, (await client.CallAsync("Components/GetComponent", "'name':'store.db'")).Code);
+        Assert.Equal(StatusCode.OK, (await client.CallAsync("Components/ApplyComponents", $"'files':[{file}]")).Code);
+        Assert.Equal(StatusCode.OK, (await client.CallAsync("Components/CompareSecrets", "'component':'store.db'")).Code);
+    }
+
+    [Theory]
+    [InlineData("shop-test", StatusCode.OK)]
+    [InlineData("blog-to-come", StatusCode.PermissionDenied)]
+    [InlineData("shop-foreign", StatusCode.PermissionDenied)]
+    [InlineData("shop-prepared", StatusCode.PermissionDenied)]
+    public async Task A_clone_cannot_take_the_name_or_the_variables_of_another_project(string name, StatusCode expected)
+    {
+        using var client = await LogInAsync(Own);
+        await cluster.AsRootAsync("Vars/SetVars", "'scope':'component/shop-prepared','vars':[{'key':'a','json':'1'}]");
+        await cluster.Other.Session.ReadIndexAsync();
+
+        Assert.Equal(expected, (await client.CallAsync("DataCopies/PlanClone", $"'component':'{Own}','name':'{name}'")).Code);
+    }
+
+    [Fact]
+    public async Task Granting_names_the_projects_that_cannot_be_deployed_or_do_not_exist()
+    {
+        await cluster.AsRootAsync("Components/ApplyComponents", cluster.Files("tool", "container: { privileged: true }"));
+
+        var notes = (await GrantAsync("ci", "deploy", Own, "tool", "shpo")).Notes;
+
+        Assert.Collection(
+            notes,
+            note => Assert.Contains("no project shpo", note),
+            note => Assert.Contains("only view tool", note)
+        );
+    }
+
+    [Fact]
+    public async Task Nodes_distrust_the_containers_of_a_project_once_it_has_had_a_credential()
+    {
+        await GrantAsync("viewer", "view", "wiki");
+        Assert.True(ContainerTrust.IsTrusted(cluster.Leader.Session.Store.Read().State, "wiki"));
+
+        await GrantAsync("former", "deploy", "wiki");
+        await cluster.AsRootAsync("Grants/RevokeGrant", "'name':'former'");
+
+        var state = cluster.Leader.Session.Store.Read().State;
+        Assert.False(ContainerTrust.IsTrusted(state, "wiki") || ContainerTrust.IsTrusted(state, "wiki.db"));
+        Assert.True(ContainerTrust.IsTrusted(state, TenantCluster.Foreign));
+    }
+
+    private async Task<CredentialClient> LogInAsync(string project) =>
+        new(cluster.Other.Host.Address, (await GrantAsync("ci", "deploy", project)).Credential);
+
+    private async Task<CreateGrantReply> GrantAsync(string name, string role, params string[] projects)
+    {
+        var request = $"'name':'{name}','role':'{role}','projects':['{string.Join("','", projects)}'],'replace':true";
+        return CreateGrantReply.Parser.ParseJson(await cluster.AsRootAsync("Grants/CreateGrant", request));
+    }
+}
