@@ -73,8 +73,9 @@ internal static class ServiceNameResolver
             await call.Read(options => call.Daemon.Components.GetComponentAsync(request, options));
             return true;
         }
-        catch (RpcException failure) when (failure.StatusCode == StatusCode.NotFound)
+        catch (RpcException failure) when (failure.StatusCode is StatusCode.NotFound or StatusCode.PermissionDenied)
         {
+            // A credential for one project cannot mean another one.
             return false;
         }
     }
