@@ -19,6 +19,7 @@ internal static partial class LocalBundle
     /// <summary>Maximum size of a folder that a compose import uploads.</summary>
     private const long MaxImportedBytes = 2L << 30;
 
+    private const int BufferBytes = 64 << 10;
     private const UnixFileMode Permissions = (UnixFileMode)0b111_111_111;
 
     /// <summary>
@@ -38,10 +39,21 @@ internal static partial class LocalBundle
         CancellationToken stop
     )
     {
-        await using var archive = Pack(path, included, kept, hidden);
-        return new Packed(Convert.ToHexStringLower(await SHA256.HashDataAsync(archive, stop)), archive.Length, () =>
-            Pack(path, included, kept, hidden)
+        // The cluster usually has the archive already, so it is not stored.
+        using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+        var size = 0L;
+        await FileTransfer.ConnectAsync(
+            output => Task.Run(() => Write(new BufferedStream(output, BufferBytes), path, included, kept, hidden), stop),
+            async input =>
+            {
+                var buffer = new byte[BufferBytes];
+                for (int read; (read = await input.ReadAsync(buffer, stop)) > 0; size += read)
+                {
+                    hash.AppendData(buffer, 0, read);
+                }
+            }
         );
+        return new Packed(Convert.ToHexStringLower(hash.GetHashAndReset()), size, () => Pack(path, included, kept, hidden));
     }
 
     /// <summary>Summarizes the content of a folder or file. Stops at the first problem found.</summary>
@@ -95,9 +107,30 @@ internal static partial class LocalBundle
             FileMode.Open,
             FileAccess.ReadWrite,
             FileShare.None,
-            1 << 16,
+            BufferBytes,
             FileOptions.DeleteOnClose
         );
+        try
+        {
+            Write(archive, path, included, kept ?? [], hidden ?? []);
+            archive.Position = 0;
+            return archive;
+        }
+        catch (CliException)
+        {
+            archive.Dispose();
+            throw;
+        }
+    }
+
+    private static void Write(
+        Stream archive,
+        string path,
+        IReadOnlySet<string>? included,
+        IReadOnlyList<string> kept,
+        IReadOnlyList<string> hidden
+    )
+    {
         try
         {
             using (var writer = new TarWriter(archive, TarEntryFormat.Gnu, leaveOpen: true))
@@ -107,7 +140,7 @@ internal static partial class LocalBundle
                         .Where(item => item.Path.Length == 0 || included?.Contains(item.Path) != false)
                 )
                 {
-                    using var content = hidden?.Contains(name) == true ? null : OpenContent(entry);
+                    using var content = hidden.Contains(name) ? null : OpenContent(entry);
                     var header = EntryOf(BundleSpec.RootEntry + name, entry);
                     if (content is not null)
                     {
@@ -117,15 +150,13 @@ internal static partial class LocalBundle
                     writer.WriteEntry(header);
                 }
 
-                WriteKept(writer, kept ?? []);
+                WriteKept(writer, kept);
             }
 
-            archive.Position = 0;
-            return archive;
+            archive.Flush();
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            archive.Dispose();
             throw CliException.Failed($"{path} cannot be packed for the nodes: {failure.Message}");
         }
     }

@@ -181,6 +181,13 @@ internal sealed class OutgoingFolder(Call call, AppliedProject project, Imported
             return;
         }
 
+        if (Content.HasBundle && !plan.Changes.Any() && Deployed is [{ } deployed] && deployed.Sha256 == _liveContent)
+        {
+            // The files are packed only if the cluster has lost their bundle.
+            Bundle = new LocalBundle.Packed(deployed.Sha256, deployed.Size, () => LocalBundle.Pack(LocalPath, included, kept));
+            return;
+        }
+
         Bundle = Content.HasBundle ? await LocalBundle.PackAsync(LocalPath, included, kept, hidden: [], call.Stop) : null;
 
         // Another bundle would restart the services for nothing, unless it has the files that a one-off container has sent.
