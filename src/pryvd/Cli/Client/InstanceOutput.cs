@@ -147,9 +147,16 @@ internal sealed class InstanceOutput(Call call, ReadLogsRequest request, bool ha
                 await Advance(i, 0);
             }
 
+            var merged = new List<(string Instance, LogLine Line)>();
             while (next.TryDequeue(out var first, out var at))
             {
-                Print(instances[first].Request, [instances[first].Current], isOneOfMany: true);
+                merged.Add((instances[first].Request.Instance, instances[first].Current));
+                if (!instances[first].HasReceivedNext)
+                {
+                    Print(merged, isOneOfMany: true);
+                    merged.Clear();
+                }
+
                 await Advance(first, at.TimeMs);
             }
         }
@@ -252,7 +259,7 @@ internal sealed class InstanceOutput(Call call, ReadLogsRequest request, bool ha
 
     private void Print(ReadLogsRequest one, LogLines lines, bool isOneOfMany)
     {
-        Print(one, lines.Lines, isOneOfMany);
+        Print([.. lines.Lines.Select(line => (one.Instance, line))], isOneOfMany);
         lines.Notes.ToList().ForEach(note => Report.Note(call.Terminal, note));
     }
 
@@ -260,24 +267,30 @@ internal sealed class InstanceOutput(Call call, ReadLogsRequest request, bool ha
     {
         var before = _storedLines.GetValueOrDefault(instance);
         _storedLines[instance] = before + lines.Count(line => !request.Follow || line.TimeMs <= _startedMs);
-        if (HasDefaultTail && before < request.Tail && _storedLines[instance] >= request.Tail)
+        if (before < request.Tail && _storedLines[instance] >= request.Tail)
         {
             Report.Note(call.Terminal, $"only the last {request.Tail} lines of {instance} are shown; '--tail 0' shows all.");
         }
     }
 
-    private void Print(ReadLogsRequest one, IEnumerable<LogLine> lines, bool isOneOfMany)
+    private void Print(List<(string Instance, LogLine Line)> lines, bool isOneOfMany)
     {
         lock (_printLock)
         {
             call.Output.Batch(() =>
             {
-                foreach (var line in lines.Where(line => line.TimeMs == 0 || (line.TimeMs >= _sinceMs && line.TimeMs <= UntilMs)))
+                foreach (var (instance, line) in lines)
                 {
-                    Print(one.Instance, line, isOneOfMany);
+                    if (line.TimeMs == 0 || (line.TimeMs >= _sinceMs && line.TimeMs <= UntilMs))
+                    {
+                        Print(instance, line, isOneOfMany);
+                    }
                 }
             });
-            NoteLimit(one.Instance, lines);
+            foreach (var ofInstance in HasDefaultTail ? lines.GroupBy(item => item.Instance, item => item.Line) : [])
+            {
+                NoteLimit(ofInstance.Key, ofInstance);
+            }
         }
     }
 

@@ -12,20 +12,19 @@ internal sealed class LogSearchPrinter(Call call)
     public async Task RunAsync(FindLogsRequest request)
     {
         using var stream = call.Daemon.Logs.FindLogs(request, call.StreamOptions(call.Timeout));
-        var count = 0;
+        var (count, oldestMs) = (0, 0L);
         while (await stream.ResponseStream.MoveNext(call.Stop))
         {
             var found = stream.ResponseStream.Current;
-            foreach (var line in found.Lines)
-            {
-                Print(line);
-            }
-
+            call.Output.Batch(() => found.Lines.ToList().ForEach(Print));
+            oldestMs = count == 0 && found.Lines.Count > 0 ? found.Lines[0].TimeMs : oldestMs;
             count += found.Lines.Count;
             found.Notices.ToList().ForEach(notice => Report.Note(call.Terminal, notice));
             if (found.IsCut)
             {
-                Report.Note(call.Terminal, "there are older lines; use --tail to show more, or --until to search further back.");
+                var until = $"--until {Times.Rfc3339(oldestMs) ?? "TIME"} searches further back";
+                var more = request.Most == 0 ? "one search shows no more" : "--tail shows more";
+                Report.Note(call.Terminal, $"there are older lines; {more}, and {until}.");
             }
         }
 
@@ -40,17 +39,18 @@ internal sealed class LogSearchPrinter(Call call)
         var time = Times.Rfc3339(line.TimeMs);
         if (line.Category.Length == 0)
         {
-            var json = new JsonObject
-            {
-                ["time"] = time,
-                ["node"] = line.Node,
-                ["instance"] = line.Instance,
-                ["stream"] = line.Stream,
-                ["text"] = line.Text.ToStringUtf8(),
-            };
+            JsonObject Document() =>
+                new()
+                {
+                    ["time"] = time,
+                    ["node"] = line.Node,
+                    ["instance"] = line.Instance,
+                    ["stream"] = line.Stream,
+                    ["text"] = line.Text.ToStringUtf8(),
+                };
             var isOwn = line.Stream == InstanceOutput.OwnStream;
             call.Output.Line(
-                () => json,
+                Document,
                 $"{time}  {line.Node}  {line.Instance}  ",
                 isOwn ? Encoding.UTF8.GetBytes($"[{line.Stream}: {line.Text.ToStringUtf8()}]") : line.Text.Span
             );

@@ -17,6 +17,9 @@ internal sealed class OutputLines(Call call, ReadLogsRequest request) : IDisposa
 
     public LogLine Current { get; private set; } = new();
 
+    /// <summary>Whether <see cref="NextAsync"/> would return without asking the daemon.</summary>
+    public bool HasReceivedNext => _lines.Count > 0;
+
     /// <exception cref="RpcException">The output cannot be read.</exception>
     public async Task<bool> NextAsync()
     {

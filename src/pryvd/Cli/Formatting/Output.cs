@@ -58,7 +58,15 @@ internal sealed class Output(Terminal terminal, bool isJson)
     /// <param name="line">The line without its newline.</param>
     public void Line(Func<JsonNode> json, string head, ReadOnlySpan<byte> line)
     {
-        if (!IsJson && (_batch ?? terminal.Pipe) is { } pipe)
+        if (_batch is { } batch)
+        {
+            batch.Write(Encoding.UTF8.GetBytes(IsJson ? JsonText.Line(json()) : head));
+            batch.Write(IsJson ? [] : line);
+            batch.WriteByte((byte)'\n');
+            return;
+        }
+
+        if (!IsJson && terminal.Pipe is { } pipe)
         {
             pipe.Write([.. Encoding.UTF8.GetBytes(head), .. line, (byte)'\n']);
             return;
@@ -73,7 +81,7 @@ internal sealed class Output(Terminal terminal, bool isJson)
     /// <param name="print">Prints the lines, and must print nothing else.</param>
     public void Batch(Action print)
     {
-        if (IsJson || terminal.Pipe is not { } pipe)
+        if (terminal.Pipe is not { } pipe)
         {
             print();
             return;
