@@ -20,7 +20,7 @@ WITHOUT_ANALYZERS = $(if $(CI),,-p:RunAnalyzers=false)
 COMPILER = DOTNET_TieredPGO=0 DOTNET_gcServer=0 DOTNET_gcConcurrent=0 DOTNET_GCgen0size=10000000 dotnet
 QUIET_BUILD = $(COMPILER) build --nologo -v quiet -clp:ErrorsOnly -c $(CONFIGURATION) -p:RunAnalyzers=false
 
-.PHONY: build format lint demo dev dev-parts install publish client docs picture deb quick-deb rpm release linux dpkg-deb rpmbuild packages new-packages old-package quick-package packages-test e2e-machines e2e-disks e2e-setup e2e-mesh e2e-systems e2e-copies e2e-story e2e-apps e2e-restore e2e-defaults e2e-tutorial e2e-visitors e2e-release e2e-kernel reproducible test test-rest test-all soak sim sim-long e2e observers chaos fuzz bench clean needs
+.PHONY: build format lint demo dev dev-parts install publish client docs picture deb quick-deb rpm release linux dpkg-deb rpmbuild packages new-packages old-package quick-package packages-test e2e-machines e2e-disks e2e-setup e2e-mesh e2e-systems e2e-copies e2e-proxy e2e-story e2e-apps e2e-restore e2e-defaults e2e-tutorial e2e-visitors e2e-release e2e-kernel reproducible test test-rest test-all soak sim sim-long e2e observers chaos fuzz bench clean needs
 
 .DEFAULT_GOAL := build
 
@@ -208,6 +208,12 @@ e2e-copies: $(if $(MADE),,build needs)
 	sh tests/machines/install.sh
 	CONFIGURATION=$(CONFIGURATION) bash tests/copies.sh $(abspath $(MACHINES))
 
+# Runs the tests of the proxy and of certificates with the nginx and lego of Debian sid. Requires root.
+e2e-proxy: $(if $(MADE),,build needs)
+	sh tests/machines/install.sh
+	sh tests/install-https.sh
+	CONFIGURATION=$(CONFIGURATION) bash tests/proxy.sh $(abspath $(MACHINES))
+
 # Tests the private network on booted machines, with podman, ufw, firewalld and real databases. Requires root.
 e2e-mesh: packages
 	$(PREPARE) networked
@@ -254,7 +260,7 @@ sim: build
 ifeq ($(ONLY),)
 e2e: build
 	$(TEST) tests/EndToEnd --filter "Category!=Observers30&Length!=Long" --logger "console;verbosity=normal"
-else ifneq ($(filter machines disks setup mesh systems copies story apps restore defaults tutorial visitors release kernel,$(ONLY)),)
+else ifneq ($(filter machines disks setup mesh systems copies proxy story apps restore defaults tutorial visitors release kernel,$(ONLY)),)
 e2e:
 	@$(MAKE) --no-print-directory e2e-$(ONLY) ONLY=$(CLASS)
 else

@@ -3,6 +3,7 @@
 #   tree, bookworm, trixie, sid   a minimal Debian; 'tree' is the host's release
 #   bare                          a rented machine; SUITE chooses its release, and ENGINE=docker installs docker
 #   networked, kernel             the machines of networked.sh and kernel.sh
+#   proxy                         sid with nginx and lego
 #   images, apps                  the images of the shop, and those of Gitea and WordPress
 #   released                      the previous release
 set -euo pipefail
@@ -28,6 +29,7 @@ prepare() {
     bare) derive "bare${SUITE:+-$SUITE}${ENGINE:+-$ENGINE}" "${SUITE:-tree}" bare.sh "${ENGINE:-}" ;;
     networked) derive networked tree networked.sh ;;
     kernel) derive kernel trixie kernel.sh ;;
+    proxy) derive proxy sid proxy.sh ;;
     images)
       # These images are made from the host's programs.
       programs=$(cksum /usr/bin/{python3,redis-server} /usr/lib/postgresql/*/bin/postgres)

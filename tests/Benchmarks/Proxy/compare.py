@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """Compares the built-in proxy with a hand-tuned nginx in front of the same application. Requires root, nginx, openssl and wrk.
 
-PRYVD names the program. The exit code is 1 if the proxy serves less than 0.9 of the requests, or if a POST fails or repeats.
+PRYVD names the program. The exit code is 1 if the proxy serves less than 0.9 of the requests with GET or POST, or if a POST fails
+or repeats. PUT, and pages before nginx 1.29, pass the proxy twice, and are measured briefly without a goal.
 """
 import argparse
 import http.client
@@ -22,6 +23,14 @@ SITE = "shop.example"
 PORTS = {"built-in": 443, "tuned": 8443}
 GOAL = 0.9
 SLICE_SECONDS = 2
+
+# The script of wrk for each kind of request.
+SCRIPTS = {
+    "GET": "",
+    "POST": 'wrk.method = "POST"; wrk.body = "a=1"',
+    "PUT": 'wrk.method = "PUT"; wrk.body = "a=1"',
+    "page": 'wrk.headers["Accept"] = "text/html"',
+}
 
 APPLICATION = """
 daemon off; user root; pid application.pid; events { worker_connections 4096; }
@@ -107,21 +116,30 @@ def start() -> None:
     until(lambda: request("GET", "/") == 200)
 
 
-def load(port: int, options: list[str]) -> int:
-    output = run("wrk", "-t1", "-c32", f"-d{SLICE_SECONDS}s", "-H", f"Host: {SITE}", *options, f"https://{ADDRESS}:{port}/")
+def load(port: int) -> int:
+    output = run("wrk", "-t1", "-c32", f"-d{SLICE_SECONDS}s", "-H", f"Host: {SITE}", "-s", "request.lua", f"https://{ADDRESS}:{port}/")
     assert "Non-2xx" not in output and "Socket errors" not in output, output
     return int(re.findall(r"(\d+) requests in", output)[0])
 
 
-def compare(method: str, seconds: int) -> bool:
+def cpu_seconds() -> float:
+    """Returns the time that all processes of nginx have used, including the application."""
+    return sum(int(Path(f"/proc/{pid}/schedstat").read_text().split()[0]) for pid in run("pgrep", "-x", "nginx").split()) / 1e9
+
+
+def compare(kind: str, seconds: int) -> bool:
     """The sides take short turns, because other load on the machine changes from minute to minute."""
-    Path("post.lua").write_text('wrk.method = "POST"\nwrk.body = "a=1"\n')
+    Path("request.lua").write_text(SCRIPTS[kind])
     served: Counter[str] = Counter()
+    used = dict.fromkeys(PORTS, 0.0)
     for turn in range(seconds // SLICE_SECONDS):
         for side in sorted(PORTS, reverse=turn % 2 == 1):
-            served[side] += load(PORTS[side], ["-s", "post.lua"] if method == "POST" else [])
+            before = cpu_seconds()
+            served[side] += load(PORTS[side])
+            used[side] += cpu_seconds() - before
     ratio = served["built-in"] / served["tuned"]
-    print(f"{method}: built-in {served['built-in'] // seconds}/s, tuned {served['tuned'] // seconds}/s, ratio {ratio:.2f}", flush=True)
+    sides = [f"{side} {served[side] // seconds}/s ({used[side] / served[side] * 1e6:.1f} µs of CPU each)" for side in PORTS]
+    print(f"{kind}: {', '.join(sides)}, ratio {ratio:.2f}", flush=True)
     return ratio >= GOAL
 
 
@@ -150,7 +168,9 @@ def main() -> None:
 
     assert not run("ip", "route"), "this script must run in namespaces of its own"
     start()
-    results = [compare("GET", options.seconds), compare("POST", options.seconds), post_at_idle_timeouts(options.seconds // 2)]
+    results = [compare("GET", options.seconds), compare("POST", options.seconds), post_at_idle_timeouts(options.seconds // 5)]
+    for kind in ("PUT", "page"):
+        compare(kind, 2 * SLICE_SECONDS)
     sys.exit(0 if all(results) else 1)
 
 

@@ -26,6 +26,52 @@ public sealed class ProxyBehaviourTests
         Assert.InRange(connections.Count, 1, 30);
     }
 
+    /// <summary>Before version 1.29, nginx would leave the response to a HEAD with Early Hints to the connection's next request.</summary>
+    [ProgramFact("nginx")]
+    public async Task No_request_follows_a_HEAD_on_its_connection()
+    {
+        await using var site = new ProxySite();
+        await StartAsync(site);
+
+        var connections = new HashSet<string>();
+        for (var round = 0; round < 10; round++)
+        {
+            var head = await site.SendAsync(Shop with { Method = "HEAD" });
+            Assert.True(connections.Add(Assert.Single(head.Arrivals).Connection));
+            Assert.Equal("close", Assert.Single(head.Arrivals).Headers["connection"]);
+        }
+    }
+
+    [ProgramFact("nginx")]
+    public async Task A_page_with_Early_Hints_loads_and_keeps_its_cookie_its_redirect_and_its_target()
+    {
+        await using var site = new ProxySite();
+        site.Run("blog", 9103, "blog.example: { port: http, sticky: true }", "n2");
+        site.Set("cluster", "https.behind", site.Visitor);
+        await StartAsync(site);
+        await site.Application.ListenAsync(site.Address(2), 9103);
+        var page = new Visit("blog.example")
+        {
+            Headers = [("Accept", "text/html"), ("X-Forwarded-Proto", "https")],
+            Hints = 2,
+            Status = 302,
+            ResponseHeaders = [("Location", "http://blog.example:9103/a")],
+        };
+
+        var ofBrowser = await site.SendAsync(page with { Protocol = Protocol.Http2 });
+        var ofCurl = await site.SendAsync(page with { Protocol = Protocol.Http2, Headers = [("Accept", "*/*")] });
+        var ofBalancer = await site.SendAsync(page, "http", 1, ProxySite.HttpPort);
+
+        Assert.All([ofBrowser, ofCurl, ofBalancer], exchange =>
+        {
+            Assert.True(exchange.Status == 302, $"{exchange.Status} {exchange.Content} {site.Proxy.Output}");
+            Assert.Single(exchange.Arrivals);
+            Assert.Equal("https://blog.example/a", exchange.Headers["location"]);
+            Assert.Matches("^pryvd_sticky=[^,]*$", exchange.Headers["set-cookie"]);
+        });
+        await Within.UntilAsync(() => Regex.Count(site.Proxy.AccessLog, ":9103\",\"status\":302") == 3);
+    }
+
     [ProgramFact("nginx")]
     public async Task Requests_without_content_wait_for_an_instance_that_starts()
     {

@@ -118,9 +118,15 @@ public sealed class ProxyDifferentialTests
                 "staff.example"
             );
             var visit = NextHttpVisit() with { Host = host, ContentBytes = null };
-            var stranger = await site.SendAsync(visit with { Headers = [("Pryvd-Login", "yes"), ("Pryvd-Passed", "yes")] });
-            var member = await site.SendAsync(visit with { Headers = [password] });
-            var neighbour = await site.SendAsync(visit with { Host = "www.wild.example", Headers = [password] });
+            var accept = visit.Headers[^1];
+            var stranger = await site.SendAsync(
+                visit with
+                {
+                    Headers = [accept, ("Pryvd-Login", "yes"), ("Pryvd-Passed", "yes")],
+                }
+            );
+            var member = await site.SendAsync(visit with { Headers = [accept, password] });
+            var neighbour = await site.SendAsync(visit with { Host = "www.wild.example", Headers = [accept, password] });
 
             Assert.Equal((401, 0), (stranger.Status, stranger.Arrivals.Count));
             Assert.DoesNotContain("authorization", Assert.Single(member.Arrivals).Headers);
@@ -173,6 +179,7 @@ public sealed class ProxyDifferentialTests
                     (Pick(Array.FindAll(ForgedHeaders, name => name != "X_Rewrite_URL")), "forged"),
                 ],
                 Method = "POST",
+                Hints = 0,
                 ContentBytes = Pick(5, 70_000, 1_000_000),
                 AnnouncesLength = false,
                 Status = 200,
@@ -188,6 +195,7 @@ public sealed class ProxyDifferentialTests
         // A path that leads above the root is invalid.
         target = Uri.UnescapeDataString(target).Contains("..", StringComparison.Ordinal) ? $"/a/b/c/d/e{target}" : target;
         var contentBytes = method is "GET" or "HEAD" or "OPTIONS" ? null : Pick<int?>(null, 0, 10, 10, 70_000, 1_000_000);
+        var isPage = _random.Next(3) == 0;
         return new Visit(Pick("shop.example", "shop.example:8443", "Shop.Example", "moved.example"), method, target)
         {
             Protocol = Pick(Protocol.Http1, Protocol.Http2),
@@ -195,7 +203,9 @@ public sealed class ProxyDifferentialTests
             [
                 (Pick("Cookie", "X_Token", "Authorization", "Waits"), new string('v', Pick(1, 100, 30_000))),
                 (Pick(ForgedHeaders), "forged"),
+                ("Accept", isPage ? "text/html,*/*;q=0.8" : Pick("*/*", "image/png")),
             ],
+            Hints = isPage && method != "HEAD" ? _random.Next(3) : 0,
             ContentBytes = contentBytes,
             AnnouncesLength = _random.Next(2) == 0,
             Pauses = contentBytes != 0 && _random.Next(3) == 0,

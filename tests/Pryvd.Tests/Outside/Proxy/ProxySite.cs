@@ -119,6 +119,7 @@ internal sealed partial class ProxySite : IAsyncDisposable
             .Replace("listen 443 ", $"listen {Address(node)}:{HttpsPort} ", StringComparison.Ordinal)
             .Replace("listen 74", $"listen {Address(node)}:74", StringComparison.Ordinal)
             .Replace("127.0.0.1", Address(10 + node), StringComparison.Ordinal)
+            .Replace("127.254.0.1", Address(30 + node), StringComparison.Ordinal)
             .Replace("127.255.0.1", relay, StringComparison.Ordinal)
             .Replace(Regex.Escape("127.255.0.1"), Regex.Escape(relay), StringComparison.Ordinal);
     }

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Net;
 using System.Security.Cryptography;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
@@ -13,6 +14,8 @@ namespace Pryvd.Tests.Outside.Proxy;
 /// <summary>Records what arrives for each <see cref="Exchange"/>, and answers or dies as the exchange says.</summary>
 internal sealed class RecordingApplication : IAsyncDisposable
 {
+    private static readonly byte[] EarlyHints = [.. "HTTP/1.1 103 Early Hints\r\nLink: </a.css>; rel=preload\r\n\r\n"u8];
+
     private readonly ConcurrentDictionary<string, Exchange> _exchanges = [];
     private readonly List<WebApplication> _servers = [];
 
@@ -62,6 +65,12 @@ internal sealed class RecordingApplication : IAsyncDisposable
         }
 
         arrival.Content = Convert.ToHexString(await SHA256.HashDataAsync(context.Request.Body));
+        for (var sent = 0; sent < visit.Hints; sent++)
+        {
+            // Kestrel has no call for interim responses.
+            await context.Features.Get<IConnectionSocketFeature>()!.Socket.SendAsync(EarlyHints);
+        }
+
         if (visit.Death == Death.BeforeResponse)
         {
             context.Abort();

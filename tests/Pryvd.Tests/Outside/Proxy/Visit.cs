@@ -33,6 +33,9 @@ internal sealed record Visit(string Host, string Method = "GET", string Target =
 
     public Death Death { get; init; }
 
+    /// <summary>The number of times that the application sends Early Hints before its response.</summary>
+    public int Hints { get; init; }
+
     public int Status { get; init; } = 200;
 
     public (string Name, string Value)[] ResponseHeaders { get; init; } = [];

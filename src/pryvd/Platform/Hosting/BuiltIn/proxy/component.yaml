@@ -59,6 +59,12 @@ files:
   - path: relay.conf
     on_change: { command: [sh, -eu, "${PRYVD_FILES}/start.sh", reload] }
     template: { file: relay.conf.liquid }
+  - path: hints.conf
+    on_change: { command: [sh, -eu, "${PRYVD_FILES}/start.sh", reload] }
+    template: { file: hints.conf.liquid }
+  - path: hints.js
+    on_change: { command: [sh, -eu, "${PRYVD_FILES}/start.sh", reload] }
+    text: { file: hints.js }
   - path: port80.conf
     on_change: { command: [sh, -eu, "${PRYVD_FILES}/start.sh", reload] }
     template: { file: port80.conf.liquid }
