@@ -14,11 +14,12 @@ import traceback
 from pathlib import Path
 
 import folders
+import networks
 import sequences
 from registry import Registry
 from sides import Pair, lab, machines
 
-SEQUENCES = {sequence.__name__: sequence for sequence in folders.ALL + sequences.ALL}
+SEQUENCES = {sequence.__name__: sequence for sequence in folders.ALL + networks.ALL + sequences.ALL}
 
 
 def main() -> None:
@@ -28,7 +29,7 @@ def main() -> None:
     parser.add_argument("--folder", type=Path, default=Path(f"/tmp/pryvd-compose-{time.time_ns() // 1000}"))
     options = parser.parse_args()
     failed = []
-    count = 3 if any("failover" in name for name in options.sequences) else 1
+    count = 3 if any("failover" in name or "nodes" in name for name in options.sequences) else 1
     with machines(options.folder, count, os.environ["RELEASED"] if "upgraded" in options.sequences else lab.PRYVD) as (reference, nodes):
         lab.say(f"seed {options.seed}, logs in {options.folder}")
         random.seed(options.seed)

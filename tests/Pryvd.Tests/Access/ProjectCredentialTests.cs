@@ -72,6 +72,18 @@ public sealed class ProjectCredentialTests(TenantCluster cluster) : IClassFixtur
     }
 
     [Fact]
+    public async Task The_project_may_have_networks_of_its_own_that_no_other_project_has_joined()
+    {
+        using var client = await LogInAsync("forum");
+        await cluster.AsRootAsync("Components/ApplyComponents", cluster.Files("foreign-forum", "networks: [forum_taken]"));
+        Task<(StatusCode Code, string Text)> PlanAsync(string network) =>
+            client.CallAsync("Components/PlanComponents", cluster.Files("forum", $"isolated: true\n    networks: [{network}]"));
+
+        Assert.Equal(StatusCode.OK, (await PlanAsync("forum_back")).Code);
+        Assert.Equal(StatusCode.PermissionDenied, (await PlanAsync("forum_taken")).Code);
+    }
+
+    [Fact]
     public async Task The_project_includes_its_replicated_database()
     {
         using var client = await LogInAsync("store");

@@ -194,6 +194,27 @@ internal static class AlertSituations
             world.PutComponent(Specs.Files.One("component: web\ncommand: [serve]\ncount: 4\nports: { http: 80 }"));
             world.Settle();
         }),
+        ["project_exposed"] = WithNetwork(
+            With(world =>
+            {
+                var image = new ImageSpec("app", $"sha256:{new string('0', 64)}", []);
+                world.PutComponent(
+                    TestSpec.Create("shop", 0) with
+                    {
+                        Parts =
+                        [
+                            new PartSpec
+                            {
+                                Name = "web",
+                                Command = [],
+                                Image = image,
+                            },
+                        ],
+                    }
+                );
+                world.Set(ProjectVariables.RecordKey, "{}", VarScope.ForComponent("shop"));
+            })
+        ),
         ["host_shared"] = With(world =>
         {
             const string routed = "command: [serve]\ncount: 0\nports: { http: auto }\nroutes: { shop.example: http }";

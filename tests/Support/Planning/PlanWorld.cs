@@ -240,11 +240,11 @@ internal sealed class PlanWorld
 
     public void Set(string setting, int value) => Set(setting, value.ToString(System.Globalization.CultureInfo.InvariantCulture));
 
-    public void Set(string setting, string json)
+    public void Set(string setting, string json, VarScope? scope = null)
     {
         var item = new ExtraVar
         {
-            Name = new VarName(VarScope.Cluster, setting),
+            Name = new VarName(scope ?? VarScope.Cluster, setting),
             Value = Utf8Text.From(json),
             Sealed = ByteString.Empty,
             Deleted = false,

@@ -35,7 +35,7 @@ internal sealed record DeployConsent(
         };
         private readonly Option<bool> _closePorts = new("--close-ports")
         {
-            Description = "Close the open ports whose routes the proxy serves",
+            Description = "Close the ports that the proxy serves, and those that the networks of the file do not open",
         };
 
         public IEnumerable<Option> All => [_withoutData, _replace, _unsetSecrets, _shareSecrets, _closePorts, _yes];

@@ -1,6 +1,7 @@
 using Pryvd.Model;
 using Pryvd.Model.Alerts;
 using Pryvd.Model.Components;
+using Pryvd.Model.Projects;
 using Pryvd.Network;
 
 namespace Pryvd.Alerts;
@@ -11,7 +12,9 @@ namespace Pryvd.Alerts;
 internal static class NetworkAlerts
 {
     public static IEnumerable<Notice> Collect(ClusterState state) =>
-        state.Cluster?.Network is null ? Exposed(state) : state.Nodes.Active.Where(node => !node.IsUnresponsive).SelectMany(For);
+        state.Cluster?.Network is null
+            ? Exposed(state)
+            : state.Nodes.Active.Where(node => !node.IsUnresponsive).SelectMany(For).Concat(ExposedProjects.Collect(state));
 
     /// <summary>Returns the alerts that one node reports.</summary>
     public static IEnumerable<Notice> For(Node node)
@@ -45,6 +48,15 @@ internal static class NetworkAlerts
             ? null
             : note;
     }
+
+    /// <summary>Returns a note if a project relies on networks that only the private network can keep apart.</summary>
+    public static string? NoteForNetworks(ClusterState state, ComponentSpec spec) =>
+        state.Cluster?.Network is null
+        && new NetworkMembers(state).ClientsIn(spec.WithAllParts()).ToList() is var services
+        && services.Exists(one => one.IsInternal || !services.TrueForAll(one.SharesNetworkWith))
+            ? $"The networks of {spec.Name} do not restrict its services while the private network is off. 'pryvd network enable' "
+                + "turns it on."
+            : null;
 
     /// <summary>
     /// Returns a note that lists the component's ports that are reachable from outside the cluster, or null if there are none.

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Pryvd.Model.Components;
+using Pryvd.Model.Networking;
 
 namespace Pryvd.Network;
 
@@ -108,7 +109,15 @@ internal static class ForwardingRules
             yield break;
         }
 
-        string[] proxied = routesLoopback ? [] : [$"ip saddr {Loopback}", "iifname \"br-*\"", "iifname \"docker*\""];
+        string[] proxied = routesLoopback
+            ? []
+            :
+            [
+                $"ip saddr {Loopback}",
+                "iifname \"br-*\"",
+                "iifname \"docker*\"",
+                $"iifname \"{NamespaceBridge.InternalPrefix}*\"",
+            ];
         foreach (var clients in proxied)
         {
             yield return Text($"meta nfproto ipv4 {clients} {match} dnat ip to ip daddr : {spare.Number}");

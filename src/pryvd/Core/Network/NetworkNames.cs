@@ -67,7 +67,7 @@ public static class NetworkNames
         // all services.
         var found = own.PartProcesses.FirstOrDefault(item => item.Name == StandIns.OwnerOf(part)).Part;
         var processes = found is null ? own.ProcessSpecs : [found];
-        var networks = processes.SelectMany(process => NetworksOf(own, process)).ToHashSet(StringComparer.Ordinal);
+        var clients = processes.Select(process => new NetworkMember(own, process, IsInternal: false)).ToList();
         var ownHosts = processes
             .SelectMany(process => process.Container.GetValueOrDefault("extra_hosts", []))
             .Select(entry => entry.Split(':', '=')[0]);
@@ -75,20 +75,13 @@ public static class NetworkNames
         return from other in state.Running.Components.Values
             where other.Name != component && NamespaceName.OfComponent(other.Name) == NamespaceName.OfComponent(component)
             from target in other.Spec.ProcessSpecs
-            where networks.Overlaps(NetworksOf(other.Spec, target))
+            where clients.Exists(new NetworkMember(other.Spec, target, IsInternal: false).SharesNetworkWith)
             orderby other.Name == own.ProjectName descending, other.Created
             let key = other.Spec.Parts.Count > 0 ? AddressKeys.Part(other.Name, target.Name) : AddressKeys.Component(other.Name)
             from name in ShortNamesOf(target)
             where !taken.Contains(name)
             select (name.ToLowerInvariant(), key, other.Spec);
     }
-
-    /// <summary>
-    /// Returns the container networks that a process joins. As in compose, all processes of a project share the project's default
-    /// network.
-    /// </summary>
-    private static IEnumerable<string> NetworksOf(ComponentSpec spec, ProcessSpec process) =>
-        process.Networks.Append($"{NamespaceName.Local(spec.ProjectName)}_default");
 
     private static IEnumerable<NetworkName?> SharedNames(ClusterState state, ComponentSpec spec, string client)
     {

@@ -23,6 +23,9 @@ public sealed record NetworkPlan(
     /// </summary>
     public IEnumerable<string> OwnContainers => AddressesIn(Elements);
 
+    /// <inheritdoc cref="BridgeRules.For"/>
+    internal string BridgeScript { get; init; } = "";
+
     /// <summary>Whether this node passes connections from the outside on to another node.</summary>
     public bool ForwardsPorts => Elements.Any(element => element.Set == Ruleset.Forwarded);
 
@@ -116,6 +119,8 @@ public sealed record LocalNetwork(NodeId Node, Ipv4? Bind)
 {
     /// <summary>The IP address of each running container within its instance's network.</summary>
     public IReadOnlyDictionary<InstanceId, Ipv4> Containers { get; init; } = new Dictionary<InstanceId, Ipv4>();
+
+    internal IReadOnlyList<LocalContainer> Attached { get; init; } = [];
 
     /// <summary>For parts with several containers, the addresses of those that get new connections.</summary>
     public IReadOnlyDictionary<InstanceId, Ipv4[]> Serving { get; init; } = new Dictionary<InstanceId, Ipv4[]>();

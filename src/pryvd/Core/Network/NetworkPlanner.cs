@@ -69,6 +69,7 @@ public sealed class NetworkPlanner
         AddPublishedPorts();
         AddForwardedPorts(address);
         _elements.UnionWith(NamespaceIsolation.ElementsOf(_state, _local));
+        var bridgeScript = AddServiceIsolation();
         _elements.UnionWith(_local.Bridges.Select(name => new TableElement(Ruleset.Bridges, $"\"{name}\"")));
         var containers = _local.Containers.Values.Concat(_local.Serving.Values.SelectMany(addresses => addresses));
         _elements.UnionWith(containers.Select(own => new TableElement(Ruleset.Containers, $"{own}")));
@@ -80,7 +81,25 @@ public sealed class NetworkPlanner
                 StringComparer.Ordinal
             );
         var services = _services.ToDictionary(item => item.Key, item => item.Value.ToTargets());
-        return new NetworkPlan(_network, address, peers, services, _elements) { Forwards = _forwards };
+        return new NetworkPlan(_network, address, peers, services, _elements)
+        {
+            Forwards = _forwards,
+            BridgeScript = bridgeScript,
+        };
+    }
+
+    /// <summary>Returns the rules that belong into the table of the bridges.</summary>
+    private string AddServiceIsolation()
+    {
+        if (!NetworkMembers.AnyIsolated(_state))
+        {
+            return "";
+        }
+
+        var members = new NetworkMembers(_state);
+        var instances = LocalInstance.ListOn(_state, members, _local);
+        _elements.UnionWith(new ServiceIsolation(_state, _local, instances).Build(members));
+        return BridgeRules.For(instances);
     }
 
     private void AddNodes()

@@ -47,10 +47,22 @@ public static class Ruleset
     public const string Published = "published";
     public const string Restricted = "restricted";
 
+    internal const string BridgePeerPorts = "bridge_peer_ports";
+    internal const string BridgePeers = "bridge_peers";
     internal const string Forbidden = "forbidden";
     internal const string ForbiddenHere = "forbidden_here";
     internal const string ForbiddenPorts = "forbidden_ports";
+    internal const string Guarded = "guarded";
+    internal const string GuardedHere = "guarded_here";
+    internal const string GuardedPorts = "guarded_ports";
+    internal const string Internal = "internal_containers";
+    internal const string InternalBridges = "internal_bridges";
+    internal const string IsolatedBridges = "isolated_bridges";
     internal const string NodeHosts = "node_hosts";
+    internal const string OpenPorts = "open_ports";
+    internal const string Outbound = "outbound";
+    internal const string PeerPorts = "peer_ports";
+    internal const string Peers = "peers";
     internal const string Permitted = "permitted";
     internal const string PermittedPorts = "permitted_ports";
     internal const string SameBridge = "same_bridge";
@@ -175,6 +187,18 @@ public static class Ruleset
               set {{Forbidden}} { type ipv4_addr; }
               set {{ForbiddenPorts}} { type ipv4_addr . inet_proto . inet_service; }
               set {{ForbiddenHere}} { type inet_proto . inet_service; }
+              set {{Guarded}} { type ipv4_addr; }
+              set {{GuardedPorts}} { type ipv4_addr . inet_proto . inet_service; }
+              set {{GuardedHere}} { type inet_proto . inet_service; }
+              set {{OpenPorts}} { type ipv4_addr . inet_proto . inet_service; }
+              set {{BridgePeers}} { type ifname . ipv4_addr; }
+              set {{BridgePeerPorts}} { type ifname . ipv4_addr . inet_proto . inet_service; }
+              set {{Peers}} { type ifname . ipv4_addr . ipv4_addr; }
+              set {{PeerPorts}} { type ifname . ipv4_addr . ipv4_addr . inet_proto . inet_service; }
+              set {{IsolatedBridges}} { type ifname; }
+              set {{InternalBridges}} { type ifname; }
+              set {{Internal}} { type ipv4_addr; }
+              set {{Outbound}} { type ipv4_addr; }
 
               chain mirror {
                 type filter hook prerouting priority -300;
@@ -196,7 +220,40 @@ public static class Ruleset
                 meta l4proto . th dport @{{Closed}} fib daddr type { local, broadcast, multicast } drop
                 ip daddr @{{Containers}} fib daddr . iif oif missing drop
               }
+              chain from_container {
+                ct direction reply return
+                iifname . ip daddr @{{BridgePeers}} return
+                iifname . {{service}} @{{BridgePeerPorts}} return
+                iifname . ip saddr . ip daddr @{{Peers}} return
+                iifname . ip saddr . {{service}} @{{PeerPorts}} return
+                iifname @{{InternalBridges}} jump from_internal
+                {{service}} @{{OpenPorts}} return
+                ip daddr @{{Guarded}} drop
+                {{service}} @{{GuardedPorts}} drop
+                meta l4proto . th dport @{{GuardedHere}} fib daddr type local drop
+              }
+              chain from_internal {
+                ip saddr @{{Outbound}} return
+                ip daddr {{range}} drop
+                ip saddr @{{Internal}} meta l4proto { tcp, udp } th dport 53 return
+                fib daddr type local drop
+              }
+              chain between_services {
+                ct direction reply return
+                ct status dnat return
+                ip daddr {{range}} return
+                iifname . oifname @{{SameBridge}} return
+                iifname . ip daddr @{{BridgePeers}} return
+                iifname . ip saddr . ip daddr @{{Peers}} return
+                iifname @{{Bridges}} oifname @{{IsolatedBridges}} drop
+                iifname != @{{InternalBridges}} return
+                ip saddr @{{Outbound}} return
+                ip saddr @{{Internal}} reject
+                drop
+              }
+
               chain from_namespace {
+                jump from_container
                 meta nfproto ipv4 fib saddr . iif oif missing drop
                 ct direction reply accept
                 iifname . ip daddr @{{Permitted}} accept
@@ -210,6 +267,7 @@ public static class Ruleset
               }
 
               chain from_default {
+                jump from_container
                 ct direction reply accept
                 ip daddr {{plan.Network.Mirror}} drop
                 ip daddr @{{Forbidden}} drop
@@ -230,6 +288,7 @@ public static class Ruleset
               chain filter_received {
                 type filter hook input priority -10;
                 iifname {{namespaced}} fib daddr type != local drop
+                ip saddr @{{Internal}} iifname @{{InternalBridges}} meta l4proto { tcp, udp } th dport 53 reject
               }
 
               chain hide_refusal {
@@ -287,6 +346,8 @@ public static class Ruleset
               chain filter_forwarded {
                 type filter hook forward priority -10;
                 ip daddr {{services}} goto untranslated
+                iifname @{{InternalBridges}} jump between_services
+                oifname @{{IsolatedBridges}} jump between_services
                 iifname {{namespaced}} jump between_bridges
                 oifname {{namespaced}} jump between_bridges
                 iifname "{{Tunnel}}" oifname "{{Tunnel}}" drop

@@ -14,7 +14,13 @@ internal sealed record ContainerEndpoint(
     int PrefixBits,
     ILookup<string, Ipv4> Hosts,
     IReadOnlyList<PortBinding> Ports
-);
+)
+{
+    /// <summary>The node's address in the container's network.</summary>
+    public Ipv4? Gateway { get; init; }
+
+    public string Mac { get; init; } = "";
+}
 
 /// <summary>A port that the engine publishes.</summary>
 /// <param name="Host">The node's address on which the port is open, or empty for all addresses.</param>

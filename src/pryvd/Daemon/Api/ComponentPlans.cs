@@ -199,6 +199,8 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop, NodeHost host
             reply.Notes.AddRange(Network.ShortNameClashes.FindWarnings(input.State, desired.State));
         }
 
+        reply.Notes.AddRange(Network.ClosingConnections.FindWarnings(input.State, desired.State, specs, grant));
+        reply.Notes.AddRange(specs.Select(spec => NetworkAlerts.NoteForNetworks(input.State, spec)).OfType<string>());
         reply.Notes.AddRange(specs.Select(spec => NetworkAlerts.NoteForChange(input.State, spec)).OfType<string>());
         reply.Notes.AddRange(MissingProtectionAlerts.ForNewComponents(input.State, specs));
         reply.Notes.AddRange(

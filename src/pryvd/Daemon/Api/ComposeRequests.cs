@@ -50,6 +50,8 @@ internal sealed class ComposeRequests(ProjectWrites projects, ArtifactService ar
             IsInNamespace = space != NamespaceName.Default,
             Namespace = space == NamespaceName.Default ? "" : space,
             HasProxy = FrontDoorFile.Components.All(state.Running.Components.ContainsKey),
+            CanIsolate = CommandVersions.FindNodeBehind(state, Network.NetworkMembers.IsolationVersion) is null,
+            MayClosePorts = source.ClosePorts,
             Domain = state.Settings.Namespaces.GetValueOrDefault(space)?.Domain ?? "",
             NamespaceVariables = VarResolution.KeysOfNamespace(state.Vars, space),
             ClusterKeys =

@@ -141,6 +141,7 @@ internal static class NodeStatus
         (reply.CommitIndex, reply.AppliedIndex) = (session.Commit.Value, session.Store.Applied.Value);
         reply.Epoch = session.Epoch.Value;
         reply.ClusterVersion = state.Cluster?.ClusterVersion ?? 0;
+        reply.SupportedVersion = state.Nodes.Active.Select(node => node.CommandVersion).DefaultIfEmpty().Min();
         reply.Members.AddRange(Members(session));
         reply.Observers = state.Nodes.Active.Count(n => n.Member.IsNone);
         reply.Upstream = UpstreamOf(session);

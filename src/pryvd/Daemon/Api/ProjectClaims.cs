@@ -2,6 +2,7 @@ using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Namespaces;
 using Pryvd.Model.Projects;
+using Pryvd.Network;
 
 namespace Pryvd.Api;
 
@@ -40,7 +41,13 @@ internal static class ProjectClaims
             return $"another project has port {port} of the nodes; choose another number";
         }
 
-        return NetworksOf(wanted).Except(own.SelectMany(NetworksOf)).FirstOrDefault() is { } network
+        // A compose file's own networks are called PROJECT_NETWORK, and lead nowhere until another project joins them.
+        var prefix = $"{NamespaceName.Local(wanted.Name)}_";
+        var joined = others.SelectMany(NetworksOf).ToHashSet(StringComparer.Ordinal);
+        var added = NetworksOf(wanted).Except(own.SelectMany(NetworksOf)).Except([$"{prefix}default"]);
+        return
+            added.FirstOrDefault(name => !name.StartsWith(prefix, StringComparison.Ordinal) || joined.Contains(name))
+                is { } network
             ? $"the network {network} leads to other projects, so the first deploy with it needs a credential for the namespace"
             : null;
     }
@@ -50,5 +57,5 @@ internal static class ProjectClaims
     private static IEnumerable<int> PortsOf(ComponentSpec spec) => spec.Ports.Select(port => port.Fixed).OfType<int>();
 
     private static IEnumerable<string> NetworksOf(ComponentSpec spec) =>
-        spec.ProcessSpecs.SelectMany(process => process.Networks);
+        spec.ProcessSpecs.SelectMany(process => new NetworkMember(spec, process, IsInternal: false).Networks);
 }

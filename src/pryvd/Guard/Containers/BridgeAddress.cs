@@ -45,6 +45,7 @@ internal static class BridgeAddress
                 .Where(link =>
                     link.Name.Contains("podman", StringComparison.Ordinal)
                     || link.Name.StartsWith(NamespaceBridge.Prefix, StringComparison.Ordinal)
+                    || link.Name.StartsWith(NamespaceBridge.InternalPrefix, StringComparison.Ordinal)
                     || link.Name.StartsWith(InstanceNetwork.IsolatedBridgePrefix, StringComparison.Ordinal)
                 )
                 .FirstOrDefault(link => link.GetIPProperties().UnicastAddresses.Any(own => $"{own.Address}" == gateway))

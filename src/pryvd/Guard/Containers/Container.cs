@@ -53,7 +53,10 @@ internal sealed class Container(Engine engine, string name, string guard = "", s
     public int Start(GuardContainerOrder request, string marker, Func<bool> isWanted)
     {
         var isIsolated = request.Order.Isolation is not null;
-        var bridge = NamespaceBridge.NameOf(InstanceId.FromNumber(request.Order.Component, request.Order.Ordinal));
+        var bridge = NamespaceBridge.NameOf(
+            InstanceId.FromNumber(request.Order.Component, request.Order.Ordinal),
+            request.Network?.HasInternal == true
+        );
         var shared =
             network.Length > 0 ? new InstanceNetwork(engine, network, guard) { IsIsolated = isIsolated, Bridge = bridge } : null;
         shared?.BeginJoin();

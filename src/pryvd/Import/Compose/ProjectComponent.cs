@@ -43,14 +43,15 @@ internal sealed class ProjectComponent(
         ports.AddExposed(ExtensionKeys.UndeclaredRoutePorts(document));
         PublishesRoutedPort =
             !environment.IsInNamespace && ports.CloseRouted(ExtensionKeys.PublicRoutePorts(document), environment);
-        ports.Write(component, opensFreePorts: !environment.IsInNamespace);
-        var (others, networks) = (
-            new ServiceGraph(services),
-            new ProjectNetworks(
-                document.Child("networks"),
-                [.. services.Where(service => ServicePart.NetworkOf(service, services).Length == 0)]
-            )
+        var others = new ServiceGraph(services);
+        var networks = new ProjectNetworks(
+            name,
+            document.Child("networks"),
+            [.. services.Where(service => ServicePart.NetworkOf(service, services).Length == 0)],
+            environment
         );
+        ports.CloseUnpublished(networks);
+        ports.Write(component, opensFreePorts: !environment.IsInNamespace);
         component.Group("parts", () =>
             services
                 .ToList()

@@ -1,18 +1,35 @@
 using System.Globalization;
 using Pryvd.Model.Components;
+using Pryvd.Model.Projects;
 using Pryvd.Model.Schema;
 
 namespace Pryvd.Specs.Compose;
 
 /// <summary>
-/// Converts the networks of a compose project. In pryvd all services of the project share one network, so fixed IP addresses can
-/// be preserved for only one of the compose networks.
+/// Converts the networks of a compose project. In pryvd all services of the project share one subnet, in which the firewall
+/// keeps them apart. Fixed IP addresses can therefore be preserved for only one of the compose networks.
 /// </summary>
+/// <param name="project">The project name, with which the names of its own networks start.</param>
 /// <param name="networks">The compose file's top-level 'networks' section.</param>
 /// <param name="members">The services that have no special network mode.</param>
-internal sealed class ProjectNetworks(ComposeSection networks, IReadOnlyList<Service> members)
+internal sealed class ProjectNetworks(
+    string project,
+    ComposeSection networks,
+    IReadOnlyList<Service> members,
+    ComposeEnvironment environment
+)
 {
+    private const string Default = "default";
+
     private static readonly string[] AddressKeys = ["ipv4_address", "ipv6_address", "mac_address", "link_local_ips"];
+
+    private readonly List<PartSpec> _deployed =
+    [
+        .. environment
+            .Versions.Take(1)
+            .SelectMany(spec => spec.WithAllParts().Parts)
+            .Where(Model.Networking.AddressKeys.HasOwnNetwork),
+    ];
 
     private IReadOnlyList<(Service Service, string Network, string Address)> Fixed =>
         field ??= [
@@ -73,11 +90,51 @@ internal sealed class ProjectNetworks(ComposeSection networks, IReadOnlyList<Ser
     }
 
     /// <summary>
-    /// Returns the service's networks that other compose projects can join. These are the external networks and the networks with
-    /// an explicit name.
+    /// Whether the service gets the networks of the file. A deployed service that is reachable without them stays so until a
+    /// person agrees, and so does a service that joins such a project.
     /// </summary>
-    public IReadOnlyList<string> SharedNetworksOf(Service service) =>
-        members.Contains(service) ? [.. NamesOf(service).Select(SharedNameOf).OfType<string>().Distinct()] : [];
+    public bool IsIsolated(Service service)
+    {
+        if (!environment.CanIsolate || !members.Contains(service))
+        {
+            return false;
+        }
+
+        return environment.MayClosePorts
+            || (
+                _deployed.Find(part => part.Name == service.Name)?.IsIsolated
+                ?? (_deployed.Count == 0 || _deployed.Exists(part => part.IsIsolated))
+            );
+    }
+
+    public bool IsInternal(Service service) => NamesOf(service).All(IsInternal);
+
+    /// <summary>A service that is not isolated lists only the networks that are meant for other projects.</summary>
+    public void Write(Service service, ComponentFileWriter component)
+    {
+        void AddAny(string key, IEnumerable<string> names)
+        {
+            if (names.Distinct().ToList() is [_, ..] list)
+            {
+                component.Add(key, list);
+            }
+        }
+
+        var names = members.Contains(service) ? NamesOf(service) : [];
+        if (!IsIsolated(service))
+        {
+            AddAny("networks", names.Select(SharedNameOf).OfType<string>());
+            return;
+        }
+
+        component.Add("isolated", true);
+        AddAny("networks", names is [Default] && SharedNameOf(Default) is null ? [] : names.Select(FullNameOf));
+        AddAny("internal_networks", names.Where(IsInternal).Select(FullNameOf));
+    }
+
+    private bool IsInternal(string network) => networks.Child(network).IsTrue("internal");
+
+    private string FullNameOf(string network) => SharedNameOf(network) ?? $"{project}_{network}";
 
     /// <summary>Returns the lowest MTU of the service's networks, or null if none has one.</summary>
     public int? MtuOf(Service service) => members.Contains(service) ? NamesOf(service).Min(MtuOf) : null;
@@ -103,39 +160,12 @@ internal sealed class ProjectNetworks(ComposeSection networks, IReadOnlyList<Ser
     /// </summary>
     public void AddNotes(ComposeSection document)
     {
-        var known = members.Select(service => (service.Name, Networks: NamesOf(service))).ToList();
-        var apart = known
-            .SelectMany(
-                (one, i) =>
-                    known
-                        .Skip(i + 1)
-                        .Where(other => !one.Networks.Intersect(other.Networks).Any())
-                        .Select(other => $"{one.Name} and {other.Name}")
-            )
-            .FirstOrDefault();
-        if (apart is not null)
+        if (!members.All(IsIsolated))
         {
-            document.AddNote(
-                "networks",
-                "all containers of the instance share one network, so services without a common network in compose, "
-                    + $"such as {apart}, can reach each other in pryvd"
-            );
+            NoteMissingIsolation(document);
         }
 
-        var internalOnly = known
-            .Where(member => member.Networks.All(network => networks.Child(network).IsTrue("internal")))
-            .Select(member => member.Name)
-            .ToList();
-        if (internalOnly.Count > 0)
-        {
-            document.AddNote(
-                "networks",
-                $"{string.Join(", ", internalOnly)} cannot be reached from outside in pryvd either, but can make "
-                    + "outgoing connections. In compose, 'internal: true' forbids them"
-            );
-        }
-
-        foreach (var name in known.SelectMany(member => member.Networks).Distinct(StringComparer.Ordinal))
+        foreach (var name in members.SelectMany(NamesOf).Distinct(StringComparer.Ordinal))
         {
             var definition = networks.Child(name);
             var reason = "";
@@ -169,6 +199,40 @@ internal sealed class ProjectNetworks(ComposeSection networks, IReadOnlyList<Ser
         }
     }
 
+    private void NoteMissingIsolation(ComposeSection document)
+    {
+        if (environment.CanIsolate)
+        {
+            document.AddNote(
+                "networks",
+                "the networks of the file are not enforced yet, so other projects reach the unpublished ports. 'pryvd up' on a "
+                    + "terminal shows which connections would close, and asks. A deploy with --close-ports closes them"
+            );
+            return;
+        }
+
+        var remedy = environment.IsApplied
+            ? "Deploy again when all nodes run pryvd 0.10"
+            : "Deploy the compose file itself with 'pryvd up', or set 'isolated' in the parts";
+        var apart =
+            from item in members.Index()
+            from other in members.Skip(item.Index + 1)
+            where !NamesOf(item.Item).Intersect(NamesOf(other)).Any()
+            select $"{item.Item.Name} and {other.Name}";
+        if (apart.FirstOrDefault() is { } pair)
+        {
+            document.AddNote("networks", $"services without a common network, such as {pair}, can reach each other. {remedy}");
+        }
+
+        if (members.Where(IsInternal).Select(service => service.Name).ToList() is [_, ..] confined)
+        {
+            document.AddNote(
+                "networks",
+                $"{string.Join(", ", confined)} can make outgoing connections despite 'internal: true'. {remedy}"
+            );
+        }
+    }
+
     /// <summary>
     /// Returns the subnet of a network that contains the address, or null if the compose file defines no such subnet.
     /// </summary>
@@ -193,6 +257,6 @@ internal sealed class ProjectNetworks(ComposeSection networks, IReadOnlyList<Ser
         {
             YamlMap { Entries.Count: > 0 } map => [.. map.Entries.Select(entry => entry.Key.Value)],
             YamlList { Items.Count: > 0 } list => [.. list.Items.Select(service.Keys.Fill)],
-            _ => ["default"],
+            _ => [Default],
         };
 }

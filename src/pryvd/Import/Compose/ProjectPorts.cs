@@ -103,6 +103,38 @@ internal sealed class ProjectPorts
         return exposed.Count > 0;
     }
 
+    /// <summary>
+    /// Makes the ports private that compose does not publish: those that only a route or a check needs, and all ports of a service
+    /// in internal networks.
+    /// </summary>
+    public void CloseUnpublished(ProjectNetworks networks)
+    {
+        foreach (var (i, open) in _published.Index().ToList())
+        {
+            var network = ServicePart.NetworkOf(open.Service, _services);
+            var host = _services.FirstOrDefault(other => other.Name == network) ?? open.Service;
+            if (!networks.IsIsolated(host) || open.Port.Public is not null)
+            {
+                continue;
+            }
+
+            if (open.Port.Published is null)
+            {
+                _published[i] = open with { IsClosed = true };
+            }
+            else if (networks.IsInternal(host) && !open.IsLocal && !open.IsClosed)
+            {
+                _published[i] = open with { IsClosed = true };
+                open.Service.Keys.AddNote(
+                    open.Port.At,
+                    "ports",
+                    $"port {open.Port.Number} of '{open.Service.Name}' is closed to the outside, because all networks of the service "
+                        + "are internal. 'x-pryvd: { public: true }' in the port's long syntax keeps it open"
+                );
+            }
+        }
+    }
+
     public void Write(ComponentFileWriter component, bool opensFreePorts)
     {
         if (_routes.Count > 0)

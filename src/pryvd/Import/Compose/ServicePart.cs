@@ -51,11 +51,7 @@ internal sealed class ServicePart(
             component.Add("mtu", mtu);
         }
 
-        if (networks.SharedNetworksOf(service) is { Count: > 0 } shared)
-        {
-            component.Add("networks", shared);
-        }
-
+        networks.Write(service, component);
         program.Restart(
             restart,
             _deploy,

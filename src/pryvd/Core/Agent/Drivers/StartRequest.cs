@@ -171,6 +171,9 @@ public sealed record ContainerNetwork(
     /// <inheritdoc cref="ProcessSpec.Mtu"/>
     public int Mtu { get; init; }
 
+    /// <summary>Whether the instance has an internal service, so that the firewall must know the name of a new bridge.</summary>
+    internal bool HasInternal { get; init; }
+
     /// <summary>The node's StatsD port, to which the guard relays the container's metrics, or 0.</summary>
     internal int StatsdPort { get; init; }
 

@@ -143,6 +143,15 @@ public sealed record AlertCode(
         "pryvd network status"
     );
 
+    internal static readonly AlertCode ProjectExposed = Register(
+        "project_exposed",
+        NoticeKind.Cluster,
+        AlertSeverity.Warning,
+        "A compose project keeps ports open that a new project would close, until a person agrees to close them.",
+        "Other projects or strangers may be able to connect to {name}.",
+        "pryvd up --help"
+    );
+
     public static readonly AlertCode HostShared = Register(
         "host_shared",
         NoticeKind.Cluster,

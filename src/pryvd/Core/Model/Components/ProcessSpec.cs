@@ -99,7 +99,16 @@ public abstract record ProcessSpec
     /// </summary>
     public IReadOnlyList<string> Networks { get; init; } = [];
 
-    /// <summary>Other namespaces whose containers may connect to this process. A name may end with <c>*</c>.</summary>
+    /// <summary>Whether only the containers that share one of its networks may connect to this container, as in compose.</summary>
+    public bool IsIsolated { get; init; }
+
+    /// <summary>The networks that lead nowhere else. An isolated container that has no other one reaches only their members.</summary>
+    public IReadOnlyList<string> InternalNetworks { get; init; } = [];
+
+    /// <summary>
+    /// Namespaces whose containers may connect to this process, and projects as <c>project/NAME</c>. A namespace may end with
+    /// <c>*</c>.
+    /// </summary>
     public IReadOnlyList<string> AllowFrom { get; init; } = [];
 
     /// <summary>

@@ -5,7 +5,13 @@ namespace Pryvd.Model.Components;
 /// <summary>Validation of the component file keys that configure the private network.</summary>
 public static partial class SpecRules
 {
+    /// <summary>Starts an entry of <c>allow_from</c> that names a project of the same namespace.</summary>
+    internal const string ProjectPrefix = "project/";
+
     private const int MaxNetworks = 32;
+
+    /// <summary>An isolated service also lists the networks of its own project.</summary>
+    private const int MaxIsolatedNetworks = 256;
 
     private static IEnumerable<SpecError> PrivateNetworkKeys(ComponentSpec spec)
     {
@@ -31,12 +37,22 @@ public static partial class SpecRules
         foreach (var process in spec.ProcessSpecs)
         {
             var path = spec.Parts.Count > 0 ? $"parts.{process.Name}.networks" : "networks";
-            if (process.Networks.Count > MaxNetworks)
+            var limit = process.IsIsolated ? MaxIsolatedNetworks : MaxNetworks;
+            var count = Math.Max(process.Networks.Count, process.InternalNetworks.Count);
+            if (count > limit)
             {
-                yield return TooMany(path, process.Networks.Count, MaxNetworks);
+                yield return TooMany(path, count, limit);
             }
 
-            if (process.Networks.FirstOrDefault(name => !Names.IsName(name)) is { } invalid)
+            if (process.IsIsolated && process is not { Image: not null, Network: "" })
+            {
+                yield return new SpecError(
+                    $"parts.{process.Name}.isolated",
+                    "only a container with a network of its own can be isolated; remove 'isolated' or 'network'"
+                );
+            }
+
+            if (process.Networks.Concat(process.InternalNetworks).FirstOrDefault(name => !Names.IsName(name)) is { } invalid)
             {
                 yield return new SpecError(
                     path,
@@ -44,7 +60,7 @@ public static partial class SpecRules
                 );
             }
 
-            if (process.AllowFrom.FirstOrDefault(name => !NamespaceName.IsPattern(name)) is { } unknown)
+            if (process.AllowFrom.FirstOrDefault(name => !NamespaceName.IsPattern(name) && !IsProjectEntry(name)) is { } unknown)
             {
                 yield return new SpecError(
                     spec.Parts.Count > 0 ? $"parts.{process.Name}.allow_from" : "allow_from",
@@ -53,6 +69,9 @@ public static partial class SpecRules
             }
         }
     }
+
+    private static bool IsProjectEntry(string entry) =>
+        entry.StartsWith(ProjectPrefix, StringComparison.Ordinal) && IsComponentName(entry[ProjectPrefix.Length..]);
 
     private static string? ValidateExposure(ComponentSpec spec, PortSpec port)
     {

@@ -802,12 +802,32 @@ internal static class SpecFields
             )
             .Add(
                 "allow_from",
-                Codecs.WordList("a list of namespaces"),
+                Codecs.WordList("a list of namespaces and projects", unreleasedPrefix: SpecRules.ProjectPrefix),
                 s => s.AllowFrom,
                 (s, names) => s with { AllowFrom = names },
-                "other namespaces that may connect, such as `[staging, pr-*]`, [see namespaces.md](namespaces.md#network)",
+                "other namespaces that may connect, such as `[staging, pr-*]`, and other projects, such as `project/blog`, "
+                    + "[see network.md](network.md#who-reaches-a-service)",
                 isHotReloadable: true,
                 isReleased: true
+            )
+            .Add(
+                "isolated",
+                Codecs.Flag,
+                s => s.IsIsolated,
+                (s, isIsolated) => s with { IsIsolated = isIsolated },
+                "for a container: whether other containers need one of its `networks` to connect, as in compose, "
+                    + "[see network.md](network.md#who-reaches-a-service)",
+                isHotReloadable: true,
+                scope: KeyScope.Part
+            )
+            .Add(
+                "internal_networks",
+                Codecs.WordList("a list of names"),
+                s => s.InternalNetworks,
+                (s, names) => s with { InternalNetworks = names },
+                "those of its `networks` that do not lead to the outside, [see network.md](network.md#who-reaches-a-service)",
+                isHotReloadable: true,
+                scope: KeyScope.Part
             );
     }
 

@@ -76,6 +76,7 @@ internal static class GuardMessages
             Addresses = { network.Addresses.ToDictionary() },
             Range = network.Range,
             Mtu = network.Mtu,
+            HasInternal = network.HasInternal,
             StatsdPort = network.StatsdPort,
             Copies = { network.Copies.ToDictionary() },
             Ports =

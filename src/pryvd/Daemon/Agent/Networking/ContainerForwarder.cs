@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Net;
 using System.Security.Cryptography;
 using System.Text;
 using System.Threading.Channels;
@@ -19,7 +18,7 @@ namespace Pryvd.Agent.Networking;
 /// Applies each <see cref="InstanceForwarding"/> to the containers and the ports of this node. The rules stay in place when the
 /// daemon stops. Does nothing on a node whose parts have one container each and publish no UDP port.
 /// </summary>
-/// <param name="changed">Called when <see cref="Serving"/> may have changed.</param>
+/// <param name="changed">Called when <see cref="Serving"/> or <see cref="FindOneOff"/> may have changed.</param>
 internal sealed class ContainerForwarder(ClusterSession session, NetworkTools tools, Func<Engine> engine, Action changed)
 {
     private const string ProblemKey = "forwarding";
@@ -63,7 +62,15 @@ internal sealed class ContainerForwarder(ClusterSession session, NetworkTools to
     {
         _request = request;
         _requested.Writer.TryWrite(true);
+        if (request.Processes.Any(process => process.Assignment.IsOneOff))
+        {
+            changed();
+        }
     }
+
+    /// <summary>Returns the service of the one-off container with this process, or null.</summary>
+    public ProcessSpec? FindOneOff(int pid) =>
+        _request?.Processes.FirstOrDefault(process => process.Pid == pid && process.Assignment.IsOneOff)?.Assignment.Spec;
 
     /// <exception cref="IOException">The container has not been listed yet.</exception>
     public string AddressOf(int pid) =>
@@ -108,21 +115,9 @@ internal sealed class ContainerForwarder(ClusterSession session, NetworkTools to
         || process.Assignment.Spec.Ports.Any(port => port.Protocol != PortProtocol.Tcp);
 
     /// <summary>Podman lets packets from the loopback address onto its bridges. Docker runs a proxy process instead.</summary>
-    private static bool RoutesLoopback(ServiceContainer container)
-    {
-        // The kernel prints each address as a number in the machine's byte order.
-        static uint Number(string digits) => uint.Parse(digits, NumberStyles.HexNumber, CultureInfo.InvariantCulture);
-        var address = BitConverter.ToUInt32(IPAddress.Parse($"{container.Address}").GetAddressBytes());
-        var route = File.ReadLines("/proc/net/route")
-            .Skip(1)
-            .Select(line => line.Split('\t'))
-            .Select(fields => (Interface: fields[0], Destination: Number(fields[1]), Mask: Number(fields[7])))
-            .Where(item => (address & item.Mask) == item.Destination)
-            .OrderBy(item => uint.PopCount(item.Mask))
-            .LastOrDefault();
-        return route.Interface is { } bridge
-            && File.ReadAllText($"/proc/sys/net/ipv4/conf/{bridge}/route_localnet").StartsWith('1');
-    }
+    private static bool RoutesLoopback(ServiceContainer container) =>
+        new KernelRoutes().BridgeOf(container.Endpoint) is { } bridge
+        && File.ReadAllText($"/proc/sys/net/ipv4/conf/{bridge}/route_localnet").StartsWith('1');
 
     private static string Text(int number) => number.ToString(CultureInfo.InvariantCulture);
 

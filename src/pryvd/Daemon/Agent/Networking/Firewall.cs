@@ -23,6 +23,10 @@ internal sealed class Firewall(NetworkTools tools)
     private const int ListingBudget = 100;
 
     private (long At, TimeSpan Duration) _lastListing;
+    private volatile string _bridgeProblem = "";
+
+    /// <summary>Why the rules between the containers of an instance are not loaded, or an empty string.</summary>
+    public string BridgeProblem => _bridgeProblem;
 
     /// <summary>
     /// Loads the whole nftables table, or only the changes if an earlier version of the table is already loaded.
@@ -34,6 +38,22 @@ internal sealed class Firewall(NetworkTools tools)
         {
             await tools.RunAsync(["nft", "-f", "-"], cancel, script);
         }
+
+        if (current?.BridgeScript != plan.BridgeScript || _bridgeProblem.Length > 0)
+        {
+            await LoadBridgeRulesAsync(plan.BridgeScript, cancel);
+        }
+    }
+
+    /// <summary>A kernel without nftables for bridges must not take the rest of the network down.</summary>
+    private async Task LoadBridgeRulesAsync(string script, CancellationToken cancel)
+    {
+        var (_, error) = await tools.TryAsync(["nft", "-f", "-"], cancel, script.Length > 0 ? script : BridgeRules.Removal);
+        _bridgeProblem =
+            error is null || script.Length == 0
+                ? ""
+                : $"services of one project reach each other without a common network, because nft failed ({error}); it needs a "
+                    + "kernel with CONFIG_NF_TABLES_BRIDGE";
     }
 
     /// <summary>
@@ -89,6 +109,7 @@ internal sealed class Firewall(NetworkTools tools)
     public async Task RemoveAsync(string range, CancellationToken cancel)
     {
         await tools.RunAsync(["nft", "-f", "-"], cancel, Ruleset.Removal);
+        await LoadBridgeRulesAsync("", cancel);
         if (range.Length > 0 && NetworkTools.Find("iptables") is not null)
         {
             // A failure is ignored. The command fails if Docker is not installed, and then there is no rule to remove.

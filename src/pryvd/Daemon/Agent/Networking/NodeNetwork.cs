@@ -119,10 +119,15 @@ internal sealed partial class NodeNetwork : IDisposable
     }
 
     private string Problem =>
-        new[] { _error, _keyReporter.Rejection, _hostsError, _dockerError, _engineFirewall.Problem }.FirstOrDefault(
-            text => text.Length > 0,
-            ""
-        );
+        new[]
+        {
+            _error,
+            _keyReporter.Rejection,
+            _hostsError,
+            _dockerError,
+            _engineFirewall.Problem,
+            _plan is null ? "" : _firewall.BridgeProblem,
+        }.FirstOrDefault(text => text.Length > 0, "");
 
     /// <summary>Whether the tunnel is not up yet, and no attempt to set it up has failed.</summary>
     private bool IsSettingUp => _plan is null && _error.Length == 0;
@@ -226,10 +231,18 @@ internal sealed partial class NodeNetwork : IDisposable
         }
 
         await WaitUntilReadyAsync(view, cancel);
-        if (!IsProtected(view.Position.Index) && NamespaceName.IsQualified(request.Instance.Component))
+        var hasInternal =
+            view.State.Running.Components.GetValueOrDefault(request.Instance.Component)?.Spec is { } spec
+            && new NetworkMembers(view.State).ClientsIn(spec).Any(service => service.IsInternal);
+        if (hasInternal && request.Container is { Network: { } network } container)
+        {
+            request = request with { Container = container with { Network = network with { HasInternal = true } } };
+        }
+
+        if (!IsProtected(view.Position.Index) && (hasInternal || NamespaceName.IsQualified(request.Instance.Component)))
         {
             throw new DriverException(
-                "The instance was not started, because this node has not loaded the firewall rules that isolate its namespace. "
+                "The instance was not started, because this node has not loaded the firewall rules that isolate it. "
                     + "See 'pryvd network status'."
             );
         }
@@ -640,11 +653,25 @@ internal sealed partial class NodeNetwork : IDisposable
         return new LocalNetwork(Self, Ipv4.Parse(_bind()))
         {
             Containers = _containers.Addresses,
+            Attached = ReadAttached(),
             Serving = Forwarder.Serving,
             Bridges = [.. Tunnel.InterfaceNames().Where(name => EngineBridge().IsMatch(name))],
             Down = _down,
             Departed = [.. _departed.Keys],
         };
+    }
+
+    private List<LocalContainer> ReadAttached()
+    {
+        var routes = new KernelRoutes();
+        return
+        [
+            .. from container in _containers.Running
+            where container.Endpoint is not null
+            let bridge = routes.BridgeOf(container.Endpoint!)
+            where bridge is not null
+            select new LocalContainer(container.Instance, container.Endpoint!, bridge, Forwarder.FindOneOff(container.Pid)),
+        ];
     }
 
     private static bool HasSamePorts(Assignment old, Assignment? now) =>
@@ -654,6 +681,12 @@ internal sealed partial class NodeNetwork : IDisposable
     /// Includes the bridges of isolated clones. With CNI the node has no route to them, so the traffic between their containers
     /// would be dropped as if it came from outside. The clones have their own firewall table.
     /// </summary>
-    [GeneratedRegex(@"^(docker\d+|br-[0-9a-f]{12}|podman\d+|cni-podman\d+|" + InstanceNetwork.IsolatedBridgePrefix + @"\w+)$")]
+    [GeneratedRegex(
+        @"^(docker\d+|br-[0-9a-f]{12}|podman\d+|cni-podman\d+|"
+            + NamespaceBridge.InternalPrefix
+            + @"[\w-]+|"
+            + InstanceNetwork.IsolatedBridgePrefix
+            + @"\w+)$"
+    )]
     private static partial Regex EngineBridge();
 }

@@ -87,12 +87,13 @@ internal static class RunningContainers
         {
             WorkingFolder = Text(found, "Config", "WorkingDir"),
             User = Text(found, "Config", "User"),
-            Endpoint = address is { } own ? EndpointOf(found, own, network.GetProperty("IPPrefixLen").GetInt32()) : null,
+            Endpoint = address is { } own ? EndpointOf(found, own, network) : null,
         };
     }
 
-    private static ContainerEndpoint EndpointOf(JsonElement container, Ipv4 address, int prefixBits)
+    private static ContainerEndpoint EndpointOf(JsonElement container, Ipv4 address, JsonElement network)
     {
+        var prefixBits = network.GetProperty("IPPrefixLen").GetInt32();
         var hosts =
             from entry in ItemsOf(Find(container, "HostConfig", "ExtraHosts"))
             let fields = Text(entry).Split(':', 2)
@@ -104,7 +105,11 @@ internal static class RunningContainers
             let fields = port.Name.Split('/')
             from binding in ItemsOf(port.Value)
             select new PortBinding(fields[^1], Text(binding, "HostIp"), Number(Text(binding, "HostPort")), Number(fields[0]));
-        return new ContainerEndpoint(address, prefixBits, hosts.ToLookup(host => host.Name, host => host.Address), [.. ports]);
+        return new ContainerEndpoint(address, prefixBits, hosts.ToLookup(host => host.Name, host => host.Address), [.. ports])
+        {
+            Gateway = Ipv4.Parse(Text(network, "Gateway")),
+            Mac = Text(network, "MacAddress"),
+        };
     }
 
     private static int Number(string text) => int.TryParse(text, CultureInfo.InvariantCulture, out var number) ? number : 0;
