@@ -258,6 +258,7 @@ def all_jobs(is_soak: bool = False) -> Iterator[Job]:
     if is_soak:
         yield Job("mirror-planted", "tests/mirror/planted.py", after=(PACKAGES.name,))
         yield Job("copies", f"{PACKAGED}; make e2e-copies MADE=1", after=(PACKAGES.name, DISTRIBUTIONS.name))
+        yield Job("proxy", f"{PACKAGED}; make e2e-proxy MADE=1", after=(PACKAGES.name, DISTRIBUTIONS.name))
         yield from daemon_jobs(groups)
         yield mutation_job(ALL_MUTATIONS, PACKAGES, OLD_PACKAGE, QUICK_PACKAGE)
         yield from slow_jobs({})
