@@ -35,7 +35,8 @@ def main() -> None:
         random.seed(options.seed)
         for name in options.sequences:
             try:
-                SEQUENCES[name](Pair(name, reference, nodes))
+                # An edit of a mounted file is an update for pryvd, which gives the service a new container.
+                SEQUENCES[name](Pair(name, reference, nodes, compares_own_files=SEQUENCES[name] in sequences.ALL))
             except AssertionError:
                 traceback.print_exc()
                 failed.append(name)

@@ -69,6 +69,7 @@ def ghost(pair: Pair) -> None:
     tool = {"image": f"{HOST}/app:2", "profiles": ["setup"], "volumes": ["files:/data"], "depends_on": ["db"]}
     install(pair, login=tool, analytics=service("analytics", "1", "files", profiles=["analytics"]))
     pair.run("compose run --rm login")
+    pair.forget_own_files()
     pair.run("compose --profile analytics up -d")
     pair.write(".env", "WEB=changed\nANALYTICS=changed\n")
     pair.run("compose up -d")
@@ -145,6 +146,16 @@ def files(pair: Pair) -> None:
     pair.run("compose up -d", code=1)
 
 
+def kept(pair: Pair) -> None:
+    """Each comparison writes into the containers, so it shows which commands keep their own files."""
+    install(pair)
+    pair.run("compose up -d")
+    for line in ("restart", "stop web", "start web", "stop", "up -d", "up -d --force-recreate web", "down web", "up -d", "down", "up -d"):
+        pair.run(f"compose {line}")
+    pair.run("compose stop web && compose up -d --force-recreate web")
+    pair.run("WEB=changed compose up -d")
+
+
 def shuffled(pair: Pair) -> None:
     """Random commands and edits. 'start' and 'restart' are compared only while docker compose has the containers."""
     names = ["db", "web", "worker"]
@@ -180,6 +191,7 @@ def failover(pair: Pair) -> None:
         lab.run(*docker(pair.pryvd.running[0]), "pull", f"{HOST}/app:failover")
         pair.run("compose up -d")
     pair.run("compose stop worker && compose run --rm web sh -c 'migrate before && busybox sync'")
+    pair.forget_own_files()
     pair.pryvd.cut_home()
     pair.compare(seconds=120)
     pair.run("compose pull web && compose run --rm web migrate after")
@@ -365,4 +377,4 @@ def roles(pair: Pair) -> None:
     assert "hush" not in pair.pryvd.shell("pryvd audit -o json").stdout
 
 
-ALL = (files, mastodon, synapse, zulip, ghost, plausible, immich, profiles, shuffled, regret, streams, bare, options, scaled, built, login, roles, safeguards, failover)
+ALL = (files, mastodon, synapse, zulip, ghost, plausible, immich, profiles, kept, shuffled, regret, streams, bare, options, scaled, built, login, roles, safeguards, failover)

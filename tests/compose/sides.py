@@ -70,6 +70,9 @@ class Side:
         self.project, self.machines = project, machines
         self.folder = Path.cwd() / type(self).__name__ / project
         self.folder.mkdir(parents=True)
+        # A file outside the volumes, which gets a line after each comparison.
+        self.own_file = "own"
+        self.own_paths: list[Path] = []
 
     @property
     def running(self) -> list[lab.Machine]:
@@ -91,8 +94,9 @@ class Side:
         return sum(len(lab.run(*docker(machine), "ps", "-q", f"--filter=name={self.project}-.*{service}").split()) for machine in self.running)
 
     def containers(self) -> dict[str, dict[str, object]]:
-        """Returns the image, the environment and the files in /data of each running service."""
-        found = {}
+        """Returns the image, the environment, the files in /data and the own file of each running service."""
+        found: dict[str, dict[str, object]] = {}
+        self.own_paths = []
         for machine in self.running:
             ids = lab.run(*docker(machine), "ps", "-q").split()
             for container in json.loads(lab.attempt(*docker(machine), "inspect", *ids).stdout or "[]"):
@@ -100,8 +104,23 @@ class Side:
                     variables = sorted(line for line in container["Config"]["Env"] if not line.startswith(OWN_VARIABLES))
                     data = next(mount["Source"] for mount in container["Mounts"] if mount["Destination"] == "/data")
                     files = Path(f"/proc/{machine.pid}/root{data}").glob("*")
-                    found[service] = {"image": container["Image"], "variables": variables, "files": {file.name: read(file) for file in files}}
+                    own = Path(f"/proc/{machine.pid}/root/proc/{container['State']['Pid']}/root/etc/{self.own_file}")
+                    self.own_paths.append(own)
+                    found[service] = {"image": container["Image"], "variables": variables, "files": {file.name: read(file) for file in files}, "own": read_own(own)}
         return found
+
+    def write_own_files(self, line: str) -> None:
+        """Writes into the containers that were listed last."""
+        for path in self.own_paths:
+            with path.open("a") as file:
+                print(line, file=file)
+
+
+def read_own(file: Path) -> list[str]:
+    try:
+        return file.read_text().split()
+    except (FileNotFoundError, ProcessLookupError):
+        return []
 
 
 def read(file: Path) -> list[str]:
@@ -143,8 +162,14 @@ class Pryvd(Side):
 
 
 class Pair:
-    def __init__(self, project: str, reference: lab.Machine, nodes: list[lab.Machine]) -> None:
+    def __init__(self, project: str, reference: lab.Machine, nodes: list[lab.Machine], compares_own_files: bool = False) -> None:
+        self.compares_own_files = compares_own_files
         self.docker, self.pryvd = Docker(project, [reference]), Pryvd(project, list(nodes))
+        self.comparisons = 0
+
+    def forget_own_files(self) -> None:
+        """Precedes a step for which the manual says that only one side gets new containers."""
+        self.docker.own_file = self.pryvd.own_file = f"own{self.comparisons}"
 
     def use_laptop_engine(self) -> None:
         """Gives pryvd's command line an engine that is not that of a node."""
@@ -169,6 +194,7 @@ class Pair:
 
     def only_pryvd(self, line: str, code: int = 0, says: str = "") -> None:
         lab.say(f"{self.pryvd.project}: {line}")
+        self.forget_own_files()
         result = self.pryvd.shell(line)
         assert result.returncode == code and says in result.stdout + result.stderr, result
 
@@ -177,3 +203,6 @@ class Pair:
         while (expected := self.docker.containers()) != (actual := self.pryvd.containers()):
             assert time.monotonic() < deadline, f"docker compose has {expected}\npryvd has {actual}"
             time.sleep(0.3)
+        self.comparisons += 1
+        for side in (self.docker, self.pryvd) if self.compares_own_files else ():
+            side.write_own_files(str(self.comparisons))

@@ -70,7 +70,7 @@ class GoingDown(OnMachines):
         machine.boot()
         engine.allow(machine)
         lab.until("it runs again", lambda: database.is_routed(machine), patience=60)
-        self.assertEqual(1, len(machine.run("podman", "ps", "--all", "--quiet").stdout.split()), "the container of the previous run is removed")
+        self.assertEqual(1, len(machine.run("podman", "ps", "--all", "--quiet").stdout.split()), "the instance has one container")
         self.assertIn("its machine is shutting down", machine.pryvd("event", "list").stdout)
 
 

@@ -52,7 +52,8 @@ internal sealed record GuardFolder(string Path)
     public string EnvironmentOf(RunKey run) => System.IO.Path.Combine(UnitsPath, run.FileName);
 
     /// <summary>The file that records how much of a container's output has been copied to the log.</summary>
-    public LogPosition PositionOf(RunKey run) => new(System.IO.Path.Combine(ContainersPath, run.FileName), TimeProvider.System);
+    /// <param name="name">The file name of the run, or the name of a kept container.</param>
+    public LogPosition PositionOf(string name) => new(System.IO.Path.Combine(ContainersPath, name), TimeProvider.System);
 
     public IEnumerable<string> EnvironmentFiles() => Directory.EnumerateFiles(UnitsPath);
 

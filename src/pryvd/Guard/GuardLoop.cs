@@ -117,6 +117,7 @@ internal sealed class GuardLoop(
         log.RunGuarded("stopping instances before their leases expire", runs.StopExpiring);
         log.RunGuarded("cleaning up leftover processes of instances", runs.ProcessStops);
         log.RunGuarded("killing stray processes", runs.KillStrays);
+        log.RunGuarded("removing containers", runs.RemoveDiscarded);
         log.RunGuarded("saving process records", runs.SaveUnsaved);
     }
 

@@ -63,6 +63,16 @@ internal sealed class Run(RunKey key, GuardRecord record, RunFile file)
     /// <summary>Supervises the container. Null if the program does not run in a container.</summary>
     public ContainerSupervisor? Supervisor { get; set; }
 
+    /// <summary>Whether the container outlives this run, and has not been removed yet.</summary>
+    public bool IsKept => Record.Run.Kept.Length > 0;
+
+    public bool IsBeingRemoved { get; set; }
+
+    public int FailedRemovals { get; set; }
+
+    /// <summary>The earliest time for the next attempt to remove a kept container.</summary>
+    public long RemoveAtBootMs { get; set; }
+
     /// <summary>Why the container's main process was killed, if it was: its lease or its grace period expired.</summary>
     public FenceCause Killed { get; set; }
 

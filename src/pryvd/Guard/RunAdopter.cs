@@ -132,7 +132,9 @@ internal sealed class RunAdopter(GuardFolder folder, Runs runs, GuardLog log)
             return;
         }
 
-        foreach (var (pid, _) in ProcessTable.WithVariable(Runs.MarkerVariable, new HashSet<string> { runs.MarkerOf(key) }))
+        foreach (
+            var (pid, _) in ProcessTable.WithVariable(Runs.MarkerVariable, new HashSet<string> { runs.MarkerOf(key, record) })
+        )
         {
             if (ProcessTable.Find(pid) is { } process && process.Session == pid)
             {

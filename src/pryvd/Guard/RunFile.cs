@@ -7,8 +7,8 @@ namespace Pryvd.Guard;
 
 /// <summary>
 /// The file in which the guard process stores its record of one started program. The file has a fixed size and is overwritten in
-/// place, so a full disk cannot cause an exit code to be lost. The file is not flushed, because a power failure also ends the
-/// program.
+/// place, so a full disk cannot cause an exit code to be lost. The file is flushed only for a kept container, because
+/// nothing else outlasts a power failure.
 /// </summary>
 internal sealed class RunFile
 {
@@ -43,6 +43,9 @@ internal sealed class RunFile
 
     /// <exception cref="IOException">The record could not be written.</exception>
     public void Write(GuardRecord record) => WriteRecord(record, FileMode.OpenOrCreate);
+
+    /// <exception cref="IOException">The record could not be flushed.</exception>
+    public void Flush() => Hosting.DurableFile.Flush(_path);
 
     public void Delete() => File.Delete(_path);
 

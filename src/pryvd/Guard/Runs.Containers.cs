@@ -47,16 +47,18 @@ internal sealed partial class Runs
             run.Record.Run.Container = UnitNames.For(folder).Container(run.Key.Instance) + suffix;
             run.Record.Run.Engine = request.Engine;
             run.Record.StatsdPort = request.Network?.StatsdPort ?? 0;
+            (run.Record.Run.Kept, run.Record.IsReusable) = (request.Keep, request.Keep.Length > 0);
             request.Network?.Alternates.Add(AlternatesFor(run));
             Save(run);
             var previous = OtherRunsOf(run).Where(other => !other.IsAlive).Select(other => other.Supervisor);
-            var supervisor = CreateSupervisor(run, request.Attached ? new ContainerAttachment() : null);
+            output.Open(run.Logs);
+            var supervisor = CreateSupervisor(run, request.Attached ? new ContainerAttachment() : null, FindPredecessor(run));
             if (request.Order.OverlapLogFolder.Length > 0)
             {
                 supervisor.Log.BeginOverlap(request.Order.OverlapLogFolder);
             }
 
-            supervisor.Start(request, MarkerOf(run.Key), [.. previous.OfType<ContainerSupervisor>()]);
+            supervisor.Start(request, MarkerOf(run.Key, run.Record), [.. previous.OfType<ContainerSupervisor>()]);
             return 0;
         });
 
@@ -87,6 +89,7 @@ internal sealed partial class Runs
     public void ContainerFailed(Run run, string reason)
     {
         run.Supervisor?.Container.Attachment?.Fail(reason);
+        run.Record.IsDiscarded |= run.Supervisor is { Container.IsReused: false };
         ReleaseContainerOutput(run);
         End(
             run,
@@ -112,7 +115,10 @@ internal sealed partial class Runs
     {
         ContainerProcessExited(run);
         ReleaseContainerOutput(run);
-        End(run, RunEnds.Create(run, state?.Exit, run.Killed, run.EndedBootMs, state?.IsOutOfMemory == true));
+
+        // podman keeps reporting that a container ran out of memory in an earlier run.
+        var isOutOfMemory = state is { IsOutOfMemory: true } && !(run.Record.IsReusable && state.ExitCode == 0);
+        End(run, RunEnds.Create(run, state?.Exit, run.Killed, run.EndedBootMs, isOutOfMemory));
     }
 
     /// <summary>Returns the instance's container, for running commands in it.</summary>
@@ -140,7 +146,7 @@ internal sealed partial class Runs
     /// </summary>
     public void ContainerRemoved(Run run)
     {
-        if (!Alive.Any(other => other.Key.Instance.Parent == run.Key.Instance.Parent))
+        if (!_runs.Values.Any(other => (other.IsAlive || other.IsKept) && other.Key.Instance.Parent == run.Key.Instance.Parent))
         {
             run.Supervisor?.LeaveNetwork();
         }
@@ -162,7 +168,7 @@ internal sealed partial class Runs
             .Where(other => other.Record.Run.Slot == GuardSlot.Alternate)
             .Select(other => other.Key.Part);
 
-    private ContainerSupervisor CreateSupervisor(Run run, ContainerAttachment? attachment = null)
+    private ContainerSupervisor CreateSupervisor(Run run, ContainerAttachment? attachment = null, Run? predecessor = null)
     {
         if (run.Record.Run.Slot == GuardSlot.None)
         {
@@ -173,13 +179,17 @@ internal sealed partial class Runs
         var container = new Container(new Engine(run.Record.Run.Engine), run.Record.Run.Container, _marker, network)
         {
             Attachment = attachment,
+            IsReused = predecessor is not null,
         };
+
+        // The predecessor may not have saved its position yet.
+        var position = predecessor?.Supervisor?.Log.Position
+            ?? folder.PositionOf(run.Record.IsReusable ? run.Record.Run.Container : run.Key.FileName).Load();
         run.Record.Run.Trouble = "";
-        output.Open(run.Logs);
         return run.Supervisor = new ContainerSupervisor(
             run,
             container,
-            new ContainerLog(container, run.Logs, folder.PositionOf(run.Key).Load(), output),
+            new ContainerLog(container, run.Logs, position, output),
             this,
             Inbox,
             log
@@ -191,12 +201,19 @@ internal sealed partial class Runs
         run.Record.Run.Trouble = "";
         OtherRunsOf(run).ToList().ForEach(other => other.Supervisor?.Log.EndOverlap());
         output.Close(run.Logs);
-        folder.PositionOf(run.Key).Delete();
+        folder.PositionOf(run.Key.FileName).Delete();
     }
 
     private void AdoptContainer(Run run)
     {
+        output.Open(run.Logs);
         var supervisor = CreateSupervisor(run);
+        if (run.IsKept && run.Record.BootId != ProcessTable.BootId)
+        {
+            ContainerEnded(run, state: null);
+            return;
+        }
+
         if (run.Record.BootId != ProcessTable.BootId || run.Record.Run.Pid == 0)
         {
             supervisor.Discard();

@@ -39,7 +39,7 @@ internal sealed partial class Runs
     {
         bool Blocks(Run run) =>
             run.Key.Run > key.Run || (run.IsAlive && (request.Slot == GuardSlot.None || request.Slot == run.Record.Run.Slot));
-        if (_runs.Values.FirstOrDefault(run => run.Key.IsSameInstance(key) && Blocks(run)) is { } other)
+        if (All.FirstOrDefault(run => run.Key.IsSameInstance(key) && Blocks(run)) is { } other)
         {
             throw new GuardException(
                 other.IsAlive

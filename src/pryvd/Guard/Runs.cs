@@ -25,7 +25,7 @@ internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch d
     private readonly Strays _strays = new(log);
     private readonly string _marker = folder.GetOrCreateMarker();
 
-    public IEnumerable<Run> All => _runs.Values;
+    public IEnumerable<Run> All => _runs.Values.Where(run => !run.Record.IsForgotten);
 
     public IEnumerable<Run> Alive => _runs.Values.Where(r => r.IsAlive);
 
@@ -47,13 +47,16 @@ internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch d
                 return SaveRetryIntervalMs;
             }
 
-            return Alive.Min(run => run.LeaseStopBootMs) is { } stopAt
-                ? (int)Math.Clamp(stopAt - BootClock.NowMs(), 1, int.MaxValue)
-                : -1;
+            var times = Alive.Select(run => run.LeaseStopBootMs).Concat(AwaitingRemoval.Select(run => (long?)run.RemoveAtBootMs));
+            return times.Min() is { } dueAt ? (int)Math.Clamp(dueAt - BootClock.NowMs(), 1, int.MaxValue) : -1;
         }
     }
 
-    public string MarkerOf(RunKey run) => $"{MarkerVariable}={_marker}.{run.FileName}";
+    public string MarkerOf(RunKey run) => MarkerOf(run, Find(run)?.Record);
+
+    /// <summary>The environment of a container cannot change, so all runs in a kept container have the same marker.</summary>
+    public string MarkerOf(RunKey run, GuardRecord? record) =>
+        $"{MarkerVariable}={_marker}.{(record is { IsReusable: true } ? record.Run.Container : run.FileName)}";
 
     /// <summary>Starts an instance's program, or returns the existing record for a repeated request.</summary>
     /// <exception cref="GuardException">The program could not be started; no process or record remains.</exception>
@@ -177,7 +180,12 @@ internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch d
             throw new GuardException($"{key} is still running: stop it first.");
         }
 
-        if (_runs.Remove(key, out var run))
+        if (Find(key) is { IsKept: true } kept)
+        {
+            kept.Record.IsForgotten = true;
+            Discard(key);
+        }
+        else if (_runs.Remove(key, out var run))
         {
             run.File.Delete();
         }

@@ -60,6 +60,8 @@ internal sealed class ShopCluster
     /// <summary>The configuration of every image in a file.</summary>
     public Pryv.V1.ImageConfig? Image { get; set; }
 
+    public Func<string, string> ArchitectureOf { get; set; } = _ => "";
+
     public ComponentSpec Read(string yaml, string space = "")
     {
         var file = new Pryv.V1.ComponentFile
@@ -77,6 +79,7 @@ internal sealed class ShopCluster
                 Size = 1,
                 ImageId = $"sha256:{hash}",
                 Config = Image,
+                Architecture = ArchitectureOf(image),
             };
         }
 

@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using System.Text.Json;
 using Pryv.V1;
 using Pryvd.Agent.Images;
 using Pryvd.Cli.Folders;
@@ -237,6 +238,7 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
                 ImageId = named.IsImage ? ImageArchive.IdOf(path) : "",
                 StopSignal = named.IsImage ? ImageArchive.StopSignalOf(path) : "",
                 HealthCheck = named.IsImage ? ImageArchive.HealthCheckOf(path) : "",
+                Architecture = named.IsImage ? ImageArchive.ArchitectureOf(JsonElement.Parse(ImageArchive.ConfigOf(path))) : "",
             };
             if (named.IsImage && ImageCheck.FindDamage(path) is { } damage)
             {

@@ -28,6 +28,7 @@ internal sealed class ImageUpload(Call call, LocalEngine engine)
         content.StopSignal = image.StopSignal;
         content.HealthCheck = image.HealthCheck;
         content.Config = image.Config;
+        content.Architecture = image.Architecture;
         return content;
     }
 

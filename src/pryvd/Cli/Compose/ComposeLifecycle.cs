@@ -98,7 +98,11 @@ internal static class ComposeLifecycle
         var (services, yes, grace) = (Services(), Flags.Yes(), new StopTimeOption());
         var volumes = Flag("--volumes", "Delete the project with its volumes. This can be undone", "-v");
         var orphans = Flag("--remove-orphans", "Also stop the services that are no longer in the file, which is the default");
-        var verb = new Verb("down", "Stop the project. Its data, standby and backups stay", "pryvd compose down")
+        var verb = new Verb(
+            "down",
+            "Stop the project and remove its containers. Its data, standby and backups stay",
+            "pryvd compose down"
+        )
         {
             services,
             volumes,
@@ -129,7 +133,7 @@ internal static class ComposeLifecycle
                 var dependents = project
                     .Select()
                     .Where(service => project.Model.WithDependencies([service]).Intersect(named).Any());
-                return await StopAsync(noun, project, [.. named.Union(dependents)], grace);
+                return await StopAsync(noun, project, [.. named.Union(dependents)], grace, removes: true);
             }
 
             if (await FindAsync(project) is { } current)
@@ -218,7 +222,13 @@ internal static class ComposeLifecycle
         Print(project, "started", services);
     }
 
-    private static async Task<int> StopAsync(ComposeNoun noun, LocalProject project, string[] named, StopTimeOption grace)
+    private static async Task<int> StopAsync(
+        ComposeNoun noun,
+        LocalProject project,
+        string[] named,
+        StopTimeOption grace,
+        bool removes = false
+    )
     {
         var selected = project.Select(named);
         if (await FindAsync(project) is not { } current)
@@ -226,11 +236,13 @@ internal static class ComposeLifecycle
             return ExitCode.Done;
         }
 
-        await grace.ApplyAsync(
-            project,
-            current.Component,
-            named.Length > 0 ? selected : ProjectServices.NamesIn(current.Component)
-        );
+        var affected = named.Length > 0 ? selected : ProjectServices.NamesIn(current.Component);
+        await grace.ApplyAsync(project, current.Component, affected);
+        if (removes)
+        {
+            await ContainerDiscard.RunAsync(project.Call, current.Component, affected);
+        }
+
         if (named.Length == 0)
         {
             return await noun.ForwardAsync(project.Call, "component", "stop", project.Name, "--yes");

@@ -44,6 +44,11 @@ internal static class ComposeUp
             var named = Require(project, call.Optional(services));
             var all = call.Value(noDeps) ? named : project.Model.WithDependencies(named);
             var deployer = options.Read(Scaled(project, call.Value(scale) ?? [])) with { NoRecreate = call.Value(noRecreate) };
+            if (call.Value(recreate) && await project.Services.FindAsync() is { } current)
+            {
+                await ContainerDiscard.RunAsync(call, current.Component, named);
+            }
+
             var before = await deployer.DeployAsync(all, call.Value(noStart) ? [] : all);
             var code =
                 call.Value(recreate) && before is not null

@@ -24,7 +24,7 @@ internal static class ComposeArguments
             "kill|pause|unpause",
             "the cluster would treat that as a failure; use 'pryvd compose stop' and 'start', or 'exec SERVICE kill -HUP 1'"
         ),
-        ("rm", "stopped containers are always removed; 'pryvd compose stop' stops a service"),
+        ("rm", "'pryvd compose down SERVICE' stops a service and removes its container"),
         ("ls", "'pryvd ps' lists the services of all projects"),
         (
             "images",

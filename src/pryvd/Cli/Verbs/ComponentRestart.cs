@@ -25,6 +25,10 @@ internal static class ComponentRestart
             Description = "Do not wait for health after restarting a single instance or part, or with --all-at-once",
         };
         var force = ComponentChange.Force();
+        var recreate = new Option<bool>("--recreate")
+        {
+            Description = "Create the containers anew, without the files that they wrote outside their volumes",
+        };
         var yes = Flags.Yes();
         var shortForm = ComponentArguments.ShortForm();
         return new Verb(
@@ -41,11 +45,17 @@ internal static class ComponentRestart
             atOnce,
             shortForm,
             detach,
+            recreate,
             force,
             yes,
         }.WithAction(globals, async call =>
         {
             var name = await ComponentArguments.ResolveAsync(call, target, shortForm);
+            if (call.Value(recreate))
+            {
+                await ContainerDiscard.RunAsync(call, name);
+            }
+
             if (!name.Contains('/', StringComparison.Ordinal))
             {
                 await RestartComponent(call, name, call.Value(atOnce), call.Value(detach), call.Value(force), call.Value(yes));

@@ -52,6 +52,10 @@ internal static class NodeAdd
                 {
                     setup.AddProblem(node.Machine.Host, conflict);
                 }
+                else if (FindArchitectureWarning(node.Survey.Architecture, nodes.Nodes) is { } warning)
+                {
+                    Report.Note(call.Terminal, $"{node.Machine.Host} {warning}");
+                }
             }
 
             using (var member = call.Daemon.Address is { } address ? new RemoteMachine(address, call.Terminal, call.Stop) : null)
@@ -115,6 +119,20 @@ internal static class NodeAdd
         return role is null || role == known.Role
             ? null
             : $"the machine already is a node with the role {known.Role}. To change that, run 'pryvd leave' on that machine first.";
+    }
+
+    /// <param name="machine">The new machine's architecture, as uname prints it.</param>
+    internal static string? FindArchitectureWarning(string machine, IEnumerable<Node> nodes)
+    {
+        var own = Processor.NameOf(machine);
+        var other = nodes
+            .Where(node => node.State != "decommissioned")
+            .Select(node => node.Tags.GetValueOrDefault(Model.Architectures.Tag))
+            .FirstOrDefault(architecture => architecture is not null && architecture != own);
+        return other is null
+            ? null
+            : $"has {own} processors, and other nodes have {other}. An image runs on only one architecture, so the machine cannot "
+                + $"run the containers that are deployed for {other}, be their standby or take them over.";
     }
 
     private static async Task JoinAsync(Call call, MachineSetup setup, NewNode node, IEnumerable<HostAndPort> peers, string role)

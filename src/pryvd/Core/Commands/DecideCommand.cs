@@ -275,6 +275,7 @@ internal static partial class DecideCommand
             HomeJob = job,
             HomeFrom = role == InstanceRole.Follower ? 0 : from,
             Restart = 0,
+            DoneTasks = old?.DoneTasks ?? "",
             Release = Release(transaction, component, instance),
             VersionAssignedMs = AssignedAtMs(transaction, component),
             Ports = StandIns.RegularPorts(decision.Ports),

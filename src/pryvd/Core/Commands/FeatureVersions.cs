@@ -73,6 +73,7 @@ public static class FeatureVersions
     public const uint YieldingJobs = 9;
 
     // Release 0.10
+    internal const uint DoneTasks = 10;
     internal const uint BackupsAfterRemovals = 10;
     public const uint AcceptedAlerts = 10;
     internal const uint CheckTrials = 10;

@@ -102,6 +102,11 @@ internal static class StatusCommands
             transaction.Put(transaction.State.Running.Assignments.Find(instance)! with { HomeFrom = 0 });
         }
 
+        if (record.DoneTasks != assignment.DoneTasks)
+        {
+            transaction.Put(transaction.State.Running.Assignments.Find(instance)! with { DoneTasks = record.DoneTasks });
+        }
+
         RecordPassedTrial(transaction, instance);
         Put(transaction, assignment, record, state);
         foreach (var ended in record.EndedRuns)

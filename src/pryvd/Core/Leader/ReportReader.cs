@@ -191,6 +191,7 @@ internal static class ReportReader
         || recorded.Detail != status.Detail
         || recorded.Served.Text != status.Served
         || recorded.FailedParts != status.FailedParts
+        || assignment.DoneTasks != status.DoneTasks
         || status.EndedRuns.Any(ended => assignment.PartSchedules.GetValueOrDefault(ended.Part)?.Run == ended.Run)
         || recorded.SpecVersion != status.SpecVersion
         || recorded.Restart != status.Restart;

@@ -338,9 +338,12 @@ public sealed class MachineLoss(ClusterState state, IReadOnlyList<NodeId> voters
     private bool HasOtherNode(ComponentSpec member, NodeId? lost) =>
         CountWithout(CandidatesFor(member).ConvertAll(node => node.Id), lost) > 0;
 
+    private ILookup<string, string?> ArchitecturesInUse => field ??= Architectures.InUse(state);
+
     private List<Node> CandidatesFor(ComponentSpec member) =>
         [
             .. from node in state.Nodes.Active
+            where Architectures.FindObstacle(ArchitecturesInUse, node, member) is null
             where node is { State: NodeState.Ready, Cordoned: false, Role: not NodeRole.Witness } && node.Has(Duty.Worker)
             let slot = new NodeSlot(node, view: null, node.EffectiveTags, ineligibility: null)
             where member.Constraints.All(constraint => Tags.Meets(slot, constraint))

@@ -21,6 +21,7 @@ internal sealed class NodePool
     {
         _keys = [.. KeysOf(SpecsToPlace(input, sorted))];
         var toReboot = RollJob.FindNodesToReboot(input.State);
+        ArchitecturesInUse = Architectures.InUse(input.State);
         foreach (var node in input.State.Nodes.Active)
         {
             var view = input.View.Find(node.Id);
@@ -32,6 +33,7 @@ internal sealed class NodePool
             )
             {
                 AwaitsReboot = toReboot.Contains(node.Name),
+                ArchitecturesInUse = ArchitecturesInUse,
             };
         }
 
@@ -54,6 +56,9 @@ internal sealed class NodePool
             ClassOf(slot).Add(slot);
         }
     }
+
+    /// <inheritdoc cref="Architectures.InUse"/>
+    public ILookup<string, string?> ArchitecturesInUse { get; }
 
     /// <summary>All nodes, sorted by name.</summary>
     public IEnumerable<NodeSlot> All => _slots.Values;

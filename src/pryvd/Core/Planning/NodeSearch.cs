@@ -32,6 +32,7 @@ internal sealed class NodeSearch
                     Sites.KeyOf(component.Spec),
                     .. _nodeConstraints.Select(Tags.Text),
                     $"{component.Spec.Resources}",
+                    pool.ArchitecturesInUse.Count > 0 ? component.Name : "",
                     .. component.Spec.Ports.Select(port => $"{port.Fixed}"),
                 ]
         );

@@ -42,6 +42,9 @@ internal sealed class NodeSlot(Node node, NodeView? view, TagSet tags, string? i
     /// </summary>
     public NodeClass? Class { get; set; }
 
+    /// <inheritdoc cref="Architectures.InUse"/>
+    public ILookup<string, string?>? ArchitecturesInUse { get; init; }
+
     /// <summary>Whether a running roll will still reboot the node.</summary>
     public bool AwaitsReboot { get; init; }
 

@@ -16,12 +16,13 @@ internal static class Obstacle
     public static string? FindInTags(NodeSlot slot, ComponentSpec spec) =>
         spec.Constraints.FirstOrDefault(constraint => !Tags.Meets(slot, constraint)) is { } missed
             ? $"the node's tags do not meet '{Tags.Text(missed)}'"
-            : null;
+            : FindInArchitecture(slot, spec);
 
     /// <param name="current">The resources that the instance already has on the node.</param>
     public static string? FindInCapacity(NodeSlot slot, ComponentSpec spec, InstanceId instance, Resources current, int? parallel)
     {
-        if (slot.FindShortage(spec.Resources, current) is { } shortage)
+        // The search for a node tests the tags of whole groups of nodes, which do not reflect this rule.
+        if ((FindInArchitecture(slot, spec) ?? slot.FindShortage(spec.Resources, current)) is { } shortage)
         {
             return shortage;
         }
@@ -52,4 +53,7 @@ internal static class Obstacle
 
         return slot.Starting >= parallel ? $"the node is already starting {parallel} instances" : null;
     }
+
+    private static string? FindInArchitecture(NodeSlot slot, ComponentSpec spec) =>
+        slot.ArchitecturesInUse is { } inUse ? Model.Architectures.FindObstacle(inUse, slot.Node, spec) : null;
 }

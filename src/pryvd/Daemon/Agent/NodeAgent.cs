@@ -275,10 +275,13 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
             using var timeout = new CancellationTokenSource(StopAllTimeout);
             using var local = LocalStore.Open(host.Folder.LocalPath);
             var assignments = new MemoryFile(local).Read().Accepted;
-            foreach (var run in (await driver.ListAsync(timeout.Token)).Where(run => run.End is null))
+            var runs = await driver.ListAsync(timeout.Token);
+            foreach (var run in runs.Where(run => run.End is null))
             {
                 await StopRunAsync(run, assignments.GetValueOrDefault(run.Instance)?.Stop ?? StopPolicy.Default, timeout.Token);
             }
+
+            await Task.WhenAll(runs.Select(run => driver.DiscardAsync(run, timeout.Token)));
 
             await NodeNetwork.RemoveAsync(NetworkTools, CancellationToken.None);
             await ContainerForwarder.RemoveAsync(NetworkTools, CancellationToken.None);

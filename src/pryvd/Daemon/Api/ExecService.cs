@@ -78,6 +78,7 @@ internal sealed class ExecService(NodeHost host, AuditLog audit, ArtifactService
         request switch
         {
             { HasStopGraceMs: true } => $"a time to stop of {request.StopGraceMs} ms",
+            { DiscardsContainer: true } => "the removal of its container",
             { Data: { } data } => $"data {data.Action} {string.Join(' ', data.Folders)}",
             { Files: { } files } =>
                 $"cp ({files.Action} {Path.Join(files.Folder, files.Name)}), or else {string.Join(' ', request.Command)}",

@@ -132,7 +132,7 @@ internal sealed class NodeInfoReporter(
     /// </summary>
     private TagSet TagsOf(Node node)
     {
-        var tags = host.Tags;
+        var tags = With(host.Tags, TagSet.From([KeyValuePair.Create(Architectures.Tag, Hosting.Processor.Architecture)]));
         tags = !node.Has(Duty.Logs) && hasCollectedLogs() ? With(tags, Duties.RetainedLogsTag) : tags;
         tags = With(
             tags,

@@ -85,6 +85,22 @@ public sealed class StoredUsers(StateStore store)
         });
     }
 
+    /// <summary>Returns the log position at which the instance last lost a user, or an empty string.</summary>
+    internal string LastRemoval(InstanceId instance)
+    {
+        store.TryFlush();
+        var prefix = UserTombstoneRow.PrefixOf(instance);
+        return store.ReadRows(database =>
+        {
+            // The last row may be the one that combines the oldest removals.
+            using var rows = database.PrepareOnce(
+                "SELECT key, value FROM former_users WHERE key > ?1 AND key < ?2 ORDER BY key DESC LIMIT 2"
+            );
+            rows.Bind(1, prefix).Bind(2, prefix + UserRow.End);
+            return ReadRemoved(rows).Select(user => user.RemovedAt).Max(StringComparer.Ordinal) ?? "";
+        });
+    }
+
     /// <summary>
     /// Returns one record of the user's removal (a tombstone) for each instance that the user was removed from.
     /// </summary>

@@ -18,6 +18,18 @@ internal sealed class Container(Engine engine, string name, string guard = "", s
     private const int MaxAttempts = 10;
     private const int RetryDelayMs = 100;
 
+    /// <summary>Reasons for a failed start that would also stop a new container.</summary>
+    private static readonly string[] _nodeErrors =
+    [
+        "address already in use",
+        "port is already allocated",
+        "cannot assign requested address",
+        "no space left on device",
+        "mounting volume",
+        "source path does not exist",
+        "non running container",
+    ];
+
     private ContainerVolumes? _volumes;
     private ShellPool? _shells;
 
@@ -34,6 +46,12 @@ internal sealed class Container(Engine engine, string name, string guard = "", s
     /// <summary>Null unless the container's streams belong to a session.</summary>
     public ContainerAttachment? Attachment { get; init; }
 
+    /// <summary>
+    /// Whether this is the container of an earlier run. After a failed start it stays true only if that container certainly does
+    /// not run.
+    /// </summary>
+    public bool IsReused { get; set; }
+
     public ShellPool Shells => LazyInitializer.EnsureInitialized(ref _shells, () => new ShellPool(this));
 
     private ContainerVolumes Volumes => _volumes ??= new ContainerVolumes(engine, name);
@@ -41,7 +59,7 @@ internal sealed class Container(Engine engine, string name, string guard = "", s
     /// <summary>The path prefix of API requests for this container.</summary>
     public string Path => $"/containers/{_id ?? name}";
 
-    /// <summary>Creates and starts the container, after removing any earlier container with the same name.</summary>
+    /// <summary>Starts the kept container if it fits the request. Otherwise replaces any container with the same name.</summary>
     /// <param name="marker">The environment variable (NAME=VALUE) that marks all processes of this container.</param>
     /// <param name="isWanted">
     /// Returns whether the container may still start. The instance's lease may expire while the container engine creates the
@@ -62,21 +80,30 @@ internal sealed class Container(Engine engine, string name, string guard = "", s
         shared?.BeginJoin();
         try
         {
-            RemovePrevious(ContainerRequests.InstanceOf(request));
+            var kept = FindKept(ContainerRequests.InstanceOf(request));
+            var body = ContainerRequests.Json(WithProcessLimit(request), guard, marker, shared, network, name);
+            var fingerprint = ContainerFingerprint.Create(body, request);
+            if (kept is not null)
+            {
+                var fits = request.NeedsCurrentHosts
+                    ? kept.Fingerprint == fingerprint
+                    : kept.Fingerprint?.Settings == fingerprint.Settings;
+                if (fits && TryStartAgain(kept, isWanted) is { } pid)
+                {
+                    return pid;
+                }
+
+                RemovePrevious();
+            }
+
             Volumes.Create(request.Volumes);
             _id = engine
-                .Post(
-                    $"/containers/create?name={name}",
-                    ContainerRequests.Json(WithProcessLimit(request), guard, marker, shared, network, name)
-                )
+                .Post($"/containers/create?name={name}", request.Keep.Length > 0 ? fingerprint.AddTo(body) : body)
                 .GetProperty("Id")
                 .GetString();
             Attachment?.AwaitCommand(isWanted);
-            return isWanted()
-                ? StartCreated()
-                : throw new EngineException(
-                    "The instance was stopped, or its lease expired, before the container engine could start it."
-                );
+            RequireWanted(isWanted);
+            return StartCreated(previousStart: null);
         }
         finally
         {
@@ -143,6 +170,11 @@ internal sealed class Container(Engine engine, string name, string guard = "", s
                 // The container was removed concurrently.
                 return;
             }
+            catch (EngineException refusal)
+                when (tries == 1 && refusal.Message.Contains("dependent containers", StringComparison.Ordinal))
+            {
+                RemoveWithDependents();
+            }
             catch (EngineException) when (tries < MaxAttempts)
             {
                 // podman rejects the removal while the container is exiting on its own.
@@ -151,16 +183,57 @@ internal sealed class Container(Engine engine, string name, string guard = "", s
         }
     }
 
+    /// <summary>podman keeps a container until the stopped ones that share its network are removed too.</summary>
+    private void RemoveWithDependents()
+    {
+        // A failure, as for a dependent that still runs, shows in the next ordinary removal.
+        engine.Send("DELETE", $"/v4.0.0/libpod{Path}?depend=true&v=true").Dispose();
+    }
+
     /// <inheritdoc cref="InstanceNetwork.Remove"/>
     public void LeaveNetwork() => new InstanceNetwork(engine, network, guard).Remove();
 
-    private int StartCreated()
+    private static void RequireWanted(Func<bool> isWanted)
+    {
+        if (!isWanted())
+        {
+            throw new EngineException(
+                "The instance was stopped, or its lease expired, before the container engine could start it."
+            );
+        }
+    }
+
+    /// <summary>Returns null if the container is unusable, for example after a power failure or without its network.</summary>
+    private int? TryStartAgain(ContainerState kept, Func<bool> isWanted)
+    {
+        RequireWanted(isWanted);
+        IsReused = false;
+        try
+        {
+            var pid = StartCreated(kept.StartedAt);
+            IsReused = true;
+            return pid;
+        }
+        catch (EngineException rejection) when (rejection is not EngineMissingException)
+        {
+            IsReused = _nodeErrors.Any(error => rejection.Message.Contains(error, StringComparison.Ordinal));
+            if (IsReused)
+            {
+                throw;
+            }
+
+            return null;
+        }
+    }
+
+    /// <param name="previousStart">When the container was last started, or null if it is new.</param>
+    private int StartCreated(string? previousStart)
     {
         try
         {
             engine.Post($"{Path}/start");
         }
-        catch (EngineException) when (Read() is { HasExited: true })
+        catch (EngineException) when (Read() is { HasExited: true } state && state.StartedAt != previousStart)
         {
             // podman reports an error if the program exits while podman is still starting it.
         }
@@ -168,14 +241,28 @@ internal sealed class Container(Engine engine, string name, string guard = "", s
         return Read()?.Pid ?? 0;
     }
 
-    private void RemovePrevious(string instance)
+    /// <summary>Returns the stopped container of the previous run if it may be reused, and removes any other.</summary>
+    private ContainerState? FindKept(string instance)
     {
-        if (Read() is { } previous && (previous.Guard != guard || (previous.Instance is { } other && other != instance)))
+        var previous = Read();
+        if (previous is not null && (previous.Guard != guard || (previous.Instance is { } other && other != instance)))
         {
             var owner = previous.Guard == guard ? $"for {previous.Instance}" : "that was not started by this guard";
             throw new EngineException($"A container named {name} already exists {owner}. Rename or remove it.");
         }
 
+        if (IsReused && previous is { HasExited: true } or { IsNew: true })
+        {
+            return previous;
+        }
+
+        RemovePrevious();
+        return null;
+    }
+
+    private void RemovePrevious()
+    {
+        IsReused = false;
         Remove();
         _id = null;
     }

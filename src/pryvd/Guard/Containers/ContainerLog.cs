@@ -23,6 +23,8 @@ internal sealed class ContainerLog(Container container, LogDestination destinati
     private volatile LogDestination? _overlap;
     private PodmanLogFile? _file;
 
+    public LogPosition Position => position;
+
     /// <summary>Also writes to a second log, in which the output is not mixed with that of the part's previous container.</summary>
     public void BeginOverlap(string folder) => output.BeginRun(_overlap = destination with { Folder = folder });
 

@@ -15,6 +15,12 @@ internal sealed record ContainerState(string Id, string Status, int Pid, int Exi
     /// <summary>The instance id from the container's label, if present.</summary>
     public string? Instance { get; private init; }
 
+    /// <summary>Null unless the container was created to outlive its run.</summary>
+    public ContainerFingerprint? Fingerprint { get; private init; }
+
+    /// <summary>The time of the latest start, in the engine's format.</summary>
+    public string StartedAt { get; private init; } = "";
+
     /// <summary>Names of the container's volumes.</summary>
     public IReadOnlyList<string> Volumes { get; private init; } = [];
 
@@ -56,6 +62,8 @@ internal sealed record ContainerState(string Id, string Status, int Pid, int Exi
         )
         {
             Instance = LabelOf(labels, ContainerRequests.Instance),
+            Fingerprint = ContainerFingerprint.Parse(LabelOf(labels, ContainerFingerprint.Label)),
+            StartedAt = state.TryGetProperty("StartedAt", out var startedAt) ? $"{startedAt}" : "",
             Volumes = ContainerVolumes.NamesIn(container),
             NameFiles = NameFiles.Parse(container),
             LogPath = container.TryGetProperty("LogPath", out var logPath) ? logPath.GetString() ?? "" : "",

@@ -58,6 +58,7 @@ internal sealed class ContainerSupervisor(
                 supervisor._thread?.Join();
             }
 
+            FlushRecord();
             if (TryStart(request, marker) is { } pid)
             {
                 Watch(pid);
@@ -74,6 +75,18 @@ internal sealed class ContainerSupervisor(
             RemoveWithRetries();
             inbox.Invoke(() => runs.ContainerEnded(run, null));
         });
+
+    /// <summary>Tries once to remove a container that has outlived its run.</summary>
+    public void RemoveKept()
+    {
+        var earlier = _thread;
+        StartThread(() =>
+        {
+            earlier?.Join();
+            var error = TryRemove();
+            inbox.Invoke(() => runs.KeptRemovalEnded(run, error));
+        });
+    }
 
     /// <summary>Called when the container's main process has exited.</summary>
     public void ProcessEnded()
@@ -127,14 +140,39 @@ internal sealed class ContainerSupervisor(
         }
     }
 
+    /// <summary>After a power failure, only the record leads to a kept container.</summary>
+    private void FlushRecord()
+    {
+        try
+        {
+            if (run.Record.IsReusable)
+            {
+                run.File.Flush();
+            }
+        }
+        catch (IOException failure)
+        {
+            guardLog.Log($"{run.Key}: {failure.Message}");
+        }
+    }
+
     private int? TryStart(GuardContainerOrder request, string marker)
     {
         try
         {
             var pid = container.Start(request, marker, () => run.IsWanted);
+            if (!container.IsReused)
+            {
+                log.Position.Reset();
+            }
+
             inbox.Invoke(() => runs.ContainerStarted(run, pid));
             container.Attachment?.Started();
             return pid;
+        }
+        catch (GuardException failure) when (container.IsReused)
+        {
+            inbox.Invoke(() => runs.ContainerFailed(run, failure.Message));
         }
         catch (EngineUnresponsiveException silence)
         {
@@ -180,7 +218,7 @@ internal sealed class ContainerSupervisor(
 
         log.Dispose();
         inbox.Invoke(() => runs.ContainerEnded(run, state));
-        for (var attempt = 1; TryRemove() is not null && attempt < MaxRemoveAttempts; attempt++)
+        for (var attempt = 1; !run.Record.IsReusable && TryRemove() is not null && attempt < MaxRemoveAttempts; attempt++)
         {
             Sleep(MaxBackoffMs);
         }
@@ -228,7 +266,6 @@ internal sealed class ContainerSupervisor(
             else if (state is { IsNew: true } && _hasEnded)
             {
                 // The engine has lost the container's state, as podman does when its files in /run are deleted.
-                container.Remove();
                 state = null;
             }
             else if (state is not null && (state.Pid == pid || state.Pid == 0))

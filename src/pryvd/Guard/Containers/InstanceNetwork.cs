@@ -85,7 +85,7 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
             var existing = Find();
             if (existing is not null && existing.IsInternal != IsIsolated)
             {
-                engine.Delete($"/networks/{name}");
+                RemoveOutdated();
                 existing = null;
             }
 
@@ -132,6 +132,21 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
         }
     }
 
+    /// <summary>podman keeps a network until its stopped containers are removed. Those could not start in the next one.</summary>
+    private void RemoveOutdated()
+    {
+        var filters = Uri.EscapeDataString($$"""{"label":["{{ContainerRequests.Label}}={{guard}}"],"network":["{{name}}"]}""");
+        foreach (var container in engine.Find($"/containers/json?all=1&filters={filters}")!.Value.EnumerateArray())
+        {
+            if (container.GetProperty("State").GetString() is "exited" or "created")
+            {
+                new Container(engine, container.GetProperty("Names")[0].GetString()!.TrimStart('/'), guard).Remove();
+            }
+        }
+
+        engine.Delete($"/networks/{name}");
+    }
+
     private EngineNetwork? Find()
     {
         if (EngineNetwork.Find(engine, name) is not { } found)
@@ -160,7 +175,7 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
 
             // The network is left over from another version of the component, so delete it. The container engine refuses this
             // while a container of that version still runs.
-            engine.Delete($"/networks/{name}");
+            RemoveOutdated();
         }
 
         var first = BinaryPrimitives.ReadUInt32BigEndian(IPNetwork.Parse(requested.Range).BaseAddress.GetAddressBytes()) + 1;

@@ -93,6 +93,9 @@ internal sealed class LogPosition(string path, TimeProvider clock)
         }
     }
 
+    /// <summary>Goes back to the beginning, for a new container.</summary>
+    public void Reset() => (_time, _copiedAtTime) = ("", 0);
+
     public void Delete() => File.Delete(path);
 
     private static string InUtc(string time)

@@ -116,6 +116,11 @@ internal sealed class GuardCalls(
                     new RunKey(request.Forget.Component, request.Forget.Ordinal, request.Forget.Run, request.Forget.Part)
                 );
                 return Done;
+            case GuardRequest.WhatOneofCase.Discard:
+                runs.Discard(
+                    new RunKey(request.Discard.Component, request.Discard.Ordinal, request.Discard.Run, request.Discard.Part)
+                );
+                return Done;
             case GuardRequest.WhatOneofCase.Watch:
                 return Watch(caller);
             case GuardRequest.WhatOneofCase.Cancel:

@@ -108,6 +108,13 @@ internal static class ImageArchive
         }
     }
 
+    /// <param name="image">An image's configuration, or an engine's description of it.</param>
+    public static string ArchitectureOf(JsonElement image) =>
+        image.ValueKind == JsonValueKind.Object
+        && (image.TryGetProperty("architecture", out var name) || image.TryGetProperty("Architecture", out name))
+            ? name.ToString()
+            : "";
+
     /// <param name="image">An image's configuration, or an engine's description of it. Podman has the check at the top level.</param>
     public static string HealthCheckOf(JsonElement image)
     {

@@ -33,6 +33,25 @@ public sealed class ContainerUpdateTests
         Assert.Equal(Web, Assert.Single(_world.Alive).Instance);
     }
 
+    [Fact]
+    public void After_a_crash_the_container_starts_again_in_the_slot_that_has_its_files()
+    {
+        Deploy();
+        Update(2);
+        Watch(12_000);
+        _world.Crash(_world.Alive.Single(), 1);
+        Watch(12_000);
+
+        var (before, after) = (_world.Starts[1].Container!, _world.Starts[2].Container!);
+        Assert.Equal((ContainerSlot.Alternate, before.Keep), (after.Slot, after.Keep));
+        Assert.Equal(before.Network!.Ports, after.Network!.Ports);
+        Assert.Equal(_world.Alive.Single(), _served[^1]);
+
+        Update(3);
+        Watch(12_000);
+        Assert.Equal([1, 2, 0, 2, 3], ServedVersions);
+    }
+
     [Theory]
     [Trait("Length", "Slow")]
     [InlineData("daemon restart")]

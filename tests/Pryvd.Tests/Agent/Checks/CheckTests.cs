@@ -392,6 +392,8 @@ public sealed class CheckTests
         public Task<FrozenInstance> FreezeAsync(InstanceId instance, TimeSpan timeout, CancellationToken ct) =>
             throw new NotSupportedException();
 
+        public Task DiscardAsync(DriverInstance run, CancellationToken ct) => throw new NotSupportedException();
+
         public Task ForgetAsync(InstanceId instance, long run, CancellationToken ct) => throw new NotSupportedException();
 
         public IAsyncEnumerable<DriverInstance> WatchAsync(CancellationToken ct) => throw new NotSupportedException();

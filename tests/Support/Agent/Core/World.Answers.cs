@@ -187,6 +187,7 @@ internal sealed partial class World
         )
         {
             IsStarting = StartsLate,
+            Kept = request.Container?.Keep ?? "",
             Slot = request.Container is { Slot: ContainerSlot.None } ? ContainerSlot.Regular : slot,
         };
         _runs.Add(run);
@@ -230,6 +231,11 @@ internal sealed partial class World
             )
             {
                 _assignments[instance] = assignment with { HomeMade = true };
+            }
+
+            if (_assignments.TryGetValue(instance, out var known) && known.DoneTasks != status.DoneTasks)
+            {
+                _assignments[instance] = known with { DoneTasks = status.DoneTasks };
             }
         }
 

@@ -237,6 +237,7 @@ internal sealed partial class World
 
             Unverified = Unverified,
             SucceededSteps = SucceededSteps,
+            RecordsTasks = true,
         };
 
     public void Deliver(AgentEvent agentEvent)

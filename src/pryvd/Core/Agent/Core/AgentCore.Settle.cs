@@ -27,6 +27,7 @@ public sealed partial class AgentCore
 
         // First decide which programs can keep running while their instance restarts. All later steps depend on this.
         _instances.Values.ToList().ForEach(SkipUnneededRestart);
+        _instances.Values.ToList().ForEach(SkipUnneededRerun);
         foreach (var instance in _instances.Keys.ToList())
         {
             var steps = 0;
@@ -51,6 +52,7 @@ public sealed partial class AgentCore
                 StartChecks(RuntimeOf(instance));
                 NotifyReload(RuntimeOf(instance));
                 CountRestart(RuntimeOf(instance));
+                RecordFinishedTask(RuntimeOf(instance));
                 ForgetOldRuns(RuntimeOf(instance));
             }
         }
@@ -268,6 +270,7 @@ public sealed partial class AgentCore
             CheckError = "",
             ReloadingRun = null,
             ReloadError = "",
+            RecordedTask = "",
             Folder = runtime.Folder with { RecheckAtMs = 0 },
         };
         if (assignment.IsStandIn && FreeSlotOf(RuntimeOf(assignment.Owner)) != ContainerSlot.None)
@@ -277,18 +280,28 @@ public sealed partial class AgentCore
         }
 
         SetNotifiedHashes(runtime.Instance, StartHashesOf(runtime).SetItems(RunPorts.EntriesOf(assignment)));
-        _effects.Add(
-            new AgentEffect.Start(
-                StartRequestBuilder.Create(
-                    assignment,
-                    _self,
-                    _assignments.Epoch,
-                    runtime.Configuration!,
-                    run,
-                    LeaseEndOf(runtime, assignment)
-                )
-            )
+        var slot = ContainerReuse.SlotOf(runtime);
+        var request = StartRequestBuilder.Create(
+            PermanentStandIns.InSlot(assignment, slot),
+            _self,
+            _assignments.Epoch,
+            runtime.Configuration!,
+            run,
+            LeaseEndOf(runtime, assignment)
+        );
+        if (request.Container is { } container)
+        {
+            request = request with
             {
+                Container = container with { Slot = slot, NeedsCurrentHosts = ContainerReuse.NeedsCurrentHosts(runtime) },
+            };
+        }
+
+        _effects.Add(
+            new AgentEffect.Start(request)
+            {
+                Task = FinishedTasks.IsRecordedInData(assignment) ? assignment : null,
+                MaySkipTask = FinishedTasks.IsUnknown(runtime),
                 Releasing = assignment.Spec.Hooks.ContainsKey(HookNames.Release) ? assignment : null,
             }
         );

@@ -148,6 +148,9 @@ public sealed partial class AgentCore
             case AgentEvent.ReleaseSkipped skipped:
                 Change(skipped.Instance, f => f with { Starting = null, SkippedRelease = (skipped.Version, skipped.Restart) });
                 break;
+            case AgentEvent.TaskSkipped skipped:
+                OnTaskSkipped(skipped.Task);
+                break;
             case AgentEvent.SocketsRead read:
                 OnSocketsRead(read);
                 break;

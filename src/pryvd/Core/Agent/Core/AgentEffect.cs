@@ -67,7 +67,16 @@ public abstract record AgentEffect
         /// <see cref="AgentEvent.ReleaseSkipped"/>.
         /// </summary>
         public Assignment? Releasing { get; init; }
+
+        /// <summary>Set for a task whose end is recorded in the data folder. The start deletes that record.</summary>
+        public Assignment? Task { get; init; }
+
+        /// <summary>If true and the task is recorded as finished, the result is <see cref="AgentEvent.TaskSkipped"/>.</summary>
+        public bool MaySkipTask { get; init; }
     }
+
+    /// <summary>Records in the data folder that a task has finished.</summary>
+    public sealed record RecordTask(Assignment Task) : AgentEffect;
 
     /// <summary>
     /// Stops a process. The exit is reported as <see cref="AgentEvent.RunEnded"/>, and a failed call as

@@ -92,6 +92,9 @@ public abstract record AgentEvent
     /// <summary>The 'release' hook was skipped, because this version has already run on the instance's current data.</summary>
     public sealed record ReleaseSkipped(InstanceId Instance, long Version, long Restart) : AgentEvent;
 
+    /// <summary>The task was not started, because it has already finished on the instance's data.</summary>
+    public sealed record TaskSkipped(Assignment Task) : AgentEvent;
+
     /// <summary>The 'thaw' hook has finished. The error is null on success.</summary>
     public sealed record Thawed(InstanceId Instance, long Run, string? Error) : AgentEvent;
 

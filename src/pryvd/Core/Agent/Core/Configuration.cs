@@ -25,6 +25,9 @@ public sealed record Configuration
     /// </summary>
     public const string SkippedRestartKey = "/restart";
 
+    /// <summary>Key among the recorded hashes that marks a task which had finished before its instance came to this node.</summary>
+    internal const string SkippedTaskKey = "/done";
+
     public static readonly ImmutableSortedDictionary<string, string> NoHashes = ImmutableSortedDictionary.Create<string, string>(
         StringComparer.Ordinal
     );

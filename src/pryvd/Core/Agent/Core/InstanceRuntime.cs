@@ -78,6 +78,18 @@ public sealed partial record InstanceRuntime(InstanceId Instance)
     /// </summary>
     public (long Version, long Restart)? SkippedRelease { get; init; }
 
+    /// <summary>The <see cref="TaskKey"/> for which this daemon has had the task recorded as finished.</summary>
+    internal string RecordedTask { get; init; } = "";
+
+    /// <summary>Whether this is a task whose end the cluster records.</summary>
+    internal bool ReportsTask { get; init; }
+
+    /// <summary>Whether this is a task that had finished before its instance came to this node.</summary>
+    internal bool WasTaskSkipped =>
+        Assignment is { } assignment
+        && NotifiedHashes.TryGetValue(Core.Configuration.SkippedTaskKey, out var key)
+        && key == TaskKey(assignment);
+
     /// <summary>Ids of the processes that were asked to stop.</summary>
     public ImmutableSortedSet<long> StopRequested { get; init; } = [];
 
@@ -230,6 +242,8 @@ public sealed partial record InstanceRuntime(InstanceId Instance)
         assignment.RestartsChanged
         && NotifiedHashes.GetValueOrDefault(Core.Configuration.SkippedRestartKey) == RestartKey(assignment);
 
+    internal static string TaskKey(Assignment task) => $"{task.Generation}/{task.RunVersion}/{task.Restart}";
+
     public static string RestartKey(Assignment assignment) => assignment.Restart.ToString(CultureInfo.InvariantCulture);
 }
 
@@ -298,6 +312,9 @@ public sealed record LocalStatus(
 
     /// <summary>The names of the instance's programs that have failed and will not be restarted, separated by spaces.</summary>
     public string FailedParts { get; init; } = "";
+
+    /// <inheritdoc cref="Assignment.DoneTasks"/>
+    public string DoneTasks { get; init; } = "";
 
     /// <summary>
     /// Whether the status change must be reported immediately. A change that affects only the description text can wait.

@@ -457,6 +457,7 @@ public static class LocalDiff
                 ? last.End!.ExitCode == 0
                 : RunOnce.IsDone(assignment, runtime.Recorded)
                     || runtime.SkippedRelease == (assignment.RunVersion, assignment.Restart)
+                    || FinishedTasks.HasFinishedElsewhere(runtime)
                     || IsRolledBackStep(runtime, assignment)
         );
 

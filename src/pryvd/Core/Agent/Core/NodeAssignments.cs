@@ -51,6 +51,9 @@ public sealed record NodeAssignments(
     /// <summary>The release steps that have already succeeded in their current version.</summary>
     public ImmutableHashSet<InstanceId> SucceededSteps { get; init; } = [];
 
+    /// <summary>Whether all nodes understand <see cref="Assignment.DoneTasks"/>.</summary>
+    public bool RecordsTasks { get; init; }
+
     /// <summary>For each node, the guards that may extend its leases without a leader.</summary>
     public ImmutableDictionary<NodeId, PromiseGroup> PromiseGroups { get; init; } = [];
 
@@ -85,6 +88,7 @@ public sealed record NodeAssignments(
         )
         {
             All = state.Running.Assignments,
+            RecordsTasks = state.Cluster?.ClusterVersion >= Commands.FeatureVersions.DoneTasks,
             PromiseGroups = state.Running.PromiseGroups,
             UsesPromises =
                 state.Running.Assignments.On(self).Any(assignment => assignment.Spec.IsLeased)

@@ -308,6 +308,7 @@ internal static class PartAggregator
                 .Min(),
             Restart = parts.Min(part => part.Status!.Restart),
             HomeMade = parts.Exists(part => part.Status!.HomeMade),
+            DoneTasks = FinishedTasks.List(parts),
             FailedParts = string.Join(
                 ' ',
                 running.Where(part => part.Status!.State == InstanceState.GaveUp).Select(part => part.Instance.Part)

@@ -188,6 +188,7 @@ public sealed record ReportSchedule(
                     || status.Detail != recorded.Detail
                     || status.Served != recorded.Served
                     || status.FailedParts != recorded.FailedParts
+                    || status.DoneTasks != runtime.Assignment!.DoneTasks
                     || !runtime.EndedRuns.IsEmpty
                     || status.SpecVersion != recorded.SpecVersion
                     || status.ReasonCode != recorded.ReportedNote
@@ -210,6 +211,7 @@ public sealed record ReportSchedule(
             HomeMade = runtime.Status.HomeMade,
             Served = runtime.Status.Served.Text,
             FailedParts = runtime.Status.FailedParts,
+            DoneTasks = runtime.Status.DoneTasks,
             EndedRuns = { runtime.EndedRuns },
         };
 

@@ -47,6 +47,7 @@ public static class StartRequestBuilder
             Container = spec.Image is { } image
                 ? ContainerOf(assignment, image, self) with
                 {
+                    Keep = ContainerReuse.KeepOf(assignment, configuration),
                     Settings = WithHostName(
                         SettingsOf(spec, text => Interpolate(text, environment, configuration.Values)),
                         assignment,

@@ -82,6 +82,15 @@ public sealed record ContainerRequest(string Version, string Home, IReadOnlyList
     /// <summary>If set, the container may start while the same part runs in the other slot.</summary>
     public ContainerSlot Slot { get; init; }
 
+    /// <summary>
+    /// If not empty, the container outlives its run, with its own files. A later run starts it again if this value and the settings
+    /// are the same.
+    /// </summary>
+    public string Keep { get; init; } = "";
+
+    /// <summary>Whether a kept container is also replaced if its hosts entries are outdated.</summary>
+    public bool NeedsCurrentHosts { get; init; }
+
     /// <summary>A second log, which receives the output until the container in the other slot has ended.</summary>
     public string OverlapLogFolder { get; init; } = "";
 
@@ -225,6 +234,9 @@ public sealed record DriverInstance(
     public bool IsContainer { get; init; }
 
     public ContainerSlot Slot { get; init; }
+
+    /// <summary>The <see cref="ContainerRequest.Keep"/> of a container that the driver keeps, or empty.</summary>
+    public string Kept { get; init; } = "";
 }
 
 /// <summary>Describes how a process ended.</summary>

@@ -150,6 +150,12 @@ public sealed record Assignment
     /// <summary>Follows <see cref="Component.StoppedParts"/>.</summary>
     public IReadOnlyList<string> StoppedParts { get; init; } = [];
 
+    /// <summary>
+    /// The parts that run once and have finished, as PART:VERSION with spaces between them. Set only for an instance without a data
+    /// folder, which would otherwise record them.
+    /// </summary>
+    public string DoneTasks { get; init; } = "";
+
     /// <summary>Whether a service of this instance is stopped, or shares the network of a stopped one.</summary>
     public bool IsStopped(string service) =>
         StoppedParts.Count > 0

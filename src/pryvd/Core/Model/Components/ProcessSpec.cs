@@ -123,6 +123,9 @@ public abstract record ProcessSpec
     /// <summary>For a run-once program: if true, it runs again after every boot of its machine.</summary>
     public bool EachBoot { get; init; }
 
+    /// <summary>Whether the files in the volumes that the image declares may differ between nodes and get lost.</summary>
+    public bool HasDisposableVolumes { get; init; }
+
     /// <summary>
     /// Maps each data path in a service's container to a subfolder of the instance's data folder. A service without a container
     /// has one entry with an empty key. Services that name the same subfolder share it.

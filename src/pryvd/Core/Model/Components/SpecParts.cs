@@ -67,8 +67,14 @@ public sealed record ImageSpec(string Name, string Id, IReadOnlyList<string> Dat
 {
     public const string DefaultData = "/data";
 
+    private static readonly string[] _scratchVolumes = ["/tmp/", "/run/", "/var/tmp/", "/var/run/", "/var/log/", "/var/cache/"];
+
     /// <summary>Group of the container's user, by name or number, or null for the user's group in the image.</summary>
     public string? Group { get; init; }
+
+    /// <summary>Whether a volume that an image declares is for more than temporary files or logs.</summary>
+    internal static bool HoldsData(string volume) =>
+        !Array.Exists(_scratchVolumes, scratch => $"{volume}/".StartsWith(scratch, StringComparison.Ordinal));
 }
 
 /// <summary>A setup command that runs once for each version of a component.</summary>

@@ -52,6 +52,7 @@ public static class AssignmentRow
             ScheduleCheckedMs = row.OptionalNumber("seen_ms"),
             Runs = ReadRuns(row),
             StoppedParts = row.OptionalTexts("stopped_parts"),
+            DoneTasks = row.OptionalText("done_tasks"),
             PartSchedules = ReadPartSchedules(row),
             Standby = row.Has("standby") ? new NodeId(row.Text("standby")) : null,
             Rollback = RollbackDataRow.Read(row),
@@ -171,6 +172,7 @@ public static class AssignmentRow
             .Runs(item.Runs)
             .PartSchedules(item.PartSchedules)
             .OptionalTexts("stopped_parts", item.StoppedParts)
+            .OptionalText("done_tasks", item.DoneTasks)
             .OptionalNumber("release", item.Release)
             .OptionalNumber("restarts_changed", item.RestartsChanged ? 1 : 0)
             .Unchanged(item.Unchanged)

@@ -726,6 +726,15 @@ internal static class SpecFields
                 scope: KeyScope.Part,
                 isReleased: true
             )
+            .Add(
+                "disposable_volumes",
+                Codecs.Flag,
+                s => s.HasDisposableVolumes,
+                (s, isDisposable) => s with { HasDisposableVolumes = isDisposable },
+                "allows `nodes` for an image that declares a volume. Each node has its own files there, which can be lost at any time",
+                isHotReloadable: true,
+                scope: KeyScope.Part
+            )
             .AddStored(
                 "owner",
                 Codecs.Word,

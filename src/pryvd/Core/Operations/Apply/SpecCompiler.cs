@@ -81,6 +81,7 @@ internal static class SpecCompiler
         [
             .. specs
                 .Select(spec => projects.Contains(spec.Name) ? WithKept(state, WithComposeDefaults(state, spec), compose) : spec)
+                .Select(new ImageRules(state, files).Apply)
                 .Select(spec => databases.Complete(spec, projects.Contains(spec.Name))),
         ];
 

@@ -254,21 +254,22 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
         }
     }
 
+    public Task DiscardAsync(DriverInstance run, CancellationToken ct) =>
+        run.Kept.Length == 0
+            ? Task.CompletedTask
+            : CallAsync(() => new GuardRequest { Discard = KeyOf(run.Instance, run.Run) }, ct);
+
     public Task ForgetAsync(InstanceId instance, long run, CancellationToken ct) =>
-        CallAsync(
-            () =>
-                new GuardRequest
-                {
-                    Forget = new GuardForget
-                    {
-                        Component = instance.Component,
-                        Ordinal = instance.Number,
-                        Part = instance.Part,
-                        Run = run,
-                    },
-                },
-            ct
-        );
+        CallAsync(() => new GuardRequest { Forget = KeyOf(instance, run) }, ct);
+
+    private static GuardForget KeyOf(InstanceId instance, long run) =>
+        new()
+        {
+            Component = instance.Component,
+            Ordinal = instance.Number,
+            Part = instance.Part,
+            Run = run,
+        };
 
     public async IAsyncEnumerable<DriverInstance> WatchAsync([EnumeratorCancellation] CancellationToken ct)
     {

@@ -35,6 +35,8 @@ internal static class GuardMessages
             Order = ToStartProto(request),
             Engine = container.Engine,
             Image = container.Image,
+            Keep = container.Keep,
+            NeedsCurrentHosts = container.NeedsCurrentHosts,
             Mounts =
             {
                 container.Mounts.Select(mount => new GuardMount
@@ -159,6 +161,7 @@ internal static class GuardMessages
             Stop = run.StopSignal > 0 ? new StopPolicy(PosixSignals.NameOf(run.StopSignal), run.StopGraceMs) : null,
             IsStarting = run is { Pid: 0, End: null },
             IsContainer = run.Container.Length > 0,
+            Kept = run.Kept,
             Error = run.Trouble,
             HasProcessExited = run.ProgramEnded,
             Slot = (ContainerSlot)run.Slot,

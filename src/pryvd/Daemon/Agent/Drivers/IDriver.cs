@@ -68,7 +68,10 @@ public interface IDriver
     /// <param name="ct">Cancels the freeze and resumes the processes.</param>
     Task<FrozenInstance> FreezeAsync(InstanceId instance, TimeSpan maxDuration, CancellationToken ct);
 
-    /// <summary>Lets the driver discard its record of an exited process, after the exit was recorded.</summary>
+    /// <summary>Removes a kept container as soon as the run has ended. Does nothing for any other run.</summary>
+    Task DiscardAsync(DriverInstance run, CancellationToken ct);
+
+    /// <summary>Lets the driver drop its record of an exited process, and a container that no later run uses.</summary>
     Task ForgetAsync(InstanceId instance, long run, CancellationToken ct);
 
     /// <summary>

@@ -60,6 +60,8 @@ internal sealed class LazyDriver(IDriver inner, string folder) : IDriver
             ? await inner.FreezeAsync(instance, maxDuration, ct)
             : new FrozenInstance(() => Task.FromResult(new FreezeResult(TimeSpan.Zero, null)));
 
+    public Task DiscardAsync(DriverInstance run, CancellationToken ct) => inner.DiscardAsync(run, ct);
+
     public Task ForgetAsync(InstanceId instance, long run, CancellationToken ct) => inner.ForgetAsync(instance, run, ct);
 
     public async IAsyncEnumerable<DriverInstance> WatchAsync([EnumeratorCancellation] CancellationToken ct)

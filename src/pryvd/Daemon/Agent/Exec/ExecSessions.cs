@@ -70,6 +70,17 @@ internal sealed class ExecSessions
                 return;
             }
 
+            if (request.DiscardsContainer)
+            {
+                foreach (var run in (await context.Driver.ListAsync(cancel)).Where(run => run.Instance == instance))
+                {
+                    await context.Driver.DiscardAsync(run, cancel);
+                }
+
+                await to.WriteAsync(new ProgramOutput { End = new ProgramEnd() }, cancel);
+                return;
+            }
+
             using var session = new ExecSession(context.Driver, to);
             using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(cancel);
             var watching = Task.CompletedTask;

@@ -119,7 +119,7 @@ internal sealed class ShellContainer(AgentContext context, Assignment assignment
                 Command = [],
                 Stop = Kill,
                 LogFolder = context.Self.Paths.LogsOf(Id.Instance),
-                Container = container with { Settings = settings, Network = NetworkOf(container.Network) },
+                Container = container with { Keep = "", Settings = settings, Network = NetworkOf(container.Network) },
             },
             context.Session.Store.Read().State
         );

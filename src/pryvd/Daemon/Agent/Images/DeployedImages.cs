@@ -55,6 +55,7 @@ internal sealed class DeployedImages(NodeHost host, ArtifactStore store)
                 PresentId = process.Image.Id,
                 StopSignal = ImageArchive.StopSignalOf(config),
                 HealthCheck = ImageArchive.HealthCheckOf(image),
+                Architecture = ImageArchive.ArchitectureOf(image),
                 Config = ImageConfigs.Parse(config),
             };
             return (content, CreationTimeOf(image));

@@ -173,6 +173,7 @@ internal sealed class ImageExport(NodeHost host, LeaderCalls leader, ArtifactSto
             HealthCheck = store.Find(sha256) is { } archive
                 ? ImageArchive.HealthCheckOf(archive)
                 : ImageArchive.HealthCheckOf(image),
+            Architecture = ImageArchive.ArchitectureOf(image),
             Config = ImageConfigs.Parse(image.GetProperty("Config")),
             PresentId = PresentId(name, id, caller),
             Kept = pullError,
@@ -300,19 +301,11 @@ internal sealed class ImageExport(NodeHost host, LeaderCalls leader, ArtifactSto
 
     private static void Pull(Engine engine, string name, string login)
     {
-        var hasTag = name.LastIndexOf(':') > name.LastIndexOf('/');
         try
         {
-            using var answer = engine.Send(
-                "POST",
-                $"/images/create?fromImage={Uri.EscapeDataString(ImageName.Qualify(hasTag ? name : $"{name}:latest"))}",
-                timeoutMs: PullTimeoutMs,
-                login: login
-            );
-            answer.EnsureSuccess();
-            EngineProgress.EnsureSuccess(answer.Text());
+            ImagePull.Run(engine, name, login, PullTimeoutMs);
         }
-        catch (EngineException failure)
+        catch (EngineException failure) when (failure is not ImageTooLargeException)
         {
             throw new EngineException(
                 "pulling from the registry failed: " + $"{failure.Message.TrimEnd('.', '\n')}. {AdviceFor(name, failure.Message)}"
@@ -414,9 +407,7 @@ internal sealed class ImageExport(NodeHost host, LeaderCalls leader, ArtifactSto
         {
             if (file.Position + length > SpecLimits.MaxArtifactBytes)
             {
-                throw new EngineException(
-                    $"it is larger than {SpecLimits.MaxArtifactBytes >> 30} GiB. Move large files, such as models, from the image to a volume."
-                );
+                throw new ImageTooLargeException();
             }
 
             freeSpace.BeforeWrite(length);

@@ -1,4 +1,3 @@
-using System.Runtime.InteropServices;
 using System.Text.Json;
 using Pryvd.Agent.Artifacts;
 using Pryvd.Agent.Data;
@@ -31,14 +30,7 @@ internal sealed class NodeImages(string? enginePath)
     /// </summary>
     public Engine Engine => new(enginePath ?? _defaultSockets.FirstOrDefault(File.Exists) ?? _defaultSockets[^1]);
 
-    /// <summary>The processor architecture of this node, in the notation that container images use.</summary>
-    public static string Architecture { get; } =
-        RuntimeInformation.OSArchitecture.ToString().ToLowerInvariant() switch
-        {
-            "x64" => "amd64",
-            "loongarch64" => "loong64",
-            var same => same,
-        };
+    public static string Architecture => Hosting.Processor.Architecture;
 
     /// <summary>Whether the version's image still exists in the engine. An operator may have removed the image.</summary>
     /// <param name="version">The folder in which the component version is unpacked.</param>

@@ -32,8 +32,8 @@ internal sealed class ContainerForwarder(ClusterSession session, NetworkTools to
         new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite }
     );
 
-    /// <summary>The forwarding that is in effect in each container, by container id.</summary>
-    private readonly Dictionary<string, ClientForwarding> _applied = [];
+    /// <summary>The forwarding that is in effect in each container. A container that starts again has lost its rules.</summary>
+    private readonly Dictionary<(string Id, int Pid), ClientForwarding> _applied = [];
 
     private volatile AgentEffect.Forward? _request;
     private volatile List<RunningContainer> _running = [];
@@ -204,7 +204,10 @@ internal sealed class ContainerForwarder(ClusterSession session, NetworkTools to
             _running = await RunningContainers.ListAsync(engine(), _running).WaitAsync(cancel);
         }
 
-        _applied.Keys.Except(_running.Select(container => container.Id)).ToList().ForEach(id => _applied.Remove(id));
+        _applied
+            .Keys.Except(_running.Select(container => (container.Id, container.Pid)))
+            .ToList()
+            .ForEach(key => _applied.Remove(key));
         var state = session.Store.Read().State;
         return
         [
@@ -279,7 +282,7 @@ internal sealed class ContainerForwarder(ClusterSession session, NetworkTools to
 
     private async Task ApplyToClientAsync(RunningContainer client, ClientForwarding wanted, CancellationToken cancel)
     {
-        var applied = _applied.GetValueOrDefault(client.Id);
+        var applied = _applied.GetValueOrDefault((client.Id, client.Pid));
         string[] enter = ["nsenter", "--net", "--target", Text(client.Pid)];
         if (applied is null && !wanted.IsNeeded && !await HasUnknownRulesAsync(enter, cancel))
         {
@@ -305,7 +308,7 @@ internal sealed class ContainerForwarder(ClusterSession session, NetworkTools to
                 await ForgetDatagramsAsync(enter, ["-d", $"{address}"], cancel);
             }
 
-            _applied[client.Id] = wanted;
+            _applied[(client.Id, client.Pid)] = wanted;
         }
         catch (Exception failure) when (failure is NetworkException or IOException && !IsAlive(client.Pid))
         {

@@ -45,11 +45,13 @@ internal static class RunningContainers
         );
 
     /// <summary>Blocks until the container engine has answered.</summary>
-    /// <param name="known">The previous result. These containers are not inspected again.</param>
+    /// <param name="known">The previous result. These containers are not inspected again while their processes live.</param>
     /// <exception cref="Guard.GuardException">The engine rejected a request or did not answer.</exception>
     public static List<RunningContainer> List(Engine engine, IReadOnlyList<RunningContainer> known)
     {
-        var byId = known.ToDictionary(container => container.Id, StringComparer.Ordinal);
+        var byId = known
+            .Where(container => Directory.Exists($"/proc/{container.Pid}"))
+            .ToDictionary(container => container.Id, StringComparer.Ordinal);
         var ids = engine.Find(ListTarget)?.EnumerateArray().Select(item => Text(item, "Id")) ?? [];
         return
         [

@@ -28,7 +28,6 @@ internal sealed class EffectRunner : IAsyncDisposable
     private const int MaxConcurrentDriverCalls = 16;
     private const int MaxConcurrentInstalls = 4;
     private static readonly TimeSpan PruneInterval = TimeSpan.FromSeconds(30);
-    private static readonly string[] ScratchVolumes = ["/tmp/", "/run/", "/var/tmp/", "/var/run/", "/var/log/", "/var/cache/"];
 
     private readonly AgentContext _context;
     private readonly Func<AgentEvent, ValueTask> _post;
@@ -37,6 +36,7 @@ internal sealed class EffectRunner : IAsyncDisposable
     private readonly ConfigurationWatcher _configurationWatcher;
     private readonly RemovedUserCleaner _removedUsers;
     private readonly SubvolumeConverter _subvolumes;
+    private readonly KeptContainers _keptContainers;
     private readonly SemaphoreSlim _driverCalls = new(MaxConcurrentDriverCalls);
     private readonly SemaphoreSlim _versions = new(MaxConcurrentInstalls);
     private readonly SemaphoreSlim _images = new(MaxConcurrentInstalls);
@@ -49,6 +49,7 @@ internal sealed class EffectRunner : IAsyncDisposable
         (_context, _post, _stop) = (context, post, stop);
         _removedUsers = RemovedUserCleaner.Create(context);
         _subvolumes = new SubvolumeConverter(context);
+        _keptContainers = new KeptContainers(context.Session.Store, context.Driver);
         _configurationWatcher = new ConfigurationWatcher(
             context.Session.Store,
             context.GetSelf,
@@ -73,6 +74,7 @@ internal sealed class EffectRunner : IAsyncDisposable
             await Task.Delay(PruneInterval, _context.Session.Clock, _stop);
             await TryPruneAsync(PruneVersionsAsync, "Unused unpacked versions");
             await TryPruneAsync(CleanUpConversionsAsync, "The leftovers of a conversion to a Btrfs subvolume");
+            await TryPruneAsync(() => _keptContainers.DiscardOutdatedAsync(_stop), "Outdated containers");
         }
     }
 
@@ -119,7 +121,7 @@ internal sealed class EffectRunner : IAsyncDisposable
         {
             await Task.Run(prune, _stop);
         }
-        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or DriverException)
         {
             _context.Session.Context.Logger.LogWarning("{What} could not be deleted: {Reason}", what, failure.Message);
         }
@@ -218,6 +220,11 @@ internal sealed class EffectRunner : IAsyncDisposable
             case AgentEffect.Promoted promoted:
                 RecordRelease(promoted.Owner);
                 DeleteUnusedFiles(promoted.Owner.Instance);
+                break;
+            case AgentEffect.RecordTask finished:
+                RunInBackground(effect, () =>
+                    _subvolumes.ExcludeAsync(finished.Task.Instance, () => RecordTaskAsync(finished.Task))
+                );
                 break;
             case AgentEffect.Unwatch unwatch:
                 _checks.Unwatch(unwatch.Instance, unwatch.Run);
@@ -544,7 +551,7 @@ internal sealed class EffectRunner : IAsyncDisposable
                 _stop
             );
             var image = version.Spec.Image is null ? null : ImageInfo.Read(_context.Self.Paths.Version(version.Key));
-            await _post(new AgentEvent.VersionInstalled(version.Key, image?.Volumes.Any(HoldsData) == true));
+            await _post(new AgentEvent.VersionInstalled(version.Key, image?.Volumes.Any(ImageSpec.HoldsData) == true));
         }
         catch (ArtifactException failure)
         {
@@ -559,12 +566,6 @@ internal sealed class EffectRunner : IAsyncDisposable
             limiter.Release();
         }
     }
-
-    /// <summary>
-    /// Whether a volume declared by an image holds persistent data. Volumes for temporary files or logs do not count.
-    /// </summary>
-    private static bool HoldsData(string volume) =>
-        !Array.Exists(ScratchVolumes, scratch => $"{volume}/".StartsWith(scratch, StringComparison.Ordinal));
 
     private async Task StartAsync(AgentEffect.Start start)
     {
@@ -589,12 +590,62 @@ internal sealed class EffectRunner : IAsyncDisposable
             return;
         }
 
+        if (start.Task is { } task && await TrySkipAsync(task, start))
+        {
+            return;
+        }
+
         if (start.Releasing is { IsRelease: false } owner)
         {
             RecordRelease(owner);
         }
 
         await StartAsync(request);
+    }
+
+    /// <summary>Returns false if the task must start, and otherwise reports the result.</summary>
+    private async Task<bool> TrySkipAsync(Assignment task, AgentEffect.Start start)
+    {
+        var stamp = new TaskStamp(_context.Self.Paths, task);
+        try
+        {
+            if (!start.MaySkipTask || !stamp.IsCurrent())
+            {
+                stamp.Delete();
+                return false;
+            }
+
+            await _post(new AgentEvent.TaskSkipped(task));
+        }
+        catch (IOException failure)
+        {
+            await _post(new AgentEvent.StartFailed(task.Instance, start.Request.Run, failure.Message));
+        }
+
+        return true;
+    }
+
+    private async Task RecordTaskAsync(Assignment task)
+    {
+        var stamp = new TaskStamp(_context.Self.Paths, task);
+        try
+        {
+            using var storage = await _context.Storage.UseForStartAsync(task.Instance, _stop);
+            if (!stamp.IsCurrent())
+            {
+                // The write must pass through the mirror.
+                using var mirror = await _context.Senders.UseForStartAsync(task.Instance.Parent, _stop);
+                stamp.Write();
+            }
+        }
+        catch (Exception failure) when (failure is DriverException or IOException or UnauthorizedAccessException)
+        {
+            _context.Session.Context.Logger.LogWarning(
+                "{Task} will run again on another node, because its end could not be recorded: {Reason}",
+                task.Instance,
+                failure.Message
+            );
+        }
     }
 
     private void RecordRelease(Assignment owner)
@@ -647,12 +698,12 @@ internal sealed class EffectRunner : IAsyncDisposable
                 request.SpecVersion
             );
             var run = await _context.Driver.StartAsync(
-                request.Container is null ? OnMachine(request) : await CompleteAsync(request),
+                request.Container is null ? OnMachine(request) : await CompleteAsync(_keptContainers.Stamp(request)),
                 _stop
             );
             _context.Counts.Started(request.Instance.Component);
             await _post(new AgentEvent.Started(run));
-            if (request.Container is null or { Slot: ContainerSlot.None })
+            if (request.Container is null or { OverlapLogFolder: "" })
             {
                 DeleteUnusedFiles(request.Instance);
             }

@@ -15,15 +15,19 @@ public sealed class TinyRegistry : IDisposable
     private readonly Dictionary<string, byte[]> _blobs = [];
     private readonly byte[] _manifest;
     private readonly string _login;
+    private readonly string? _endlessLayer;
+    private readonly long _layerBytes;
 
     /// <param name="archive">The image, from <see cref="TinyImage"/>.</param>
     /// <param name="login">USER:PASSWORD.</param>
-    public TinyRegistry(string archive, string login)
+    /// <param name="layerBytes">If set, the layer has this size, and would take minutes to download.</param>
+    public TinyRegistry(string archive, string login, long? layerBytes = null)
     {
         _login = $"Basic {Convert.ToBase64String(Encoding.UTF8.GetBytes(login))}";
         var files = Files(archive);
         var config = Blob(files.Single(file => file.Name is not ("manifest.json" or "layer.tar")).Content, "config.v1+json");
-        var layer = Blob(files.Single(file => file.Name == "layer.tar").Content, "layer.v1.tar");
+        var layer = Blob(files.Single(file => file.Name == "layer.tar").Content, "layer.v1.tar", layerBytes);
+        (_endlessLayer, _layerBytes) = (layerBytes is null ? null : _blobs.Keys.Last(), layerBytes ?? 0);
         _manifest = Encoding.UTF8.GetBytes(
             $$"""{"schemaVersion":2,"mediaType":"{{ManifestType}}","config":{{config}},"layers":[{{layer}}]}"""
         );
@@ -35,6 +39,9 @@ public sealed class TinyRegistry : IDisposable
 
     /// <summary>Host and port of the registry, used as the prefix of image names.</summary>
     public string Address { get; }
+
+    /// <summary>Whether the registry refuses manifests, as one does whose rate limit is reached.</summary>
+    public bool IsLimited { get; set; }
 
     public void Dispose() => _listener.Close();
 
@@ -63,6 +70,17 @@ public sealed class TinyRegistry : IDisposable
             body = [];
             call.Response.StatusCode = 401;
         }
+        else if (IsLimited && path.Contains("/manifests/", StringComparison.Ordinal))
+        {
+            body = """{"errors":[{"code":"TOOMANYREQUESTS","message":"You have reached your pull rate limit."}]}"""u8.ToArray();
+            call.Response.StatusCode = 429;
+        }
+        else if (_endlessLayer is not null && path.EndsWith(_endlessLayer, StringComparison.Ordinal))
+        {
+            call.Response.ContentLength64 = _layerBytes;
+            _ = SendSlowlyAsync(call.Response);
+            return;
+        }
         else
         {
             body = path switch
@@ -84,11 +102,20 @@ public sealed class TinyRegistry : IDisposable
         call.Response.Close(call.Request.HttpMethod == "HEAD" ? [] : body ?? [], willBlock: true);
     }
 
-    private string Blob(byte[] content, string type)
+    private async Task SendSlowlyAsync(HttpListenerResponse response)
+    {
+        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(50));
+        while (_listener.IsListening && await timer.WaitForNextTickAsync())
+        {
+            await response.OutputStream.WriteAsync(new byte[1 << 20]);
+        }
+    }
+
+    private string Blob(byte[] content, string type, long? size = null)
     {
         var digest = $"sha256:{Convert.ToHexStringLower(SHA256.HashData(content))}";
         _blobs[digest] = content;
-        return $$"""{"mediaType":"application/vnd.oci.image.{{type}}","digest":"{{digest}}","size":{{content.Length}}}""";
+        return $$"""{"mediaType":"application/vnd.oci.image.{{type}}","digest":"{{digest}}","size":{{size ?? content.Length}}}""";
     }
 
     private static List<(string Name, byte[] Content)> Files(string archive)
