@@ -14,7 +14,9 @@ internal static class ExposedProjects
     public static IEnumerable<Notice> Collect(ClusterState state)
     {
         var canIsolate = CommandVersions.FindNodeBehind(state, Network.NetworkMembers.IsolationVersion) is null;
-        var hasProxy = state.Running.Components.ContainsKey(ServingNodes.Proxy);
+        var hasProxy =
+            state.Running.Components.ContainsKey(ServingNodes.Proxy)
+            && state.Running.Components.ContainsKey(ServingNodes.Certificates);
         foreach (var component in state.Running.Components.Values)
         {
             if (state.Vars.Find(new VarName(VarScope.ForComponent(component.Name), ProjectVariables.RecordKey)) is null)

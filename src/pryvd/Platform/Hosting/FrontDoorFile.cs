@@ -10,7 +10,7 @@ internal static partial class FrontDoorFile
     public const string Name = "https.yaml";
     public const string DnsName = "dns.yaml";
     public const string Proxy = Model.Networking.ServingNodes.Proxy;
-    public const string Certificates = "certificates";
+    public const string Certificates = Model.Networking.ServingNodes.Certificates;
 
     /// <summary>
     /// The cluster variable in which 'https enable' stores the <see cref="Fingerprint"/> of its components. A different

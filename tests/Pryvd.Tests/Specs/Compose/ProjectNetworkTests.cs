@@ -176,9 +176,10 @@ public sealed class ProjectNetworkTests
     {
         Deploy("shop", $"x-pryvd: {{ routes: {{ shop.example: web }} }}\nservices: {{ web: {{ image: app, ports: [{port}] }} }}");
         _world.Ok(Make.Set("component/shop", ProjectVariables.RecordKey, ProjectRecord.None.ToJson()));
+        _world.Run($"component: {ServingNodes.Proxy}\ncommand: [nginx]");
         Assert.Empty(ExposedProjects.Collect(_world.State));
 
-        _world.Run($"component: {ServingNodes.Proxy}\ncommand: [nginx]");
+        _world.Run($"component: {ServingNodes.Certificates}\ncommand: [lego]");
 
         Assert.Equal(isListed, ExposedProjects.Collect(_world.State).Any());
     }

@@ -11,6 +11,9 @@ internal static class ServingNodes
 {
     public const string Proxy = "proxy";
 
+    /// <summary>The component that 'https enable' creates beside the proxy.</summary>
+    public const string Certificates = "certificates";
+
     /// <summary>The names of the nodes, with the preferred one first. Exists only while something follows the addresses.</summary>
     public const string Key = "https.serving";
 
