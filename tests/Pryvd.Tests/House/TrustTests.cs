@@ -34,7 +34,7 @@ public sealed partial class TrustTests
             .. Numbered("O", 7),
             .. Numbered("R", 14),
             .. Numbered("H", 6),
-            .. Numbered("S", 13),
+            .. Numbered("S", 14),
             .. Numbered("T", 5),
             .. Numbered("V", 7),
             .. Numbered("G", 7),

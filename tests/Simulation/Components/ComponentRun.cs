@@ -72,6 +72,12 @@ internal sealed class ComponentRun
     /// <summary>Returns how long a leader's proposal takes to commit, or null for a random time.</summary>
     public Func<CommandEnvelope, int?> CommitDelayMs { get; set; } = _ => null;
 
+    /// <summary>Called after each command that is committed.</summary>
+    public Action? Committed { get; set; }
+
+    /// <summary>The ids of the jobs whose tasks fail on every node.</summary>
+    public HashSet<long> FailingJobs { get; } = [];
+
     public ComponentChecks Checks { get; }
 
     public EventScheduler Scheduler { get; } = new();
@@ -177,6 +183,7 @@ internal sealed class ComponentRun
             Replicate(node, committed.Index);
         }
 
+        Committed?.Invoke();
         return committed;
     }
 

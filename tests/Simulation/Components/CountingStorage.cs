@@ -62,7 +62,8 @@ internal sealed class CountingStorage(ComponentRun run, SimNode node) : INodeSto
             && !node.Disk.PrepareHome((order.Parent ?? order) with { HomeMade = order.HomeMade })
         )
         {
-            node.ToAgent(new AgentEvent.FolderFailed(order.Instance, order.Generation, "the home is lost", DataLost: true));
+            var error = $"the home is lost; 'pryvd backup restore {order.Instance.Parent.First}' restores it";
+            node.ToAgent(new AgentEvent.FolderFailed(order.Instance, order.Generation, error, DataLost: true));
             return;
         }
 

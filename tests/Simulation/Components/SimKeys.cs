@@ -123,7 +123,8 @@ internal sealed class SimKeys(ComponentRun run, SimNode node, IReadOnlyList<SimK
     {
         var created = ByteString.CopyFromUtf8($"{predecessor.ToStringUtf8()}(n{node.Number} {node.LeaderLoop.LedSince})");
         Stored.Add(created);
-        var (sent, missing) = (Stored.ToList(), all.Count);
+        var voters = all.Where(voter => node.State.Nodes.Find(voter.Node.Id) is { IsRemoved: false }).ToList();
+        var (sent, missing) = (Stored.ToList(), voters.Count);
         var command = new ReplaceKeys
         {
             Job = job,
@@ -132,7 +133,7 @@ internal sealed class SimKeys(ComponentRun run, SimNode node, IReadOnlyList<SimK
             WrappedKeys = created,
             RecoveryPublicKey = created,
         };
-        foreach (var voter in all.Where(voter => run.Reaches(node, voter.Node)))
+        foreach (var voter in voters.Where(voter => run.Reaches(node, voter.Node)))
         {
             voter.Later(() =>
             {

@@ -35,7 +35,11 @@ internal sealed class SimWork(ComponentRun run, SimNode node, Action<int, Action
     {
         foreach (var (job, work) in JobWork.For(state, node.Id))
         {
-            if (work.Action is JobWork.Copy or JobWork.Take or JobWork.UserCopy or JobWork.UserHook)
+            if (run.FailingJobs.Contains(job))
+            {
+                _all.TryAdd(work.Id, (WorkState.Failed, "the task has failed"));
+            }
+            else if (work.Action is JobWork.Copy or JobWork.Take or JobWork.UserCopy or JobWork.UserHook)
             {
                 RunInDaemon(state.Jobs[job], work);
             }
@@ -55,7 +59,26 @@ internal sealed class SimWork(ComponentRun run, SimNode node, Action<int, Action
         }
         else
         {
-            run.Scheduler.After(run.Delay(3_000), () => End(work, WorkState.Done));
+            run.Scheduler.After(run.Delay(3_000), () =>
+            {
+                RestoreLostHome(work);
+                End(work, WorkState.Done);
+            });
+        }
+    }
+
+    /// <summary>A backup has no writes. A home that exists keeps its own, so that they can still be checked.</summary>
+    private void RestoreLostHome(JobWork work)
+    {
+        if (
+            run.Writes
+            && RestoreTasks.Find(work) is { Action: RestoreAction.Put } task
+            && node.State.Running.Assignments.Find(task.Instance) is { } assignment
+            && !node.Disk.PrepareHome(assignment)
+        )
+        {
+            node.Disk.Homes[task.Instance] = (0, assignment.HomeJob);
+            run.Checks.AcceptLoss(task.Instance, 0);
         }
     }
 
@@ -98,7 +121,7 @@ internal sealed class SimWork(ComponentRun run, SimNode node, Action<int, Action
     /// </summary>
     private void Copy(Job job, JobWork work, long since) => later(run.Delay(500), () =>
         {
-            var source = run.Nodes.Single(other => other.Id == MoveJob.SourceOf(run.State.Newest, job)!.Id);
+            var source = run.Nodes.SingleOrDefault(other => other.Id == MoveJob.SourceOf(run.State.Newest, job)?.Id);
             var instance = MoveJob.InstanceOf(job);
             if (!IsRunning(work))
             {

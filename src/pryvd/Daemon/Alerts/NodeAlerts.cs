@@ -4,7 +4,6 @@ using Pryvd.Backup;
 using Pryvd.Health;
 using Pryvd.Model;
 using Pryvd.Model.Alerts;
-using Pryvd.Model.Jobs;
 using Pryvd.Model.Receivers;
 using Pryvd.Operations;
 using Pryvd.Sessions;
@@ -72,7 +71,7 @@ internal static class NodeAlerts
     /// </summary>
     private static IEnumerable<Notice> FromState(ClusterState cluster, long nowMs, NodeDowntime downtime) =>
         SourceNotices(cluster)
-            .Concat(JobNotices(cluster, nowMs))
+            .Concat(JobAlerts.Collect(cluster, nowMs))
             .Concat(BackupNotices(cluster))
             .Concat(DeliveryNotices(cluster))
             .Concat(SilenceNotices(cluster, nowMs))
@@ -227,29 +226,6 @@ internal static class NodeAlerts
                 $"source/{source.Name}",
                 $"Source {source.Name} of machines: {Sentence.WithPeriod(source.Error)}"
             ));
-
-    /// <summary>A task on a node reports its own progress, and has its own timeout.</summary>
-    private static bool IsStalled(ClusterState cluster, Model.Jobs.Job job, long nowMs) =>
-        (job.Work is null || cluster.Nodes.Find(job.Work.Node) is { IsUnresponsive: true } or { IsSilent: true })
-        && nowMs - cluster.PastMs(job.ChangedMs) > TimeSpan.FromMinutes(15).TotalMilliseconds;
-
-    private static IEnumerable<Notice> JobNotices(ClusterState cluster, long nowMs) =>
-        from job in cluster.Jobs.Values
-        where job.IsOpen && !UserMoveJob.OnlyKeepsOldCopy(job)
-        let needsApproval = job.State is JobState.Halted or JobState.Waiting
-        let waits = needsApproval || IsStalled(cluster, job, nowMs)
-        let needs = needsApproval ? $"; 'pryvd job approve {job.Id}' resumes it, 'pryvd job cancel {job.Id}' cancels it" : ""
-        select new Notice(
-            waits ? AlertCode.JobWaiting : AlertCode.JobRunning,
-            $"job/{job.Id}",
-            Sentence.WithPeriod(
-                $"Job {job.Id} ({job.Kind}) is {job.State.Word()} at the step '{job.Step}'{(job.Message.Length > 0 ? $": {job.Message}" : "")}{needs}"
-            )
-        )
-        {
-            IsTransient = !waits,
-            SinceMs = waits ? job.ChangedMs : job.StartedMs,
-        };
 
     private static IEnumerable<Notice> DeliveryNotices(ClusterState cluster) =>
         cluster.Notifications.Values.Where(notification => notification.Error.Length > 0).Select(DeliveryNotice);

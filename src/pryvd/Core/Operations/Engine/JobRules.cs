@@ -141,14 +141,15 @@ public static class JobRules
     }
 
     /// <summary>
-    /// Returns the job as it is after an operator cancels it, or null if it has reached a step that cannot be undone.
+    /// Returns the job as it is after an operator cancels it, or null if it has reached a step that cannot be undone and can
+    /// still finish that step.
     /// </summary>
     /// <param name="stopNow">Whether a running command is stopped instead of awaited.</param>
     public static Job? Cancel(ClusterState state, Job job, bool stopNow)
     {
         if (job.State != JobState.Cancelling)
         {
-            return Cancel(job, stopNow) ?? JobPreemption.Abandon(state, job);
+            return Cancel(job, stopNow) ?? JobPreemption.Abandon(state, job) ?? GiveUp(job);
         }
 
         if (!stopNow)
@@ -156,8 +157,13 @@ public static class JobRules
             return job;
         }
 
-        return JobPreemption.Abandon(state, job) ?? (job.Work is null or { Stop: true } ? job : Cancel(job, stopNow));
+        return JobPreemption.Abandon(state, job)
+            ?? GiveUp(job)
+            ?? (job.Work is null or { Stop: true } ? job : Cancel(job, stopNow));
     }
+
+    /// <summary>Whether the job has halted, or a step of its rollback has failed in many attempts.</summary>
+    internal static bool KeepsFailing(Job job) => job.State == JobState.Halted || UserSteps.HasUsedAllRetries(job);
 
     /// <summary>
     /// Returns the instances that are locked by a job, with that job. Nothing else may start, stop or move them.
@@ -193,6 +199,20 @@ public static class JobRules
         var step = Kinds.FirstOrDefault(kind => kind.Name == job.Kind)?.Steps.FirstOrDefault(step => step.Name == job.Step);
         return step is { StopsInstance: true } && InstanceOf(job.Subjects[0]) is { } instance ? [instance] : [];
     }
+
+    /// <summary>Ends a job whose step may never succeed, so that it frees its subjects. Returns null for other jobs.</summary>
+    private static Job? GiveUp(Job job) =>
+        KeepsFailing(job)
+            ? job with
+            {
+                State = JobState.Cancelled,
+                Work = null,
+                Message = Clip.AtWord(
+                    $"the step {job.Step} was given up, and nothing more was undone: {job.Message}",
+                    Job.MaxMessage
+                ),
+            }
+            : null;
 
     /// <summary>Whether one of the job's instances was on a node that has been removed from the cluster.</summary>
     private static bool IsLost(Job job, StepInput input) =>
@@ -313,26 +333,19 @@ public sealed record JobKind(string Name, IReadOnlyList<JobStep> Steps);
 /// <param name="Undo">Undoes the step, even if it was only partly done. Null if there is nothing to undo.</param>
 /// <param name="IsFinal">From this step on, the job cannot be cancelled.</param>
 /// <param name="LocksSubjects">During this step, nothing else may start, stop or move the job's instances.</param>
-/// <param name="LocksOtherSubjects">During this step, lock every instance of the job except the first.</param>
 public sealed record JobStep(
     string Name,
     Func<Job, StepInput, StepResult> Do,
     Func<Job, StepInput, StepResult>? Undo = null,
     bool IsFinal = false,
-    bool LocksSubjects = false,
-    bool LocksOtherSubjects = false
+    bool LocksSubjects = false
 )
 {
     /// <summary>During this step, the job's first instance counts against the budget of its component.</summary>
     internal bool StopsInstance { get; init; }
 
-    public IEnumerable<string> LockedSubjects(Job job)
-    {
-        if (LocksSubjects)
-        {
-            return job.Subjects;
-        }
+    /// <summary>Returns the subjects that a step without <see cref="LocksSubjects"/> locks.</summary>
+    internal Func<Job, IEnumerable<string>> Locks { get; init; } = _ => [];
 
-        return LocksOtherSubjects ? job.Subjects.Skip(1) : [];
-    }
+    public IEnumerable<string> LockedSubjects(Job job) => LocksSubjects ? job.Subjects : Locks(job);
 }

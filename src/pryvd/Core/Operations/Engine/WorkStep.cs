@@ -77,8 +77,8 @@ internal static class WorkStep
             : End(job, input);
 
     /// <summary>
-    /// Waits for the node's task to finish, so that a cancelled job leaves nothing running. If the operator asked for an
-    /// immediate stop, an unresponsive node is not waited for.
+    /// Waits for the node's task to finish, so that a cancelled job leaves nothing running. An unresponsive node is not
+    /// waited for if the operator asked for an immediate stop, or if it is dead. Only a roll expects its node to be away.
     /// </summary>
     public static StepResult End(Job job, StepInput input)
     {
@@ -86,7 +86,7 @@ internal static class WorkStep
         if (
             job.Work is not { } work
             || input.ResultOf(work) is { State: not WorkState.Running }
-            || (work.Stop && input.Waited > UnresponsiveTimeout && !input.IsResponsive(work.Node))
+            || (MayLeaveBehind(work, input) && input.Waited > UnresponsiveTimeout && !input.IsResponsive(work.Node))
         )
         {
             return done;
@@ -104,4 +104,7 @@ internal static class WorkStep
                 : $"waiting for the command on {name} to exit; 'pryvd job cancel {job.Id} --now' stops it"
         );
     }
+
+    private static bool MayLeaveBehind(JobWork work, StepInput input) =>
+        work.Stop || (work.Action is not (JobWork.Run or JobWork.Reboot) && JobPreemption.IsNodeDown(input.State, work.Node));
 }

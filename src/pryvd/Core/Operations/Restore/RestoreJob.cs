@@ -81,8 +81,8 @@ public static class RestoreJob
                 IsFinal: true,
                 LocksSubjects: true
             ),
-            new("start", Start, IsFinal: true, LocksOtherSubjects: true),
-            new(FollowStep, ResetFollowers, IsFinal: true, LocksOtherSubjects: true),
+            new("start", Start, IsFinal: true) { Locks = FollowersToReset },
+            new(FollowStep, ResetFollowers, IsFinal: true) { Locks = FollowersToReset },
             // The following steps run only if the restore failed.
             new("stop-again", Stop, IsFinal: true, LocksSubjects: true),
             new("put-back", (job, input) => SwapData(job, input, RestoreAction.PutBack), IsFinal: true, LocksSubjects: true),
@@ -278,7 +278,8 @@ public static class RestoreJob
     /// <summary>Stops all replicas. Otherwise a follower would take over with data that is newer than the backup.</summary>
     private static StepResult Stop(Job job, StepInput input) => WithAssignment(job, input, first =>
         {
-            var copies = CopiesOf(job, input);
+            // The followers have stayed stopped since the first stop, so an undo does not wait for their nodes.
+            List<Assignment> copies = job.Get(Failure).Length > 0 ? [first] : CopiesOf(job, input);
             if (copies.Exists(copy => copy.Wanted))
             {
                 return StepResult.Wait($"stopping {first.Instance}") with
@@ -581,6 +582,20 @@ public static class RestoreJob
             return StepResult.Wait(job.Message) with { Job = next };
         }
 
+        // A dead node must not keep the other followers stopped.
+        if (
+            JobPreemption.IsNodeDown(input.State, copy.Node)
+            && FollowersToReset(job)
+                .Select(subject => input.State.Running.Assignments.Find(JobRules.InstanceOf(subject)!.Value))
+                .Any(other => other is not null && !JobPreemption.IsNodeDown(input.State, other.Node))
+        )
+        {
+            return StepResult.Wait(job.Message) with
+            {
+                Job = job with { Work = null, Subjects = job.Subjects.RemoveAt(at).Add(job.Subjects[at]) },
+            };
+        }
+
         var result = WorkStep.Do(
             job,
             input,
@@ -595,6 +610,8 @@ public static class RestoreJob
             }
             : result;
     }
+
+    private static IEnumerable<string> FollowersToReset(Job job) => job.Subjects.Skip((int)(job.Get(Emptied) ?? 1));
 
     private static string NameOf(Job job) =>
         job.Get(Copy) switch

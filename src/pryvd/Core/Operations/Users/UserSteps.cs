@@ -55,6 +55,9 @@ internal static class UserSteps
             };
     }
 
+    /// <summary>A rollback cannot halt, so it continues to retry.</summary>
+    public static bool HasUsedAllRetries(Job job) => job.State == JobState.Cancelling && job.Get(Tries) >= MaxRetries;
+
     /// <summary>Runs a hook with retries until it succeeds. Does nothing if the component does not define the hook.</summary>
     public static StepResult RunRequired(Job job, StepInput input, string hook, InstanceId instance) =>
         input.State.Running.Assignments.ServingOf(instance) is { } assignment && assignment.Spec.Hooks.ContainsKey(hook)
