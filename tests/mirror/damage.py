@@ -338,3 +338,33 @@ def test_random_damage_keeps_the_promise_or_is_reported(base: Path, seed: int) -
             is_lossless = (pair.record["InSync"] or pair.record["IsIntact"]) and status["Stream"] == pair.record["Stream"] and not (status["IsUnverified"] and status["Position"] < trial.witnessed)
             lost = [name for name, content in trial.flushed.items() if read(pair.tree / name) != content]
             assert not (lost and is_lossless), f"the failover counts as lossless, but lacks {lost}"
+
+
+def test_the_scrub_after_a_restore_repairs_the_live_data_and_keeps_later_writes(base: Path, seed: int) -> None:
+    with Pair(base) as pair:
+        (pair.home / "db").mkdir()
+        good = bytearray(random.Random(seed).randbytes(5 * MIB + 100))
+        put(table := pair.home / "db/table", bytes(good))
+        pair.assert_mirrored()
+        for offset in (MIB + 70_000, 3 * MIB, 5 * MIB + 20):
+            flip_bit(pair.home_disk, bytes(good[offset : offset + 32]))
+        assert read(table) != good
+        modified = table.stat().st_mtime_ns
+
+        assert pair.scrub(repairs=True) == 3
+        until("the service reads the repaired file", lambda: table.read_bytes() == good, 20)
+        assert table.stat().st_mtime_ns == modified and pair.scrub() == 0 and not pair.open()["Diverged"]
+
+        # A held standby checks nothing, so this write comes between the sender's hash and the repair.
+        flip_bit(pair.home_disk, bytes(good[2 * MIB : 2 * MIB + 32]))
+        flip_bit(pair.home_disk, bytes(good[4 * MIB : 4 * MIB + 32]))
+        with pair.held():
+            position = pair.open(Scrub={"Id": 1, "BytesPerSecond": 1 << 30, "Repairs": True})["Status"]["Position"]
+            seen = [position]
+            until("all hashes have arrived", lambda: seen.append(pair.open()["Status"]["Position"]) or position < seen[-1] == seen[-20:][0], 20)
+            good[2 * MIB + 500_000 : 2 * MIB + 500_005] = b"later"
+            put(table, b"later", 2 * MIB + 500_000)
+        until("the other range is repaired", lambda: table.read_bytes()[4 * MIB :] == good[4 * MIB :], 20)
+        assert pair.scrub(repairs=True) == 1
+        until("the next scrub has repaired the written range", lambda: table.read_bytes() == good, 20)
+        pair.assert_mirrored()

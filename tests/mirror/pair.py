@@ -187,7 +187,7 @@ class Pair:
     @property
     def former(self) -> Path:
         """The name of a promoted tree, beside which its history is kept."""
-        return self.home_disk.path / "promoted"
+        return self.home_disk.path / ".history/0/promoted"
 
     def __enter__(self) -> "Pair":
         return self
@@ -271,12 +271,12 @@ class Pair:
         with self.view(point) as folder:
             return describe(folder)
 
-    def scrub(self) -> int:
+    def scrub(self, repairs: bool = False) -> int:
         """Returns the number of differences."""
 
         def result() -> dict[str, Any] | None:
             with self.held():
-                found = self.open(Scrub={"Id": number, "BytesPerSecond": 1 << 30})["Scrub"]
+                found = self.open(Scrub={"Id": number, "BytesPerSecond": 1 << 30, "Repairs": repairs})["Scrub"]
             return found if found and found["Id"] == number else None
 
         number = time.monotonic_ns()
@@ -300,7 +300,7 @@ class Pair:
             os.renames(f"{self.former}.mirror/history", f"{self.home}.mirror/history")
             run("rm", "-rf", f"{self.former}.mirror")
         self.home_disk, self.standby_disk, self.home, self.tree = self.standby_disk, self.home_disk, self.tree, self.home
-        os.rename(f"{self.home}.mirror", f"{self.former}.mirror")
+        os.renames(f"{self.home}.mirror", f"{self.former}.mirror")
         self.sender.command[3] = str(self.home)
         self.sender.start(more=[f"{self.former}.mirror"])
         self.disconnect()

@@ -8,6 +8,7 @@ import json
 import os
 import shutil
 import signal
+import subprocess
 import sys
 import time
 from pathlib import Path
@@ -152,6 +153,32 @@ def repairs_a_block_that_the_disk_has_changed(service: Service) -> None:
     assert service.shell("cat table") == content
 
 
+def repairs_a_large_project_in_the_background(service: Service) -> None:
+    content = os.urandom(16).hex()
+    service.shell(f"printf {content} >ledger; sync ledger")
+    service.change("whole")
+    point = service.point_with("whole")
+    service.home.shell(f"sync -f {service.home.data}")
+    flip_in_image(service.home.disk, content.encode())
+    service.any.pryvd("data", "restore", point, "--yes")
+    until("the repair is reported", lambda: "'ledger' differed from the restored state" in service.any.pryvd("alert", "list", "-o", "json").replace("\\u0027", "'"), 180, 1)
+    until("the file is repaired", lambda: service.shell("cat ledger") == content)
+
+
+def copies_a_file_from_the_history_across_a_move(service: Service) -> None:
+    service.change("copied")
+    point, expected = service.point_with("copied"), service.shell("md5sum <photos")
+    copy = subprocess.Popen(list(map(str, service.any.command("cp", "album/0:photos", "photos", "--from", point, seconds=300))))
+    [reader] = until("the history is read", lambda: service.standby.find("^/bin/tar "), interval=0.01)
+    os.kill(reader, signal.SIGSTOP)
+    service.any.pryvd("component", "move", "album/0", "--to", service.standby.name)
+    service.settle()
+    service.shell(f"printf changed | dd of=photos bs=1M seek={PHOTOS_MIB - 1} conv=notrunc,fsync status=none")
+    os.kill(reader, signal.SIGCONT)
+    assert copy.wait() == 0 and attempt("md5sum", "photos").stdout[:32] == expected[:32]
+    Path("photos").unlink()
+
+
 def interrupt(service: Service, name: str) -> tuple[str, str]:
     """Freezes a restore that has changed some of the files, and returns the data from before and after it."""
     wanted, point = service.change(f"{name}-wanted", SMALL_FILES), service.point_with(f"{name}-wanted")
@@ -196,7 +223,8 @@ def restores_from_before_the_failover(service: Service) -> None:
 
 STEPS = [restores_and_returns_to_the_previous_data, rolls_back_an_update, undoes_a_restore_that_does_not_start]
 STEPS += [survives_a_crash_of_the_daemon, fails_over_to_the_old_data, restores_from_before_the_failover]
-STEPS += [undoes_a_restore_without_its_standby, repairs_a_block_that_the_disk_has_changed]
+STEPS += [undoes_a_restore_without_its_standby, repairs_a_large_project_in_the_background]
+STEPS += [copies_a_file_from_the_history_across_a_move, repairs_a_block_that_the_disk_has_changed]
 
 
 def main() -> None:

@@ -240,6 +240,32 @@ def test_the_history_survives_failovers_while_programs_change_the_promoted_tree(
             assert_equal(f"point {point} differs", expected, pair.read_point(point))
 
 
+def test_an_open_view_outlives_a_promotion_until_its_history_is_discarded(base: Path, seed: int) -> None:
+    dice = random.Random(seed)
+    with Pair(base) as pair:
+        operate(dice.getrandbits(30), 500, pair.home / "shared")
+        (pair.home / "large").write_bytes(content := dice.randbytes(8 * MIB))
+        pair.sync()
+        point, expected = pair.add_point()
+        with pair.receiver.connect() as call:
+            folder = Path(call(Action="View", Tree=str(pair.tree), Point=point)["Folder"])
+            with open(folder / "large", "rb", buffering=0) as reader:
+                assert reader.read(100) == content[:100]
+                fail_over(pair)
+                (pair.home / "large").write_bytes(b"overwritten")
+                operate(dice.getrandbits(30), 500, pair.home / "shared")
+                assert reader.readall() == content[100:]
+            assert_equal("the point differs", expected, describe(folder))
+            call(Action="CheckView")
+            pair.former.parent.rename(pair.home_disk.path / "discarded")
+            try:
+                call(Action="CheckView")
+            except AssertionError as refusal:
+                assert "no longer exists" in str(refusal)
+            else:
+                raise AssertionError("the view of a discarded history is still served")
+
+
 def test_a_failover_keeps_a_deleted_file_for_each_point_that_has_one_of_its_names(base: Path, _: int) -> None:
     names, points = ("first", "second", "third"), {}
     with Pair(base) as pair:

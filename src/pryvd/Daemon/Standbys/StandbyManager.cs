@@ -186,14 +186,12 @@ internal sealed class StandbyManager(
     public void RecordDamage(InstanceId instance, string finding) =>
         new DamageRecord(finding, context.NowMs).Write(FolderOf(instance));
 
-    /// <summary>Makes a scrub due in a minute, which leaves the disks to the instance while it starts.</summary>
-    public void ScrubSoon(InstanceId instance)
+    /// <summary>Orders the scrub that repairs the data folder after a restore, unless scrubs are turned off.</summary>
+    public void ScrubAfterRestore(InstanceId instance)
     {
-        var (folder, intervalMs) = (FolderOf(instance), SettingRule.Scrub.Read(context.State.Vars));
-        var (scrub, verifiedMs) = (ScrubRecord.Read(folder), context.NowMs + TimeSpan.MillisecondsPerMinute - intervalMs);
-        if (intervalMs > 0 && (scrub.VerifiedMs == 0 || scrub.VerifiedMs > verifiedMs))
+        if (SettingRule.Scrub.Read(context.State.Vars) > 0)
         {
-            (scrub with { VerifiedMs = verifiedMs }).Write(folder);
+            new ScrubRecord(VerifiedMs: context.NowMs, AfterRestore: ScrubRecord.MaxAfterRestore).Write(FolderOf(instance));
         }
     }
 

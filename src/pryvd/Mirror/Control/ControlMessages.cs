@@ -89,11 +89,13 @@ internal sealed record KeptPoints(long UpTo, List<long> Points)
 }
 
 /// <param name="Id">Each id is run once.</param>
-internal sealed record ScrubRequest(long Id, long BytesPerSecond);
+/// <param name="Repairs">Whether the standby's content replaces the sender's where they differ, as after a restore.</param>
+internal sealed record ScrubRequest(long Id, long BytesPerSecond, bool Repairs = false);
 
 /// <param name="Differences">The number of ranges and folders that differ.</param>
 /// <param name="Unreadable">The number of ranges that the sender's disk could not read.</param>
-internal sealed record ScrubFindings(long Id, int Differences, int Unreadable);
+/// <param name="RepairedPath">The first file for which the sender was sent a repair, or null.</param>
+internal sealed record ScrubFindings(long Id, int Differences, int Unreadable, string? RepairedPath = null);
 
 /// <summary>The standby's state from before it was overwritten with data whose difference no write explains.</summary>
 /// <param name="TimeMs">That state has every change before this time.</param>

@@ -136,13 +136,15 @@ internal sealed unsafe class FuseMount
         Send(reply[..length]);
     }
 
-    public void InvalidateAttributes(ulong node)
+    public void InvalidateAttributes(ulong node) => InvalidatePages(node, offset: -1, length: 0);
+
+    /// <summary>Also invalidates the attributes. A negative offset keeps all pages.</summary>
+    public void InvalidatePages(ulong node, long offset, long length)
     {
         const int invalidateInode = 2;
-        const long withoutPages = -1;
         Span<byte> message = stackalloc byte[HeaderBytes + (3 * sizeof(long))];
         MemoryMarshal.Write(message, new OutHeader(message.Length, invalidateInode, Unique: 0));
-        MemoryMarshal.AsBytes<long>([(long)node, withoutPages, 0]).CopyTo(message[HeaderBytes..]);
+        MemoryMarshal.AsBytes<long>([(long)node, offset, length]).CopyTo(message[HeaderBytes..]);
         Send(message);
     }
 

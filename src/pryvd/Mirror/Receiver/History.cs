@@ -12,6 +12,9 @@ internal sealed class History(Descriptor folder) : IDisposable
 {
     public const string FolderName = "history";
 
+    /// <summary>The daemon keeps the history of an ended standby below this folder for as long as it is valid.</summary>
+    public const string FormerParentName = ".history";
+
     private const string TreeName = "tree";
     private const string DeletedName = "deleted";
 
@@ -69,6 +72,10 @@ internal sealed class History(Descriptor folder) : IDisposable
 
     /// <summary>Whether the history has been neither moved nor deleted.</summary>
     public bool IsIn(string work) => Descriptor.FindCachedId($"{work}/{FolderName}") == _folder.Stat().Id;
+
+    /// <summary>Whether the history has moved to <c>.history/NAME/WORK/history</c>, as it does at a promotion.</summary>
+    public bool IsFormer() =>
+        new FileInfo($"/proc/self/fd/{_folder.Number}").LinkTarget?.Split('/') is [.., FormerParentName, _, _, FolderName];
 
     /// <summary>Whether a sender is adding to the newest record.</summary>
     public bool HasWriter()

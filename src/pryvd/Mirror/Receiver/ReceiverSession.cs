@@ -12,6 +12,9 @@ internal sealed class ReceiverSession(Standby standby, Link link)
     private const int HoldPollIntervalMs = 200;
     private const int FilesPerMessage = 256;
 
+    /// <summary>More would delay the acknowledgements on a slow link.</summary>
+    private const int MaxRepairsPerPing = 4;
+
     /// <summary>The sender keeps changes in memory until they are flushed.</summary>
     private const long MaxUnflushedBytes = 4 << 20;
 
@@ -261,6 +264,7 @@ internal sealed class ReceiverSession(Standby standby, Link link)
             _phase == ReceiverPhase.Ready
             && standby.Scrub is { } scrub
             && scrub.Id != _scrubId
+            && standby.Store.Scrub.UnsentRepairs.IsEmpty
             && scrub.Id != standby.Store.Scrub.Result?.Id
         )
         {
@@ -355,6 +359,14 @@ internal sealed class ReceiverSession(Standby standby, Link link)
         }
     }
 
+    private void SendRepairs()
+    {
+        for (var count = 0; count < MaxRepairsPerPing && standby.Store.Scrub.UnsentRepairs.TryDequeue(out var repair); count++)
+        {
+            link.Send(repair.Encode(Link.Begin(MessageKind.Repair)));
+        }
+    }
+
     private void Ping()
     {
         try
@@ -362,6 +374,7 @@ internal sealed class ReceiverSession(Standby standby, Link link)
             do
             {
                 link.Send(Link.Begin(MessageKind.Ping).Write(standby.NowMs));
+                SendRepairs();
             } while (!_ended.Wait(PingIntervalMs));
         }
         catch (Exception failure) when (Link.IsFailure(failure))

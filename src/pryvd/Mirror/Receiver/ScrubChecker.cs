@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Pryvd.Mirror.Control;
 using Pryvd.Mirror.Files;
 using Pryvd.Mirror.Wire;
@@ -7,6 +8,9 @@ namespace Pryvd.Mirror.Receiver;
 /// <summary>Compares the hashes of a scrub with the files as they are in the middle of a batch.</summary>
 internal sealed class ScrubChecker(Descriptor tree)
 {
+    /// <summary>Further damage is left to the next scrub.</summary>
+    private const int MaxUnsentRepairs = 32;
+
     private ScrubFindings _found = new(0, 0, 0);
     private string? _differingPath;
 
@@ -18,6 +22,11 @@ internal sealed class ScrubChecker(Descriptor tree)
 
     /// <summary>A promotion must not wait for the reads.</summary>
     public bool IsStopped { get; set; }
+
+    /// <inheritdoc cref="ScrubRequest.Repairs"/>
+    public bool Repairs { get; set; }
+
+    public ConcurrentQueue<RangeRepair> UnsentRepairs { get; } = new();
 
     private byte[] Buffer => field ??= new byte[BlockHashes.RangeBytes];
 
@@ -41,7 +50,22 @@ internal sealed class ScrubChecker(Descriptor tree)
             {
                 _found = _found with { Differences = _found.Differences + 1 };
                 _differingPath ??= hash is [] ? null : change.Path;
+                if (Repairs && hash is [_, ..] && file!.Kind.IsRegular && file.Size > change.Offset)
+                {
+                    AddRepair(change, file.Size);
+                }
             }
+        }
+    }
+
+    /// <summary>The buffer still has the range that was just hashed.</summary>
+    private void AddRepair(in Change change, long size)
+    {
+        if (UnsentRepairs.Count < MaxUnsentRepairs)
+        {
+            var content = Buffer[..(int)Math.Min(size - change.Offset, Buffer.Length)];
+            UnsentRepairs.Enqueue(new RangeRepair(change.Path, change.Offset, size, change.Data.ToArray(), content));
+            _found = _found with { RepairedPath = _found.RepairedPath ?? change.Path };
         }
     }
 

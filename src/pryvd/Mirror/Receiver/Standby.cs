@@ -12,6 +12,9 @@ internal sealed class Standby
 {
     private const long BatchIntervalMs = 30_000;
 
+    /// <summary>A range is repaired only if it has not changed since its check, so checks must not wait long.</summary>
+    private const long RepairBatchIntervalMs = 1_000;
+
     /// <summary>Bounds how long overwritten data stays in spare segments.</summary>
     private const long SpareIntervalMs = 300_000;
 
@@ -214,7 +217,9 @@ internal sealed class Standby
     public StandbyStatus Close(bool promotes)
     {
         _closed.Cancel();
-        Store.History.Pins.FailReaders(_ => true, "the standby was closed");
+
+        // The history of a promoted tree is continued, so its readers can finish.
+        Store.History.Pins.FailReaders(_ => !promotes, "the standby was closed");
         Store.Scrub.IsStopped = true;
         _link?.Abort();
         _maintenance.Join();
@@ -292,7 +297,9 @@ internal sealed class Standby
         Backlog.OnApplied(bytes, files, Environment.TickCount64 - _appliedAtMs);
 
         var result = Store.Scrub.Result == previous ? null : Store.Scrub.Result;
-        if (result?.Unreadable > 0 || result?.Differences > 0)
+
+        // A comparison would overwrite the standby's good blocks. After a repair, the daemon orders another scrub instead.
+        if (result is { RepairedPath: null } and ({ Unreadable: > 0 } or { Differences: > 0 }))
         {
             if (Store.Scrub.DifferingPath is { } path)
             {
@@ -409,7 +416,9 @@ internal sealed class Standby
             return true;
         }
 
-        var isDue = BacklogMs >= Backlog.BatchMs || (Store.BacklogBytes > 0 && nowMs - _appliedAtMs >= BatchIntervalMs);
+        var intervalMs =
+            Scrub is { Repairs: true } scrub && scrub.Id != Store.Scrub.Result?.Id ? RepairBatchIntervalMs : BatchIntervalMs;
+        var isDue = BacklogMs >= Backlog.BatchMs || (Store.BacklogBytes > 0 && nowMs - _appliedAtMs >= intervalMs);
         if (isDue)
         {
             Apply();

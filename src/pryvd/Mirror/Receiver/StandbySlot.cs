@@ -34,6 +34,7 @@ internal sealed class StandbySlot(string tree)
             Standby.ClockOffsetMs = request.ClockOffsetMs;
             Standby.Store.History.HasGrown = request.HasGrown;
             Standby.Scrub = request.Scrub ?? Standby.Scrub;
+            Standby.Store.Scrub.Repairs = Standby.Scrub?.Repairs == true;
             if (request.Keep is { } kept)
             {
                 Standby.Keep(kept);

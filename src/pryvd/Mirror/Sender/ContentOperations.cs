@@ -43,6 +43,40 @@ internal sealed class ContentOperations(NodeTable nodes, NameOperations names)
         return count;
     }
 
+    /// <summary>The repair travels in the stream like any write, so both sides agree afterwards.</summary>
+    /// <returns>False if the range has changed since it was checked, or if the content does not differ.</returns>
+    public bool TryRepair(Node node, RangeRepair repair)
+    {
+        var (offset, present) = (repair.Offset, new byte[repair.Content.Length]);
+        using var file = nodes.OpenForChange(node, offset, offset + present.Length);
+        using var intent = Announce(node, file, offset, offset + present.Length);
+        using var content = node.Content.Enter();
+        var metadata = Metadata.From(file);
+        if (
+            file.Read(present, offset) != present.Length
+            || !ScrubHashes
+                .Combine(node.Kind, metadata, repair.FileSize, BlockHashes.Hash(present))
+                .SequenceEqual(repair.DamagedHash)
+            || present.SequenceEqual(repair.Content)
+        )
+        {
+            return false;
+        }
+
+        for (var start = 0; start < present.Length; start += BlockHashes.BlockBytes)
+        {
+            var block = BlockHashes.BlockAt(repair.Content, start);
+            if (!block.SequenceEqual(BlockHashes.BlockAt(present, start)))
+            {
+                file.Write(block, offset + start);
+                metadata.ApplyTo(file);
+                Record(node, file, new Change(ChangeKind.Write) { Offset = offset + start, Data = block });
+            }
+        }
+
+        return true;
+    }
+
     public void Resize(Node node, long size)
     {
         using var file = nodes.OpenForChange(node, size, long.MaxValue);

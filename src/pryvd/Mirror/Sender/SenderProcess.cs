@@ -45,7 +45,7 @@ internal sealed class SenderProcess
         _mount = FuseMount.Over(folder, root.StatDisk());
         _server = new FuseServer(_mount, nodes, _outbox);
         _gaps = new GapCheck(root, log, _outbox);
-        _connector = new StandbyConnector(nodes, _outbox, _gaps);
+        _connector = new StandbyConnector(nodes, _outbox, _gaps, new ScrubRepair(nodes, _outbox, _mount));
     }
 
     /// <param name="history">After a promotion, the work folder that the tree had as a standby.</param>

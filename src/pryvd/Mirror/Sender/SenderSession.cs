@@ -29,6 +29,8 @@ internal sealed class SenderSession(NodeTable nodes, Outbox outbox, Link link, T
     /// <inheritdoc cref="GapCheck.FirstPartDone"/>
     public required ManualResetEventSlim MayCatchUp { get; init; }
 
+    public required ScrubRepair Repair { get; init; }
+
     /// <returns>The reason why the connection ended.</returns>
     public string Run()
     {
@@ -93,6 +95,11 @@ internal sealed class SenderSession(NodeTable nodes, Outbox outbox, Link link, T
                     );
                     _threads.RemoveAll(thread => !thread.IsAlive);
                     _threads.Add(Threads.Start("scrub", () => Guard(() => scrub.Run(id))));
+                    break;
+                case MessageKind.Repair:
+                    var repair = RangeRepair.Decode(ref body);
+                    _threads.RemoveAll(thread => !thread.IsAlive);
+                    _threads.Add(Threads.Start("repair", () => Guard(() => Repair.Apply(repair))));
                     break;
                 case MessageKind.Files or MessageKind.Hashes:
                     _replies.Add(body.Rest.ToArray());

@@ -5,7 +5,7 @@ using Pryvd.Mirror.Wire;
 namespace Pryvd.Mirror.Sender;
 
 /// <summary>Keeps the sender connected to its standby. It needs no daemon to reconnect.</summary>
-internal sealed class StandbyConnector(NodeTable nodes, Outbox outbox, GapCheck gaps)
+internal sealed class StandbyConnector(NodeTable nodes, Outbox outbox, GapCheck gaps, ScrubRepair repair)
 {
     private const int MinRetryDelayMs = 50;
     private const int MaxRetryDelayMs = 1_000;
@@ -67,6 +67,7 @@ internal sealed class StandbyConnector(NodeTable nodes, Outbox outbox, GapCheck 
             {
                 ReportRefusal = reason => Error = reason,
                 MayCatchUp = gaps.FirstPartDone,
+                Repair = repair,
             };
             lock (_gate)
             {

@@ -49,7 +49,7 @@ internal sealed class PointRecords(string work, long point) : IDisposable
     private List<long> ListPoints()
     {
         var points = History.Points.FindAll(other => other >= point);
-        return points.Contains(point) && History.IsIn(work) ? points : throw new IOException(Gone);
+        return points.Contains(point) && (History.IsIn(work) || History.IsFormer()) ? points : throw new IOException(Gone);
     }
 
     private void Reload()

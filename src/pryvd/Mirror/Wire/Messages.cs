@@ -30,6 +30,9 @@ internal enum MessageKind : byte
     /// <summary>From the receiver: the content of one block, or nothing if it cannot read it.</summary>
     Block = 8,
 
+    /// <summary>From the receiver: a <see cref="RangeRepair"/>.</summary>
+    Repair = 9,
+
     /// <summary>From the sender: the stream continues at the position of the welcome. The number of intents follows.</summary>
     Resume = 16,
 

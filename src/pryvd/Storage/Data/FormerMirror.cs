@@ -13,7 +13,7 @@ namespace Pryvd.Agent.Data;
 /// <param name="Path">A folder such as <c>homes/shop/.history/0-1798761600000</c>, named after its newest point.</param>
 internal sealed record FormerMirror(string Path)
 {
-    public const string ParentName = ".history";
+    public const string ParentName = History.FormerParentName;
 
     /// <summary>The name of a tree whose history a sender continues.</summary>
     private const string PromotedName = "promoted";

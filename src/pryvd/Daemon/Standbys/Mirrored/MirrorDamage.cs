@@ -38,7 +38,14 @@ internal sealed class MirrorDamage(StandbyContext context, InstanceId instance)
 
     public void Record(ScrubFindings scrub)
     {
-        if (scrub.Unreadable > 0)
+        if (scrub.RepairedPath is { } path)
+        {
+            Write(
+                $"after the restore, {NameOf(path)} differed from the restored state on the standby, and is repaired from it. "
+                    + $"Restart the instance if it may have read that file, and check the disks of {HomeName} and {OwnName}"
+            );
+        }
+        else if (scrub.Unreadable > 0)
         {
             Write($"the live data has unreadable blocks. Check the disk of {HomeName}");
         }

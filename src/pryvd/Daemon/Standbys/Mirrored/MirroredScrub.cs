@@ -11,6 +11,9 @@ namespace Pryvd.Operations.Work;
 /// <param name="reply">The receiver's latest reply.</param>
 internal sealed class MirroredScrub(StandbyContext context, InstanceId instance, ReceiverReply reply)
 {
+    /// <summary>Leaves the disks to the restored instance and to the standby's catch-up.</summary>
+    private const long RestoreDelayMs = 20_000;
+
     private readonly StandbyFolder _folder = new(context.Paths.Standby(instance));
     private readonly MirrorDamage _damage = new(context, instance);
 
@@ -19,7 +22,7 @@ internal sealed class MirroredScrub(StandbyContext context, InstanceId instance,
     public bool IsDue(ClusterState state)
     {
         var scrub = ScrubRecord.Read(_folder);
-        return Diverged is not null || HasEnded(scrub) || StandbyScrubber.IsOverdue(state, scrub, context.NowMs);
+        return Diverged is not null || HasEnded(scrub) || IsOverdue(state, scrub);
     }
 
     public async Task AdvanceAsync(ClusterState state, CancellationToken cancel)
@@ -27,11 +30,15 @@ internal sealed class MirroredScrub(StandbyContext context, InstanceId instance,
         var scrub = ScrubRecord.Read(_folder);
         if (HasEnded(scrub))
         {
-            RecordResult();
+            RecordResult(scrub);
         }
-        else if (StandbyScrubber.IsOverdue(state, scrub, context.NowMs))
+        else if (IsOverdue(state, scrub))
         {
-            var request = new ScrubRequest(scrub.VerifiedMs, StandbyScrubber.BytesPerSecond(state));
+            var request = new ScrubRequest(
+                scrub.VerifiedMs,
+                StandbyScrubber.BytesPerSecond(state),
+                Repairs: scrub.AfterRestore > 1
+            );
             await context.Receiver.OpenAsync(instance, cancel, scrub: request);
         }
 
@@ -44,14 +51,25 @@ internal sealed class MirroredScrub(StandbyContext context, InstanceId instance,
     /// <summary>A scrub's id is the time of the previous one. A first copy counts as a scrub.</summary>
     private bool HasEnded(ScrubRecord scrub) => scrub.VerifiedMs == 0 || reply.Scrub?.Id == scrub.VerifiedMs;
 
-    private void RecordResult()
+    private bool IsOverdue(ClusterState state, ScrubRecord scrub) =>
+        scrub.AfterRestore > 0
+            ? !state.Jobs.Values.Any(job =>
+                job.Kind == RestoreJob.Kind.Name
+                && job.Subjects.Contains(JobRules.SubjectOf(instance))
+                && (job.IsOpen || context.NowMs - state.PastMs(job.ChangedMs) < RestoreDelayMs)
+            )
+            : StandbyScrubber.IsOverdue(state, scrub, context.NowMs);
+
+    /// <summary>The next scrub tells whether a repair has worked.</summary>
+    private void RecordResult(ScrubRecord scrub)
     {
         if (reply.Scrub is { } findings)
         {
             _damage.Record(findings);
         }
 
-        new ScrubRecord(VerifiedMs: context.NowMs).Write(_folder);
+        var remaining = reply.Scrub?.RepairedPath is null ? 0 : Math.Max(1, scrub.AfterRestore - 1);
+        new ScrubRecord(VerifiedMs: context.NowMs, AfterRestore: remaining).Write(_folder);
     }
 
     /// <summary>Gives the receiver's pinned point a placeholder, which the retention policy keeps for a week.</summary>

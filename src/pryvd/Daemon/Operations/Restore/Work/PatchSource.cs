@@ -115,7 +115,7 @@ internal sealed class PatchSource(AgentContext context, Model.Jobs.Job job, Assi
             throw Errors.Conflict($"The standby of {Instance} on {context.Self.Name} has not caught up.");
         }
 
-        context.StandbyManager.ScrubSoon(Instance);
+        context.StandbyManager.ScrubAfterRestore(Instance);
         var folder = await context.StandbyManager.KeepReplacedPointAsync(Instance, cancel);
         return CopyCatalog.Create(context.Session).Scan().FirstOrDefault(copy => FolderOf(copy) == folder)?.Id
             ?? throw Errors.Conflict($"The standby of {Instance} on {context.Self.Name} could not keep the present data.");
