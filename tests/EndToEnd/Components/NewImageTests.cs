@@ -34,6 +34,28 @@ public sealed class NewImageTests(ITestOutputHelper output) : ClusterTest(output
         await FailAndUndoAsync(Hooks);
     }
 
+    [ContainerFact]
+    public async Task A_deploy_whose_backup_is_late_or_fails_is_refused_until_its_plan_says_that_there_is_no_restore_point()
+    {
+        const string hooks =
+            "hooks: { freeze: [sh, -c, 'while [ -e /files/orders ]; do sleep 1; done; exit 1'], thaw: [sh, -c, 'exit 0'] }";
+        await StartShopAsync(hooks);
+        (await Nodes[0].Cli("backup", "setup", Nodes[0].PathOf("backups"), "--schedule", "none")).Ok();
+        var file = await WriteAsync(version: 2, Serve, hooks);
+
+        (await Nodes[0].Cli("component", "apply", file, "--yes", "--timeout", "20s")).Refused(5, "Nothing was deployed");
+        File.Delete(Orders);
+
+        var job = (await Nodes[0].CliJson("job", "list"))
+            .Ok()
+            .Json.GetProperty("jobs")
+            .EnumerateArray()
+            .Single(item => $"{item.GetProperty("cause")}" == "the restore point of a deploy");
+        (await Nodes[0].Cli("job", "watch", $"{job.GetProperty("id")}")).Exits(1);
+        var deploy = await Nodes[0].Cli("component", "apply", file, "--yes", "--timeout", "2m");
+        Assert.Contains("shop/0 gets no restore point", $"{deploy.Ok()}", StringComparison.Ordinal);
+    }
+
     private async Task StartShopAsync(string keys)
     {
         var containers = Own(ContainerEngine.New(disk: 64));
