@@ -120,6 +120,27 @@ public sealed class ClusterRestoreTests(ITestOutputHelper output) : AlertCluster
                 .Order(),
         ];
 
+    [ResticFact]
+    public async Task A_user_who_has_moved_since_the_last_backup_of_the_data_is_named_and_needs_a_flag()
+    {
+        await Nodes.FormOneAsync();
+        (await Nodes[0].CliWithInput(Components.MovedUserRestoreTests.Core, "component", "apply", "-", "--yes")).Ok();
+        (await Nodes[0].Cli("user", "add", "ana", "--to", "core/0")).Ok();
+        await File.WriteAllTextAsync($"{Nodes[0].DataDir}/homes/core/0/ana", "diary");
+        var request = await SetUpBackupsAsync();
+        (await Nodes[0].Cli("backup", "create")).Ok();
+        (await Nodes[0].Cli("user", "move", "ana", "--to", "core/1")).Ok();
+        (await Nodes[0].Cli("backup", "create", "cluster")).Ok();
+        var fresh = await Nodes.StartAsync("a");
+        NodeProcesses.KillAllAndWait(Nodes[0]);
+
+        var refusal = await Assert.ThrowsAsync<RpcException>(() => RestoreStateAsync(fresh, request));
+
+        Assert.Contains("in it: ana.", refusal.Status.Detail, StringComparison.Ordinal);
+        request.WithoutMovedUsers = true;
+        await RestoreStateAsync(fresh, request);
+    }
+
     private static async Task RestoreStateAsync(Node node, RestoreClusterRequest request)
     {
         using var stream = node.Restores.RestoreCluster(request, deadline: DateTime.UtcNow + TimeSpan.FromMinutes(2));

@@ -6,7 +6,7 @@ namespace EndToEnd.Components;
 /// <summary>No restore takes the data of a user who has moved, unless the operator says so.</summary>
 public sealed class MovedUserRestoreTests(ITestOutputHelper output) : ClusterTest(output)
 {
-    private const string Core = """
+    internal const string Core = """
         component: core
         count: 2
         command: [sleep, '100000']

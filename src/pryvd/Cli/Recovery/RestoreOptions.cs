@@ -44,6 +44,8 @@ internal sealed class RestoreOptions
             Validators = { result => Flags.CheckPairs(result) },
         };
 
+    public Option<bool> WithoutMovedUsers { get; } = RestoreFlow.WithoutMovedUsers();
+
     /// <summary>Reads the recovery file of the cluster with this context name.</summary>
     public async Task<RecoveryFile> ReadFileAsync(Call call, string name)
     {
@@ -69,6 +71,7 @@ internal sealed class RestoreOptions
             Repository = { file.Settings },
             AtMs = call.Value(At) is { } time ? Math.Max(1, BackupChoice.ParseTime(call, time).ToUnixTimeMilliseconds()) : 0,
             Drill = call.Value(Drill),
+            WithoutMovedUsers = call.Value(WithoutMovedUsers),
         };
         var settings = request.Repository;
         if (call.Value(Location) is { } location)

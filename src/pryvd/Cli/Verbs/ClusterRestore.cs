@@ -33,6 +33,7 @@ internal static class ClusterRestore
             source.Location,
             source.KeyFile,
             source.Credentials,
+            source.WithoutMovedUsers,
             mayLeave,
             machines.Packages,
             machines.Advertise,

@@ -71,11 +71,6 @@ internal sealed record LostClusterBackups(
             if (choice.Backup is { } backup)
             {
                 chosen.Add(backup);
-                if (MovedUsers.FindInJobs(saved, instance, backup.Time.ToUnixTimeMilliseconds()) is { Count: > 0 } moved)
-                {
-                    reportWarning(MovedUsers.DescribeLost(instance, moved));
-                }
-
                 choice.Codes.ToList().ForEach(code => reportWarning(RestoreCodes.Explain(code, series.Key)));
             }
             else if (choice.Codes.Contains(RestoreCodes.Inconsistent))

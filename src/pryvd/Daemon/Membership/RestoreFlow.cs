@@ -10,6 +10,8 @@ using Pryvd.Commands;
 using Pryvd.Hosting;
 using Pryvd.Identity;
 using Pryvd.Model;
+using Pryvd.Model.Components;
+using Pryvd.Operations;
 using Pryvd.Rpc;
 using Pryvd.Sessions;
 using Pryvd.Store;
@@ -62,6 +64,7 @@ internal sealed class RestoreFlow(NodeHost host, RestoreClusterRequest request, 
             store.InstallSnapshot(Path.Combine(Download, "backup", StoredBackup.StateFile));
             var lost = await RequireRestorableAsync(store.Read().State, cancel);
             var chosen = source.ChooseInstances(store.Read().State, warning => report($"warning: {warning}"));
+            RequireMovedUsers(store, chosen, report);
             if (source.FindUnknown(store.Read().State, chosen) is { Count: > 0 } unknown)
             {
                 report(
@@ -86,6 +89,33 @@ internal sealed class RestoreFlow(NodeHost host, RestoreClusterRequest request, 
             identity.AuthorityCertificate.ToByteArray()
         );
         scratch.Keep();
+    }
+
+    /// <summary>A drill changes nothing, so it only warns.</summary>
+    private void RequireMovedUsers(StateStore store, List<StoredBackup> chosen, Action<string> report)
+    {
+        var findings = new List<string>();
+        foreach (var backup in chosen)
+        {
+            if (
+                InstanceId.TryParse(backup.Subject, out var instance)
+                && store.Users.MovedInSince(instance, backup.Time.ToUnixTimeMilliseconds() + backup.Millisecond)
+                    is { Count: > 0 } moved
+            )
+            {
+                findings.Add(MovedUsers.DescribeLost(instance, moved));
+            }
+        }
+
+        if (findings.Count > 0 && !request.WithoutMovedUsers && !request.Drill)
+        {
+            throw Errors.Conflict(
+                $"Nothing was restored. {string.Join(' ', findings)} {MovedUsers.Flag} restores without them, and --at with a "
+                    + "time before their move restores them in their previous instance."
+            );
+        }
+
+        findings.ForEach(finding => report($"warning: {finding}"));
     }
 
     private async Task<ClusterInfo> RequireRestorableAsync(ClusterState state, CancellationToken cancel)

@@ -50,6 +50,23 @@ public sealed class AutomaticBackupTests
     }
 
     [Fact]
+    public void An_instance_into_which_a_user_has_moved_is_saved_five_minutes_after_its_last_backup()
+    {
+        BackUp();
+        var user = new Model.Users.User("shop", "ana", "ana", Home: 1, Changed: default);
+        var move = UserMoveJob.Create(user, Instance, keep: TimeSpan.Zero, frozen: TimeSpan.FromSeconds(5));
+
+        Start(move.With(JobField.Integer("due_ms"), _nowMs + 1) with { Step = UserMoveJob.RetentionStep });
+
+        Assert.Null(Due);
+        _nowMs += 300_000;
+        Assert.Equal([BackupJob.Cluster, Shop], BackupJob.AllOf(Due!));
+        Run(Due!);
+        _nowMs += 3_600_000;
+        Assert.Null(Due);
+    }
+
+    [Fact]
     public void A_vanished_backup_is_no_longer_shown_and_is_made_again()
     {
         var older = Stored(Shop);

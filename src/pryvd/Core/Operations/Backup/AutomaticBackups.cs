@@ -7,11 +7,14 @@ using Pryvd.Model.Projects;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Decides when data needs a backup outside the schedule: after a restore, in a repository that is new or has lost backups, and for
-/// an archived log. Nobody has asked for these backups, so they give way to every other job.
+/// Decides when data needs a backup outside the schedule: after a restore, after a user's move, in a repository that is new
+/// or has lost backups, and for an archived log. Nobody has asked for these backups, so they give way to every other job.
 /// </summary>
 internal static class AutomaticBackups
 {
+    /// <summary>A series of moves must not keep an instance in one backup after the other.</summary>
+    private const long MinIntervalAfterMovesMs = 300_000;
+
     /// <summary>Returns the job that should start now, or null.</summary>
     public static Job? FindDue(ClusterState state, long nowMs)
     {
@@ -25,7 +28,7 @@ internal static class AutomaticBackups
         }
 
         var outdated = FindOutdated(state).Where(name => IsDue(state, name, nowMs));
-        var names = BackupJob.AwaitedByLogs(state, nowMs).Union(outdated).ToList();
+        var names = BackupJob.AwaitedByLogs(state, nowMs).Union(outdated).Union(FindWithNewUsers(state, nowMs)).ToList();
 
         // The state is small and knows which data a restore has replaced, so it protects the restore while the data is uploaded.
         return names.Count == 0
@@ -58,12 +61,26 @@ internal static class AutomaticBackups
             sinceMs = source.History.ReplacedMs;
         }
 
-        return sinceMs > savedMs
-            && BackupJob.IsRepositoryReady(state, nowMs)
-            && nowMs >= BackupJob.NextAttemptMs(state, name, sinceMs)
-            && !state.Jobs.Values.Any(job => job.IsOpen && job.Kind == BackupJob.Kind.Name && BackupJob.AwaitsSave(job, name))
-            && (source is null || CanBeSaved(state, source));
+        return sinceMs > savedMs && MayStart(state, name, sinceMs, nowMs) && (source is null || CanBeSaved(state, source));
     }
+
+    /// <summary>Returns the instances whose newest backup lacks a user that the cluster state already places there.</summary>
+    private static IEnumerable<string> FindWithNewUsers(ClusterState state, long nowMs) =>
+        from job in state.Jobs.Values
+        let arrivedMs = UserMoveJob.ArrivedMsOf(job)
+        where arrivedMs is not null
+        group state.PastMs(arrivedMs.Value) by UserMoveJob.Read(job)!.To into arrivals
+        let name = $"{arrivals.Key}"
+        let dataMs = BackupJob.DataMsOf(state, arrivals.Key)
+        where dataMs > 0 && dataMs < arrivals.Max() && nowMs >= state.Backups.GetValueOrDefault(name) + MinIntervalAfterMovesMs
+        where BackupJob.SourceAssignment(state, arrivals.Key) is { Spec.Backup: true } source && CanBeSaved(state, source)
+        where MayStart(state, name, arrivals.Where(timeMs => timeMs > dataMs).Min(), nowMs)
+        select name;
+
+    private static bool MayStart(ClusterState state, string name, long sinceMs, long nowMs) =>
+        BackupJob.IsRepositoryReady(state, nowMs)
+        && nowMs >= BackupJob.NextAttemptMs(state, name, sinceMs)
+        && !state.Jobs.Values.Any(job => job.IsOpen && job.Kind == BackupJob.Kind.Name && BackupJob.AwaitsSave(job, name));
 
     /// <summary>After a failed restore or 'forget-data', a backup would only make unwanted data the newest.</summary>
     private static bool IsRestored(ClusterState state, Assignment source) =>

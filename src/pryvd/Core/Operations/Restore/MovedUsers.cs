@@ -1,6 +1,4 @@
-using Pryvd.Model;
 using Pryvd.Model.Components;
-using Pryvd.Model.Jobs;
 
 namespace Pryvd.Operations;
 
@@ -19,17 +17,6 @@ internal static class MovedUsers
     /// <summary>Describes the users of an instance whose current data no longer exists.</summary>
     public static string DescribeLost(InstanceId instance, IReadOnlyList<string> users) =>
         $"{Name(instance, users)} 'pryvd backup restore INSTANCE --to FOLDER' extracts their earlier data from their previous instance.";
-
-    /// <summary>Returns the users whom the remembered jobs have moved to an instance after a time.</summary>
-    public static IReadOnlyList<string> FindInJobs(ClusterState state, InstanceId instance, long timeMs) =>
-        [
-            .. from job in state.Jobs.Values
-            where job.Kind == UserMoveJob.Kind.Name && job.StartedMs > timeMs
-            where job.State == JobState.Done || job.Step == UserMoveJob.RetentionStep
-            let move = UserMoveJob.Read(job)!
-            where move.To == instance
-            select move.User,
-        ];
 
     private static string Name(InstanceId instance, IReadOnlyList<string> users)
     {

@@ -113,6 +113,9 @@ public static class UserMoveJob
     /// <summary>Whether the job is a finished move that waits until the old copy may be deleted.</summary>
     internal static bool OnlyKeepsOldCopy(Job job) => job is { Kind: Name, Step: RetentionStep, State: JobState.Running };
 
+    /// <summary>Returns when the user's data was in the target instance, or null if the job has moved no user.</summary>
+    internal static long? ArrivedMsOf(Job job) => job.Kind == Name && job.Get(Due) > 0 ? job.Get(Due) - KeepMs(job) : null;
+
     /// <summary>Copies the user's data repeatedly, until nearly all of it has reached the target instance.</summary>
     private static StepResult Copy(Job job, StepInput input) =>
         UserSteps.WaitForOldCopyDeletion(job, input, Instance(job, To), KeyOf(job))
