@@ -36,7 +36,7 @@ def suite(name: str, short: str, needs_micromamba: bool = False) -> Scenario:
 
 SCENARIOS = [
     suite("years", 'ARGS="--days 40"'),
-    suite("compose", 'ARGS="files mastodon shuffled mounted_failover failover"', needs_micromamba=True),
+    suite("compose", 'ARGS="files kept networks mastodon shuffled mounted_failover failover"', needs_micromamba=True),
     Scenario("compose-upgrade", UPGRADED_PROJECT, UPGRADED_PROJECT, needs_micromamba=True),
     # Docker's own address pools are used up after about 30 networks.
     suite("crowd", "PROJECTS=40"),

@@ -219,7 +219,7 @@ internal sealed record ProjectSecrets(string Component, IReadOnlyDictionary<stri
     private static async Task<bool> CanIsolateAsync(Call call)
     {
         var status = await call.Read(options => call.Daemon.Cluster.GetStatusAsync(new StatusRequest(), options));
-        return status.SupportedVersion >= Network.NetworkMembers.IsolationVersion;
+        return status.SupportedVersion >= Commands.FeatureVersions.IsolatedServices;
     }
 
     private static string ScopeOf(string component) => $"{VarScope.ForComponent(component)}";

@@ -13,7 +13,7 @@ internal static class ExposedProjects
 {
     public static IEnumerable<Notice> Collect(ClusterState state)
     {
-        var canIsolate = CommandVersions.FindNodeBehind(state, Network.NetworkMembers.IsolationVersion) is null;
+        var canIsolate = CommandVersions.FindNodeBehind(state, FeatureVersions.IsolatedServices) is null;
         var hasProxy =
             state.Running.Components.ContainsKey(ServingNodes.Proxy)
             && state.Running.Components.ContainsKey(ServingNodes.Certificates);

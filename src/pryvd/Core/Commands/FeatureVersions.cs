@@ -78,6 +78,7 @@ public static class FeatureVersions
     public const uint AcceptedAlerts = 10;
     internal const uint CheckTrials = 10;
     public const uint IntactStandbys = 10;
+    public const uint IsolatedServices = 10;
     public const uint PatchHashes = 10;
     public const uint ProjectCredentials = 10;
     internal const uint ResumingRollbacks = 10;

@@ -8,9 +8,6 @@ namespace Pryvd.Network;
 /// <summary>Creates the <see cref="NetworkMember"/>s of one state of the cluster.</summary>
 internal sealed class NetworkMembers(ClusterState state)
 {
-    /// <summary>The cluster version from which a service can be isolated.</summary>
-    public const uint IsolationVersion = 10;
-
     /// <summary>The components that declare each internal network.</summary>
     private readonly ILookup<(string Namespace, string Network), Component> _declared = (
         from component in state.Running.Components.Values
