@@ -278,6 +278,7 @@ internal static partial class DecideCommand
             DoneTasks = old?.DoneTasks ?? "",
             Release = Release(transaction, component, instance),
             VersionAssignedMs = AssignedAtMs(transaction, component),
+            KnownPorts = old?.KnownPorts ?? KnownPorts.None,
             Ports = StandIns.RegularPorts(decision.Ports),
             SparePorts = StandIns.SparePorts(decision.Ports),
             Reason = Clip.To(decision.Reason, Limits.ReasonCharacters),

@@ -79,6 +79,7 @@ public static class FeatureVersions
     internal const uint CheckTrials = 10;
     public const uint IntactStandbys = 10;
     public const uint IsolatedServices = 10;
+    internal const uint KnownPorts = 10;
     public const uint PatchHashes = 10;
     public const uint ProjectCredentials = 10;
     internal const uint ResumingRollbacks = 10;

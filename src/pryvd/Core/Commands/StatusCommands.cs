@@ -107,6 +107,12 @@ internal static class StatusCommands
             transaction.Put(transaction.State.Running.Assignments.Find(instance)! with { DoneTasks = record.DoneTasks });
         }
 
+        if (record.KnownPorts.Length > 0)
+        {
+            var known = new KnownPorts(record.KnownPorts);
+            transaction.Put(transaction.State.Running.Assignments.Find(instance)! with { KnownPorts = known });
+        }
+
         RecordPassedTrial(transaction, instance);
         Put(transaction, assignment, record, state);
         foreach (var ended in record.EndedRuns)

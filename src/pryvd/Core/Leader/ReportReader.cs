@@ -192,6 +192,7 @@ internal static class ReportReader
         || recorded.Served.Text != status.Served
         || recorded.FailedParts != status.FailedParts
         || assignment.DoneTasks != status.DoneTasks
+        || (status.KnownPorts.Length > 0 && status.KnownPorts != assignment.KnownPorts.Text)
         || status.EndedRuns.Any(ended => assignment.PartSchedules.GetValueOrDefault(ended.Part)?.Run == ended.Run)
         || recorded.SpecVersion != status.SpecVersion
         || recorded.Restart != status.Restart;

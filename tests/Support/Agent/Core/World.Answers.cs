@@ -100,7 +100,9 @@ internal sealed partial class World
                 Assert.True(Watched.Remove((unwatch.Instance, unwatch.Run)), "not watched");
                 break;
             case AgentEffect.ReadSockets read:
-                IReadOnlyList<int> listening = Listens(read.Run) ? [.. read.Ports.Except(ClosedPorts)] : [];
+                IReadOnlyList<int> listening = Listens(read.Run)
+                    ? [.. read.Ports.Except(ClosedPorts), .. OtherPortsOf(read.Run)]
+                    : [];
                 var sockets = new AgentEvent.SocketsRead(read.Run.Instance, read.Run.Run, listening, ConnectionsOf(read.Run));
                 Deliver(
                     sockets with
@@ -236,6 +238,11 @@ internal sealed partial class World
             if (_assignments.TryGetValue(instance, out var known) && known.DoneTasks != status.DoneTasks)
             {
                 _assignments[instance] = known with { DoneTasks = status.DoneTasks };
+            }
+
+            if (status.KnownPorts.Length > 0 && _assignments.TryGetValue(instance, out var reported))
+            {
+                _assignments[instance] = reported with { KnownPorts = new KnownPorts(status.KnownPorts) };
             }
         }
 

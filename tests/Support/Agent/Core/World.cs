@@ -91,6 +91,9 @@ internal sealed partial class World
     public Func<DriverInstance, bool> ListensOnLoopback { get; set; } = _ => false;
 
     /// <summary>The ports that no run opens.</summary>
+    /// <summary>The ports that a container opens besides those with routes.</summary>
+    public Func<DriverInstance, IReadOnlyList<int>> OtherPortsOf { get; set; } = _ => [];
+
     public IReadOnlyList<int> ClosedPorts { get; set; } = [];
 
     public Func<DriverInstance, long> CpuMsOf { get; set; } = _ => 0;
@@ -235,6 +238,7 @@ internal sealed partial class World
         {
             All = _elsewhere,
 
+            RecordsKnownPorts = true,
             Unverified = Unverified,
             SucceededSteps = SucceededSteps,
             RecordsTasks = true,

@@ -14,6 +14,9 @@ public sealed partial class AgentCore
     /// <summary>Minimum duration of a drain. It covers clients that follow the routes through DNS or the API.</summary>
     private const int MinDrainMs = 1_000;
 
+    /// <summary>How long open requests delay a stop while new ones are held. A WebSocket would never end.</summary>
+    private const int MaxOpenRequestsMs = 3_000;
+
     /// <summary>Interval at which the leader is asked whether all nodes have updated their routing.</summary>
     private const int RoutingPollIntervalMs = 100;
 
@@ -72,8 +75,13 @@ public sealed partial class AgentCore
             || runtime is not { Assignment: not null, Alive.Count: 1 }
             || !HasClients(runtime.Assignment)
             || HasStoppedWrites(runtime.Assignment)
-            || (HasSiblingStopped(runtime) && !(runtime.Assignment.Wanted && HasRoutes(runtime.Assignment)))
         )
+        {
+            return false;
+        }
+
+        var mayHaveRequests = HasRoutes(runtime.Assignment) && (runtime.Assignment.Wanted || runtime.Draining?.Run == run);
+        if (HasSiblingStopped(runtime) && !mayHaveRequests)
         {
             return false;
         }
@@ -89,7 +97,38 @@ public sealed partial class AgentCore
         }
 
         var hasSettled = HasRoutingSettled(RuntimeOf(runtime.Instance), MinDrainMs);
-        return MustClientsWait(runtime.Assignment) ? RuntimeOf(runtime.Instance).Draining!.ConfirmedAtMs is null : !hasSettled;
+        if (MustClientsWait(runtime.Assignment))
+        {
+            return RuntimeOf(runtime.Instance).Draining!.ConfirmedAtMs is null;
+        }
+
+        return !hasSettled || HasOpenRequests(RuntimeOf(runtime.Instance), run);
+    }
+
+    /// <summary>Whether a routed container that nothing replaces yet still works on requests from before its drain.</summary>
+    private bool HasOpenRequests(InstanceRuntime runtime, long run)
+    {
+        var (assignment, drain) = (runtime.Assignment!, runtime.Draining!);
+        var endMs = drain.SettledAtMs(MinDrainMs)!.Value + MaxOpenRequestsMs;
+        if (GrantedLeaseOf(runtime) is { } lease)
+        {
+            endMs = Math.Min(endMs, lease.EndBootMs - (lease.TtlMs / 2));
+        }
+
+        if (
+            !HasRoutes(assignment)
+            || !PartNetworks.HasOwnAddress(assignment)
+            || FinishesRequests(runtime, run)
+            || drain.OpenConnections is { IsEmpty: true }
+            || _nowMs >= endMs
+        )
+        {
+            return false;
+        }
+
+        ReadSockets(runtime);
+        Wake(endMs);
+        return true;
     }
 
     /// <summary>

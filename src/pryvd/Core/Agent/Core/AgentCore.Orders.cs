@@ -58,6 +58,7 @@ public sealed partial class AgentCore
                 Assignment = null,
                 Version = null,
                 Recorded = null,
+                ObservedPorts = null,
                 Status = null,
                 Draining = runtime.Assignment is null
                     ? runtime.Draining

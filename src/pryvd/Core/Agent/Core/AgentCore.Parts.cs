@@ -253,10 +253,17 @@ public sealed partial class AgentCore
         !IsUnhealthy(runtime, run)
         && PartsWithStopped(runtime)
             .Any(other =>
-                other is { IsIdle: false, Current: not { HasProcessExited: true }, Assignment: { } assignment }
-                && (assignment.Spec.After.ContainsKey(runtime.Instance.Part) || assignment.Spec.Network == runtime.Instance.Part)
-                && (_stopsAtMs is not null || !assignment.Wanted || (other.Current is { } alive && !other.IsUpToDate(alive)))
+                other is { IsIdle: false, Current: not { HasProcessExited: true }, Assignment: not null }
+                && MustStop(other)
+                && StopsBefore(other, runtime)
             );
+
+    private bool MustStop(InstanceRuntime part) => _stopsAtMs is not null || !part.Assignment!.Wanted || IsOutdated(part);
+
+    private bool StopsBefore(InstanceRuntime client, InstanceRuntime server) =>
+        client.Assignment!.Spec.After.ContainsKey(server.Instance.Part)
+        || client.Assignment.Spec.Network == server.Instance.Part
+        || (StopsLast(server) && MustStop(server) && client.Assignment.Service != server.Instance.Part && !StopsLast(client));
 
     /// <summary>
     /// Whether another program of the same instance has already stopped. If so, the instance no longer gets requests.

@@ -53,6 +53,7 @@ public sealed partial class AgentCore
     private bool OwnerServes(InstanceRuntime owner) =>
         CanServe(owner)
         && (owner.Assignment!.PartCopy == 1 || owner.Serves || IsRoutedTo(owner) || IsListening(owner))
+        && !AwaitsOtherParts(owner)
         && (
             StandInOf(owner) is not { } standIn
             || !IsProven(standIn)
@@ -147,6 +148,7 @@ public sealed partial class AgentCore
     /// </summary>
     private LocalStep RequireReachable(InstanceRuntime runtime, LocalStep step)
     {
+        step = RequireExpectedPorts(runtime, step);
         if (
             step.State != InstanceState.Healthy
             || runtime is not { Assignment: { Spec.Image: not null } assignment, Current: { } run }
@@ -326,11 +328,12 @@ public sealed partial class AgentCore
 
         var routed = NumbersOf(assignment, ServingPorts(assignment).Where(port => IsRouted(assignment, port))).ToList();
         var listeners = RunListeners.From(read, routed, ListenersOf(runtime), _nowMs);
-        _instances[read.Instance] = runtime with
+        var minDrainMs = FinishesRequests(runtime, read.Run) ? MinFinishMs(runtime) : MinDrainMs;
+        _instances[read.Instance] = WithObservedPorts(runtime, listeners) with
         {
             Listeners = listeners,
             ListeningRun = listeners.ClosedPort is null ? read.Run : runtime.ListeningRun,
-            Draining = runtime.Draining?.WithConnections(read.Connections, MinFinishMs(runtime), _nowMs),
+            Draining = runtime.Draining?.WithConnections(read.Connections, minDrainMs, _nowMs),
         };
     }
 }

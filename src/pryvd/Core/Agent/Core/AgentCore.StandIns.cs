@@ -71,7 +71,7 @@ public sealed partial class AgentCore
             return "its network settings change";
         }
 
-        return CanOverlap(owner) && !NeedsChangedPart(owner, acceptsStandIns: true)
+        return CanOverlap(owner) && !NeedsChangedPart(owner, acceptsStandIns: true) && !LosesServer(owner)
             ? null
             : "the parts that it depends on are being replaced too";
     }

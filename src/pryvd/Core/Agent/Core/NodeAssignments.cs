@@ -60,6 +60,9 @@ public sealed record NodeAssignments(
     /// <summary>Whether this node's guard may have to give promises or to request them.</summary>
     public bool UsesPromises { get; init; }
 
+    /// <summary>Whether all nodes can store <see cref="Assignment.KnownPorts"/>.</summary>
+    public bool RecordsKnownPorts { get; init; }
+
     /// <summary>Returns the maximum time for which an earlier lease of the instance can remain valid.</summary>
     public long MaxLeaseMsOf(Assignment assignment) =>
         Math.Max(MaxLeaseMs, (long)HealthTiming.WaitFor((assignment.Parent ?? assignment).LongLease.MaxTtl).TotalMilliseconds);
@@ -89,6 +92,7 @@ public sealed record NodeAssignments(
         {
             All = state.Running.Assignments,
             RecordsTasks = state.Cluster?.ClusterVersion >= Commands.FeatureVersions.DoneTasks,
+            RecordsKnownPorts = state.Cluster?.ClusterVersion >= Commands.FeatureVersions.KnownPorts,
             PromiseGroups = state.Running.PromiseGroups,
             UsesPromises =
                 state.Running.Assignments.On(self).Any(assignment => assignment.Spec.IsLeased)
@@ -151,6 +155,7 @@ public sealed record NodeAssignments(
     public bool IsEquivalentTo(NodeAssignments other) =>
         Epoch == other.Epoch
         && IsNodeKnown == other.IsNodeKnown
+        && RecordsKnownPorts == other.RecordsKnownPorts
         && ReferenceEquals(PromiseGroups, other.PromiseGroups)
         && Unverified.SetEquals(other.Unverified)
         && SucceededSteps.SetEquals(other.SucceededSteps)

@@ -230,11 +230,27 @@ internal static class PartAggregator
             Leases = parts[0]
                 .Leases.Inherit(parts.Select(part => part.Leases.Inherited).MaxBy(lease => lease?.EndBootMs))
                 .Requested(parts.Max(part => part.LeasedUntilMs)),
+            UnrecordedPorts = UnrecordedPortsOf(parts),
             Position = parts.Select(part => part.Position).OfType<ReplicaPosition>().FirstOrDefault(),
             Status = parts.TrueForAll(part => part.Status is not null)
                 ? StatusOf(parts.ConvertAll(part => AsCounted(part, parts)))
                 : null,
         };
+
+    private static KnownPorts UnrecordedPortsOf(List<InstanceRuntime> parts)
+    {
+        if (parts.TrueForAll(part => part.ObservedPorts is null))
+        {
+            return KnownPorts.None;
+        }
+
+        var known = KnownPorts.From(
+            from part in parts
+            where part.ObservedPorts is not null || part.ExpectedPorts.Count > 0
+            select (part.Instance.Part, part.ExpectedPorts)
+        );
+        return known == parts[0].Assignment!.KnownPorts ? KnownPorts.None : known;
+    }
 
     /// <summary>
     /// A service that an operator has stopped counts as healthy, once some service has checked the data folder.

@@ -190,6 +190,7 @@ public sealed record ReportSchedule(
                     || status.FailedParts != recorded.FailedParts
                     || status.DoneTasks != runtime.Assignment!.DoneTasks
                     || !runtime.EndedRuns.IsEmpty
+                    || runtime.UnrecordedPorts != KnownPorts.None
                     || status.SpecVersion != recorded.SpecVersion
                     || status.ReasonCode != recorded.ReportedNote
                     || status.Restart != recorded.Restart
@@ -213,6 +214,7 @@ public sealed record ReportSchedule(
             FailedParts = runtime.Status.FailedParts,
             DoneTasks = runtime.Status.DoneTasks,
             EndedRuns = { runtime.EndedRuns },
+            KnownPorts = runtime.UnrecordedPorts.Text,
         };
 
     private static PositionReport Position(InstanceRuntime runtime)

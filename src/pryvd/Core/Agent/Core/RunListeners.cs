@@ -15,8 +15,12 @@ internal sealed record RunListeners(long Run)
     private const int MinIdleTimeoutMs = 90_000;
     private const double IdleShareOfDeadline = 0.3;
 
-    /// <summary>Whether other containers can connect to any of the sockets.</summary>
-    public bool IsReachable { get; private init; }
+    public long ReadAtMs { get; private init; }
+
+    /// <summary>The ports to which other containers can connect.</summary>
+    public IReadOnlyList<int> Ports { get; private init; } = [];
+
+    public bool IsReachable => Ports.Count > 0;
 
     public bool HasOpenRoute { get; private init; }
 
@@ -39,7 +43,8 @@ internal sealed record RunListeners(long Run)
         var isIdle = last is not null && !read.IsConnected && Math.Abs(read.CpuMs - last.LastBusy.CpuMs) < BusyCpuMs;
         return new RunListeners(read.Run)
         {
-            IsReachable = read.Listening.Count > 0,
+            ReadAtMs = nowMs,
+            Ports = read.Listening,
             HasOpenRoute = routed.Any(read.Listening.Contains),
             ClosedPort = closed.Count > 0 ? closed[0] : null,
             LoopbackPort = loopback,

@@ -189,6 +189,9 @@ public sealed record Assignment
     /// </summary>
     public NodeId? Standby { get; init; }
 
+    /// <summary>Stays with the instance when it moves, so that the next node knows what to wait for.</summary>
+    public KnownPorts KnownPorts { get; init; } = KnownPorts.None;
+
     public RollbackData Rollback { get; init; } = RollbackData.None;
 
     /// <summary>

@@ -51,6 +51,7 @@ public static class AssignmentRow
             StoppedAfterFailure = row.Has("stopped_after_failure"),
             ScheduleCheckedMs = row.OptionalNumber("seen_ms"),
             Runs = ReadRuns(row),
+            KnownPorts = new KnownPorts(row.OptionalText("known_ports")),
             StoppedParts = row.OptionalTexts("stopped_parts"),
             DoneTasks = row.OptionalText("done_tasks"),
             PartSchedules = ReadPartSchedules(row),
@@ -171,6 +172,7 @@ public static class AssignmentRow
             .OptionalNumber("seen_ms", item.ScheduleCheckedMs)
             .Runs(item.Runs)
             .PartSchedules(item.PartSchedules)
+            .OptionalText("known_ports", item.KnownPorts.Text)
             .OptionalTexts("stopped_parts", item.StoppedParts)
             .OptionalText("done_tasks", item.DoneTasks)
             .OptionalNumber("release", item.Release)
