@@ -235,7 +235,7 @@ internal sealed partial class PartVolumes
         var content = _environment.Outgoing.GetValueOrDefault(volume.Source) ?? _environment.ContentOf(volume.Source);
         if (content.SecretFiles.Except(sealedFiles).LastOrDefault() is { } path)
         {
-            var secret = Path.GetFileName(volume.Source + path);
+            var secret = (volume.Source + path).Split('/')[^1];
             AddNote(
                 volume,
                 $"{volume.Source} is stored unencrypted on the nodes, including {secret}. To store that file as a "
