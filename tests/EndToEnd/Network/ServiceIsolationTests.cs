@@ -1,5 +1,4 @@
 using EndToEnd.Components;
-using EndToEnd.Harness;
 using Pryvd.Tests.Agent.Drivers.Containers;
 using Xunit.Abstractions;
 

@@ -4,7 +4,6 @@ using Pryv.V1;
 using Pryvd.Commands;
 using Pryvd.Membership;
 using Pryvd.Model;
-using Pryvd.Model.Components;
 using Pryvd.Model.Namespaces;
 using Pryvd.Model.Projects;
 using Pryvd.Rpc;
