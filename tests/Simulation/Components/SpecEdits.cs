@@ -99,6 +99,7 @@ internal static class SpecEdits
         ["stays_in"] = ["datacenter", "rack"],
         ["update_order"] = ["start_first"],
         ["nodes"] = ["1", "2"],
+        ["disposable_volumes"] = ["true"],
         ["without_follower"] = ["refuse"],
         ["cache"] = ["true"],
         ["archive"] = ["true", "false"],
