@@ -1,5 +1,6 @@
 """The jobs of each tier of tests. docs/contributing/hacking.md describes the tiers."""
 
+import dataclasses
 import os
 import random
 import re
@@ -194,7 +195,9 @@ def ci_jobs() -> Iterator[Job]:
     if not is_root_on_debian():
         yield from unpackaged_jobs()
         return
-    yield from slow_jobs(dict.fromkeys(SLOW_PROJECTS, schedule.select_changed))
+    # The native compiler needs all the time that is left at first. Later tests leave enough for the simulations.
+    for job in slow_jobs(dict.fromkeys(SLOW_PROJECTS, schedule.select_changed)):
+        yield dataclasses.replace(job, after=(PACKAGES.name,)) if job.mode is Mode.BACKGROUND else job
     for name, tests in CI_MIRROR_TESTS.items():
         yield Job(name, f"{PACKAGED_FOR_SCRIPTS}; CUTS=6 RETURNS=4 tests/mirror/run.py {tests}", after=(PACKAGES.name,), limit=MIRROR_TESTS)
     groups = schedule.select(schedule.list_groups(dotnet.assembly("EndToEnd")), int(os.environ.get("TEST_SECONDS", CI_DAEMON_SECONDS)))
