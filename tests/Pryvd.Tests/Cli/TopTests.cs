@@ -31,13 +31,13 @@ public sealed class TopTests
             core/1   crash_loop   exit code 1
 
             NODES
-            NAME   STATE   DATACENTER   HEALTHY   CPU    MEMORY   DISK   NETWORK
-            n1     ready   a            1/1       25 %   38 %     41 %   1.2 MB/s
+            NAME   STATE   DATACENTER   HEALTHY   CPU    MEMORY   DISK   NETWORK    OTHER PROGRAMS
+            n1     ready   a            1/1       25 %   38 %     41 %   1.2 MB/s   0.25 cores, 2.9 GB
             n2     dead    a            0/1
 
             COMPONENTS
-            NAME   STATE      HEALTHY   VERSION   CORES   MEMORY
-            core   degraded   1/2       3         0.25    123 MB
+            NAME   STATE      HEALTHY   VERSION   CORES   MEMORY   DATA     DISK TRAFFIC
+            core   degraded   1/2       3         0.25    123 MB   7.0 GB   45 MB/s
 
             """.ReplaceLineEndings("\n"),
             run.Out.ToString()
@@ -171,6 +171,8 @@ public sealed class TopTests
                         Subject = "instance/core/0",
                         Cpu = { 0.25f },
                         Memory = { 123e6f },
+                        Disk = { 45e6f },
+                        SpaceBytes = 7_000_000_000,
                     },
                 },
             })

@@ -17,14 +17,16 @@ internal sealed class CurrentMetrics(GetFiguresReply reply)
         StringComparer.Ordinal
     );
 
+    /// <summary>Whether a later read has newer sizes of data folders.</summary>
+    public bool IsMeasuring => reply.IsMeasuring;
+
     /// <summary>Returns empty metrics if the daemon is too old to provide them or does not respond.</summary>
-    public static async Task<CurrentMetrics> Read(Call call)
+    public static async Task<CurrentMetrics> Read(Call call, bool withSpace = false)
     {
+        var request = new GetFiguresRequest { WithSpace = withSpace };
         try
         {
-            return new CurrentMetrics(
-                await call.Once(options => call.Daemon.Metrics.GetFiguresAsync(new GetFiguresRequest(), options))
-            );
+            return new CurrentMetrics(await call.Once(options => call.Daemon.Metrics.GetFiguresAsync(request, options)));
         }
         catch (RpcException) when (!call.Stop.IsCancellationRequested)
         {
@@ -47,21 +49,44 @@ internal sealed class CurrentMetrics(GetFiguresReply reply)
     /// <summary>Returns the total cores and memory that the instances use.</summary>
     public string[] ForInstances(IEnumerable<Instance> instances)
     {
-        var known = instances
-            .Select(instance => _bySubject.GetValueOrDefault($"instance/{instance.Id}"))
-            .OfType<SubjectFigures>()
-            .ToList();
+        var known = FiguresOf(instances);
+        return [Sum(known.SelectMany(one => one.Cpu), Cores), Sum(known.SelectMany(one => one.Memory), Size)];
+    }
+
+    /// <summary>Returns the total space of the instances' data folders, and the bytes that they read and write.</summary>
+    public string[] ForDisks(IEnumerable<Instance> instances)
+    {
+        var known = FiguresOf(instances);
         return
         [
-            Sum(known.SelectMany(one => one.Cpu), cores => cores.ToString("0.00", CultureInfo.InvariantCulture)),
-            Sum(known.SelectMany(one => one.Memory), Size),
+            Sum(known.Where(one => one.HasSpaceBytes).Select(one => (float)one.SpaceBytes), Size),
+            Sum(known.SelectMany(one => one.Disk), bytes => $"{Size(bytes)}/s"),
         ];
     }
 
+    /// <summary>Returns the cores and the memory that a node uses for anything but the given instances.</summary>
+    public string ForOtherPrograms(string name, IEnumerable<Instance> instances)
+    {
+        if (_bySubject.GetValueOrDefault($"node/{name}") is not { Cpu: [>= 0 and var cores], Memory: [>= 0 and var bytes] })
+        {
+            return "";
+        }
+
+        var known = FiguresOf(instances);
+        return $"{Cores(Rest(cores, one => one.Cpu))} cores, {Size(Rest(bytes, one => one.Memory))}";
+
+        double Rest(float total, Func<SubjectFigures, IEnumerable<float>> used) =>
+            Math.Max(0, total - known.SelectMany(used).Sum(value => Math.Max(0, value)));
+    }
+
+    private List<SubjectFigures> FiguresOf(IEnumerable<Instance> instances) =>
+        [.. instances.Select(instance => _bySubject.GetValueOrDefault($"instance/{instance.Id}")).OfType<SubjectFigures>()];
+
+    private static string Cores(double cores) => cores.ToString("0.00", CultureInfo.InvariantCulture);
+
     public JsonArray Json() => Json(reply.Figures);
 
-    public JsonArray Json(IEnumerable<Instance> instances) =>
-        Json(instances.Select(instance => _bySubject.GetValueOrDefault($"instance/{instance.Id}")).OfType<SubjectFigures>());
+    public JsonArray Json(IEnumerable<Instance> instances) => Json(FiguresOf(instances));
 
     private static JsonArray Json(IEnumerable<SubjectFigures> all) => JsonText.Array(all, metrics => new JsonObject
         {
@@ -70,6 +95,7 @@ internal sealed class CurrentMetrics(GetFiguresReply reply)
             ["memory"] = Value(metrics.Memory),
             ["disk"] = Value(metrics.Disk),
             ["network"] = Value(metrics.Network),
+            ["space"] = metrics.HasSpaceBytes ? metrics.SpaceBytes : null,
             ["cpu_most"] = Capacity(metrics.CpuMost),
             ["memory_most"] = Capacity(metrics.MemoryMost),
             ["disk_most"] = Capacity(metrics.DiskMost),

@@ -39,7 +39,7 @@ internal sealed class TopPage(Terminal terminal)
         Alerts(status, nodes, components, instances, jobs);
         Section(
             "NODES",
-            new TextTable("NAME", "STATE", "DATACENTER", "HEALTHY", "CPU", "MEMORY", "DISK", "NETWORK"),
+            new TextTable("NAME", "STATE", "DATACENTER", "HEALTHY", "CPU", "MEMORY", "DISK", "NETWORK", "OTHER PROGRAMS"),
             nodes,
             (table, node) =>
             {
@@ -50,12 +50,13 @@ internal sealed class TopPage(Terminal terminal)
                     node.Datacenter,
                     $"{here.Count(ComponentFormatter.IsHealthy)}/{here.Count}",
                     .. metrics.ForNode(node.Name),
+                    metrics.ForOtherPrograms(node.Name, here),
                 ]);
             }
         );
         Section(
             "COMPONENTS",
-            new TextTable("NAME", "STATE", "HEALTHY", "VERSION", "CORES", "MEMORY"),
+            new TextTable("NAME", "STATE", "HEALTHY", "VERSION", "CORES", "MEMORY", "DATA", "DISK TRAFFIC"),
             components,
             (table, component) =>
                 table.Row([
@@ -64,6 +65,7 @@ internal sealed class TopPage(Terminal terminal)
                     ComponentFormatter.Healthy(component),
                     $"{component.Version}",
                     .. metrics.ForInstances(component.Instances),
+                    .. metrics.ForDisks(component.Instances),
                 ])
         );
     }

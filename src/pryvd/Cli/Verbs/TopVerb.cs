@@ -15,6 +15,9 @@ internal static class TopVerb
     /// <summary>Metrics are read only on every fifth refresh, because nodes sample them every ten seconds.</summary>
     private const int RefreshesPerMetricsRead = 5;
 
+    /// <summary>The first page waits this long for the sizes of data folders. Larger ones appear later.</summary>
+    private static readonly TimeSpan MaxMeasuringWait = TimeSpan.FromSeconds(2);
+
     public static Verb Create(GlobalOptions globals) =>
         new Verb(
             "top",
@@ -23,7 +26,7 @@ internal static class TopVerb
             "pryvd top | head -n 20"
         ).WithAction(globals, async call =>
         {
-            var snapshot = await Read(call, await CurrentMetrics.Read(call));
+            var snapshot = await Read(call, await ReadFirstMetrics(call));
             if (call.Output.IsJson)
             {
                 call.Output.Print(snapshot.Json());
@@ -37,6 +40,18 @@ internal static class TopVerb
                 await Follow(call, snapshot);
             }
         });
+
+    private static async Task<CurrentMetrics> ReadFirstMetrics(Call call)
+    {
+        var metrics = await CurrentMetrics.Read(call, withSpace: true);
+        for (var deadline = Deadline.In(MaxMeasuringWait); metrics.IsMeasuring && !deadline.IsExpired; )
+        {
+            await Task.Delay(RefreshInterval / 4, call.Terminal.Clock, call.Stop);
+            metrics = await CurrentMetrics.Read(call, withSpace: true);
+        }
+
+        return metrics;
+    }
 
     private static async Task Follow(Call call, ClusterSnapshot snapshot)
     {
@@ -54,7 +69,10 @@ internal static class TopVerb
             try
             {
                 (snapshot, warning) = (
-                    await Read(call, round % RefreshesPerMetricsRead == 0 ? await CurrentMetrics.Read(call) : snapshot.Metrics),
+                    await Read(
+                        call,
+                        round % RefreshesPerMetricsRead == 0 ? await CurrentMetrics.Read(call, withSpace: true) : snapshot.Metrics
+                    ),
                     ""
                 );
             }

@@ -50,6 +50,7 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
 
     private readonly SemaphoreSlim _sessionLock = new(1);
     private readonly ExecSessions _execSessions = new();
+    private readonly HomeSizes _homeSizes = new(host.Clock);
     private volatile AgentRunner? _runner;
 
     public InstanceCounts Counts { get; } = new();
@@ -247,7 +248,22 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
 
     public IReadOnlyCollection<KeyValuePair<InstanceId, ReplayLag>> ReadReplayLags() => Context?.ReplayLags.ToArray() ?? [];
 
-    public GetFiguresReply ReadMetrics(GetFiguresRequest request) => Metrics.Read(request);
+    public GetFiguresReply ReadMetrics(GetFiguresRequest request)
+    {
+        var reply = Metrics.Read(request);
+        if (request is { WithSpace: true, Subject: "" } && Context is { } context)
+        {
+            var meter = new Mirroring.DataMeter(driver, host.Clock, host.Logger);
+            var homes = context.Session.Store.Read().State.Running.Assignments.On(context.Self.Node);
+            _homeSizes.AddTo(
+                reply,
+                [.. homes.Where(home => home is { HomeMade: true, Spec.KeepsData: true }).Select(home => home.Instance)],
+                async instance => (await meter.TryMeasureAsync(context.Self.Paths.Home(instance), CancellationToken.None))?.Bytes
+            );
+        }
+
+        return reply;
+    }
 
     private AgentRunner RequireRunner() => _runner ?? throw Errors.NoLeader("This node is changing its cluster membership");
 

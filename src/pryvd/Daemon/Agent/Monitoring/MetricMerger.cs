@@ -19,6 +19,7 @@ internal static class MetricMerger
     public static GetFiguresReply Merge(IReadOnlyList<GetFiguresReply> replies, bool isCurrent)
     {
         var sum = new GetFiguresReply { EndMs = replies.Max(reply => reply.EndMs), StepMs = replies.Max(reply => reply.StepMs) };
+        sum.IsMeasuring = replies.Any(reply => reply.IsMeasuring);
         var bySubject = new Dictionary<string, SubjectFigures>(StringComparer.Ordinal);
         foreach (var reply in replies)
         {
@@ -37,6 +38,11 @@ internal static class MetricMerger
                                 DiskMost = metrics.DiskMost,
                             }
                     );
+                }
+
+                if (metrics.HasSpaceBytes)
+                {
+                    all.SpaceBytes = metrics.SpaceBytes;
                 }
 
                 Array.ForEach(_measures, measure =>

@@ -85,7 +85,8 @@ internal sealed class DataMeter(IDriver driver, TimeProvider clock, ILogger logg
         _nextRoundAt = Now + (DelayFactor * (Now - beganAt));
     }
 
-    private async Task<DataSize?> TryMeasureAsync(string folder, CancellationToken cancel)
+    /// <summary>Returns null if the folder cannot be measured.</summary>
+    public async Task<DataSize?> TryMeasureAsync(string folder, CancellationToken cancel)
     {
         var command = MirrorLauncher.CommandFor(TreeSize.Verb, folder) with
         {
