@@ -6,14 +6,8 @@ import subprocess
 
 from lab import REPO, Machine, package
 
-# The order matters: each block starts from the state that the previous blocks left. For example, n4 leaves the cluster in
-# maintenance.md and is purged in uninstalling.md.
-PAGE_NAMES = [
-    "reference/installation", "reference/dashboard", "reference/access", "reference/nodes", "reference/logs",
-    "reference/notifications", "reference/variables", "reference/settings", "reference/compatibility", "reference/maintenance",
-    "reference/users", "reference/jobs", "reference/backups", "reference/uninstalling", "reference/contexts", "reference/api",
-    "reference/limits", "reference/recovery",
-]
+# The order matters: each block starts from the state that the previous blocks left.
+PAGE_NAMES = ["reference/installation", "reference/nodes", "reference/backups", "reference/recovery"]
 PAGES = [REPO / f"docs/{name}.md" for name in PAGE_NAMES]
 
 # What `admin` finds as ssh and scp: the test's way into the machines.

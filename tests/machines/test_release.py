@@ -22,8 +22,8 @@ def version_of(build: str) -> str:
 
 
 def commands(heading: str) -> str:
-    """The first block of commands below a heading of the page about releases."""
-    page = (lab.REPO / "docs/reference/releases.md").read_text()
+    """The first block of commands below a heading of the page about the installation."""
+    page = (lab.REPO / "docs/reference/installation.md").read_text()
     return re.search(rf"^## {heading}\n.*?^```sh\n(.*?)^```", page, re.M | re.S)[1]
 
 

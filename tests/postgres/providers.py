@@ -105,7 +105,7 @@ def use_sftp(shop: Shop) -> None:
 
 
 def use_append_only(shop: Shop) -> None:
-    """As in docs/reference/append-only-backups.md."""
+    """As in docs/reference/backups.md."""
     options = "--append-only --cache-objects=false --addr 127.0.0.1:8000 --user shop --pass secret repository"
     serve(8000, "repository", "rclone", "serve", "restic", *options.split())
     set_up(shop, f"rest:{REST}/", "--append-only")

@@ -1,11 +1,11 @@
-"""Reads the promises of the table in docs/concepts/protection.md. Words that this file does not know are an error."""
+"""Reads the promises of the table in docs/concepts/guarantees.md. Words that this file does not know are an error."""
 
 import enum
 import re
 from dataclasses import dataclass
 from pathlib import Path
 
-PAGE = Path(__file__).resolve().parents[2] / "docs/concepts/protection.md"
+PAGE = Path(__file__).resolve().parents[2] / "docs/concepts/guarantees.md"
 DAY = 24 * 3600
 SAME_AS_OTHER_ROW = "As without that fault"
 

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Measures each cell of the table in docs/concepts/protection.md. Requires root.
+"""Measures each cell of the table in docs/concepts/guarantees.md. Requires root.
 
 Lost writes, two writers and missing failovers always fail. TIME_LIMITS=1 also checks the downtime.
 """

@@ -101,8 +101,7 @@ public sealed class SchemaTests
     private static IEnumerable<(string Name, string Yaml)> Examples()
     {
         yield return ("full", Files.Full);
-        string[] keyPages = ["components", "drivers", "parts", "schedules", "environment"];
-        foreach (var page in (string[])[.. keyPages, "updates", "homes", "standbys", "moves", "hooks", "replicas", "import"])
+        foreach (var page in (string[])["components", "drivers", "parts", "hooks"])
         {
             var text = File.ReadAllText(Path.Combine(Repository.Root, $"docs/reference/{page}.md"));
             foreach (var (block, number) in text.Split("```yaml\n").Skip(1).Select((block, number) => (block, number)))

@@ -37,7 +37,7 @@ using Pryvd.Web;
 namespace Pryvd.Tests.Budgets;
 
 /// <summary>
-/// Tests the size limit of every external input, in the order of the table in input-limits.md. No other tests run in parallel, so
+/// Tests the size limit of every external input, in the order of the table in limits.md. No other tests run in parallel, so
 /// that the measurements are accurate.
 /// </summary>
 [CollectionDefinition(nameof(WaysInTests), DisableParallelization = true)]
@@ -46,7 +46,7 @@ public sealed partial class WaysInTests : IAsyncLifetime
 {
     private const int Times = 10;
 
-    private static readonly string Page = Path.Combine(Repository.Root, "docs/reference/input-limits.md");
+    private static readonly string Page = Path.Combine(Repository.Root, "docs/reference/limits.md");
     private static readonly TimeSpan MaxTime = TimeSpan.FromSeconds(10);
     private const long MaxAllocatedBytes = 160 << 20;
 

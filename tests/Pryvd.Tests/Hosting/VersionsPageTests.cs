@@ -10,7 +10,7 @@ public sealed partial class VersionsPageTests
     [Fact]
     public void The_manual_has_the_minimum_versions_that_the_preflight_uses()
     {
-        var page = Path.Combine(Repository.Root, "docs/reference/versions.md");
+        var page = Path.Combine(Repository.Root, "docs/reference/installation.md");
         var rows = string.Concat(
             Prerequisite.All.Select(item => $"| {item.Name} | {item.Minimum ?? "any"} | {item.Purpose} |\n")
         );

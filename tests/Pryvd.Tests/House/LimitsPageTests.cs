@@ -13,10 +13,11 @@ namespace Pryvd.Tests.House;
 /// <summary>The table of limits in docs/reference/limits.md says what the program does.</summary>
 public sealed partial class LimitsPageTests
 {
+    /// <summary>Run with PRYVD_WRITE_LIMITS=1 to regenerate the table.</summary>
     [Fact]
     public void The_table_of_limits_is_that_of_the_program()
     {
-        (string, string)[] limits =
+        (string Item, string Maximum)[] limits =
         [
             ("the value of a variable, as JSON", Size(Limits.ValueBytes)),
             ("the value of a secret, as JSON", $"{Number(VarRequests.MaxSecretBytes)} bytes"),
@@ -33,17 +34,33 @@ public sealed partial class LimitsPageTests
                 "the text that the variables of a compose file expand to, counted each time that pryvd reads a value",
                 $"{Number(ExpansionBudget.MaxCharacters)} characters"
             ),
-            ("one component as JSON, with its templates", Size(SpecLimits.Bytes)),
             ("nodes", Number(Limits.Nodes)),
             ("components", Number(Limits.Components)),
             ("instances", Number(Limits.Instances)),
             ("users of an instance", Number(Limits.Users)),
             ("concurrent jobs", Number(Limits.Jobs)),
             ("lines for `logs --tail`", Number(LogService.MaxTail)),
+            ("a project as JSON, with its templates", Size(SpecLimits.BytesWithParts)),
+            ("a component without parts as JSON", Size(SpecLimits.Bytes)),
+            ("services of a project", Number(SpecLimits.Parts)),
+            ("containers of a service on one node", Number(SpecLimits.PartCount)),
+            ("ports", Number(SpecLimits.Ports)),
+            ("routes", Number(SpecLimits.Routes)),
+            ("environment variables", Number(SpecLimits.Variables)),
+            ("rendered files", Number(SpecLimits.Files)),
+            ("data folders of a container", Number(SpecLimits.DataPaths)),
+            ("values of a container setting, such as labels", Number(SpecLimits.SettingValues)),
+            ("checks", Number(SpecLimits.Checks)),
+            ("prepare steps", Number(SpecLimits.PrepareSteps)),
         ];
-        var page = File.ReadAllText(Path.Combine(Repository.Root, "docs/reference/limits.md"));
-        var rows = Row().Matches(page).Select(row => (row.Groups[1].Value, row.Groups[2].Value)).Skip(2);
-        Assert.Equal(limits, rows);
+        var page = Path.Combine(Repository.Root, "docs/reference/limits.md");
+        var rows = string.Concat(limits.Select(limit => $"| {limit.Item} | {limit.Maximum} |\n"));
+        if (Environment.GetEnvironmentVariable("PRYVD_WRITE_LIMITS") == "1")
+        {
+            File.WriteAllText(page, Rows().Replace(File.ReadAllText(page), rows));
+        }
+
+        Assert.Equal(rows, Rows().Match(File.ReadAllText(page)).Value);
 
         // The CLI does not reference the daemon's code, so it has its own copies of the limits, which must match.
         Assert.Equal(
@@ -52,21 +69,10 @@ public sealed partial class LimitsPageTests
         );
     }
 
-    [Fact]
-    public void The_limits_of_a_component_are_those_of_the_program() =>
-        Assert.Contains(
-            $"{Size(SpecLimits.Bytes)} as JSON ({Size(SpecLimits.BytesWithParts)} if it has parts), "
-                + $"{SpecLimits.Parts} parts, {Number(SpecLimits.Ports)} ports, {SpecLimits.Checks} checks, "
-                + $"{SpecLimits.PrepareSteps} prepare steps, "
-                + $"{Number(SpecLimits.Variables)} variables, {SpecLimits.Routes} routes and {SpecLimits.Files} files.",
-            File.ReadAllText(Path.Combine(Repository.Root, "docs/reference/components.md")),
-            StringComparison.Ordinal
-        );
-
     private static string Size(long bytes) => Quantities.FormatApproximateSize(bytes);
 
     private static string Number(long number) => number.ToString("N0", CultureInfo.InvariantCulture);
 
-    [GeneratedRegex(@"^\| (.+?) \| (.+?) \|$|^\|---\|---\|$", RegexOptions.Multiline)]
-    private static partial Regex Row();
+    [GeneratedRegex(@"(?<=\| item \| maximum \|\n\|---\|---\|\n)(\|.*\n)*")]
+    private static partial Regex Rows();
 }

@@ -33,14 +33,14 @@ def job_steps(page: str) -> list[str]:
     return steps
 
 
-CREATE = command("tutorial.md", "cluster create")
-ENABLE_HTTPS = command("tutorial.md", "https enable")
+CREATE = command("reference/installation.md", "cluster create")
+ENABLE_HTTPS = command("guides/domains.md", "https enable")
 FIRST_DEPLOY = command("tutorial.md", "up")
 # The previous release has no 'up'.
 APPLY = command("guides/deploying.md", "component apply")
-SET_UP_BACKUPS = command("tutorial.md", "backup setup", without="/mnt/nas/backups")
-SET_DRINK = command("tutorial.md", "set drink", without="tea")
-GET_DRINK = command("tutorial.md", "get drink")
+SET_UP_BACKUPS = command("guides/backups.md", "backup setup", without="/mnt/nas/backups")
+SET_DRINK = command("guides/postgres.md", "set drink", without="tea")
+GET_DRINK = command("guides/postgres.md", "get drink")
 UPGRADE = command("guides/upgrading.md", "cluster upgrade")
 DEPLOY = command("guides/deploying.md", "up")
 REHEARSE = command("guides/deploying.md", "--rehearse")

@@ -100,8 +100,8 @@ class Stage:
         compose.write_text(text.replace("\nx-pryvd:\n", "\nx-pryvd:\n  home: standby\n  standby: 10s\n"))
 
     def mirror_redis(self) -> None:
-        """Rewrites the project as the tutorial's last step does."""
-        command = re.findall(r"command: redis-server.*", (manual.DOCS / "tutorial.md").read_text())[0]
+        """Rewrites the project as the guide on PostgreSQL does."""
+        command = re.findall(r"command: redis-server.*", (manual.DOCS / "guides/postgres.md").read_text())[0]
         compose = self.project / "compose.yaml"
         # The published image of Redis is built without protected mode.
         text = compose.read_text().replace("x-pryvd: { cache: true }", f"{command} --protected-mode no")

@@ -154,7 +154,7 @@ internal static class SpecFields
                 "a path relative to the component file: `.tar.gz`, `.tgz`, `.zip`, or a plain file. Or "
                     + "`{ file, format }` with format `tar.gz`, `zip` or `file`. The artifact is copied to each node and "
                     + "unpacked before the first `prepare` step. `sha256` names [content that the cluster "
-                    + "has](updates.md#from-day-to-day)"
+                    + "has](updates.md#versions-and-rollback)"
             )
             .AddStored(
                 "artifact",
@@ -242,7 +242,7 @@ internal static class SpecFields
                 new MapCodec<string>(Codecs.Word, new MapSchema(new StringSchema("a text"), "a map of names to strings")),
                 s => s.Environment,
                 (s, environment) => s with { Environment = environment },
-                "environment variables, in addition to those that [the cluster sets](environment.md#variables-of-an-instance)",
+                "environment variables, in addition to those that [the cluster sets](components.md#variables-of-an-instance)",
                 isAlwaysStored: true
             )
             .Add(
@@ -250,7 +250,7 @@ internal static class SpecFields
                 new ListCodec<FileSpec>(ContentCodecs.File, "a list of files"),
                 s => s.Files,
                 (s, files) => s with { Files = files },
-                "files that are rendered from templates, and rendered again when their inputs change, [see environment.md](environment.md#files)",
+                "files that are rendered from templates, and rendered again when their inputs change, [see components.md](components.md#files)",
                 isReleased: true
             )
             .Add(
@@ -259,7 +259,7 @@ internal static class SpecFields
                 s => s.Bundles,
                 (s, bundles) => s with { Bundles = bundles },
                 "with `image`: local folders and files that are sent to the nodes and mounted in the container, [see "
-                    + "environment.md](environment.md#bundles)",
+                    + "components.md](components.md#bundles)",
                 isReleased: true
             )
             .Add(
@@ -277,7 +277,7 @@ internal static class SpecFields
                 HealthChecks.Schema,
                 (s, file) => file.Find("checks") is { } checks ? s with { Checks = HealthChecks.Read(checks) } : s,
                 (s, _) => HealthChecks.Write([.. s.Checks.Where(check => check != RunOnce.Check)], []),
-                "health checks, [see checks.md](checks.md)",
+                "health checks, [see components.md](components.md#checks)",
                 "healthy while its process is running"
             )
             .AddKey(
@@ -296,7 +296,7 @@ internal static class SpecFields
                 (s, _) => WriteRun(s),
                 "`always` restarts an instance whenever it exits. With `once` an instance that exits with code 0 is "
                     + "`done`. With `each_boot` it runs again after each boot of its machine, [see "
-                    + "schedules.md](schedules.md#components-that-run-once)",
+                    + "components.md](components.md#single-and-scheduled-runs)",
                 "`always`"
             )
             .AddStored(
@@ -428,7 +428,7 @@ internal static class SpecFields
                 PlacementCodecs.Routes,
                 s => s.Routes,
                 (s, routes) => s with { Routes = routes },
-                "[host names](routes.md), each with the name of a port, or `{ port, role: follower }` to read from [replicas](replicas.md)",
+                "[host names](https.md#routes), each with the name of a port, or `{ port, role: follower }` to read from [replicas](hooks.md#replicas)",
                 isAlwaysStored: true,
                 isHotReloadable: true,
                 scope: KeyScope.Component
@@ -476,7 +476,7 @@ internal static class SpecFields
                 Codecs.Number(1, ComponentSpec.MaxReplicas),
                 s => s.Replicas,
                 (s, replicas) => s with { Replicas = replicas },
-                "copies of each instance on different nodes, 1 to 5: a primary and followers that can take over, [see replicas.md](replicas.md)",
+                "copies of each instance on different nodes, 1 to 5: a primary and followers that can take over, [see hooks.md](hooks.md#replicas)",
                 isReleased: true,
                 scope: KeyScope.Component
             )
@@ -485,7 +485,7 @@ internal static class SpecFields
                 Codecs.Text("a file name, such as access.json"),
                 s => s.Traffic,
                 (s, traffic) => s with { Traffic = traffic },
-                "for a proxy: the access log in its data folder, with one JSON line per request, for [`pryvd traffic`](https.md#traffic-of-proxies)",
+                "for a proxy: the access log in its data folder, with one JSON line per request, for [`pryvd traffic`](https.md#your-own-proxy)",
                 isReleased: true,
                 isHotReloadable: true,
                 scope: KeyScope.Component
@@ -585,7 +585,7 @@ internal static class SpecFields
                 s => s.Schedule,
                 (s, schedule) => s with { Schedule = schedule },
                 "when the component runs, in cron syntax: `\"0 3 * * *\"`, or "
-                    + "`{ at: \"0 3 * * *\", zone: Europe/Paris }`, [see schedules.md](schedules.md#components-that-run-at-set-times)",
+                    + "`{ at: \"0 3 * * *\", zone: Europe/Paris }`, [see services.md](services.md#scheduled-services)",
                 "the component runs continuously",
                 isReleased: true,
                 isHotReloadable: true,
@@ -688,7 +688,7 @@ internal static class SpecFields
                 Codecs.Text("datacenter, group or a tag key"),
                 s => s.StaysIn,
                 (s, key) => s with { StaysIn = key },
-                "restricts an instance and its data to one `datacenter`, one `group` or one value of a tag key, [see homes.md](homes.md#data-residency)",
+                "restricts an instance and its data to one `datacenter`, one `group` or one value of a tag key, [see data.md](data.md#data-residency)",
                 "no restriction",
                 isHotReloadable: true,
                 scope: KeyScope.Component,
@@ -711,7 +711,7 @@ internal static class SpecFields
                 new OptionalCodec<CloneSpec>(CloneCodec.Clone),
                 s => s.Cloned,
                 (s, clone) => s with { Cloned = clone },
-                "set by `pryvd component clone`; the file of a clone must keep it, [see clones.md](clones.md)",
+                "set by `pryvd component clone`; the file of a clone must keep it, [see data.md](data.md#clones)",
                 "not a clone",
                 scope: KeyScope.Component,
                 isReleased: true
@@ -721,7 +721,7 @@ internal static class SpecFields
                 Codecs.Number(1, ComponentSpec.MaxCount),
                 s => s.Nodes,
                 (s, nodes) => s with { Nodes = nodes },
-                "for a container without `data`: the number of nodes that run it, [see deploying.md](deploying.md#from-one-machine-to-three)",
+                "for a container without `data`: the number of nodes that run it, [see services.md](services.md#services-on-several-nodes)",
                 isHotReloadable: true,
                 scope: KeyScope.Part,
                 isReleased: true
@@ -757,7 +757,7 @@ internal static class SpecFields
                 PolicyCodecs.Schedule.Schema,
                 (s, _) => s,
                 (s, _) => s.Schedule is { } schedule ? PolicyCodecs.Schedule.Write(schedule) : null,
-                "when this part runs, while the others keep running, [see schedules.md](schedules.md#a-service-that-runs-at-set-times)",
+                "when this part runs, while the others keep running, [see services.md](services.md#scheduled-services)",
                 "the part runs with its instance",
                 KeyScope.Part
             )
