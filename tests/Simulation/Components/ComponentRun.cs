@@ -80,6 +80,8 @@ internal sealed class ComponentRun
 
     public ComponentChecks Checks { get; }
 
+    public SimUpdates Updates => field ??= new SimUpdates(this);
+
     public EventScheduler Scheduler { get; } = new();
 
     public ReplicatedState State { get; } = new();

@@ -416,7 +416,10 @@ internal sealed class SimNode
                 return;
             }
 
-            var isHealthy = !FailsChecks && !watch.Assignment.Spec.Command.Contains(ComponentRun.Unhealthy);
+            var isHealthy =
+                !FailsChecks
+                && !watch.Assignment.Spec.Command.Contains(ComponentRun.Unhealthy)
+                && !_run.Updates.IsBroken(watch.Assignment.Spec);
             ToAgent(new AgentEvent.HealthChanged(watch.Run.Instance, watch.Run.Run, isHealthy, ""));
         });
 

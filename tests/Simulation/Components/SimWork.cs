@@ -15,7 +15,7 @@ internal sealed class SimWork(ComponentRun run, SimNode node, Action<int, Action
 {
     private const int FinalCopyTimeoutMs = 15_000;
 
-    private readonly SortedDictionary<string, (WorkState State, string Detail)> _all = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, (WorkState State, string Detail, string Code)> _all = new(StringComparer.Ordinal);
     private readonly HashSet<string> _inDaemon = [];
 
     public void KillDaemon() => _inDaemon.Clear();
@@ -28,6 +28,7 @@ internal sealed class SimWork(ComponentRun run, SimNode node, Action<int, Action
             Id = item.Work.Id,
             State = _all[item.Work.Id].State.Word(),
             Detail = _all[item.Work.Id].Detail,
+            Code = _all[item.Work.Id].Code,
         };
 
     /// <summary>Called after a newer state was applied.</summary>
@@ -37,13 +38,13 @@ internal sealed class SimWork(ComponentRun run, SimNode node, Action<int, Action
         {
             if (run.FailingJobs.Contains(job))
             {
-                _all.TryAdd(work.Id, (WorkState.Failed, "the task has failed"));
+                _all.TryAdd(work.Id, (WorkState.Failed, "the task has failed", ""));
             }
             else if (work.Action is JobWork.Copy or JobWork.Take or JobWork.UserCopy or JobWork.UserHook)
             {
                 RunInDaemon(state.Jobs[job], work);
             }
-            else if (_all.TryAdd(work.Id, (WorkState.Running, "")))
+            else if (_all.TryAdd(work.Id, (WorkState.Running, "", "")))
             {
                 StartExternal(work);
             }
@@ -55,7 +56,15 @@ internal sealed class SimWork(ComponentRun run, SimNode node, Action<int, Action
         run.Log($"n{node.Number} begins to {work.Action} for work {work.Id}");
         if (work.Action == JobWork.Reboot)
         {
-            node.Reboot(2_000, () => End(work, WorkState.Done));
+            node.Reboot(2_000, () =>
+            {
+                run.Updates.OnRebooted(node);
+                End(work, WorkState.Done);
+            });
+        }
+        else if (work.Action is JobWork.Inspect or JobWork.Patch or JobWork.Pull)
+        {
+            run.Scheduler.After(run.Delay(1_000), () => _all[work.Id] = run.Updates.Do(node, work));
         }
         else
         {
@@ -95,7 +104,7 @@ internal sealed class SimWork(ComponentRun run, SimNode node, Action<int, Action
         }
         else if (_inDaemon.Add(work.Id))
         {
-            _all[work.Id] = (WorkState.Running, "");
+            _all[work.Id] = (WorkState.Running, "", "");
             run.Log($"n{node.Number} begins to {work.Action} {work.Command} for job {job.Id}");
             if (work.Action == JobWork.Take)
             {
@@ -177,5 +186,5 @@ internal sealed class SimWork(ComponentRun run, SimNode node, Action<int, Action
 
     private bool IsRunning(JobWork work) => !_all.TryGetValue(work.Id, out var started) || started.State == WorkState.Running;
 
-    private void End(JobWork work, WorkState state, string detail = "") => _all[work.Id] = (state, detail);
+    private void End(JobWork work, WorkState state, string detail = "") => _all[work.Id] = (state, detail, "");
 }

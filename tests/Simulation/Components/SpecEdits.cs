@@ -101,6 +101,7 @@ internal static class SpecEdits
         ["nodes"] = ["1", "2"],
         ["disposable_volumes"] = ["true"],
         ["without_follower"] = ["refuse"],
+        ["auto_update"] = ["true"],
         ["cache"] = ["true"],
         ["archive"] = ["true", "false"],
     };

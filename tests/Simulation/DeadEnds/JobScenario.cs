@@ -57,6 +57,7 @@ internal sealed record JobScenario(string Name, InstanceId Instance, Action<JobC
             cluster.Put(RestoreTestJob.Create(cluster.State, SpecOf(cluster), isRoot: false))
         ),
         new("roll", Core, DeployCore, Roll),
+        new("maintenance", Core, DeployOutdated, OpenWindow),
         new("switchover", Database, DeployShop, cluster =>
             cluster.Put(SwitchoverJob.Create(Primary(cluster), Followers(cluster), to: null))
         ),
@@ -203,6 +204,21 @@ internal sealed record JobScenario(string Name, InstanceId Instance, Action<JobC
 
     private static void Roll(JobCluster cluster) =>
         cluster.Put(RollJob.Create([$"n{HomeOf(cluster).Number}"], "upgrade", reboot: true, needsApproval: false, []));
+
+    private static void DeployOutdated(JobCluster cluster)
+    {
+        DeployWithStandby(cluster);
+        cluster.Run.Put(SimUpdates.WithImage(SpecOf(cluster), "core:1"));
+        cluster.Pass(20_000);
+        cluster.Run.Updates.Publish("core:1", isBroken: false);
+        cluster.Run.Updates.Waiting[HomeOf(cluster)] = SimPatch.Kernel;
+    }
+
+    private static void OpenWindow(JobCluster cluster)
+    {
+        cluster.Run.Updates.OpenWindow("10m");
+        cluster.PassUntil(() => cluster.OpenJobs.Any(), 5_000);
+    }
 
     private static JobChange CreateClone(JobCluster cluster) =>
         CloneJob.Create(

@@ -30,9 +30,10 @@ internal static class JobAlerts
         };
     }
 
-    /// <summary>A task on a node reports its own progress, and has its own timeout.</summary>
+    /// <summary>A task on a node reports its own progress, and has its own timeout. A maintenance ends by itself.</summary>
     private static bool IsStalled(ClusterState state, Job job, long nowMs) =>
-        (job.Work is null || state.Nodes.Find(job.Work.Node) is { IsUnresponsive: true } or { IsSilent: true })
+        (job.State == JobState.Cancelling || (job.Kind != MaintenanceRuns.Kind && job.Get(MaintenanceRuns.Parent) is null))
+        && (job.Work is null || state.Nodes.Find(job.Work.Node) is { IsUnresponsive: true } or { IsSilent: true })
         && nowMs - state.PastMs(job.ChangedMs) > StallTimeout.TotalMilliseconds;
 
     private static string Advice(ClusterState state, Job job, bool waits)

@@ -241,6 +241,11 @@ internal static class ComponentCommands
             DataRollbackTransactions.WaiveReturn(transaction, component);
         }
 
+        if (write.RollsBackData && component != old)
+        {
+            transaction.Put(transaction.State.Running.Components[write.Name] with { ForcesDataRollback = true });
+        }
+
         if (write.Scales && component != old)
         {
             transaction.MarkAsScale(component);
@@ -334,6 +339,8 @@ internal static class ComponentCommands
             StoppedParts = PartStops.Retain(old, spec),
             Deleting = false,
             IsForced = isRollback && old is { IsForced: true },
+            ForcesDataRollback = !isRollback && old is { ForcesDataRollback: true, Update.IsTrial: true },
+            RejectedImages = isRollback && old is not null ? RejectedImages.AfterRollback(old, spec) : old?.RejectedImages ?? [],
             RestartFrom = old?.RestartFrom ?? 0,
             Created = old?.Created ?? (recordsCreation ? transaction.Index.Value : 0),
             EmptyFrom = transaction.State.Running.EmptyFrom(spec.Name),

@@ -124,7 +124,7 @@ public static class DataRollbacks
     private static RollbackData Admit(ClusterState state, Component component, RollbackData data)
     {
         if (
-            !component.Spec.EffectiveUpdatePolicy.RollsBackData
+            !component.RollsBackData
             || component.Update.Stage == UpdateStage.Returning
             || RunsPresentVersion(state, component, data.DataVersion)
         )

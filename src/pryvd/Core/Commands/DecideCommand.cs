@@ -366,7 +366,7 @@ internal static partial class DecideCommand
             release = old.Wanted ? Release(transaction, component, old.Instance) : 0;
             unchanged = previous?.RunVersion == component.RunVersion ? previous.Unchanged : unchanged;
             previous =
-                transaction.State.Cluster.ClusterVersion < FeatureVersions.PreviousRuns
+                transaction.State.Cluster.ClusterVersion < FeatureVersions.PreviousRuns || component.ForcesDataRollback
                     ? null
                     : PreviousRun.After(transaction.State.Running, old, component.Spec);
         }

@@ -55,6 +55,15 @@ internal static class JobCommand
             return refusedClone;
         }
 
+        if (
+            command.Deploy is { } deploy
+            && ComponentCommands.Apply(transaction, new PutComponent { Writes = { deploy } })
+                is { Code: not ReplyCodes.Ok } refusedDeploy
+        )
+        {
+            return refusedDeploy;
+        }
+
         foreach (var nodeChange in command.Nodes)
         {
             if (OperateCommand.Apply(transaction, nodeChange) is { Code: not ReplyCodes.Ok } refused)
@@ -225,13 +234,19 @@ internal static class JobCommand
         );
 
     /// <summary>
-    /// Keeps only the most recent finished jobs, and the last drill of each project. The newest job is always kept, so that its id
-    /// is not reused.
+    /// Keeps only the most recent finished jobs, the last drill of each project and the last maintenance. The newest job is
+    /// always kept, so that its id is not reused.
     /// </summary>
     private static void Prune(StateTransaction transaction, Job newest)
     {
-        var drills = Drills.LastResults(transaction.State).Select(job => job.Id).ToHashSet();
-        var ended = transaction.State.Jobs.Values.Where(job => !job.IsOpen && job != newest && !drills.Contains(job.Id)).ToList();
+        var results = Drills
+            .LastResults(transaction.State)
+            .Concat(MaintenanceRuns.Needed(transaction.State))
+            .Select(job => job.Id)
+            .ToHashSet();
+        var ended = transaction
+            .State.Jobs.Values.Where(job => !job.IsOpen && job != newest && !results.Contains(job.Id))
+            .ToList();
         foreach (var job in ended.Take(ended.Count - Limits.Jobs))
         {
             transaction.Remove(Tables.Jobs, job);

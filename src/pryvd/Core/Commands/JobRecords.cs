@@ -45,6 +45,7 @@ public static class JobRecords
             Saved = { change.Saved },
             SavedDataMs = change.SavedDataMs,
             CloneWrite = change.CloneChange is { } clone ? ToProto(clone) : null,
+            Deploy = change.Deploy is { } deploy ? ToProto(deploy) : null,
             Nodes = { change.Nodes.Select(requested => new OperateNode { Node = requested.Node, Action = requested.Action }) },
             Decisions = { change.Instances.Select(ToProto) },
             Users =
@@ -70,6 +71,15 @@ public static class JobRecords
             Name = change.Name,
             SpecJson = change.Spec is null ? "" : Model.Components.SpecJson.Write(change.Spec),
             IsNew = change.IsNew,
+        };
+
+    private static ComponentWrite ToProto(JobDeploy deploy) =>
+        new()
+        {
+            Name = deploy.Spec.Name,
+            SpecJson = SpecJson.Write(deploy.Spec),
+            IfVersion = deploy.IfVersion,
+            RollsBackData = deploy.RollsBackData,
         };
 
     private static Decision ToProto(JobDecision requested)

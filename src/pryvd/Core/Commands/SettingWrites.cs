@@ -47,7 +47,10 @@ public static class SettingWrites
     /// <summary>Whether the previous release accepts the variable. That is false only for a setting that this release adds.</summary>
     public static bool IsReleased(string key) =>
         !key.StartsWith(Settings.Prefix, StringComparison.Ordinal)
-        || (key != AcceptedAlerts.Key && SettingRule.All.All(rule => rule.Key != key || Released.ContainsKey(rule)));
+        || (
+            key is not (AcceptedAlerts.Key or MaintenanceWindow.Key)
+            && SettingRule.All.All(rule => rule.Key != key || Released.ContainsKey(rule))
+        );
 
     /// <summary>Returns an error message if a write to a setting is invalid, otherwise null.</summary>
     public static string? Validate(VarName name, string json, bool secret, uint clusterVersion)
@@ -88,6 +91,11 @@ public static class SettingWrites
         if (clusterVersion >= FeatureVersions.AcceptedAlerts && name.Key == AcceptedAlerts.Key)
         {
             return AcceptedAlerts.Validate(json);
+        }
+
+        if (clusterVersion >= CommandVersions.Known && name.Key == MaintenanceWindow.Key)
+        {
+            return MaintenanceWindow.Validate(json);
         }
 
         if (clusterVersion >= FeatureVersions.Namespaces && NamespaceSetting.IsKey(name.Key))

@@ -176,7 +176,7 @@ internal static class UpdateSteps
         transaction.SetOutcome(component, VersionOutcome.Failed, reason);
         if (
             DataRollbacks.AreRecorded(transaction.State)
-            && component.Spec.EffectiveUpdatePolicy.RollsBackData
+            && component.RollsBackData
             && DataRollbackTransactions.RequireReturn(transaction, previous, isAutomatic: true) is { } sinceMs
         )
         {

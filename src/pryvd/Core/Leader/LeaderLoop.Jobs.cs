@@ -113,6 +113,13 @@ public sealed partial class LeaderLoop
                 "is rolled back to its data from before the update"
             )
         );
+        TryDo("starting the maintenance", () =>
+        {
+            if ((MaintenanceJob.FindDue(_state, TimeMs) ?? MaintenanceChildren.FindDue(_state, TimeMs)) is { } job)
+            {
+                StartJob(job, "the maintenance window");
+            }
+        });
         TryDo("starting the handovers of drills", () =>
         {
             foreach (var (job, cause) in DrillHandovers.Due(_state, TimeMs).ToList())

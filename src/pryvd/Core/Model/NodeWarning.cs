@@ -157,6 +157,12 @@ public enum NodeWarningKind
 
     /// <summary>The mirrored standby of an instance on this node is not in sync. <c>Subject</c> contains the instance id.</summary>
     StandbyBehind,
+
+    /// <summary>
+    /// Security updates wait for their installation. <c>Subject</c> contains their number and <c>Detail</c> some names. From
+    /// <c>ExpiresMs</c> on, the oldest one is overdue.
+    /// </summary>
+    SecurityUpdates,
 }
 
 /// <summary>A bounded list of a node's warnings, compared by value.</summary>

@@ -134,7 +134,7 @@ internal static class DataGates
         var component = item.Component;
         if (
             item is not { Bucket: Bucket.Start or Bucket.Wait, Assignment: { Wanted: false } assignment }
-            || !component.Spec.EffectiveUpdatePolicy.RollsBackData
+            || !component.RollsBackData
             || assignment.SpecVersion != component.Version
             || !component.Spec.Has(item.Instance)
         )

@@ -52,6 +52,15 @@ public sealed record Component
     /// <summary>Whether the update or restart in progress continues although other instances do not serve.</summary>
     internal bool IsForced { get; init; }
 
+    /// <summary>Whether an automatic update has asked for <c>rollback: data</c> for the current version.</summary>
+    internal bool ForcesDataRollback { get; init; }
+
+    /// <summary>Whether the data is copied before the update to the current version, and returns if that version fails.</summary>
+    internal bool RollsBackData => ForcesDataRollback || Spec.EffectiveUpdatePolicy.RollsBackData;
+
+    /// <summary>The ids of the images that were rolled back in services with automatic updates, oldest first.</summary>
+    internal IReadOnlyList<string> RejectedImages { get; init; } = [];
+
     internal Blockage? Blocked { get; init; }
 
     /// <summary>Log index of the command that last requested a rolling restart, or 0.</summary>

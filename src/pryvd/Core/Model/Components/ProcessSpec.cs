@@ -135,6 +135,9 @@ public abstract record ProcessSpec
 
     public WithoutFollower WithoutFollower { get; init; }
 
+    /// <summary>Whether a maintenance window deploys the newer image of this container's tag.</summary>
+    public bool UpdatesAutomatically { get; init; }
+
     /// <summary>Whether this database sends its log to the backup repository even without replicas.</summary>
     public bool Archives { get; init; }
 

@@ -111,6 +111,8 @@ public sealed record JobChange(Job Job, ImmutableArray<JobNodeAction> Nodes)
     /// </summary>
     public CloneChange? CloneChange { get; init; }
 
+    public JobDeploy? Deploy { get; init; }
+
     /// <summary>True if the job step is only waiting for another node to become the Raft leader.</summary>
     public bool NeedsOtherLeader { get; init; }
 }

@@ -81,6 +81,18 @@ public sealed record JobWork
     /// <summary>Requests the URLs in <see cref="Command"/>, which are separated by spaces, from this node's proxy.</summary>
     internal const string Visit = "visit";
 
+    /// <summary>Refreshes the machine's package lists, and simulates the security updates. See <see cref="PackageCodes"/>.</summary>
+    internal const string Inspect = "inspect";
+
+    /// <summary>Installs the machine's security updates. See <see cref="PackageCodes"/>.</summary>
+    internal const string Patch = "patch";
+
+    /// <summary>Pulls the image that <see cref="Command"/> names, for the project that the job is updating.</summary>
+    internal const string Pull = "pull";
+
+    /// <summary>Has that project's data copied, as before any deploy. The result is a warning, or empty.</summary>
+    internal const string RestorePoint = "restore-point";
+
     private const string RunPrefix = "_job-";
 
     /// <summary>

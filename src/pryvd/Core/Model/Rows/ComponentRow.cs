@@ -34,6 +34,8 @@ public static class ComponentRow
             Approved = row.OptionalNumber("approved"),
             ApprovedRunVersion = row.OptionalNumber("approved_run"),
             IsForced = row.Has("forced"),
+            ForcesDataRollback = row.Has("rolls_back_data"),
+            RejectedImages = row.OptionalTexts("rejected_images"),
             Blocked = row.Has("blocked") ? ReadBlockage(row.Object("blocked")) : null,
             Changed = row.Index("changed"),
         });
@@ -70,6 +72,8 @@ public static class ComponentRow
             .OptionalNumber("approved", component.Approved)
             .OptionalNumber("approved_run", component.ApprovedRunVersion)
             .OptionalNumber("forced", component.IsForced ? 1 : 0)
+            .OptionalNumber("rolls_back_data", component.ForcesDataRollback ? 1 : 0)
+            .OptionalTexts("rejected_images", component.RejectedImages)
             .Json("spec", component.SpecJson);
     }
 

@@ -735,6 +735,15 @@ internal static class SpecFields
                 isHotReloadable: true,
                 scope: KeyScope.Part
             )
+            .Add(
+                "auto_update",
+                Codecs.Flag,
+                s => s.UpdatesAutomatically,
+                (s, isAutomatic) => s with { UpdatesAutomatically = isAutomatic },
+                "for a container: the maintenance window deploys the newer image of its tag",
+                isHotReloadable: true,
+                scope: KeyScope.Process
+            )
             .AddStored(
                 "owner",
                 Codecs.Word,

@@ -19,6 +19,7 @@ public static class JobRules
     [
         DrainJob.Kind,
         RollJob.Kind,
+        MaintenanceJob.Kind,
         RotateKeysJob.Kind,
         MoveJob.Kind,
         RehomeJob.Kind,
@@ -48,6 +49,11 @@ public static class JobRules
     /// <summary>Evaluates the job's current step and returns the change to apply, or null if nothing changes.</summary>
     public static JobChange? Next(Job job, StepInput input)
     {
+        if (MaintenanceChildren.Interrupt(job, input) is { } ended)
+        {
+            return new JobChange(ended, []);
+        }
+
         if (job.State == JobState.Halted && IsLost(job, input))
         {
             // The instance's node was removed from the cluster, so the job can only end. End it without waiting for an operator's
@@ -191,9 +197,9 @@ public static class JobRules
             return [];
         }
 
-        if (job.Work is { Action: JobWork.Reboot } reboot)
+        if (job.Work is { Action: JobWork.Reboot } or { Action: JobWork.Patch, Command: RollJob.OnDrainedNode })
         {
-            return state.Running.Assignments.On(reboot.Node).Select(assignment => assignment.Instance);
+            return state.Running.Assignments.On(job.Work.Node).Select(assignment => assignment.Instance);
         }
 
         var step = Kinds.FirstOrDefault(kind => kind.Name == job.Kind)?.Steps.FirstOrDefault(step => step.Name == job.Step);
@@ -306,6 +312,7 @@ public static class JobRules
             Saved = result.Saved,
             SavedDataMs = result.SavedDataMs,
             CloneChange = result.CloneChange,
+            Deploy = result.Deploy,
         };
 
     /// <summary>

@@ -34,6 +34,9 @@ public sealed record StepResult(StepOutcome Outcome, string Message)
     /// </summary>
     public CloneChange? CloneChange { get; init; }
 
+    /// <summary>A new version of a project, or null. Like <see cref="CloneChange"/>, it is returned with the outcome 'wait'.</summary>
+    public JobDeploy? Deploy { get; init; }
+
     /// <summary>The name of the job step to run next, or null to run the steps in their normal order.</summary>
     public string? NextStep { get; init; }
 

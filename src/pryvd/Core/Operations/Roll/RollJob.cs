@@ -13,7 +13,7 @@ namespace Pryvd.Operations;
 /// during the update command and the reboot, and returns to service when everything on it is healthy. The next node follows once
 /// the whole cluster is healthy.
 /// </summary>
-public static class RollJob
+public static partial class RollJob
 {
     private const string Name = "roll";
     private static readonly JobField<IReadOnlyList<string>> Remaining = JobField.List("left");
@@ -56,9 +56,9 @@ public static class RollJob
         Name,
         [
             new("next", (job, input) => Next(job, WithIgnored(job, input)), Restore),
-            new("empty", (job, input) => Drain(job, WithIgnored(job, input))),
-            new("run", RunCommand, WorkStep.End),
-            new("reboot", Restart, WorkStep.End),
+            new("empty", (job, input) => WaitOutOutage(job, input, Drain(job, WithIgnored(job, input)))),
+            new("run", Update, WorkStep.End),
+            new("reboot", (job, input) => WaitOutOutage(job, input, Restart(job, input)), WorkStep.End),
             new("verify", (job, input) => Verify(job, WithIgnored(job, input))),
         ]
     );
@@ -94,8 +94,8 @@ public static class RollJob
     internal static HashSet<string> FindNodesToReboot(ClusterState state) =>
         [
             .. state
-                .Jobs.Values.Where(job => job is { IsOpen: true, Kind: Name } && job.Get(Reboot))
-                .SelectMany(job => job.Get(Remaining)),
+                .Jobs.Values.Where(job => job is { IsOpen: true, Kind: Name })
+                .SelectMany(job => job.Get(Reboot) ? job.Get(Remaining) : job.Get(Remaining).Intersect(job.Get(Drained))),
         ];
 
     /// <summary>
@@ -181,10 +181,12 @@ public static class RollJob
     {
         // Nodes that have left the cluster in the meantime are skipped. A node whose drain interrupts nothing goes first, so
         // that the other nodes can move their instances to a node that is done. An approval must stay with the node that was named.
+        var (repeated, drained) = (job.Get(Repeated), job.Get(job.Get(Reboot) ? Remaining : Drained).ToHashSet());
         var remaining = job.Get(Remaining)
             .Select(input.State.Nodes.FindActive)
             .OfType<Node>()
-            .OrderBy(node => job.Get(Reboot) && !job.Get(NeedsApproval) ? CountInterruptions(input.State, node) : 0)
+            .OrderBy(node => node.Name != repeated)
+            .ThenBy(node => drained.Contains(node.Name) && !job.Get(NeedsApproval) ? CountInterruptions(input.State, node) : 0)
             .ThenBy(node => node.Id == input.Leader)
             .ToList();
         if (remaining.Count == 0)
@@ -193,7 +195,7 @@ public static class RollJob
         }
 
         var node = remaining[0];
-        if (ClusterHealth.FindBlocker(input, node.Id) is { } blocker)
+        if ((job.Get(Patches) ? MaintenanceHealth.FindObstacle(input) : ClusterHealth.FindBlocker(input, node.Id)) is { } blocker)
         {
             return StepResult.Wait($"before {node.Name}: {blocker}");
         }
@@ -217,7 +219,7 @@ public static class RollJob
         }
 
         // A stopped instance could not start elsewhere while a new leader waits for the leases of the previous one.
-        var reboots = job.Get(Reboot);
+        var reboots = drained.Contains(node.Name);
         if (
             reboots
             && CountInterruptions(input.State, node) > 0
@@ -340,7 +342,7 @@ public static class RollJob
             });
 
     private static StepResult Restart(Job job, StepInput input) =>
-        !job.Get(Reboot)
+        !job.Get(Reboot) && !job.Get(NeedsReboot)
             ? StepResult.Done()
             : InMaintenance(job, input, node =>
                 AwaitBudget(job, input, node)
@@ -375,10 +377,7 @@ public static class RollJob
             {
                 return StepResult.Done() with
                 {
-                    Job = job.With(Remaining, [.. job.Get(Remaining).Where(name => name != node.Name)])
-                        .With(Updated, [.. job.Get(Updated), node.Name])
-                        .With(Node, "")
-                        .With(Before, ""),
+                    Job = AfterTurn(job, node.Name).With(Node, "").With(Before, ""),
                     Nodes = PreviousNodeState.Restore(node, job.Get(Before)),
                     NextStep = "next",
                 };

@@ -1,0 +1,17 @@
+namespace Pryvd.Model.Jobs;
+
+/// <summary>The <see cref="WorkResult.Code"/>s of <see cref="JobWork.Inspect"/> and <see cref="JobWork.Patch"/>.</summary>
+internal static class PackageCodes
+{
+    /// <summary>Updates wait that can be installed while instances run.</summary>
+    public const string Updates = "updates";
+
+    /// <summary>The node must be drained first, because its container engine will be upgraded or its machine rebooted.</summary>
+    public const string Drain = "drain";
+
+    /// <summary>The updates are installed, and the machine needs a reboot.</summary>
+    public const string Reboot = "reboot";
+
+    /// <summary>pryvd cannot update this machine. The result's detail says why.</summary>
+    public const string Unmanaged = "unmanaged";
+}
