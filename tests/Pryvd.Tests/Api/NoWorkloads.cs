@@ -27,6 +27,13 @@ internal sealed class NoWorkloads : IWorkloads
         CancellationToken over
     ) => throw NoComponents();
 
+    public Task ForwardPortAsync(
+        PortTarget target,
+        IAsyncStreamReader<PortData> from,
+        IServerStreamWriter<PortData> to,
+        CancellationToken cancel
+    ) => throw NoComponents();
+
     public Task StopAllRunsAsync() => Task.CompletedTask;
 
     public Task<string> CheckBackupRepositoryAsync(CancellationToken cancel) => Task.FromResult("");

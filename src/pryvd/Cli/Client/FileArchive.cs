@@ -14,7 +14,10 @@ internal sealed class FileArchive(Action<string> reportSkipped, CancellationToke
 
     private static readonly EnumerationOptions AllEntries = new() { AttributesToSkip = 0, IgnoreInaccessible = false };
 
-    private readonly byte[] _buffer = new byte[64 << 10];
+    private readonly byte[] _buffer = new byte[256 << 10];
+
+    /// <summary>The folders that were checked and created. No later entry can replace one.</summary>
+    private readonly HashSet<string> _folders = [];
 
     public int Files { get; private set; }
 
@@ -234,13 +237,19 @@ internal sealed class FileArchive(Action<string> reportSkipped, CancellationToke
             string.Join('/', HomePath.Split(path).Skip(prefix.Length).Prepend(name.Length == 0 ? "." : name));
     }
 
-    public async Task ExtractAsync(Stream input, string root, string target)
+    /// <param name="target">A new path in a folder that only this process writes to.</param>
+    public Task ExtractAsync(Stream input, string root, string target) => Task.Run(() => Extract(input, root, target));
+
+    /// <summary>Synchronous, because each asynchronous file operation would wait for another thread.</summary>
+    private void Extract(Stream input, string root, string target)
     {
         var prefix = HomePath.Split(root);
-        await using var filter = new PaxFilter(input);
-        await using var reader = new TarReader(filter, leaveOpen: true);
-        while (filter.Complete(await reader.GetNextEntryAsync(copyData: false, cancel)) is { } entry)
+        _folders.Clear();
+        using var filter = new PaxFilter(input);
+        using var reader = new TarReader(filter, leaveOpen: true);
+        while (filter.Complete(reader.GetNextEntry()) is { } entry)
         {
+            cancel.ThrowIfCancellationRequested();
             var path = PathOf(TarOutput.RequireText(entry.Name), prefix, target);
             if (IsMarker(entry, prefix))
             {
@@ -261,7 +270,7 @@ internal sealed class FileArchive(Action<string> reportSkipped, CancellationToke
                     CreateFolder(path, entry.Mode);
                     break;
                 case TarEntryType.RegularFile or TarEntryType.V7RegularFile:
-                    await WriteAsync(entry.DataStream ?? Stream.Null, path, entry.Mode, entry.ModificationTime);
+                    Create(entry.DataStream ?? Stream.Null, path, entry.Mode, entry.ModificationTime);
                     break;
                 case TarEntryType.SymbolicLink when path == target:
                     // The next copy to this destination would follow the link.
@@ -270,9 +279,9 @@ internal sealed class FileArchive(Action<string> reportSkipped, CancellationToke
                     File.CreateSymbolicLink(path, TarOutput.RequireText(entry.LinkName));
                     break;
                 case TarEntryType.HardLink when PathOf(entry.LinkName, prefix, target) is var first && !IsLink(first):
-                    await using (var content = File.OpenRead(first))
+                    using (var content = File.OpenRead(first))
                     {
-                        await WriteAsync(content, path, entry.Mode, entry.ModificationTime);
+                        Create(content, path, entry.Mode, entry.ModificationTime);
                     }
 
                     break;
@@ -284,32 +293,16 @@ internal sealed class FileArchive(Action<string> reportSkipped, CancellationToke
             Unpacked[path[target.Length..]] = entry;
         }
 
-        await input.CopyToAsync(Stream.Null, cancel);
+        input.CopyTo(Stream.Null);
     }
 
     /// <summary>Replaces a file, or the link in its place, once all content has arrived.</summary>
     public async Task WriteAsync(Stream content, string path, UnixFileMode mode, DateTimeOffset written)
     {
-        var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
-        if (!OperatingSystem.IsWindows())
-        {
-            options.UnixCreateMode = mode & Permissions;
-        }
-
         var partial = Path.Combine(Path.GetDirectoryName(path)!, $".pryvd-{Path.GetRandomFileName()}");
         try
         {
-            await using (var file = new FileStream(partial, options))
-            {
-                for (int read; (read = await content.ReadAsync(_buffer, cancel)) > 0; Position += read)
-                {
-                    await file.WriteAsync(_buffer.AsMemory(0, read), cancel);
-                }
-
-                Count(file.Position);
-            }
-
-            File.SetLastWriteTimeUtc(partial, written.UtcDateTime);
+            await Task.Run(() => Create(content, partial, mode, written));
             Replace(partial, path);
         }
         finally
@@ -318,10 +311,29 @@ internal sealed class FileArchive(Action<string> reportSkipped, CancellationToke
         }
     }
 
+    private void Create(Stream content, string path, UnixFileMode mode, DateTimeOffset written)
+    {
+        var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write, BufferSize = 0 };
+        if (!OperatingSystem.IsWindows())
+        {
+            options.UnixCreateMode = mode & Permissions;
+        }
+
+        using var file = new FileStream(path, options);
+        for (int read; (read = content.Read(_buffer, 0, _buffer.Length)) > 0; Position += read)
+        {
+            cancel.ThrowIfCancellationRequested();
+            file.Write(_buffer, 0, read);
+        }
+
+        Count(file.Position);
+        File.SetLastWriteTimeUtc(file.SafeFileHandle, written.UtcDateTime);
+    }
+
     private static bool IsLink(string path) => new FileInfo(path).LinkTarget is not null;
 
     /// <summary>Returns the local path of an entry, and creates the folders above it.</summary>
-    private static string PathOf(string name, string[] prefix, string target)
+    private string PathOf(string name, string[] prefix, string target)
     {
         var names = HomePath.Split(name);
         var isForeign = OperatingSystem.IsWindows() && name.AsSpan().ContainsAny('\\', ':');
@@ -333,12 +345,16 @@ internal sealed class FileArchive(Action<string> reportSkipped, CancellationToke
         var path = target;
         foreach (var next in names[prefix.Length..])
         {
-            if (IsLink(path))
+            if (_folders.Add(path))
             {
-                throw new InvalidDataException($"'{name}' would be written through the link {path}");
+                if (IsLink(path))
+                {
+                    throw new InvalidDataException($"'{name}' would be written through the link {path}");
+                }
+
+                Directory.CreateDirectory(path);
             }
 
-            Directory.CreateDirectory(path);
             path = Path.Combine(path, next);
         }
 

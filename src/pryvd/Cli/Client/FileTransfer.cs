@@ -23,6 +23,14 @@ internal sealed class FileTransfer(Call call, string service, string user)
     /// <summary>The exit code with which a node reports the failure of a step that it did itself.</summary>
     private const int Refused = 4;
 
+    private const int ChunkBytes = 64 << 10;
+
+    private static readonly PipeOptions PipeLimits = new(
+        pauseWriterThreshold: 2 << 20,
+        resumeWriterThreshold: 1 << 20,
+        minimumSegmentSize: ChunkBytes
+    );
+
     public FileArchive Archive { get; } = new(name => Report.Note(call.Terminal, DescribeSkipped(name)), call.Stop);
 
     /// <summary>The containers that have received all files.</summary>
@@ -237,11 +245,14 @@ internal sealed class FileTransfer(Call call, string service, string user)
     /// <param name="forwardsFailure">Whether the consumer needs to learn of a failure, because its input may end anywhere.</param>
     public static async Task ConnectAsync(Func<Stream, Task> produce, Func<Stream, Task> consume, bool forwardsFailure = false)
     {
-        var pipe = new Pipe();
+        var pipe = new Pipe(PipeLimits);
         var consuming = ConsumeAsync();
         try
         {
-            await produce(pipe.Writer.AsStream(leaveOpen: true));
+            // Each write wakes the consumer, and an archive has two or three writes for each file.
+            var output = new BufferedStream(pipe.Writer.AsStream(leaveOpen: true), ChunkBytes);
+            await produce(output);
+            await output.FlushAsync();
         }
         catch (Exception failure) when (forwardsFailure)
         {

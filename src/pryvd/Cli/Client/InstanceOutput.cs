@@ -32,6 +32,8 @@ internal sealed class InstanceOutput(Call call, ReadLogsRequest request, bool ha
     private readonly long _sinceMs = maxAge is { } age ? (call.Terminal.Clock.GetUtcNow() - age).ToUnixTimeMilliseconds() : 0;
     private readonly Lock _printLock = new();
     private bool _isPartial;
+    private string? _head;
+    private (string Instance, long TimeMs) _headOrigin;
 
     /// <summary>
     /// Prints an instance's output. If the instance consists of several services (parts), their output is merged, unless the user
@@ -296,18 +298,29 @@ internal sealed class InstanceOutput(Call call, ReadLogsRequest request, bool ha
 
     private void Print(string instance, LogLine line, bool isOneOfMany)
     {
-        JsonObject Document() =>
-            new()
+        if (call.Output.IsJson)
+        {
+            var document = new JsonObject
             {
                 ["time"] = Times.Rfc3339(line.TimeMs),
                 ["stream"] = line.Stream,
                 ["text"] = line.Text.ToStringUtf8(),
                 ["instance"] = instance,
             };
-        var head = $"{(hasTimes ? $"{Times.Rfc3339(line.TimeMs) ?? "-"}  " : "")}{(isOneOfMany ? $"{instance}  " : "")}";
+            call.Output.Line(JsonText.Line(document), []);
+            return;
+        }
+
+        // Most lines begin like the one before.
+        var origin = (Instance: isOneOfMany ? instance : "", TimeMs: hasTimes ? line.TimeMs : 0);
+        if (_head is null || _headOrigin != origin)
+        {
+            _head = $"{(hasTimes ? $"{Times.Rfc3339(line.TimeMs) ?? "-"}  " : "")}{(isOneOfMany ? $"{instance}  " : "")}";
+            _headOrigin = origin;
+        }
+
         call.Output.Line(
-            Document,
-            head,
+            _head,
             line.Stream == OwnStream ? Encoding.UTF8.GetBytes($"[{OwnStream}: {line.Text.ToStringUtf8()}]") : line.Text.Span
         );
     }

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Text;
 using System.Text.Json.Nodes;
 using Pryv.V1;
@@ -9,7 +10,8 @@ namespace Pryvd.Cli.Formatting;
 /// <summary>Prints a result as a JSON document, or as lines and tables.</summary>
 internal sealed class Output(Terminal terminal, bool isJson)
 {
-    private MemoryStream? _batch;
+    private readonly ArrayBufferWriter<byte> _batch = new();
+    private bool _isInBatch;
 
     public bool IsJson { get; } = isJson;
 
@@ -58,21 +60,28 @@ internal sealed class Output(Terminal terminal, bool isJson)
     /// <param name="line">The line without its newline.</param>
     public void Line(Func<JsonNode> json, string head, ReadOnlySpan<byte> line)
     {
-        if (_batch is { } batch)
-        {
-            batch.Write(Encoding.UTF8.GetBytes(IsJson ? JsonText.Line(json()) : head));
-            batch.Write(IsJson ? [] : line);
-            batch.WriteByte((byte)'\n');
-            return;
-        }
+        Line(IsJson ? JsonText.Line(json()) : head, IsJson ? [] : line);
+    }
 
-        if (!IsJson && terminal.Pipe is { } pipe)
+    /// <summary>Prints a line that is already in the requested format.</summary>
+    public void Line(string head, ReadOnlySpan<byte> line)
+    {
+        if (_isInBatch)
+        {
+            var target = _batch.GetSpan(Encoding.UTF8.GetMaxByteCount(head.Length) + line.Length + 1);
+            var length = head.Length == 0 ? 0 : Encoding.UTF8.GetBytes(head, target);
+            line.CopyTo(target[length..]);
+            target[length + line.Length] = (byte)'\n';
+            _batch.Advance(length + line.Length + 1);
+        }
+        else if (!IsJson && terminal.Pipe is { } pipe)
         {
             pipe.Write([.. Encoding.UTF8.GetBytes(head), .. line, (byte)'\n']);
-            return;
         }
-
-        terminal.Out.WriteLine(IsJson ? JsonText.Line(json()) : Visible.Line(head + Encoding.UTF8.GetString(line)));
+        else
+        {
+            terminal.Out.WriteLine(IsJson ? head : Visible.Line(head + Encoding.UTF8.GetString(line)));
+        }
     }
 
     /// <summary>
@@ -87,18 +96,18 @@ internal sealed class Output(Terminal terminal, bool isJson)
             return;
         }
 
-        using var lines = new MemoryStream();
-        _batch = lines;
+        _batch.ResetWrittenCount();
+        _isInBatch = true;
         try
         {
             print();
         }
         finally
         {
-            _batch = null;
+            _isInBatch = false;
         }
 
-        pipe.Write(lines.GetBuffer().AsSpan(0, (int)lines.Length));
+        pipe.Write(_batch.WrittenSpan);
     }
 
     /// <summary>

@@ -55,6 +55,8 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
 
     public InstanceCounts Counts { get; } = new();
 
+    public PortConnections Ports { get; } = new();
+
     public TrafficStats Traffic { get; } = new(host.Clock);
 
     public MetricHistory Metrics { get; } = new();
@@ -278,6 +280,16 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
         Context is { } context
             ? _execSessions.RunAsync(context, request, from, to, cancel)
             : throw Errors.NoLeader("This node is changing its cluster membership");
+
+    public Task ForwardPortAsync(
+        PortTarget target,
+        IAsyncStreamReader<PortData> from,
+        IServerStreamWriter<PortData> to,
+        CancellationToken cancel
+    ) =>
+        Context is { } context
+            ? Ports.ServeAsync(context, target, Duplex.Over(from, to), confirm: () => Task.CompletedTask, cancel)
+            : throw Errors.Conflict("This node is changing its cluster membership; connect again.");
 
     /// <summary>
     /// Stops all instance processes after the node has left its cluster, because the cluster may start the same instances

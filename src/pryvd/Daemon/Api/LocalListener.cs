@@ -39,6 +39,7 @@ internal static class LocalListener
                 kestrel.ListenUnixSocket(socket.Path, listen => listen.Use(connectionMiddleware))
             )
             .UseSockets(sockets => sockets.CreateBoundListenSocket = _ => socket.Bind());
+        builder.Services.AddSingleton<IMemoryPoolFactory<byte>>(_ => new LargeBlockPool());
         builder.Services.AddSingleton(services => new ReflectionServiceImpl(Descriptors(services)));
         builder.Services.AddSingleton(services => new ReflectionV1ServiceImpl(Descriptors(services)));
         builder.Services.Configure<GrpcServiceOptions>(options =>

@@ -40,10 +40,12 @@ internal sealed class PortService(NodeHost host, AuditLog audit) : Ports.PortsBa
         }
 
         using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
-        var client = Duplex.Over(requestStream, responseStream);
+        var resolved = new PortTarget(target) { Instance = $"{instance}" };
         Task[] tasks =
         [
-            RelayAsync(session, node, new PortTarget(target) { Instance = $"{instance}" }, client, lifetime.Token),
+            node.Id.Value == session.NodeId
+                ? host.Workloads.ForwardPortAsync(resolved, requestStream, responseStream, lifetime.Token)
+                : RelayAsync(session, node, resolved, Duplex.Over(requestStream, responseStream), lifetime.Token),
             FailOnMoveAsync(session, target.Instance, (instance, node), lifetime.Token),
         ];
         var first = await Task.WhenAny(tasks);

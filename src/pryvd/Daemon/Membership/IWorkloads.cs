@@ -28,6 +28,14 @@ public interface IWorkloads
         CancellationToken over
     );
 
+    /// <summary>Connects a client of this node to a port of an instance, until both have closed the connection.</summary>
+    Task ForwardPortAsync(
+        PortTarget target,
+        IAsyncStreamReader<PortData> from,
+        IServerStreamWriter<PortData> to,
+        CancellationToken cancel
+    );
+
     /// <summary>
     /// Stops all instances because the node is leaving its cluster. Call this only after the node has stopped taking part in the
     /// cluster (its ClusterSession has ended).

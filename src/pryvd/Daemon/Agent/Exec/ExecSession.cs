@@ -32,6 +32,10 @@ internal sealed class ExecSession(IDriver driver, IServerStreamWriter<ProgramOut
     private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(2);
 
     private const int ChunkBytes = 64 << 10;
+
+    /// <summary>With pipes of one chunk, the program and the daemon would wake each other for each.</summary>
+    private const int PipeBytes = 4 * ChunkBytes;
+
     private const int KilledExitCode = 137;
 
     /// <summary>
@@ -43,8 +47,8 @@ internal sealed class ExecSession(IDriver driver, IServerStreamWriter<ProgramOut
     private readonly SemaphoreSlim _writeLock = new(1);
     private readonly CancellationTokenSource _kill = new();
     private readonly CancellationTokenSource _end = new();
-    private readonly AnonymousPipeServerStream _input = new(PipeDirection.Out);
-    private readonly AnonymousPipeServerStream _output = new(PipeDirection.In);
+    private readonly AnonymousPipeServerStream _input = CreatePipe(PipeDirection.Out);
+    private readonly AnonymousPipeServerStream _output = CreatePipe(PipeDirection.In);
     private readonly AnonymousPipeServerStream _errors = new(PipeDirection.In);
     private PseudoTerminal? _terminal;
     private volatile RunningCommand? _running;
@@ -127,6 +131,15 @@ internal sealed class ExecSession(IDriver driver, IServerStreamWriter<ProgramOut
         _input.Dispose();
         _output.Dispose();
         _errors.Dispose();
+    }
+
+    private static AnonymousPipeServerStream CreatePipe(PipeDirection direction)
+    {
+        var pipe = new AnonymousPipeServerStream(direction);
+
+        // If the kernel refuses, the pipe keeps its size.
+        _ = Libc.Control((int)pipe.SafePipeHandle.DangerousGetHandle(), Libc.SetPipeSize, PipeBytes);
+        return pipe;
     }
 
     private CommandRequest Piped(CommandRequest command) =>

@@ -41,8 +41,6 @@ internal sealed class StreamServer(
     /// <summary>Each continuous standby keeps one of these streams open, which transfers nothing.</summary>
     private readonly StreamSlots _watchSlots = new(maxStreams: 1_000);
 
-    private readonly PortConnections _ports = new();
-
     /// <summary>Rejects every stream request. Used on nodes that do not run instances.</summary>
     public static readonly StreamServer None = new((_, _, _) => throw Errors.Conflict("This node does not run instances."));
 
@@ -75,7 +73,7 @@ internal sealed class StreamServer(
 
             if (opening.Port is { } port)
             {
-                await _ports.ServeAsync(context, port, Duplex.Over(from, to), () => to.WriteAsync(new StreamPiece()), aborted);
+                await agent.Ports.ServeAsync(context, port, Duplex.Over(from, to), () => to.WriteAsync(new StreamPiece()), aborted);
                 return;
             }
 
