@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using EndToEnd.Harness;
 using Pryvd.Tests.Agent.Drivers.Containers;
 using Xunit.Abstractions;
@@ -9,6 +10,8 @@ public sealed class MountedFolderTests(ITestOutputHelper output) : ClusterTest(o
 {
     private const string Service =
         "{ image: 'localhost/tiny:1', command: [sleep, '1000'], stop_grace_period: 100ms, volumes: ['./data:/data'] }";
+
+    private const int LargeBytes = 4 << 20;
 
     private string Folder => Nodes[0].PathOf("shop");
 
@@ -85,6 +88,89 @@ public sealed class MountedFolderTests(ITestOutputHelper output) : ClusterTest(o
         (await PryvdAsync("data", "restore", restorePoint.GetString()!, "--yes")).Ok();
         Assert.Equal("changed=live generated=live removed=1", LiveFiles());
     }
+
+    [ContainerFact]
+    public async Task A_deploy_stores_only_what_has_changed_in_a_large_folder()
+    {
+        await CreateAsync("web");
+        var file = await File.ReadAllTextAsync($"{Folder}/compose.yaml");
+        await File.WriteAllTextAsync($"{Folder}/compose.yaml", file.Replace(":/data']", ":/data', './site:/site:ro']", StringComparison.Ordinal));
+        string[] folders = [$"{Folder}/data", $"{Folder}/site"];
+        foreach (var folder in folders)
+        {
+            WriteLarge($"{folder}/media");
+            Write(folder, "edited=1 removed=1");
+        }
+
+        (await ComposeAsync("up", "-d")).Ok();
+        var stored = StoredBytes();
+        Array.ForEach(folders, folder => Write(folder, "added=2"));
+        (await ComposeAsync("up", "-d")).Ok();
+        foreach (var folder in folders)
+        {
+            EditUnnoticeably($"{folder}/edited", "2");
+            File.Delete($"{folder}/removed");
+        }
+
+        (await ComposeAsync("up", "-d")).Ok();
+        Assert.Contains("0 changed", (await ComposeAsync("up", "-d")).Ok().Out, StringComparison.Ordinal);
+        Assert.InRange(StoredBytes() - stored, 1, LargeBytes / 50);
+        Assert.Equal("added=2 edited=2", LiveFiles());
+        const string show = "echo /site/*; cat /site/added /site/edited; echo; busybox stat -c '%s %h' /site/media/large";
+        var seen = (await ComposeAsync("exec", "-T", "web", "sh", "-c", show)).Ok().Out;
+        Assert.Matches($"^/site/added /site/edited /site/media\n22\n{LargeBytes} [2-9]\n", seen);
+
+        // A new folder is filled from the base and its layer.
+        (await ComposeAsync("down")).Ok();
+        Directory.Move(LiveFolder, Nodes[0].PathOf("lost"));
+        Directory.Move(Path.Combine(Nodes[0].DataDir, "homes/shop/0/.pryvd-files/.bundles"), Nodes[0].PathOf("lost-record"));
+        (await ComposeAsync("up", "-d")).Ok();
+        Assert.Equal("added=2 edited=2", LiveFiles());
+        Assert.Equal(await File.ReadAllBytesAsync($"{Folder}/data/media/large"), await File.ReadAllBytesAsync($"{LiveFolder}/media/large"));
+    }
+
+    [ContainerFact]
+    public async Task A_pull_and_a_push_notice_every_edit_and_leave_unchanged_files_in_place()
+    {
+        await CreateAsync("web");
+        var local = $"{Folder}/data";
+        WriteLarge($"{local}/media");
+        Write(local, "here=1 there=1");
+        (await ComposeAsync("up", "-d")).Ok();
+        (await DataAsync("pull")).Ok();
+
+        EditUnnoticeably($"{LiveFolder}/there", "2");
+        Assert.Contains("fetched ./data/there.", (await DataAsync("pull")).Ok().Out, StringComparison.Ordinal);
+        Assert.Equal("2", await File.ReadAllTextAsync($"{local}/there"));
+
+        // The handle keeps naming the live file only if no push replaces that.
+        using var large = File.OpenHandle($"{LiveFolder}/media/large", share: FileShare.ReadWrite | FileShare.Delete);
+        EditUnnoticeably($"{local}/here", "2");
+        File.SetUnixFileMode($"{local}/media/large", UnixFileMode.UserRead);
+        Write(LiveFolder, "extra=live");
+        (await DataAsync("push", local, "--yes", "--no-restore-point")).Ok();
+        Assert.Equal("here=2 there=2", LiveFiles());
+        Assert.Equal(UnixFileMode.UserRead, File.GetUnixFileMode(large));
+
+        Write($"{local}/media", "small=3");
+        (await DataAsync("push", local, "--yes", "--no-restore-point")).Ok();
+        Assert.Equal("3", await File.ReadAllTextAsync($"{LiveFolder}/media/small"));
+        Assert.Equal(await File.ReadAllBytesAsync($"{local}/media/large"), await File.ReadAllBytesAsync($"{LiveFolder}/media/large"));
+        Assert.Contains("up to date", (await DataAsync("pull")).Ok().Out, StringComparison.Ordinal);
+    }
+
+    private static void WriteLarge(string folder) =>
+        File.WriteAllBytes($"{Directory.CreateDirectory(folder).FullName}/large", RandomNumberGenerator.GetBytes(LargeBytes));
+
+    /// <summary>Keeps the size, the inode and the modification time.</summary>
+    private static void EditUnnoticeably(string path, string content)
+    {
+        var time = File.GetLastWriteTimeUtc(path);
+        File.WriteAllText(path, content);
+        File.SetLastWriteTimeUtc(path, time);
+    }
+
+    private long StoredBytes() => new DirectoryInfo(Path.Combine(Nodes[0].DataDir, "artifacts")).GetFiles().Sum(file => file.Length);
 
     private static void Write(string folder, string files)
     {

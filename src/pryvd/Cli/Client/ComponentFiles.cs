@@ -124,15 +124,23 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
                     // The daemon reports a missing bundle, with its line number.
                     var folder = Path.TrimEndingDirectorySeparator(ResolvePath(path, bundle));
                     var hidden = SpecFiles.HiddenFiles(file.Yaml, bundle);
-                    var packed = folders?.Folders.FirstOrDefault(item => item.LocalPath == folder)?.Bundle
-                        ?? (
-                            Path.Exists(folder)
-                                ? await LocalBundle.PackAsync(folder, included: null, [], hidden, call.Stop)
-                                : null
-                        );
+                    var packed = folders?.Folders.FirstOrDefault(item => item.LocalPath == folder)?.Bundle;
+                    if (packed is null && Path.Exists(folder))
+                    {
+                        packed = folders?.Packer is { } packer
+                            ? await packer.PackAsync(folder, bundle, hidden)
+                            : await LocalBundle.PackAsync(folder, new LocalBundle.Selection(Included: null, [], hidden), call.Stop);
+                    }
+
                     if (packed is not null)
                     {
-                        file.Artifacts[content.Name] = new ArtifactContent { Sha256 = packed.Sha256, Size = packed.Size };
+                        file.Artifacts[content.Name] = new ArtifactContent
+                        {
+                            Sha256 = packed.Sha256,
+                            Size = packed.Size,
+                            BaseSha256 = packed.BaseSha256,
+                            BaseSize = packed.BaseSize,
+                        };
                     }
 
                     if (packed?.Open is { } open)

@@ -28,22 +28,13 @@ internal static partial class LocalBundle
     private const UnixFileMode DefaultMode = (UnixFileMode)0b111_101_101;
 
     /// <summary>Hashes the archive of a folder or file.</summary>
-    /// <param name="included">The paths to pack, or null for all.</param>
-    /// <param name="kept">The paths that are left out, but not deleted.</param>
-    /// <param name="hidden">The files that are packed without their content, because other files are mounted over them.</param>
-    public static async Task<Packed> PackAsync(
-        string path,
-        IReadOnlySet<string>? included,
-        IReadOnlyList<string> kept,
-        IReadOnlyList<string> hidden,
-        CancellationToken stop
-    )
+    public static async Task<Packed> PackAsync(string path, Selection selection, CancellationToken stop)
     {
         // The cluster usually has the archive already, so it is not stored.
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         var size = 0L;
         await FileTransfer.ConnectAsync(
-            output => Task.Run(() => Write(new BufferedStream(output, BufferBytes), path, included, kept, hidden), stop),
+            output => Task.Run(() => Write(output, path, selection), stop),
             async input =>
             {
                 var buffer = new byte[BufferBytes];
@@ -53,7 +44,7 @@ internal static partial class LocalBundle
                 }
             }
         );
-        return new Packed(Convert.ToHexStringLower(hash.GetHashAndReset()), size, () => Pack(path, included, kept, hidden));
+        return new Packed(Convert.ToHexStringLower(hash.GetHashAndReset()), size, () => Pack(path, selection));
     }
 
     /// <summary>Summarizes the content of a folder or file. Stops at the first problem found.</summary>
@@ -95,12 +86,7 @@ internal static partial class LocalBundle
 
     /// <summary>Returns the archive as a temporary file that is deleted when it is closed.</summary>
     /// <exception cref="CliException">A file cannot be read.</exception>
-    internal static FileStream Pack(
-        string path,
-        IReadOnlySet<string>? included = null,
-        IReadOnlyList<string>? kept = null,
-        IReadOnlyList<string>? hidden = null
-    )
+    internal static FileStream Pack(string path, Selection selection)
     {
         var archive = new FileStream(
             Path.GetTempFileName(),
@@ -112,7 +98,7 @@ internal static partial class LocalBundle
         );
         try
         {
-            Write(archive, path, included, kept ?? [], hidden ?? []);
+            Write(archive, path, selection);
             archive.Position = 0;
             return archive;
         }
@@ -123,24 +109,18 @@ internal static partial class LocalBundle
         }
     }
 
-    private static void Write(
-        Stream archive,
-        string path,
-        IReadOnlySet<string>? included,
-        IReadOnlyList<string> kept,
-        IReadOnlyList<string> hidden
-    )
+    public static CliException Unreadable(string path, Exception failure) =>
+        CliException.Failed($"{path} cannot be packed for the nodes: {failure.Message}");
+
+    private static void Write(Stream archive, string path, Selection selection)
     {
         try
         {
             using (var writer = new TarWriter(archive, TarEntryFormat.Gnu, leaveOpen: true))
             {
-                foreach (
-                    var (name, entry) in Entries(path)
-                        .Where(item => item.Path.Length == 0 || included?.Contains(item.Path) != false)
-                )
+                foreach (var (name, entry) in Entries(path, selection.Included))
                 {
-                    using var content = hidden.Contains(name) ? null : OpenContent(entry);
+                    using var content = selection.Hidden.Contains(name) ? null : OpenContent(entry);
                     var header = EntryOf(BundleSpec.RootEntry + name, entry);
                     if (content is not null)
                     {
@@ -150,31 +130,31 @@ internal static partial class LocalBundle
                     writer.WriteEntry(header);
                 }
 
-                WriteKept(writer, kept);
+                if (selection.Kept.Count > 0)
+                {
+                    var kept = selection.Kept.ToDictionary(name => name, _ => "");
+                    WriteList(writer, BundleSpec.KeptEntry, Model.StringMapJson.Format(kept));
+                }
+
+                if (selection.Layer is not null)
+                {
+                    WriteList(writer, BundleLayer.Entry, new BundleIndex([], [], selection.Layer).Format());
+                }
             }
 
             archive.Flush();
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            throw CliException.Failed($"{path} cannot be packed for the nodes: {failure.Message}");
+            throw Unreadable(path, failure);
         }
     }
 
-    private static void WriteKept(TarWriter writer, IReadOnlyList<string> kept)
+    private static void WriteList(TarWriter writer, string name, byte[] list)
     {
-        if (kept.Count == 0)
-        {
-            return;
-        }
-
-        using var content = new MemoryStream(Model.StringMapJson.Format(kept.ToDictionary(path => path, _ => "")));
+        using var content = new MemoryStream(list);
         writer.WriteEntry(
-            new GnuTarEntry(TarEntryType.RegularFile, BundleSpec.KeptEntry)
-            {
-                ModificationTime = DateTimeOffset.UnixEpoch,
-                DataStream = content,
-            }
+            new GnuTarEntry(TarEntryType.RegularFile, name) { ModificationTime = DateTimeOffset.UnixEpoch, DataStream = content }
         );
     }
 
@@ -219,7 +199,8 @@ internal static partial class LocalBundle
     /// Lists the files and folders below a path in a deterministic order. If the path itself is a symbolic link, it is followed.
     /// Links below the path are not followed, which matches the behavior of a bind mount.
     /// </summary>
-    public static IEnumerable<(string Path, FileSystemInfo Entry)> Entries(string path)
+    /// <param name="included">The paths to list, with the folders above them. Null for all.</param>
+    public static IEnumerable<(string Path, FileSystemInfo Entry)> Entries(string path, IReadOnlySet<string>? included = null)
     {
         FileSystemInfo top = Directory.Exists(path)
             ? new DirectoryInfo(Path.TrimEndingDirectorySeparator(path))
@@ -238,7 +219,11 @@ internal static partial class LocalBundle
                     .OrderByDescending(child => child.Name, StringComparer.Ordinal)
             )
             {
-                pending.Push(($"{next.Path}/{child.Name}", child));
+                var name = $"{next.Path}/{child.Name}";
+                if (included?.Contains(name) != false)
+                {
+                    pending.Push((name, child));
+                }
             }
         }
     }
@@ -250,5 +235,24 @@ internal static partial class LocalBundle
     private static partial Regex SecretFileName();
 
     /// <param name="Open">Packs the archive again. Null if the cluster already has it.</param>
-    internal sealed record Packed(string Sha256, long Size, Func<FileStream>? Open);
+    internal sealed record Packed(string Sha256, long Size, Func<FileStream>? Open)
+    {
+        /// <inheritdoc cref="BundleSpec.BaseSha256"/>
+        public string BaseSha256 { get; init; } = "";
+
+        public long BaseSize { get; init; }
+
+        public static Packed From(BundleSpec deployed) =>
+            new(deployed.Sha256, deployed.Size, Open: null) { BaseSha256 = deployed.BaseSha256, BaseSize = deployed.BaseSize };
+    }
+
+    /// <param name="Included">The paths to pack, or null for all.</param>
+    /// <param name="Kept">The paths that are left out, but not deleted.</param>
+    /// <param name="Hidden">The files that are packed without their content, because other files are mounted over them.</param>
+    internal sealed record Selection(
+        IReadOnlySet<string>? Included,
+        IReadOnlyList<string> Kept,
+        IReadOnlyList<string> Hidden,
+        BundleLayer? Layer = null
+    );
 }

@@ -52,7 +52,7 @@ internal sealed class RunInputs(LocalProject project, AppliedProject applied)
         var fetched = FetchRecord.ExistsIn(project.Selection.Folder!)
             ? (await FetchRecord.ForAsync(project.Call, project.Selection.Folder!, project.Name)).Read(folder.Home)
             : [];
-        var states = new FolderStates(LocalFile.Scan(path, fetched), live.Sent, fetched);
+        var states = new FolderStates(LocalFile.Scan(path, LocalFile.HashesOf(project.Call.Terminal, path)), live.Sent, fetched);
         var edited = states.Local.Where(file =>
             file.Value.Fingerprint != MountedFile.Folder && states.Describe(file.Key).IsChangedLocally
         );

@@ -99,9 +99,6 @@ internal sealed record FetchedFile(string Fingerprint, string Id)
     /// <summary>What the cluster had recorded before that. A rollback returns to it.</summary>
     public string? SentOver { get; init; }
 
-    /// <summary>The size and the time of the local file. While it has both, it need not be read.</summary>
-    public string? Stamp { get; init; }
-
     /// <summary>The owner in the cluster, which only root can give the local file.</summary>
     public int? User { get; init; }
 

@@ -3,6 +3,7 @@ using Pryv.V1;
 using Pryvd.Cli.Client;
 using Pryvd.Cli.Compose;
 using Pryvd.Cli.Formatting;
+using Pryvd.Hosting;
 using Pryvd.Model.Components;
 
 namespace Pryvd.Cli.Folders;
@@ -28,7 +29,8 @@ internal sealed class FolderPull(LocalProject project, ExistingProject existing,
             );
             if (live.Exists)
             {
-                sources.Add(new Source(target, path, live, await target.RecordAsync(project, path)));
+                var record = await target.RecordAsync(project, path);
+                sources.Add(new Source(target, path, live, record, LocalFile.HashesOf(Call.Terminal, path)));
             }
             else if (names.Count > 0)
             {
@@ -88,10 +90,9 @@ internal sealed class FolderPull(LocalProject project, ExistingProject existing,
                 File.SetUnixFileMode(staging, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
             }
 
-            var archive = await DownloadAsync(sources, Path.Combine(staging, "new"));
-            var merges = sources
-                .Select((source, index) => Prepare(source, Path.Combine(staging, "new", $"{index}"), $"/{index}", archive))
-                .ToList();
+            var download = new FolderDownload(Path.Combine(staging, "new"), sources.ConvertAll(source => source.Scan()));
+            await DownloadAsync(sources, download);
+            var merges = sources.Select((source, index) => Prepare(source, download.FolderAt(index), download.HasContent)).ToList();
             RequireNoConflict(merges);
             foreach (var merge in merges.Where(_ => !isDryRun))
             {
@@ -106,49 +107,51 @@ internal sealed class FolderPull(LocalProject project, ExistingProject existing,
         }
     }
 
-    private async Task<FileArchive> DownloadAsync(List<Source> sources, string staged)
+    private async Task DownloadAsync(List<Source> sources, FolderDownload download)
     {
         var archive = new FileArchive(
             name => Report.Note(Call.Terminal, $"{name} is no ordinary file, and was skipped."),
             Call.Stop
         );
-        var order = new DataOrder { Action = "pull", Folders = { sources.Select(source => source.Target.Folder) } };
+        var order = new DataOrder
+        {
+            Action = "pull",
+            Folders = { sources.Select(source => source.Target.Folder) },
+            OnlyChanges = sources.TrueForAll(source => source.Live.State.ListsFiles),
+        };
+        using var known = new MemoryStream(order.OnlyChanges ? download.FormatKnown() : []);
         await using var progress = new TransferProgress(Call, sources.Sum(source => source.Live.State.Bytes), () =>
             archive.Position
         );
         await FileTransfer.ConnectAsync(
             async output =>
             {
-                if (await LiveFolder.RunAsync(Call, project.Name, order, Stream.Null, output) != 0)
+                if (await LiveFolder.RunAsync(Call, project.Name, order, known, output) != 0)
                 {
                     throw CliException.Failed("Nothing was fetched, for the reason above.");
                 }
             },
-            input => archive.ExtractAsync(input, "", staged),
+            input => download.ExtractAsync(archive, input),
             forwardsFailure: true
         );
-        return archive;
     }
 
-    private Merge Prepare(Source source, string staged, string prefix, FileArchive archive)
+    /// <param name="rescans">Whether the download may have taken so long that the user has edited a file meanwhile.</param>
+    private Merge Prepare(Source source, DownloadedFolder download, bool rescans)
     {
-        var metadata = archive
-            .Unpacked.Select(item => (Path: ComposeFolder.ToComposePath(item.Key), Entry: item.Value))
-            .Where(item => $"{item.Path}/".StartsWith($"{prefix}/", StringComparison.Ordinal))
-            .ToDictionary(item => item.Path[prefix.Length..], item => item.Entry);
         if (
-            !metadata.ContainsKey("")
-            || new FileInfo(staged).LinkTarget is not null
-            || (Path.Exists(source.Path) && Directory.Exists(source.Path) != Directory.Exists(staged))
+            !download.Metadata.ContainsKey("")
+            || new FileInfo(download.Path).LinkTarget is not null
+            || (Path.Exists(source.Path) && Directory.Exists(source.Path) != Directory.Exists(download.Path))
         )
         {
             throw new IOException($"{source.Target.Name} is a folder on one side, and a file or a link on the other");
         }
 
         var (fetched, isOwn) = (source.Record.Read(source.Target.Folder), source.Path == source.Target.OwnPath);
-        var states = new FolderStates(LocalFile.Scan(source.Path, fetched), isOwn ? source.Live.Sent : [], fetched);
+        var states = new FolderStates(rescans ? source.Scan() : download.Known, isOwn ? source.Live.Sent : [], fetched);
         var plan = new PullPlan(states, choice) { MayBeOutdated = isOwn && source.Target.IsDetached && !states.IsPulled };
-        var folder = new IncomingFolder(source.Path, staged, metadata, states);
+        var folder = new IncomingFolder(source.Path, download, states, source.Hashes);
         folder.Decide(plan);
         return new Merge(source, folder, plan);
     }
@@ -193,7 +196,10 @@ internal sealed class FolderPull(LocalProject project, ExistingProject existing,
         return (json, $"{merge.Source.Target.Name}: {string.Join("; ", parts.DefaultIfEmpty("up to date"))}.");
     }
 
-    private sealed record Source(DataTarget Target, string Path, LiveFolder Live, FetchRecord Record);
+    private sealed record Source(DataTarget Target, string Path, LiveFolder Live, FetchRecord Record, FileHashes Hashes)
+    {
+        public Dictionary<string, LocalFile> Scan() => LocalFile.Scan(Path, Hashes);
+    }
 
     private sealed record Merge(Source Source, IncomingFolder Folder, PullPlan Plan)
     {

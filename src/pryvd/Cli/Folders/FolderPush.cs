@@ -31,7 +31,8 @@ internal sealed class FolderPush(LocalProject project, ExistingProject existing,
         var live = await target.ReadAsync(project, existing, measures: true);
         var record = source is null ? null : await target.RecordAsync(project, source);
         var fetched = record?.Read(target.Folder) ?? [];
-        var states = new FolderStates(source is null ? [] : LocalFile.Scan(source, fetched), live.Sent, fetched);
+        var local = source is null ? [] : LocalFile.Scan(source, LocalFile.HashesOf(Call.Terminal, source));
+        var states = new FolderStates(local, live.Sent, fetched);
         if (source is not null && states.IsEmpty)
         {
             throw CliException.Failed(
@@ -83,7 +84,7 @@ internal sealed class FolderPush(LocalProject project, ExistingProject existing,
 
         var restorePoint = await WhileStoppedAsync(running, async () =>
         {
-            var id = await UploadAsync(states, live.IsFile, bytes);
+            var id = await UploadAsync(states, live);
             record?.Update(target.Folder, RecordOf(states));
             return id;
         });
@@ -125,6 +126,43 @@ internal sealed class FolderPush(LocalProject project, ExistingProject existing,
         return fetched is { User: { } user, Group: { } group } ? (user, group) : null;
     }
 
+    private static DateTimeOffset TimeOf(FileSystemInfo file) =>
+        file.LastWriteTimeUtc > DateTime.UnixEpoch ? file.LastWriteTimeUtc : DateTime.UnixEpoch;
+
+    private static UnixFileMode ModeOf(FileSystemInfo file) =>
+        OperatingSystem.IsWindows() || file.LinkTarget is not null ? LocalBundle.ModeOf(file) : file.UnixFileMode;
+
+    /// <summary>Returns the live paths as they must be afterwards. A path without an owner gets that of its folder.</summary>
+    /// <param name="replaced">The live folder itself.</param>
+    private static Dictionary<string, ListedFile> Describe(FolderStates states, ListedFile? replaced)
+    {
+        var wanted = new Dictionary<string, ListedFile>(StringComparer.Ordinal);
+        foreach (var (path, file) in states.Local.OrderBy(item => item.Key, StringComparer.Ordinal))
+        {
+            var owner = OwnerOf(file.Entry, states.Fetched.GetValueOrDefault(path));
+            var folder = path.Length == 0 ? replaced : wanted[FileListing.ParentOf(path)];
+            wanted[TarOutput.RequireText(path)] = new ListedFile(file.Fingerprint)
+            {
+                Mode = ModeOf(file.Entry),
+                User = (uint?)owner?.User ?? folder?.User ?? 0,
+                Group = (uint?)owner?.Group ?? folder?.Group ?? 0,
+                WrittenSeconds = TimeOf(file.Entry).ToUnixTimeSeconds(),
+            };
+        }
+
+        return wanted;
+    }
+
+    /// <summary>Returns what the node needs to build the changed tree: the folders above it, and all but its unchanged files.</summary>
+    private static List<string> FindMissing(Dictionary<string, ListedFile> wanted, Dictionary<string, ListedFile> present)
+    {
+        bool IsPresent(string path) =>
+            MountedFile.IsFile(wanted[path].Fingerprint) && wanted[path].Fingerprint == present.GetValueOrDefault(path)?.Fingerprint;
+        return FileListing.FindChangedTree(wanted, present) is { } top
+            ? [.. wanted.Keys.Where(path => FileListing.IsWithin(top, path) || (FileListing.IsWithin(path, top) && !IsPresent(path)))]
+            : [];
+    }
+
     private List<string> RunningUsers(Pryv.V1.Component current)
     {
         var users = existing
@@ -164,19 +202,28 @@ internal sealed class FolderPush(LocalProject project, ExistingProject existing,
     }
 
     /// <returns>The id of the restore point.</returns>
-    private async Task<string> UploadAsync(FolderStates states, bool isFile, long bytes)
+    private async Task<string> UploadAsync(FolderStates states, LiveFolder live)
     {
+        var present = states.Local.Count > 0 ? await live.ListAsync() : null;
+        var isSameKind = present?.GetValueOrDefault("")?.Fingerprint is { } kind && MountedFile.IsFile(kind) == MountedFile.IsFile(states.Local[""].Fingerprint);
+        var wanted = Describe(states, present?.GetValueOrDefault(""));
+        var sent = isSameKind ? FindMissing(wanted, present!) : [.. wanted.Keys];
         var order = new DataOrder
         {
             Action = "push",
             Folders = { target.Folder },
             SkipsRestorePoint = SkipsRestorePoint,
+            OnlyChanges = isSameKind,
         };
         using var answer = new MemoryStream();
-        await using (new TransferProgress(Call, bytes, () => _sentBytes))
+        await using (new TransferProgress(Call, sent.Sum(path => states.Local[path].Bytes), () => _sentBytes))
         {
             await FileTransfer.ConnectAsync(
-                output => Task.Run(() => Pack(states, isFile, output)),
+                output => Task.Run(() =>
+                {
+                    output.Write(order.OnlyChanges ? FileListing.Format(wanted) : []);
+                    Pack(states, sent, live.IsFile, output);
+                }),
                 async input =>
                 {
                     if (await LiveFolder.RunAsync(Call, project.Name, order, input, answer) != 0)
@@ -199,7 +246,7 @@ internal sealed class FolderPush(LocalProject project, ExistingProject existing,
         return id;
     }
 
-    private void Pack(FolderStates states, bool isFile, Stream output)
+    private void Pack(FolderStates states, List<string> paths, bool isFile, Stream output)
     {
         var archive = new TarOutput(output);
         if (states.Local.Count == 0)
@@ -214,13 +261,12 @@ internal sealed class FolderPush(LocalProject project, ExistingProject existing,
             );
         }
 
-        foreach (var (path, file) in states.Local.OrderBy(item => item.Key, StringComparer.Ordinal))
+        foreach (var path in paths.Order(StringComparer.Ordinal))
         {
             Call.Stop.ThrowIfCancellationRequested();
+            var file = states.Local[path];
             var entry = LocalBundle.EntryOf(BundleSpec.RootEntry + path, file.Entry);
-            entry.ModificationTime =
-                file.Entry.LastWriteTimeUtc > DateTime.UnixEpoch ? file.Entry.LastWriteTimeUtc : DateTime.UnixEpoch;
-            entry.Mode = OperatingSystem.IsWindows() || file.Entry.LinkTarget is not null ? entry.Mode : file.Entry.UnixFileMode;
+            (entry.ModificationTime, entry.Mode) = (TimeOf(file.Entry), ModeOf(file.Entry));
             if (OwnerOf(file.Entry, states.Fetched.GetValueOrDefault(path)) is var (user, group))
             {
                 (entry.Uid, entry.Gid) = (user, group);

@@ -10,6 +10,9 @@ internal sealed record FolderSync(IReadOnlyList<OutgoingFolder> Folders)
 {
     public static readonly FolderSync None = new([]);
 
+    /// <summary>Packs the folders that were not compared. Null if the command knows no deployed bundles.</summary>
+    public BundlePacker? Packer { get; private init; }
+
     public IReadOnlyDictionary<string, LocalContent> Contents =>
         Folders.Where(item => item.Content is not null).ToDictionary(item => item.Folder.Source, item => item.Content!);
 
@@ -35,9 +38,11 @@ internal sealed record FolderSync(IReadOnlyList<OutgoingFolder> Folders)
         var mounts = project.Imported.Folders.Where(item =>
             item is { IsPath: true, IsUnsent: false } && (item.IsFile || item.Source.StartsWith('.'))
         );
+        var deployed = project.Existing.Versions.Take(1).SelectMany(version => version.Parts).SelectMany(part => part.Bundles);
+        var packer = new BundlePacker(call, call.Qualify(project.Imported.Name), [.. deployed]);
         if (project.Existing.Versions.Count == 0 || !mounts.Any())
         {
-            return None;
+            return None with { Packer = packer };
         }
 
         var checkout = project.Imported.Record.Folder;
@@ -46,14 +51,14 @@ internal sealed record FolderSync(IReadOnlyList<OutgoingFolder> Folders)
             : null;
         var folders = mounts
             .DistinctBy(item => item.Home)
-            .Select(item => new OutgoingFolder(call, project, item, record))
+            .Select(item => new OutgoingFolder(call, project, item, record, packer))
             .ToList();
         foreach (var folder in folders)
         {
             await folder.CompareAsync(choice, environment.ContentOf(folder.Folder.Source));
         }
 
-        return new FolderSync(folders);
+        return new FolderSync(folders) { Packer = packer };
     }
 
     /// <summary>Says which local folders are not the live ones. Under docker compose they would be.</summary>

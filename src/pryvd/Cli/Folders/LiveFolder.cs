@@ -1,6 +1,7 @@
 using Grpc.Core;
 using Pryv.V1;
 using Pryvd.Cli.Client;
+using Pryvd.Hosting;
 using Pryvd.Model.Components;
 
 namespace Pryvd.Cli.Folders;
@@ -75,6 +76,24 @@ internal sealed class LiveFolder(Call call, string project, string name, Compare
         );
     }
 
+    /// <summary>Returns all live paths, or null if the node cannot list them.</summary>
+    public async Task<Dictionary<string, ListedFile>?> ListAsync()
+    {
+        if (!Exists || !state.ListsFiles)
+        {
+            return null;
+        }
+
+        using var answer = new MemoryStream();
+        if (await RunAsync(call, project, new DataOrder { Action = "list", Folders = { name } }, Stream.Null, answer) != 0)
+        {
+            throw CliException.Failed("The live files could not be compared, for the reason above.");
+        }
+
+        answer.Position = 0;
+        return FileListing.Read(answer);
+    }
+
     /// <summary>Returns the live fingerprint of each path.</summary>
     public async Task<Dictionary<string, string>> ReadAsync(IEnumerable<string> paths)
     {
@@ -101,6 +120,6 @@ internal sealed class LiveFolder(Call call, string project, string name, Compare
         return found;
     }
 
-    private static Task<CompareFilesReply> SendAsync(Call call, CompareFilesRequest request) =>
+    public static Task<CompareFilesReply> SendAsync(Call call, CompareFilesRequest request) =>
         call.Once(options => call.Daemon.Data.CompareFilesAsync(request, options), Call.DefaultLongTimeout);
 }

@@ -9,7 +9,7 @@ using Pryvd.Specs.Compose;
 namespace Pryvd.Cli.Folders;
 
 /// <summary>A mounted folder or written file of a deployed project, compared with its live data for one command.</summary>
-internal sealed class OutgoingFolder(Call call, AppliedProject project, ImportedFolder folder, FetchRecord? record)
+internal sealed class OutgoingFolder(Call call, AppliedProject project, ImportedFolder folder, FetchRecord? record, BundlePacker packer)
 {
     private FolderStates? _states;
     private string _liveContent = "";
@@ -62,7 +62,8 @@ internal sealed class OutgoingFolder(Call call, AppliedProject project, Imported
             var live = await LiveFolder.ReadAsync(call, Name, folder.Home);
             if (live.Exists && live.IsFile == folder.IsFile)
             {
-                _states = new FolderStates(LocalFile.Scan(LocalPath, fetched), live.Sent, fetched);
+                var files = LocalFile.Scan(LocalPath, LocalFile.HashesOf(call.Terminal, LocalPath));
+                _states = new FolderStates(files, live.Sent, fetched);
                 await DecideAsync(
                     live,
                     new SendPlan(_states, choice)
@@ -154,7 +155,7 @@ internal sealed class OutgoingFolder(Call call, AppliedProject project, Imported
             .ToList();
         var found = await live.ReadAsync(changed);
         var sqlite = changed
-            .SelectMany(path => new[] { path, path[..Math.Max(0, path.LastIndexOf('-'))] })
+            .SelectMany(DatabasePaths.SqliteCandidatesOf)
             .Distinct()
             .Where(path => states.Local.GetValueOrDefault(path)?.IsSqlite() == true);
         plan.Decide(found, new DatabasePaths(states.Paths, sqlite.Concat(live.Databases)));
@@ -181,17 +182,24 @@ internal sealed class OutgoingFolder(Call call, AppliedProject project, Imported
             return;
         }
 
-        if (Content.HasBundle && !plan.Changes.Any() && Deployed is [{ } deployed] && deployed.Sha256 == _liveContent)
+        var deployed = Deployed;
+        if (Content.HasBundle && !plan.Changes.Any() && deployed is [{ HasBase: false } whole] && whole.Sha256 == _liveContent)
         {
             // The files are packed only if the cluster has lost their bundle.
-            Bundle = new LocalBundle.Packed(deployed.Sha256, deployed.Size, () => LocalBundle.Pack(LocalPath, included, kept));
+            var selection = new LocalBundle.Selection(included, kept, Hidden: []);
+            Bundle = new LocalBundle.Packed(whole.Sha256, whole.Size, () => LocalBundle.Pack(LocalPath, selection));
             return;
         }
 
-        Bundle = Content.HasBundle ? await LocalBundle.PackAsync(LocalPath, included, kept, hidden: [], call.Stop) : null;
+        var files = states.Local.Where(file => file.Key.Length == 0 || included.Contains(file.Key)).ToDictionary();
+        Bundle = Content.HasBundle
+            ? await packer.PackAsync(LocalPath, files, kept, hidden: [], deployed.OfType<BundleSpec>())
+            : null;
 
-        // Another bundle would restart the services for nothing, unless it has the files that a one-off container has sent.
-        if (!plan.Changes.Any() && Bundle?.Sha256 != _liveContent && Deployed.Count == 1)
+        // Another bundle would restart the services for nothing, unless it has the files that a one-off container has sent, or
+        // replaces a layer that the cluster may have lost.
+        var mayBeLost = deployed is [{ HasBase: true } layer] && await packer.FindIndexAsync(layer) is null;
+        if (!plan.Changes.Any() && Bundle?.Sha256 != _liveContent && deployed.Count == 1 && !mayBeLost)
         {
             KeepDeployed(Content);
         }
@@ -199,7 +207,7 @@ internal sealed class OutgoingFolder(Call call, AppliedProject project, Imported
 
     private void KeepDeployed(LocalContent content)
     {
-        Bundle = Deployed is [{ } deployed] ? new LocalBundle.Packed(deployed.Sha256, deployed.Size, Open: null) : null;
+        Bundle = Deployed is [{ } deployed] ? LocalBundle.Packed.From(deployed) : null;
         Content = content with { HasBundle = Bundle is not null, SecretFiles = [] };
     }
 

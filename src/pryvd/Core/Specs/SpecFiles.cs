@@ -232,7 +232,8 @@ public static class SpecFiles
 
             // Store only the last path segment, so that the spec does not depend on the component file's location.
             var name = bundle.Source.TrimEnd('/').Split('/')[^1];
-            bundles.Add(new BundleSpec(name, bundle.Mount, info?.Sha256 ?? new string('0', 64), info?.Size ?? 0));
+            bundles.Add(new BundleSpec(name, bundle.Mount, info?.Sha256 ?? new string('0', 64), info?.Size ?? 0)
+            { BaseSha256 = info?.BaseSha256 ?? "", BaseSize = info?.BaseSize ?? 0 });
         }
 
         return spec with
@@ -249,7 +250,13 @@ public static class SpecFiles
         }
 
         var local = file.Artifacts.GetValueOrDefault(ContentReference.BundlePrefix + bundle.Source);
-        return bundle.Sha256.Length == 0 || bundle.Sha256 == local?.Sha256 ? local : null;
+        if (local is null || (bundle.Sha256.Length > 0 && bundle.Sha256 != local.Sha256))
+        {
+            return null;
+        }
+
+        // A client of release 0.9 names a deployed layer without its base.
+        return file.ClusterArtifacts.GetValueOrDefault(local.Sha256) is { BaseSha256.Length: > 0 } layer ? layer : local;
     }
 
     /// <summary>
@@ -364,6 +371,11 @@ public sealed record ArtifactInfo(string Sha256, long Size, string ImageId = "",
 {
     /// <summary>For an image, its HEALTHCHECK as JSON; empty for none.</summary>
     public string HealthCheck { get; init; } = "";
+
+    /// <inheritdoc cref="BundleSpec.BaseSha256"/>
+    public string BaseSha256 { get; init; } = "";
+
+    public long BaseSize { get; init; }
 }
 
 /// <summary>An artifact or image that a component file references.</summary>

@@ -1,8 +1,11 @@
+using Google.Protobuf;
 using Grpc.Core;
 using Pryv.V1;
+using Pryvd.Agent.Artifacts;
 using Pryvd.Agent.Core;
 using Pryvd.Agent.Exec;
 using Pryvd.Agent.Images;
+using Pryvd.Commands;
 using Pryvd.Hosting;
 using Pryvd.Membership;
 using Pryvd.Model.Components;
@@ -15,6 +18,7 @@ namespace Pryvd.Api;
 internal sealed class LiveFileComparer(NodeHost host)
 {
     private const int SentPageSize = 5_000;
+    private const int IndexPageBytes = 1 << 20;
 
     public async Task<CompareFilesReply> RunAsync(CompareFilesRequest request, ServerCallContext context)
     {
@@ -35,7 +39,7 @@ internal sealed class LiveFileComparer(NodeHost host)
             .CompareFilesAsync(request, deadline: context.Deadline, cancellationToken: context.CancellationToken);
     }
 
-    public Task<CompareFilesReply> RunHereAsync(CompareFilesRequest request) => Task.Run(() => Compare(request));
+    public Task<CompareFilesReply> RunHereAsync(CompareFilesRequest request) => Task.Run(() => request.Bundle.Length > 0 ? ReadIndex(request) : Compare(request));
 
     private static void AddRecord(CompareFilesReply reply, FolderRecord record, int offset)
     {
@@ -58,6 +62,47 @@ internal sealed class LiveFileComparer(NodeHost host)
     private Assignment? FindAssignment(CompareFilesRequest request) =>
         host.RequireStore().Read().State.Running.Assignments.ServingOf(new InstanceId(request.Component, 0));
 
+    private CompareFilesReply ReadIndex(CompareFilesRequest request)
+    {
+        if (!ArtifactStore.IsHash(request.Bundle) || request.BundleOffset < 0)
+        {
+            throw Errors.Invalid("A bundle is named by its SHA-256 in lower-case digits, and its offset must not be negative.");
+        }
+
+        var (paths, reply) = (new AgentPaths(Path.GetFullPath(host.Folder.Path)), new CompareFilesReply());
+        var state = host.RequireStore().Read().State;
+        var bundle = state
+            .Running.Components.GetValueOrDefault(request.Component)
+            ?.Spec.ProcessSpecs.SelectMany(process => process.Bundles)
+            .FirstOrDefault(item => item.Sha256 == request.Bundle);
+        if (
+            bundle is null
+            || CommandVersions.FindNodeBehind(state, CommandVersions.Known) is not null
+            || !bundle.Artifacts.All(archive => File.Exists($"{paths.Artifacts}/{archive.Sha256}"))
+        )
+        {
+            return reply;
+        }
+
+        try
+        {
+            var indexes = VersionFolders.ReadyOf(paths, request.Component).Select(version => UnpackedBundle.IndexPathOf(version, bundle.Sha256));
+            if (indexes.FirstOrDefault(File.Exists) is { } path)
+            {
+                using var file = File.OpenHandle(path);
+                reply.Bytes = RandomAccess.GetLength(file);
+                var page = new byte[Math.Clamp(reply.Bytes - request.BundleOffset, 0, IndexPageBytes)];
+                reply.BundleIndex = UnsafeByteOperations.UnsafeWrap(page.AsMemory(0, RandomAccess.Read(file, page, request.BundleOffset)));
+            }
+
+            return reply;
+        }
+        catch (IOException failure)
+        {
+            throw Errors.Conflict(failure.Message);
+        }
+    }
+
     private CompareFilesReply Compare(CompareFilesRequest request)
     {
         if (
@@ -68,7 +113,7 @@ internal sealed class LiveFileComparer(NodeHost host)
             throw Errors.Invalid("Each path must begin with a slash, and neither it nor the folder may contain '..'.");
         }
 
-        var reply = new CompareFilesReply { Kind = MountedFile.Absent };
+        var reply = new CompareFilesReply { Kind = MountedFile.Absent, ListsFiles = true };
         if (FindAssignment(request) is not { } assignment)
         {
             return reply;

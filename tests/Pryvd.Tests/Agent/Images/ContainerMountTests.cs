@@ -228,7 +228,7 @@ public sealed class ContainerMountTests : IDisposable
     {
         var (request, image) = (Request("/app=app"), new ImageInfo("id", 7, 7, [], [], IsOurs: false));
         var (archive, sha256) = (_folder.In("archive"), Guid.NewGuid().ToString("N"));
-        using (var packed = LocalBundle.Pack(local, included: null, kept))
+        using (var packed = LocalBundle.Pack(local, new LocalBundle.Selection(Included: null, kept, Hidden: [])))
         using (var stored = File.Create(archive))
         {
             packed.CopyTo(stored);

@@ -16,5 +16,15 @@ public sealed record BundleSpec(string Source, string Mount, string Sha256, long
     /// <summary>An optional entry beside it: a JSON object whose keys are the paths that are left out, but not deleted.</summary>
     internal const string KeptEntry = "kept";
 
+    /// <summary>The hash of a complete archive, if this one holds only what differs from it. See <see cref="BundleLayer"/>.</summary>
+    public string BaseSha256 { get; init; } = "";
+
+    public long BaseSize { get; init; }
+
     public ArtifactRef Artifact => new(Sha256, Size, ArtifactFormat.File, Source);
+
+    internal bool HasBase => BaseSha256.Length > 0;
+
+    internal IEnumerable<ArtifactRef> Artifacts =>
+        HasBase ? [Artifact, new ArtifactRef(BaseSha256, BaseSize, ArtifactFormat.File, Source)] : [Artifact];
 }

@@ -121,7 +121,7 @@ public sealed record ComponentSpec : ProcessSpec
     /// <summary>All artifacts that a node needs to run the component.</summary>
     public IEnumerable<ArtifactRef> Artifacts =>
         ProcessSpecs
-            .SelectMany(process => process.Bundles.Select(bundle => bundle.Artifact).Prepend(process.Artifact))
+            .SelectMany(process => process.Bundles.SelectMany(bundle => bundle.Artifacts).Prepend(process.Artifact))
             .OfType<ArtifactRef>()
             .Concat(Separate.SelectMany(item => item.Artifacts));
 

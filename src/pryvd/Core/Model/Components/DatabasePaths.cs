@@ -25,6 +25,10 @@ internal sealed class DatabasePaths
 
     public static ReadOnlySpan<byte> SqliteSignature => "SQLite format 3\0"u8;
 
+    /// <summary>Returns the paths whose signature decides whether a path belongs to an SQLite database.</summary>
+    public static IEnumerable<string> SqliteCandidatesOf(string path) =>
+        SqliteSuffixes.Where(suffix => path.EndsWith(suffix, StringComparison.Ordinal)).Select(suffix => path[..^suffix.Length]).Append(path);
+
     public static bool IsMarker(string name) => FolderMarkers.Contains(name) || RedisNames.Contains(name);
 
     /// <summary>Returns the path of the database that a path belongs to, or null. A server's settings are ordinary files.</summary>

@@ -22,6 +22,12 @@ internal sealed record MountedFile(string Local, string Sent, string? Fetched)
 
     public static string FingerprintOfLink(string? target) => $"link {target}";
 
+    /// <summary>Whether the fingerprint is that of a regular file.</summary>
+    public static bool IsFile(string fingerprint) =>
+        fingerprint.StartsWith("file ", StringComparison.Ordinal) || IsProgram(fingerprint);
+
+    public static bool IsProgram(string fingerprint) => fingerprint.StartsWith("program ", StringComparison.Ordinal);
+
     /// <summary>Returns the SHA-256 in the fingerprint of a file.</summary>
     public static string HashOf(string fingerprint) => fingerprint[(fingerprint.IndexOf(' ', StringComparison.Ordinal) + 1)..];
 

@@ -29,12 +29,12 @@ public static partial class SpecRules
                 );
             }
 
-            if (bundle.Sha256.Length != 64 || bundle.Sha256.AsSpan().IndexOfAnyExcept("0123456789abcdef") >= 0)
+            if (bundle.Artifacts.Any(archive => archive.Sha256.Length != 64 || archive.Sha256.AsSpan().ContainsAnyExcept("0123456789abcdef")))
             {
                 yield return new SpecError($"bundles[{i}].sha256", "sha256 must be 64 lower-case hexadecimal digits");
             }
 
-            if (bundle.Size is < 0 or > SpecLimits.MaxArtifactBytes)
+            if (bundle.Artifacts.Any(archive => archive.Size is < 0 or > SpecLimits.MaxArtifactBytes))
             {
                 yield return new SpecError(
                     $"bundles[{i}].source",

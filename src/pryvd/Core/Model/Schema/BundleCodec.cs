@@ -35,5 +35,7 @@ internal static class BundleCodec
             "hash of content that the cluster already stores, as written by `pryvd component export`",
             isReleased: true
         )
-        .AddStored("size", Codecs.Size, b => b.Size, (b, size) => b with { Size = size }, isReleased: true);
+        .AddStored("size", Codecs.Size, b => b.Size, (b, size) => b with { Size = size }, isReleased: true)
+        .AddStored("base_sha256", Codecs.Word, b => b.BaseSha256, (b, sha256) => b with { BaseSha256 = sha256 })
+        .AddStored("base_size", Codecs.Size, b => b.BaseSize, (b, size) => b with { BaseSize = size });
 }

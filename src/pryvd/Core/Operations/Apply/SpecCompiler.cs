@@ -58,7 +58,7 @@ internal static class SpecCompiler
             );
         foreach (var bundle in programs.SelectMany(program => program.Bundles))
         {
-            known.TryAdd(bundle.Sha256, new ArtifactInfo(bundle.Sha256, bundle.Size));
+            known.TryAdd(bundle.Sha256, new ArtifactInfo(bundle.Sha256, bundle.Size) { BaseSha256 = bundle.BaseSha256, BaseSize = bundle.BaseSize });
         }
 
         var (specs, faults) = Read(files);
@@ -138,6 +138,8 @@ internal static class SpecCompiler
                 item => new ArtifactInfo(item.Value.Sha256, item.Value.Size, item.Value.ImageId, item.Value.StopSignal)
                 {
                     HealthCheck = item.Value.HealthCheck,
+                    BaseSha256 = item.Value.BaseSha256,
+                    BaseSize = item.Value.BaseSize,
                 },
                 StringComparer.Ordinal
             )

@@ -107,9 +107,9 @@ internal sealed class VersionInstaller(
                 ? await fetcher.FetchAsync(reference, () => onStage(VersionStage.Fetching), cancel)
                 : null;
             var bundles = new Dictionary<string, string>(StringComparer.Ordinal);
-            foreach (var bundle in spec.Bundles)
+            foreach (var archive in spec.Bundles.SelectMany(bundle => bundle.Artifacts))
             {
-                bundles[bundle.Sha256] = await fetcher.FetchAsync(bundle.Artifact, () => onStage(VersionStage.Fetching), cancel);
+                bundles[archive.Sha256] = await fetcher.FetchAsync(archive, () => onStage(VersionStage.Fetching), cancel);
             }
 
             if (spec.Image is not null)
@@ -117,7 +117,7 @@ internal sealed class VersionInstaller(
                 onStage(VersionStage.Preparing);
             }
 
-            await fetcher.Store.WithSpaceAsync(() => Task.Run(() => Unpack(folder, spec, artifact, bundles), cancel));
+            await fetcher.Store.WithSpaceAsync(() => Task.Run(() => Unpack(key, spec, artifact, bundles), cancel));
             if (spec.Prepare.Count > 0)
             {
                 onStage(VersionStage.Preparing);
@@ -135,8 +135,9 @@ internal sealed class VersionInstaller(
     }
 
     /// <param name="bundles">The paths of the stored archives that contain the component's file bundles, by hash.</param>
-    private void Unpack(string folder, ComponentSpec spec, string? artifact, Dictionary<string, string> bundles)
+    private void Unpack(VersionKey key, ComponentSpec spec, string? artifact, Dictionary<string, string> bundles)
     {
+        var folder = self.Paths.Version(key);
         DurableFile.CreateFolder(self.Paths.Versions);
         DurableFile.CreateFolder(Path.GetDirectoryName(folder)!);
         var staging = folder + VersionFolders.StagingSuffix;
@@ -146,9 +147,10 @@ internal sealed class VersionInstaller(
         {
             DurableFile.CreateFolder(staging);
             Fill(staging, folder, spec, artifact);
-            foreach (var (sha256, archive) in bundles)
+            foreach (var bundle in spec.Bundles.DistinctBy(bundle => bundle.Sha256))
             {
-                UnpackedBundle.Unpack(archive, sha256, staging);
+                var others = VersionFolders.ReadyOf(self.Paths, key.Component);
+                UnpackedBundle.Unpack(bundles[bundle.Sha256], bundle.Sha256, staging, bundles.GetValueOrDefault(bundle.BaseSha256), others);
             }
         }
         catch (Exception failure) when (failure is ArtifactException or IOException or UnauthorizedAccessException)

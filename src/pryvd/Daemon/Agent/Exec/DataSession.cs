@@ -29,6 +29,9 @@ internal sealed class DataSession(
     /// <summary>The hidden subcommand that reads or replaces whole folders.</summary>
     public const string Verb = "data-work";
 
+    /// <summary>The argument of that subcommand that stands for <see cref="DataOrder.OnlyChanges"/>.</summary>
+    public const string OnlyChanges = "changes";
+
     private const int ConflictExitCode = 5;
     private const int MaxFolders = 256;
     private const int MaxNamedPaths = 10;
@@ -84,10 +87,13 @@ internal sealed class DataSession(
                 }
 
                 break;
-            case "pull" or "push":
+            case "list" when Directory.Exists(Home):
+                await session.RunAsync(CommandOf("list", ""), size: null, from, cancel);
+                break;
+            case "pull" or "push" or "list":
                 throw Errors.Conflict($"{assignment.Instance} has no data folder yet; 'pryvd compose up -d' creates it.");
             default:
-                throw Errors.Invalid("The action must be send, pull or push.");
+                throw Errors.Invalid("The action must be send, pull, push or list.");
         }
     }
 
@@ -246,7 +252,7 @@ internal sealed class DataSession(
     {
         var pauseMs = (long)StandbySchedule.MaxHold(context.Session.Store.Read().State, isRunning: true).TotalMilliseconds;
         return new CommandRequest(
-            [.. OwnProgram.Command, Verb, action, Paths.Data, $"{assignment.Instance}", $"{pauseMs}", argument, .. order.Folders],
+            [.. OwnProgram.Command, Verb, action, order.OnlyChanges ? OnlyChanges : "all", Paths.Data, $"{assignment.Instance}", $"{pauseMs}", argument, .. order.Folders],
             new Dictionary<string, string>(OwnProgram.Variables, StringComparer.Ordinal)
             {
                 ["PATH"] = HostCommand.SearchPath,

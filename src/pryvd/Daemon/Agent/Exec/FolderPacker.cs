@@ -1,4 +1,5 @@
 using System.Formats.Tar;
+using Microsoft.Win32.SafeHandles;
 using Pryvd.Hosting;
 using Pryvd.Snapshots;
 
@@ -8,6 +9,9 @@ namespace Pryvd.Agent.Exec;
 internal sealed class FolderPacker(Stream output, ContainerFiles? container, TextWriter notes)
 {
     private readonly TarOutput _archive = new(output);
+
+    /// <summary>Decides whether a regular file is left out, given its name in the archive.</summary>
+    public Func<string, SafeFileHandle, DiskEntry, bool>? Omits { get; set; }
 
     /// <param name="name">Empty for the folder itself.</param>
     public void Run(DiskFolder folder, string name)
@@ -19,6 +23,10 @@ internal sealed class FolderPacker(Stream output, ContainerFiles? container, Tex
 
     public void Complete() => _archive.Complete();
 
+    /// <summary>Adds a file that is not on the disk.</summary>
+    public void Add(string path, byte[] content) =>
+        _archive.Add(new GnuTarEntry(TarEntryType.RegularFile, path), new MemoryStream(content), content.Length);
+
     /// <param name="path">The name of the entry in the archive.</param>
     public void Add(DiskFolder parent, string name, string path, int depth = 0)
     {
@@ -27,16 +35,17 @@ internal sealed class FolderPacker(Stream output, ContainerFiles? container, Tex
             throw new IOException($"{path} is nested too deeply");
         }
 
-        if (parent.Stat(name) is { IsLink: true } link)
+        var found = parent.Stat(name);
+        if (found is { IsLink: true })
         {
-            var entry = EntryOf(TarEntryType.SymbolicLink, path, link);
+            var entry = EntryOf(TarEntryType.SymbolicLink, path, found);
             entry.LinkName = CopyProcess.ToText(parent.ReadLink(name));
             _archive.Add(entry);
             return;
         }
 
-        using var folder = CopyProcess.OpenFolder(parent, name);
-        using var file = parent.Stat(name) is { IsFile: true } ? parent.Read(name) : null;
+        using var folder = found is { IsFolder: true } ? parent.OpenFolder(name) : null;
+        using var file = found is { IsFile: true } ? parent.Read(name) : null;
         var handle = folder?.Handle ?? file;
         var stat = handle is null || container?.BelongsToKernel(handle) == true ? null : DiskFolder.StatHandle(handle);
         if (stat is { IsFolder: true } && folder is not null)
@@ -46,6 +55,11 @@ internal sealed class FolderPacker(Stream output, ContainerFiles? container, Tex
         }
         else if (stat is { IsFile: true } && file is not null)
         {
+            if (Omits?.Invoke(path, file, stat) == true)
+            {
+                return;
+            }
+
             using var content = new FileStream(file, FileAccess.Read, bufferSize: 0);
             _archive.Add(EntryOf(TarEntryType.RegularFile, path, stat), content, stat.Length);
         }

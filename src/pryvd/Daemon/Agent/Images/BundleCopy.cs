@@ -35,6 +35,8 @@ internal sealed class BundleCopy(string home, string homePath, UserAccount? acco
 
         var next = Entries(source, "")
             .ToDictionary(path => path, path => LiveFile.FingerprintOf(source + path), StringComparer.Ordinal);
+        var hashesPath = LiveListing.CachePathOf(home, homePath);
+        var hashes = new FileHashes(File.Exists(hashesPath) ? null : hashesPath);
         var missing = record.Sent.Keys.Except(next.Keys).Except(UnpackedBundle.KeptOf(source));
         foreach (var path in missing.Where(path => !record.Sent[path].IsAdopted).OrderByDescending(path => path.Length).ToList())
         {
@@ -61,11 +63,18 @@ internal sealed class BundleCopy(string home, string homePath, UserAccount? acco
             if (comparison != FileComparison.Equal)
             {
                 Put(source + path, path, fingerprint, savesLive: comparison != FileComparison.LocalChange);
+                if (MountedFile.IsFile(fingerprint))
+                {
+                    // The first pull or push then need not read the file.
+                    using var pinned = Pin(path);
+                    hashes.Remember(path, FileStamp.FromPath(pinned.Path), MountedFile.HashOf(fingerprint));
+                }
             }
 
             record.Sent[path] = record.SentOf(path) with { Fingerprint = fingerprint };
         }
 
+        hashes.Save();
         DurableFile.FlushAll(_folder);
         record.Content = sha256;
         record.Save();

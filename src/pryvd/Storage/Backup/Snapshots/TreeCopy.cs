@@ -44,6 +44,8 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
     // The hard-linked files as they were after their last link was created, which changes the ctime.
     private readonly Dictionary<(uint Device, ulong Inode), DiskEntry> _linked = [];
 
+    private readonly Dictionary<string, DiskEntry> _omitted = [];
+
     private TreeEntry _manifest = Manifests.Empty;
     private FlushTimes _flushes = new();
     private TreePatcher _patcher = new(copy);
@@ -61,6 +63,13 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
 
     /// <summary>The disk space that the copy leaves to the instances. By default, that is a tenth of the disk.</summary>
     public long MinFreeBytes { get; init; } = Math.Max(SpareBytes, new DriveInfo(copy).TotalSize / 10);
+
+    /// <summary>Decides whether the copy may lack a file, given its path. It is asked again when the file changes.</summary>
+    public Func<string, SafeFileHandle, DiskEntry, bool>? Omits { get; init; }
+
+    /// <summary>The files that the copy lacks, as they were in the last update.</summary>
+    public IEnumerable<(string Path, DiskEntry Stat)> Omitted =>
+        _manifest.Files().Where(file => _omitted.ContainsKey(file.Path)).Select(file => (file.Path, _omitted[file.Path]));
 
     /// <summary>Whether an update has modified the copy.</summary>
     public bool HasChanged { get; private set; }
@@ -175,6 +184,14 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
     public TreeEntry? TryShare(DiskFolder folder, string path, TreeEntry entry, SafeFileHandle file)
     {
         var stat = DiskFolder.StatHandle(file);
+        _omitted.Remove(path);
+        if (stat.Links == 1 && Omits?.Invoke(path, file, stat) == true)
+        {
+            Apply(new TreeChange(ChangeKind.Remove, path));
+            _omitted[path] = stat;
+            return entry.IsCurrent(DiskFolder.StatHandle(file)) ? entry : entry with { Changed = 0 };
+        }
+
         var shared = TryLink(folder, path, entry, stat) ?? TryReflink(path, entry, file);
         if (shared is null)
         {
@@ -254,6 +271,11 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
     {
         HasChanged = true;
         _touched.Add(change);
+        if (change.Kind == ChangeKind.Rename && _omitted.Remove(change.Path[..(change.Path.LastIndexOf('/') + 1)] + change.Text))
+        {
+            return;
+        }
+
         RequireSpace(change.Data.Length);
         _freeBytes -= change.Data.Length;
         _patcher.Apply(change);

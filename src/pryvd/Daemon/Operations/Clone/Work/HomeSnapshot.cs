@@ -2,6 +2,7 @@ using System.Diagnostics;
 using Pryvd.Agent.Core;
 using Pryvd.Agent.Data;
 using Pryvd.Agent.Drivers;
+using Pryvd.Agent.Exec;
 using Pryvd.Backup.Snapshots;
 using Pryvd.Hosting;
 using Pryvd.Model.Components;
@@ -25,6 +26,9 @@ internal sealed class HomeSnapshot(AgentPaths paths, InstanceId instance, TimeSp
 
     /// <summary>What to do if the pause is too short.</summary>
     public string Advice { get; init; } = "A clone of an earlier time (--at) needs no pause";
+
+    /// <summary>The files that the copy may lack. It learns which ones are missing.</summary>
+    public ClientFiles? Omitted { get; init; }
 
     public Task TakeAsync(string folder, CancellationToken cancel) => TakeAsync(folder, [""], cancel);
 
@@ -51,14 +55,17 @@ internal sealed class HomeSnapshot(AgentPaths paths, InstanceId instance, TimeSp
         // so passing the Unix epoch disables hard links.
         string SourceOf(string name) => Path.Combine(paths.Home(instance), name);
         var files = names.Where(name => FileStat.FromPath(SourceOf(name)) is { IsFile: true }).ToList();
-        var trees = names
-            .Except(files)
+        var folders = names.Except(files).ToList();
+        var trees = folders
             .Select(name => new TreeCopy(
                 SourceOf(name),
                 Directory.CreateDirectory(Path.Combine(folder, name)).FullName,
                 DateTimeOffset.UnixEpoch,
                 readAt: DateTimeOffset.UnixEpoch
-            ))
+            )
+            {
+                Omits = (path, file, stat) => Omitted?.IsUnneeded($"{name}/{CopyProcess.ToText(path)}", file, stat) == true,
+            })
             .ToList();
         for (var attempt = 1; ; attempt++)
         {
@@ -70,6 +77,14 @@ internal sealed class HomeSnapshot(AgentPaths paths, InstanceId instance, TimeSp
                     trees.ForEach(tree => CopyWhilePaused(tree, limit, cancel));
                     files.ForEach(name => CopyFile(SourceOf(name), $"{folder}/{name}"));
                 });
+                foreach (var (name, tree) in folders.Zip(trees))
+                {
+                    foreach (var (path, stat) in tree.Omitted)
+                    {
+                        Omitted?.AddUnneeded($"{name}/{CopyProcess.ToText(path)}", stat);
+                    }
+                }
+
                 return;
             }
             catch (SnapshotException failure)
