@@ -94,7 +94,10 @@ public sealed class MountedFolderTests(ITestOutputHelper output) : ClusterTest(o
     {
         await CreateAsync("web");
         var file = await File.ReadAllTextAsync($"{Folder}/compose.yaml");
-        await File.WriteAllTextAsync($"{Folder}/compose.yaml", file.Replace(":/data']", ":/data', './site:/site:ro']", StringComparison.Ordinal));
+        await File.WriteAllTextAsync(
+            $"{Folder}/compose.yaml",
+            file.Replace(":/data']", ":/data', './site:/site:ro']", StringComparison.Ordinal)
+        );
         string[] folders = [$"{Folder}/data", $"{Folder}/site"];
         foreach (var folder in folders)
         {
@@ -126,7 +129,10 @@ public sealed class MountedFolderTests(ITestOutputHelper output) : ClusterTest(o
         Directory.Move(Path.Combine(Nodes[0].DataDir, "homes/shop/0/.pryvd-files/.bundles"), Nodes[0].PathOf("lost-record"));
         (await ComposeAsync("up", "-d")).Ok();
         Assert.Equal("added=2 edited=2", LiveFiles());
-        Assert.Equal(await File.ReadAllBytesAsync($"{Folder}/data/media/large"), await File.ReadAllBytesAsync($"{LiveFolder}/media/large"));
+        Assert.Equal(
+            await File.ReadAllBytesAsync($"{Folder}/data/media/large"),
+            await File.ReadAllBytesAsync($"{LiveFolder}/media/large")
+        );
     }
 
     [ContainerFact]
@@ -155,7 +161,10 @@ public sealed class MountedFolderTests(ITestOutputHelper output) : ClusterTest(o
         Write($"{local}/media", "small=3");
         (await DataAsync("push", local, "--yes", "--no-restore-point")).Ok();
         Assert.Equal("3", await File.ReadAllTextAsync($"{LiveFolder}/media/small"));
-        Assert.Equal(await File.ReadAllBytesAsync($"{local}/media/large"), await File.ReadAllBytesAsync($"{LiveFolder}/media/large"));
+        Assert.Equal(
+            await File.ReadAllBytesAsync($"{local}/media/large"),
+            await File.ReadAllBytesAsync($"{LiveFolder}/media/large")
+        );
         Assert.Contains("up to date", (await DataAsync("pull")).Ok().Out, StringComparison.Ordinal);
     }
 
@@ -170,7 +179,8 @@ public sealed class MountedFolderTests(ITestOutputHelper output) : ClusterTest(o
         File.SetLastWriteTimeUtc(path, time);
     }
 
-    private long StoredBytes() => new DirectoryInfo(Path.Combine(Nodes[0].DataDir, "artifacts")).GetFiles().Sum(file => file.Length);
+    private long StoredBytes() =>
+        new DirectoryInfo(Path.Combine(Nodes[0].DataDir, "artifacts")).GetFiles().Sum(file => file.Length);
 
     private static void Write(string folder, string files)
     {

@@ -83,7 +83,14 @@ public sealed class FileHashesTests : IDisposable
     {
         File.WriteAllBytes(path, new byte[4_096]);
         using var file = new FileStream(path, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite);
-        using var map = MemoryMappedFile.CreateFromFile(file, null, 0, MemoryMappedFileAccess.ReadWrite, HandleInheritability.None, leaveOpen: true);
+        using var map = MemoryMappedFile.CreateFromFile(
+            file,
+            null,
+            0,
+            MemoryMappedFileAccess.ReadWrite,
+            HandleInheritability.None,
+            leaveOpen: true
+        );
         using var view = map.CreateViewAccessor();
         view.Write(0, 1);
 
@@ -97,7 +104,9 @@ public sealed class FileHashesTests : IDisposable
     }
 
     private void WaitUntilStored(string path) =>
-        Assert.True(SpinWait.SpinUntil(() => HashOf(path) == new FileHashes(Cache).Find("/file", FileStamp.FromPath(path)), Deadline));
+        Assert.True(
+            SpinWait.SpinUntil(() => HashOf(path) == new FileHashes(Cache).Find("/file", FileStamp.FromPath(path)), Deadline)
+        );
 
     private string HashOf(string path)
     {

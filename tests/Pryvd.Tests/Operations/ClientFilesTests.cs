@@ -24,7 +24,12 @@ public sealed class ClientFilesTests : IDisposable
         var client = new ClientFiles(_folder.In("home"), ["data"], names.ToDictionary(name => $"0/{name}", _ => known));
         var hashes = new FileHashes(_folder.In("probe"));
         using var last = File.OpenHandle($"{data}/same");
-        Assert.True(SpinWait.SpinUntil(() => hashes.Read("", last) == hashes.Find("", FileStamp.FromHandle(last)), TimeSpan.FromSeconds(20)));
+        Assert.True(
+            SpinWait.SpinUntil(
+                () => hashes.Read("", last) == hashes.Find("", FileStamp.FromHandle(last)),
+                TimeSpan.FromSeconds(20)
+            )
+        );
         var tree = new TreeCopy(data.FullName, copy.FullName, DateTimeOffset.UnixEpoch, readAt: DateTimeOffset.UnixEpoch)
         {
             MinFreeBytes = 0,

@@ -129,7 +129,11 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
                     {
                         packed = folders?.Packer is { } packer
                             ? await packer.PackAsync(folder, bundle, hidden)
-                            : await LocalBundle.PackAsync(folder, new LocalBundle.Selection(Included: null, [], hidden), call.Stop);
+                            : await LocalBundle.PackAsync(
+                                folder,
+                                new LocalBundle.Selection(Included: null, [], hidden),
+                                call.Stop
+                            );
                     }
 
                     if (packed is not null)

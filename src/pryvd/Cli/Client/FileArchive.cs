@@ -313,7 +313,12 @@ internal sealed class FileArchive(Action<string> reportSkipped, CancellationToke
 
     private void Create(Stream content, string path, UnixFileMode mode, DateTimeOffset written)
     {
-        var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write, BufferSize = 0 };
+        var options = new FileStreamOptions
+        {
+            Mode = FileMode.CreateNew,
+            Access = FileAccess.Write,
+            BufferSize = 0,
+        };
         if (!OperatingSystem.IsWindows())
         {
             options.UnixCreateMode = mode & Permissions;

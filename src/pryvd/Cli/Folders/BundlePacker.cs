@@ -55,7 +55,9 @@ internal sealed class BundlePacker(Call call, string project, IReadOnlyList<Bund
     )
     {
         (BundleLayer Layer, long BaseSize, long Bytes)? best = null;
-        foreach (var bundle in similar.DistinctBy(bundle => bundle.Sha256).OrderBy(bundle => bundle.Sha256, StringComparer.Ordinal))
+        foreach (
+            var bundle in similar.DistinctBy(bundle => bundle.Sha256).OrderBy(bundle => bundle.Sha256, StringComparer.Ordinal)
+        )
         {
             var baseSize = bundle.HasBase ? bundle.BaseSize : bundle.Size;
             if (baseSize < MinBaseBytes || await FindIndexAsync(bundle) is not { } index)
@@ -114,7 +116,8 @@ internal sealed class BundlePacker(Call call, string project, IReadOnlyList<Bund
         }
     }
 
-    private static long BytesOf(IReadOnlyDictionary<string, LocalFile> files) => files.Values.Sum(file => HeaderBytes + file.Bytes);
+    private static long BytesOf(IReadOnlyDictionary<string, LocalFile> files) =>
+        files.Values.Sum(file => HeaderBytes + file.Bytes);
 
     private static string? Describe(LocalFile? file) =>
         file is null ? null : BundleIndex.Describe((int)LocalBundle.ModeOf(file.Entry), file.Fingerprint);

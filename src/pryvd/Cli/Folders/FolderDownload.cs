@@ -60,4 +60,8 @@ internal sealed class FolderDownload(string staged, List<Dictionary<string, Loca
 /// <param name="Path">The unpacked folder or file.</param>
 /// <param name="Metadata">The owner and the mode of each live path. A path that was not unpacked has its known content.</param>
 /// <param name="Known">The local files as they were before the download.</param>
-internal sealed record DownloadedFolder(string Path, Dictionary<string, ListedFile> Metadata, Dictionary<string, LocalFile> Known);
+internal sealed record DownloadedFolder(
+    string Path,
+    Dictionary<string, ListedFile> Metadata,
+    Dictionary<string, LocalFile> Known
+);

@@ -92,7 +92,9 @@ internal sealed class FolderPull(LocalProject project, ExistingProject existing,
 
             var download = new FolderDownload(Path.Combine(staging, "new"), sources.ConvertAll(source => source.Scan()));
             await DownloadAsync(sources, download);
-            var merges = sources.Select((source, index) => Prepare(source, download.FolderAt(index), download.HasContent)).ToList();
+            var merges = sources
+                .Select((source, index) => Prepare(source, download.FolderAt(index), download.HasContent))
+                .ToList();
             RequireNoConflict(merges);
             foreach (var merge in merges.Where(_ => !isDryRun))
             {

@@ -157,9 +157,15 @@ internal sealed class FolderPush(LocalProject project, ExistingProject existing,
     private static List<string> FindMissing(Dictionary<string, ListedFile> wanted, Dictionary<string, ListedFile> present)
     {
         bool IsPresent(string path) =>
-            MountedFile.IsFile(wanted[path].Fingerprint) && wanted[path].Fingerprint == present.GetValueOrDefault(path)?.Fingerprint;
+            MountedFile.IsFile(wanted[path].Fingerprint)
+            && wanted[path].Fingerprint == present.GetValueOrDefault(path)?.Fingerprint;
         return FileListing.FindChangedTree(wanted, present) is { } top
-            ? [.. wanted.Keys.Where(path => FileListing.IsWithin(top, path) || (FileListing.IsWithin(path, top) && !IsPresent(path)))]
+            ?
+            [
+                .. wanted.Keys.Where(path =>
+                    FileListing.IsWithin(top, path) || (FileListing.IsWithin(path, top) && !IsPresent(path))
+                ),
+            ]
             : [];
     }
 
@@ -205,7 +211,9 @@ internal sealed class FolderPush(LocalProject project, ExistingProject existing,
     private async Task<string> UploadAsync(FolderStates states, LiveFolder live)
     {
         var present = states.Local.Count > 0 ? await live.ListAsync() : null;
-        var isSameKind = present?.GetValueOrDefault("")?.Fingerprint is { } kind && MountedFile.IsFile(kind) == MountedFile.IsFile(states.Local[""].Fingerprint);
+        var isSameKind =
+            present?.GetValueOrDefault("")?.Fingerprint is { } kind
+            && MountedFile.IsFile(kind) == MountedFile.IsFile(states.Local[""].Fingerprint);
         var wanted = Describe(states, present?.GetValueOrDefault(""));
         var sent = isSameKind ? FindMissing(wanted, present!) : [.. wanted.Keys];
         var order = new DataOrder
@@ -219,11 +227,12 @@ internal sealed class FolderPush(LocalProject project, ExistingProject existing,
         await using (new TransferProgress(Call, sent.Sum(path => states.Local[path].Bytes), () => _sentBytes))
         {
             await FileTransfer.ConnectAsync(
-                output => Task.Run(() =>
-                {
-                    output.Write(order.OnlyChanges ? FileListing.Format(wanted) : []);
-                    Pack(states, sent, live.IsFile, output);
-                }),
+                output =>
+                    Task.Run(() =>
+                    {
+                        output.Write(order.OnlyChanges ? FileListing.Format(wanted) : []);
+                        Pack(states, sent, live.IsFile, output);
+                    }),
                 async input =>
                 {
                     if (await LiveFolder.RunAsync(Call, project.Name, order, input, answer) != 0)

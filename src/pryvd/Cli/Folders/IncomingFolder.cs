@@ -13,20 +13,26 @@ internal sealed class IncomingFolder(string localPath, DownloadedFolder download
     private readonly Dictionary<string, LocalFile> _staged = LocalFile.Scan(download.Path, new FileHashes(null));
 
     public string LiveOf(string path) =>
-        download.Metadata.ContainsKey(path) && (_staged.GetValueOrDefault(path) ?? download.Known.GetValueOrDefault(path)) is { } file
+        download.Metadata.ContainsKey(path)
+        && (_staged.GetValueOrDefault(path) ?? download.Known.GetValueOrDefault(path)) is { } file
             ? file.Fingerprint
             : MountedFile.Absent;
 
     /// <exception cref="IOException">A file that was not downloaded is needed after all.</exception>
     public void Decide(PullPlan plan)
     {
-        var live = download.Metadata.Keys.Select(path => (Path: path, State: LiveOf(path))).Where(item => item.State != MountedFile.Absent).ToDictionary();
+        var live = download
+            .Metadata.Keys.Select(path => (Path: path, State: LiveOf(path)))
+            .Where(item => item.State != MountedFile.Absent)
+            .ToDictionary();
         var paths = states.Local.Keys.Union(live.Keys).ToList();
         var sqlite = paths
             .Where(path => states.Local.GetValueOrDefault(path)?.Fingerprint != LiveOf(path))
             .SelectMany(DatabasePaths.SqliteCandidatesOf)
             .Distinct()
-            .Where(path => states.Local.GetValueOrDefault(path)?.IsSqlite() == true || _staged.GetValueOrDefault(path)?.IsSqlite() == true);
+            .Where(path =>
+                states.Local.GetValueOrDefault(path)?.IsSqlite() == true || _staged.GetValueOrDefault(path)?.IsSqlite() == true
+            );
         plan.Decide(live, new DatabasePaths(paths, sqlite));
         if (plan.Taken.Find(path => live.ContainsKey(path) && !_staged.ContainsKey(path)) is { } edited)
         {
@@ -133,7 +139,11 @@ internal sealed class IncomingFolder(string localPath, DownloadedFolder download
             SetMetadata(path, live, metadata);
         }
 
-        return new FetchedFile(live, id) { User = (int)Math.Min(metadata.User, int.MaxValue), Group = (int)Math.Min(metadata.Group, int.MaxValue) };
+        return new FetchedFile(live, id)
+        {
+            User = (int)Math.Min(metadata.User, int.MaxValue),
+            Group = (int)Math.Min(metadata.Group, int.MaxValue),
+        };
     }
 
     /// <summary>Changes only what differs, because each change gives the file a new stamp.</summary>

@@ -76,7 +76,9 @@ internal sealed record LocalFile(FileSystemInfo Entry, string Fingerprint)
     {
         try
         {
-            foreach (var file in new DirectoryInfo(folder).GetFiles().OrderByDescending(file => file.LastWriteTimeUtc).Skip(MaxCaches))
+            foreach (
+                var file in new DirectoryInfo(folder).GetFiles().OrderByDescending(file => file.LastWriteTimeUtc).Skip(MaxCaches)
+            )
             {
                 file.Delete();
             }

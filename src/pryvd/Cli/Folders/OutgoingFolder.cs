@@ -9,7 +9,13 @@ using Pryvd.Specs.Compose;
 namespace Pryvd.Cli.Folders;
 
 /// <summary>A mounted folder or written file of a deployed project, compared with its live data for one command.</summary>
-internal sealed class OutgoingFolder(Call call, AppliedProject project, ImportedFolder folder, FetchRecord? record, BundlePacker packer)
+internal sealed class OutgoingFolder(
+    Call call,
+    AppliedProject project,
+    ImportedFolder folder,
+    FetchRecord? record,
+    BundlePacker packer
+)
 {
     private FolderStates? _states;
     private string _liveContent = "";

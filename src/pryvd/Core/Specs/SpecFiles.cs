@@ -232,8 +232,13 @@ public static class SpecFiles
 
             // Store only the last path segment, so that the spec does not depend on the component file's location.
             var name = bundle.Source.TrimEnd('/').Split('/')[^1];
-            bundles.Add(new BundleSpec(name, bundle.Mount, info?.Sha256 ?? new string('0', 64), info?.Size ?? 0)
-            { BaseSha256 = info?.BaseSha256 ?? "", BaseSize = info?.BaseSize ?? 0 });
+            bundles.Add(
+                new BundleSpec(name, bundle.Mount, info?.Sha256 ?? new string('0', 64), info?.Size ?? 0)
+                {
+                    BaseSha256 = info?.BaseSha256 ?? "",
+                    BaseSize = info?.BaseSize ?? 0,
+                }
+            );
         }
 
         return spec with

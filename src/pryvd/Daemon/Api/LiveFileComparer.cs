@@ -39,7 +39,8 @@ internal sealed class LiveFileComparer(NodeHost host)
             .CompareFilesAsync(request, deadline: context.Deadline, cancellationToken: context.CancellationToken);
     }
 
-    public Task<CompareFilesReply> RunHereAsync(CompareFilesRequest request) => Task.Run(() => request.Bundle.Length > 0 ? ReadIndex(request) : Compare(request));
+    public Task<CompareFilesReply> RunHereAsync(CompareFilesRequest request) =>
+        Task.Run(() => request.Bundle.Length > 0 ? ReadIndex(request) : Compare(request));
 
     private static void AddRecord(CompareFilesReply reply, FolderRecord record, int offset)
     {
@@ -86,13 +87,17 @@ internal sealed class LiveFileComparer(NodeHost host)
 
         try
         {
-            var indexes = VersionFolders.ReadyOf(paths, request.Component).Select(version => UnpackedBundle.IndexPathOf(version, bundle.Sha256));
+            var indexes = VersionFolders
+                .ReadyOf(paths, request.Component)
+                .Select(version => UnpackedBundle.IndexPathOf(version, bundle.Sha256));
             if (indexes.FirstOrDefault(File.Exists) is { } path)
             {
                 using var file = File.OpenHandle(path);
                 reply.Bytes = RandomAccess.GetLength(file);
                 var page = new byte[Math.Clamp(reply.Bytes - request.BundleOffset, 0, IndexPageBytes)];
-                reply.BundleIndex = UnsafeByteOperations.UnsafeWrap(page.AsMemory(0, RandomAccess.Read(file, page, request.BundleOffset)));
+                reply.BundleIndex = UnsafeByteOperations.UnsafeWrap(
+                    page.AsMemory(0, RandomAccess.Read(file, page, request.BundleOffset))
+                );
             }
 
             return reply;

@@ -27,7 +27,10 @@ internal sealed class DatabasePaths
 
     /// <summary>Returns the paths whose signature decides whether a path belongs to an SQLite database.</summary>
     public static IEnumerable<string> SqliteCandidatesOf(string path) =>
-        SqliteSuffixes.Where(suffix => path.EndsWith(suffix, StringComparison.Ordinal)).Select(suffix => path[..^suffix.Length]).Append(path);
+        SqliteSuffixes
+            .Where(suffix => path.EndsWith(suffix, StringComparison.Ordinal))
+            .Select(suffix => path[..^suffix.Length])
+            .Append(path);
 
     public static bool IsMarker(string name) => FolderMarkers.Contains(name) || RedisNames.Contains(name);
 

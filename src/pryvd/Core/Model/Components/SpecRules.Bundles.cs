@@ -29,7 +29,11 @@ public static partial class SpecRules
                 );
             }
 
-            if (bundle.Artifacts.Any(archive => archive.Sha256.Length != 64 || archive.Sha256.AsSpan().ContainsAnyExcept("0123456789abcdef")))
+            if (
+                bundle.Artifacts.Any(archive =>
+                    archive.Sha256.Length != 64 || archive.Sha256.AsSpan().ContainsAnyExcept("0123456789abcdef")
+                )
+            )
             {
                 yield return new SpecError($"bundles[{i}].sha256", "sha256 must be 64 lower-case hexadecimal digits");
             }

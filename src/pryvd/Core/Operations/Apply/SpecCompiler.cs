@@ -58,7 +58,10 @@ internal static class SpecCompiler
             );
         foreach (var bundle in programs.SelectMany(program => program.Bundles))
         {
-            known.TryAdd(bundle.Sha256, new ArtifactInfo(bundle.Sha256, bundle.Size) { BaseSha256 = bundle.BaseSha256, BaseSize = bundle.BaseSize });
+            known.TryAdd(
+                bundle.Sha256,
+                new ArtifactInfo(bundle.Sha256, bundle.Size) { BaseSha256 = bundle.BaseSha256, BaseSize = bundle.BaseSize }
+            );
         }
 
         var (specs, faults) = Read(files);

@@ -78,7 +78,8 @@ internal sealed class VersionFolders(AgentPaths paths)
     }
 
     /// <summary>Returns the folders of a component's completely installed versions.</summary>
-    public static List<string> ReadyOf(AgentPaths paths, string component) => [.. Folders($"{paths.Versions}/{component}").Where(IsReady)];
+    public static List<string> ReadyOf(AgentPaths paths, string component) =>
+        [.. Folders($"{paths.Versions}/{component}").Where(IsReady)];
 
     public void MarkReady(VersionKey key) =>
         DurableFile.Write(paths.Version(key) + ReadySuffix, [], UnixFileMode.UserRead | UnixFileMode.UserWrite);

@@ -150,7 +150,13 @@ internal sealed class VersionInstaller(
             foreach (var bundle in spec.Bundles.DistinctBy(bundle => bundle.Sha256))
             {
                 var others = VersionFolders.ReadyOf(self.Paths, key.Component);
-                UnpackedBundle.Unpack(bundles[bundle.Sha256], bundle.Sha256, staging, bundles.GetValueOrDefault(bundle.BaseSha256), others);
+                UnpackedBundle.Unpack(
+                    bundles[bundle.Sha256],
+                    bundle.Sha256,
+                    staging,
+                    bundles.GetValueOrDefault(bundle.BaseSha256),
+                    others
+                );
             }
         }
         catch (Exception failure) when (failure is ArtifactException or IOException or UnauthorizedAccessException)

@@ -252,7 +252,17 @@ internal sealed class DataSession(
     {
         var pauseMs = (long)StandbySchedule.MaxHold(context.Session.Store.Read().State, isRunning: true).TotalMilliseconds;
         return new CommandRequest(
-            [.. OwnProgram.Command, Verb, action, order.OnlyChanges ? OnlyChanges : "all", Paths.Data, $"{assignment.Instance}", $"{pauseMs}", argument, .. order.Folders],
+            [
+                .. OwnProgram.Command,
+                Verb,
+                action,
+                order.OnlyChanges ? OnlyChanges : "all",
+                Paths.Data,
+                $"{assignment.Instance}",
+                $"{pauseMs}",
+                argument,
+                .. order.Folders,
+            ],
             new Dictionary<string, string>(OwnProgram.Variables, StringComparer.Ordinal)
             {
                 ["PATH"] = HostCommand.SearchPath,

@@ -39,8 +39,9 @@ internal sealed class UnpackedBundle
     /// <param name="content">The result of <see cref="PathOf"/>.</param>
     public static IEnumerable<string> KeptOf(string content) =>
         (
-            Model.StringMapJson.Parse(RegularFile.Read($"{Path.GetDirectoryName(content)}/{BundleSpec.KeptEntry}", MaxListBytes) ?? [])
-            ?? []
+            Model.StringMapJson.Parse(
+                RegularFile.Read($"{Path.GetDirectoryName(content)}/{BundleSpec.KeptEntry}", MaxListBytes) ?? []
+            ) ?? []
         ).Keys;
 
     /// <summary>
@@ -102,7 +103,10 @@ internal sealed class UnpackedBundle
         FileListing.IsWithin(entry.Name, BundleSpec.RootEntry) ? entry.Name[BundleSpec.RootEntry.Length..] : null;
 
     /// <summary>Returns an unpacked bundle with files of the base, and the descriptions of those files.</summary>
-    private static (string Folder, Dictionary<string, string> Files)? FindRelative(string baseSha256, IEnumerable<string> versions)
+    private static (string Folder, Dictionary<string, string> Files)? FindRelative(
+        string baseSha256,
+        IEnumerable<string> versions
+    )
     {
         foreach (var version in versions)
         {

@@ -73,7 +73,13 @@ internal sealed class StreamServer(
 
             if (opening.Port is { } port)
             {
-                await agent.Ports.ServeAsync(context, port, Duplex.Over(from, to), () => to.WriteAsync(new StreamPiece()), aborted);
+                await agent.Ports.ServeAsync(
+                    context,
+                    port,
+                    Duplex.Over(from, to),
+                    () => to.WriteAsync(new StreamPiece()),
+                    aborted
+                );
                 return;
             }
 

@@ -68,7 +68,10 @@ internal sealed class PartialPush(string home, string homePath, Dictionary<strin
             var stat = parent.Stat(name) ?? throw LiveFile.Replaced(homePath[1..] + path);
             var live = LiveListing.Describe("", stat);
             var isOtherOwner = _isRoot && (live.User, live.Group) != (file.User, file.Group);
-            if (isOtherOwner && Libc.ChangeOwnerIn(parent.Handle, DiskFolder.NameOf(name), file.User, file.Group, Libc.SymlinkNoFollow) != 0)
+            if (
+                isOtherOwner
+                && Libc.ChangeOwnerIn(parent.Handle, DiskFolder.NameOf(name), file.User, file.Group, Libc.SymlinkNoFollow) != 0
+            )
             {
                 throw new DiskException(homePath[1..] + path, Libc.LastError());
             }
