@@ -8,8 +8,12 @@ internal static class Pages
     // No real list has this many pages. The limit protects against a daemon that repeats a page forever.
     private const int MaxPages = 10_000;
 
+    private const int MaxVarsInPage = 10_000;
+
     public static async Task<ListVarsReply> All(Call call, ListVarsRequest request)
     {
+        // The daemon skips all earlier variables for each page. Secrets are opened in smaller steps.
+        request.PageSize = request.Reveal ? request.PageSize : MaxVarsInPage;
         var all = new ListVarsReply();
         await Walk("variables", async token =>
         {

@@ -39,17 +39,19 @@ internal static class VarFileWriter
     /// </summary>
     private static void Scope(IEmitter emitter, IEnumerable<Var> vars)
     {
-        var masked = vars.Where(var => var.Secret && VarFile.IsMask(JsonText.Value(var.Json)))
-            .OrderBy(var => var.Key, StringComparer.Ordinal)
-            .ToList();
+        var byMasking = vars.OrderBy(var => var.Key, StringComparer.Ordinal)
+            .ToLookup(var => var.Secret && VarFile.IsMask(JsonText.Value(var.Json)));
         Map(
             emitter,
             TagName.Empty,
-            vars.Except(masked).OrderBy(var => var.Key, StringComparer.Ordinal),
+            byMasking[false],
             var => var.Key,
             var => Value(emitter, JsonText.Value(var.Json), var.Secret ? new TagName(VarFile.SecretTag) : TagName.Empty)
         );
-        masked.ForEach(var => emitter.Emit(new Comment($"{var.Key}: !secret \"{VarFile.Mask}\"", isInline: false)));
+        foreach (var masked in byMasking[true])
+        {
+            emitter.Emit(new Comment($"{masked.Key}: !secret \"{VarFile.Mask}\"", isInline: false));
+        }
     }
 
     private static void Map<T>(IEmitter emitter, TagName tag, IEnumerable<T> items, Func<T, string> keyOf, Action<T> value)
