@@ -44,7 +44,7 @@ public sealed class ExecVerbTests
     {
         var run = await CliRun.RunAsync(null, "exec", "--help");
 
-        Assert.Contains("Usage:\n  pryvd exec [options] <INSTANCE>", run.Out.ToString(), StringComparison.Ordinal);
+        Assert.Contains("Usage:\n  pryvd exec [options] <SERVICE>", run.Out.ToString(), StringComparison.Ordinal);
     }
 
     private static async Task<(CliRun Run, List<ProgramOrder> Orders)> RunAsync(string line)

@@ -35,6 +35,11 @@ public sealed class UsageTests
     [InlineData("logs core/0 --tail few", "--tail must be a whole number, not 'few'.")]
     [InlineData("job show core", "JOB must be a whole number, not 'core'.")]
     [InlineData("down", "'pryvd component stop shop' stops a project")]
+    [InlineData("restore shop --at 1h --from 3f9c02ab", "--at and --from cannot be combined.")]
+    [InlineData("restore shop --lost", "--lost takes no project")]
+    [InlineData("restore shop --at soon", "'soon' is not a valid time.")]
+    [InlineData("rollback", "name the project, or run the command in its folder")]
+    [InlineData("delete", "'pryvd delete' needs ")]
     [InlineData("join", "'pryvd join' needs ")]
     [InlineData("join n1", "A join needs a token, and none was given.")]
     [InlineData("join n1 --token SECRET", "Did you mean '--token-file'?")]
@@ -203,7 +208,9 @@ public sealed class UsageTests
             "dns status",
             "event list",
             "event watch",
+            "explain",
             "guard",
+            "history",
             "https export",
             "https status",
             "job list",
@@ -225,6 +232,7 @@ public sealed class UsageTests
             "route list",
             "route watch",
             "run",
+            "show",
             "snapshot inspect",
             "status",
             "token list",

@@ -73,6 +73,11 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
             Show(Describe(reply.Components, plan, report));
         }
 
+        if (Start is not null && report is not null && reply.Components.Any(diff => diff.Change != "unchanged"))
+        {
+            await ProjectTerms.UseAsync(call, files.Secrets.Component);
+        }
+
         reply.Notes.ToList().ForEach(note => Report.Note(call.Terminal, note));
         if (files.Secrets.Project?.Imported is { } imported)
         {

@@ -5,6 +5,7 @@ using Pryvd.Cli.Contexts;
 using Pryvd.Cli.Formatting;
 using Pryvd.Cli.Parsing;
 using Pryvd.Model.Namespaces;
+using Pryvd.Model.Projects;
 using Pryvd.Rpc;
 
 namespace Pryvd.Cli.Client;
@@ -31,6 +32,7 @@ internal sealed class Call : IDisposable
     private TimeSpan _connectDuration;
     private volatile bool _wantsReconnect;
     private RpcException? _unconfirmedWrite;
+    private (Argument Argument, object Name)? _target;
 
     public Call(GlobalOptions globals, ParseResult arguments, CancellationToken stop)
     {
@@ -44,7 +46,7 @@ internal sealed class Call : IDisposable
     public Terminal Terminal
     {
         get => field ?? _globals.Terminal;
-        private init;
+        private set;
     }
 
     public DaemonEntryPoints? EntryPoints => _globals.EntryPoints;
@@ -55,7 +57,11 @@ internal sealed class Call : IDisposable
     /// </summary>
     public bool WantsJsonErrors => Text(_globals.Output, "PRYVD_OUTPUT") == "json";
 
-    public Output Output => field ??= new Output(Terminal, IsJson);
+    public Output Output
+    {
+        get => field ??= new Output(Terminal, IsJson);
+        private set;
+    }
 
     /// <summary>
     /// The connection to the daemon. It is opened on first use, so that usage errors never reach the daemon, and reopened if its
@@ -133,7 +139,19 @@ internal sealed class Call : IDisposable
         NamespaceArguments.Qualify(() => Namespace, option.HelpName, _arguments.GetValue(option));
 
     public T Value<T>(Argument<T> argument) =>
-        NamespaceArguments.Qualify(() => Namespace, argument.Name, _arguments.GetRequiredValue(argument));
+        _target is { } target && target.Argument == argument
+            ? (T)target.Name
+            : NamespaceArguments.Qualify(() => Namespace, argument.Name, _arguments.GetRequiredValue(argument));
+
+    /// <summary>Gives an argument a full name that was not typed, such as that of the project in this folder.</summary>
+    public void SetTarget(Argument<string> argument, string name) => _target = (argument, name);
+
+    /// <summary>Prints all further text, including an error, in the terms of a compose project.</summary>
+    public void UseWording(ProjectWording wording)
+    {
+        Terminal = Terminal.WithWording(wording);
+        Output = new Output(Terminal, IsJson);
+    }
 
     public T? Optional<T>(Argument<T?> argument) =>
         NamespaceArguments.Qualify(() => Namespace, argument.Name, _arguments.GetValue(argument));

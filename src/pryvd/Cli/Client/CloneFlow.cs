@@ -15,7 +15,7 @@ internal sealed class CloneFlow(Call call, bool yes)
     public static Option<bool> NoIsolation() =>
         new("--no-isolation")
         {
-            Description = "Let the clone open connections and write outside its folders, like the original component",
+            Description = "Let the clone open connections and write outside its folders, like the original",
         };
 
     /// <summary>

@@ -118,7 +118,7 @@ internal static class LastOutput
         )
         {
             call.Terminal.Out.WriteLine($"last output of {source}; 'pryvd logs {source}' shows more:");
-            lines.ForEach(line => call.Terminal.Out.WriteLine("  " + Visible.Line(line)));
+            lines.ForEach(line => call.Terminal.Verbatim.Out.WriteLine("  " + Visible.Line(line)));
         }
     }
 

@@ -11,6 +11,7 @@ namespace Pryvd.Cli.Client;
 internal static class PartLines
 {
     private const int MaxLineLength = 200;
+    private const string LastLineHeading = "LAST LINE";
     private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>
@@ -25,7 +26,11 @@ internal static class PartLines
         }
 
         var lastLines = await Task.WhenAll(parts.Select(part => IsHealthy(part) ? Task.FromResult("") : LastLine(call, part.Id)));
-        var table = new TextTable("PART", "STATE", "SINCE", "RESTARTS", "MEMORY", "PORTS", "DETAIL", "LAST LINE");
+        var name = call.Terminal.Wording is null ? "PART" : "CONTAINER";
+        var table = new TextTable(name, "STATE", "SINCE", "RESTARTS", "MEMORY", "PORTS", "DETAIL", LastLineHeading)
+        {
+            OutputColumn = LastLineHeading,
+        };
         foreach (var (part, last) in parts.Zip(lastLines))
         {
             table.Row(

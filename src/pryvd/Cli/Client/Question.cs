@@ -5,7 +5,7 @@ namespace Pryvd.Cli.Client;
 /// <summary>Asks for confirmation before an action that cannot be undone.</summary>
 internal static class Question
 {
-    private const int MaxAnswer = 16;
+    private const int MaxAnswer = 64;
 
     /// <exception cref="CliException">There is no terminal to prompt on (a usage error), or the user declined.</exception>
     public static async Task Confirm(Call call, bool yes, string what)
@@ -32,13 +32,15 @@ internal static class Question
     /// <summary>Asks a question on a terminal. The default answer is no.</summary>
     public static async Task<bool> Ask(Call call, string question)
     {
-        await call.Terminal.Error.WriteAsync($"{Visible.Lines(question)} [y/N] ");
-        await call.Terminal.Error.FlushAsync(call.Stop);
-        return await Answer(call) is "y" or "yes";
+        var answer = await AskForText(call, $"{question} [y/N]");
+        return answer.ToLowerInvariant() is "y" or "yes";
     }
 
-    private static async Task<string> Answer(Call call)
+    /// <summary>Asks a question on a terminal, and returns the line that is typed.</summary>
+    public static async Task<string> AskForText(Call call, string question)
     {
+        await call.Terminal.Error.WriteAsync($"{Visible.Lines(question)} ");
+        await call.Terminal.Error.FlushAsync(call.Stop);
         var text = new List<byte>();
         var one = new byte[1];
         while (text.Count < MaxAnswer && await call.Terminal.In.ReadAsync(one, call.Stop) == 1 && one[0] != '\n')
@@ -46,6 +48,6 @@ internal static class Question
             text.Add(one[0]);
         }
 
-        return System.Text.Encoding.UTF8.GetString([.. text]).Trim().ToLowerInvariant();
+        return System.Text.Encoding.UTF8.GetString([.. text]).Trim();
     }
 }

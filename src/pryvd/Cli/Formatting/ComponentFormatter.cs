@@ -142,9 +142,8 @@ internal static class ComponentFormatter
     /// <summary>Formats the instance's state, with its role if it is replicated.</summary>
     public static string StateOf(Instance instance)
     {
-        var lag = instance is { Behind: > 0, State: not "unknown" } ? $", {instance.Behind} behind" : "";
         var sync = instance is { HasInSync: true, InSync: false, State: "healthy" } ? ", not in sync" : "";
-        return instance.Role == "" ? instance.State : $"{instance.State} {instance.Role}{lag}{sync}";
+        return instance.Role == "" ? instance.State : $"{instance.State} {instance.Role}{sync}";
     }
 
     public static string Line(Instance instance) =>

@@ -7,12 +7,17 @@ internal static class JobFormatter
 {
     public static bool IsOpen(Job job) => job.State is "running" or "waiting" or "halted" or "cancelling";
 
-    /// <summary>Formats the job's outcome or current step: <c>halted at verify: ...</c>.</summary>
+    /// <summary>Formats the job's outcome or what it is doing. Only a job that needs an operator names its step.</summary>
     public static string Status(Job job)
     {
+        if (job is { State: "running", Message.Length: > 0 })
+        {
+            return job.Message;
+        }
+
         var status = job.State switch
         {
-            "running" => job.Step,
+            "running" => job.State,
             _ when IsOpen(job) => $"{job.State} at {job.Step}",
             _ => job.State,
         };

@@ -35,7 +35,7 @@ internal sealed class GlobalOptions(Terminal terminal, DaemonEntryPoints? entryP
     public Option<string?> Namespace { get; } =
         new("--namespace")
         {
-            Description = "The namespace of components and variables (PRYVD_NAMESPACE)",
+            Description = "The namespace of projects and variables (PRYVD_NAMESPACE)",
             HelpName = "NAME",
             Recursive = true,
         };

@@ -10,7 +10,8 @@ internal static class RootHelp
     private static readonly (string Title, string[] Names)[] _groups =
     [
         ("Begin", ["dev", "cluster", "init", "join", "leave", "token", "access"]),
-        ("Every day", ["up", "compose", "ps", "logs", "exec", "cp", "port-forward"]),
+        ("Every day", ["up", "compose", "ps", "show", "logs", "exec", "cp", "port-forward", "restart", "trigger"]),
+        ("Projects", ["history", "rollback", "restore", "failover", "move", "explain", "clone", "take-over", "delete"]),
         ("Look", ["status", "alert", "top", "ui", "node", "event", "audit", "job"]),
         ("Workloads", ["component", "namespace", "route", "https", "dns", "network", "traffic", "user"]),
         ("Set", ["var", "notify"]),

@@ -24,7 +24,6 @@ internal static class Synonyms
         ("scale", "component scale", null),
         ("start", "start", "component start"),
         ("stop", "stop", "component stop"),
-        ("restart", "restart", "component restart"),
         ("rollout restart", "component restart", null),
         ("rollout status", "component list", "component show"),
         ("rollout undo", "component rollback", null),
@@ -36,18 +35,15 @@ internal static class Synonyms
         ("component|components|service|services exec", "exec", null),
         ("attach|shell|ssh|sh|console", "exec", null),
         ("alloc|allocation status", "component list", "component show"),
-        ("rollback", "component rollback", null),
-        ("move|migrate", "component move", null),
-        ("switchover|failover", "component switchover", null),
+        ("migrate", "move", null),
+        ("switchover", "component switchover", null),
         ("pause", "component pause", null),
         ("resume", "component resume", null),
         ("promote", "component promote", null),
         ("render", "component render", null),
         ("export", "component export", null),
-        ("history", "component history", null),
         ("import", "component import", null),
-        ("rm|delete", "component delete", null),
-        ("explain", "component explain", null),
+        ("rm", "delete", null),
         ("cordon", "node cordon", null),
         ("uncordon", "node restore", null),
         ("drain", "node drain", null),
@@ -65,7 +61,7 @@ internal static class Synonyms
             "component list",
             "component show"
         ),
-        ("inspect|describe|show", "inspect", "component show"),
+        ("inspect|describe", "inspect", "component show"),
         ("cluster info|status|show", "status", null),
         ("cluster ls|list|members|nodes", "node list", null),
         ("get event|events|ev", "event list", null),
@@ -122,11 +118,11 @@ internal static class Synonyms
     private static readonly (string Aliases, string Instead)[] Unsupported =
     [
         (
-            "start|stop|restart",
+            "start|stop",
             "'pryvd component start core' starts a component, and 'systemctl start pryvd' starts this node's daemon. "
-                + "Stop and restart work the same way"
+                + "Stop works the same way"
         ),
-        ("get|describe|inspect|show|list", "commands start with the noun, as in 'pryvd node show n1', 'pryvd component list'"),
+        ("get|describe|inspect|list", "commands start with the noun, as in 'pryvd node show n1', 'pryvd component list'"),
         (
             "top|stats",
             "'pryvd top' shows the whole cluster. 'systemd-cgtop' and 'top' on a node show the resource use of its instances"
@@ -147,14 +143,14 @@ internal static class Synonyms
         ("stack|convert", "'pryvd component import compose.yaml' converts a compose file to component files"),
         (
             "down",
-            "'pryvd compose down' or 'pryvd component stop shop' stops a project, and 'pryvd component delete shop' removes it"
+            "'pryvd compose down' or 'pryvd component stop shop' stops a project, and 'pryvd delete shop' removes it"
         ),
         ("operator", "'pryvd raft peers' lists the voters, 'pryvd snapshot save' saves a snapshot of the cluster's state"),
         (
             "snapshots",
             "snapshots are plain files, written by 'pryvd snapshot save FILE'. To list backups, run 'pryvd backup list'"
         ),
-        ("kill", "'pryvd component restart core/0' restarts an instance, 'pryvd component stop core' stops a component"),
+        ("kill", "'pryvd restart shop/web' restarts a service, and 'pryvd compose stop' stops a project"),
         (
             "config|configure|settings",
             "the settings of a node are in /etc/pryvd/pryvd.yaml; 'pryvd check-config FILE' checks them. "
@@ -215,9 +211,9 @@ internal static class Synonyms
             words = ["component", "scale", $"{name}={count}", .. words[4..]];
         }
 
-        if (words is ["component", "show", ..] && YamlFlag(words) is var (flag, length))
+        if (words is ["component", "show", ..] or ["show", ..] && YamlFlag(words) is var (flag, length))
         {
-            words = ["component", "export", .. words[2..flag], .. words[(flag + length)..]];
+            words = ["component", "export", .. words[(words.IndexOf("show") + 1)..flag], .. words[(flag + length)..]];
         }
 
         if (words is ["compose", ..])
@@ -244,7 +240,7 @@ internal static class Synonyms
     public static IReadOnlyList<string> MarkShortForm(IReadOnlyList<string> typed, IReadOnlyList<string> line)
     {
         var same = typed.Zip(line).TakeWhile(pair => pair.First == pair.Second).Count();
-        return typed.ElementAtOrDefault(same) is "start" or "stop" or "restart" && line.ElementAtOrDefault(same) == "component"
+        return typed.ElementAtOrDefault(same) is "start" or "stop" && line.ElementAtOrDefault(same) == "component"
             ? [.. line.Take(same + 2), ShortFormFlag, .. line.Skip(same + 2)]
             : line;
     }

@@ -8,7 +8,10 @@ namespace Pryvd.Cli.Parsing;
 /// <summary>A command with usage examples. Its action is a function from a <see cref="Call"/> to an exit code.</summary>
 internal sealed class Verb(string name, string description, params string[] examples) : Command(name, description)
 {
-    public IReadOnlyList<string> Examples { get; } = examples;
+    public IReadOnlyList<string> Examples { get; set; } = examples;
+
+    /// <summary>The action, for a command that wraps it.</summary>
+    public Func<Call, Task<int>>? Run { get; private set; }
 
     /// <summary>Replaces the parser's usage line, which always shows the options last.</summary>
     public string? Usage { get; private set; }
@@ -36,6 +39,7 @@ internal sealed class Verb(string name, string description, params string[] exam
 
     public Verb WithAction(GlobalOptions globals, Func<Call, Task<int>> action)
     {
+        Run = action;
         SetAction(
             async (parsed, stop) =>
             {
@@ -46,7 +50,7 @@ internal sealed class Verb(string name, string description, params string[] exam
                 }
                 catch (Exception e)
                 {
-                    return Report.Failure(globals.Terminal, await call.Explain(e), call.WantsJsonErrors);
+                    return Report.Failure(call.Terminal, await call.Explain(e), call.WantsJsonErrors);
                 }
             }
         );

@@ -25,7 +25,7 @@ internal static class ComponentApply
     {
         var verb = new Verb(
             "up",
-            "Build and deploy the compose project in this folder, as 'component apply' does",
+            "Build and deploy the compose project in this folder",
             "pryvd up",
             "pryvd up --namespace staging --yes",
             "pryvd up compose.yaml compose.prod.yaml"
@@ -35,13 +35,13 @@ internal static class ComponentApply
             Description = "A compose file and its override files (COMPOSE_FILE) [default: the file that compose would find]",
             Arity = ArgumentArity.ZeroOrMore,
         };
-        return Complete(verb, globals, files, isUp: true);
+        return ProjectVerbs.InProjectTerms(Complete(verb, globals, files, isUp: true));
     }
 
     private static Verb Complete(Verb verb, GlobalOptions globals, Argument<string[]> files, bool isUp)
     {
         var ifVersion = Flags.IfVersion();
-        ifVersion.Description = "Apply a single component only if it has this version; 0 means that it must not exist";
+        ifVersion.Description = "Apply only if the component has this version; 0 means that it must not exist";
         var detach = ComponentArguments.Detach();
         var pull = new Option<bool>("--pull")
         {

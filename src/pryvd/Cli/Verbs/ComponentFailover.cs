@@ -9,7 +9,10 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class ComponentFailover
 {
-    public static Verb Create(GlobalOptions globals)
+    /// <param name="handsOver">
+    /// Whether a machine that works hands its data or its primary over, which loses nothing, instead of refusing the failover.
+    /// </param>
+    public static Verb Create(GlobalOptions globals, bool handsOver = false)
     {
         var (instance, yes) = (ComponentArguments.Instance(), Flags.Yes());
         var off = new Option<bool>("--machine-off")
@@ -31,7 +34,16 @@ internal static class ComponentFailover
         };
         var cause = NodeOperation.Cause();
         var detach = JobStart.Detach();
-        return new Verb(
+        var to = new Option<string>("--to")
+        {
+            Description = "For a machine that works, or a database: the node that takes over [default: the best one]",
+            HelpName = "NODE",
+        };
+        var acceptLoss = new Option<bool>("--accept-loss")
+        {
+            Description = "For a database: promote a follower although an unreachable replica may have newer commits",
+        };
+        var verb = new Verb(
             "failover",
             "Fail an instance over to its standby after its machine was lost. Writes since the standby's last update are lost",
             "pryvd component failover core/0",
@@ -46,7 +58,14 @@ internal static class ComponentFailover
             drill,
             cause,
             detach,
-        }.WithAction(globals, async call =>
+        };
+        if (handsOver)
+        {
+            verb.Add(to);
+            verb.Add(acceptLoss);
+        }
+
+        return verb.WithAction(globals, async call =>
         {
             if (call.Value(drill))
             {
@@ -60,7 +79,29 @@ internal static class ComponentFailover
             }
 
             var name = await TargetNames.InstanceAsync(call, call.Value(instance));
-            await Question.Confirm(call, call.Value(yes), await Loss(call, name));
+            var explained = await call.Read(options =>
+                call.Daemon.Components.ExplainInstanceAsync(new ExplainInstanceRequest { Instance = name }, options)
+            );
+            if (handsOver && explained.Instance is { } current)
+            {
+                var handover = new Handover(call, current, call.Value(to) ?? "", call.Value(cause) ?? "", call.Value(detach));
+                if (current.Role != "")
+                {
+                    return await handover.SwitchOverAsync(call.Value(acceptLoss), call.Value(force));
+                }
+
+                if (handover.IsMachineWorking && !call.Value(off) && !call.Value(force))
+                {
+                    return await handover.MoveAsync(call.Value(yes));
+                }
+
+                if (call.Value(to) is { } node && node != current.Standby?.Node)
+                {
+                    throw CliException.Usage($"Only the standby of {name} can take over now.", "omit --to");
+                }
+            }
+
+            await Question.Confirm(call, call.Value(yes), Loss(call, name, explained));
             var request = new MoveInstanceRequest
             {
                 Instance = name,
@@ -81,11 +122,8 @@ internal static class ComponentFailover
     }
 
     /// <summary>Describes the data that will be lost by the failover, as far as that is known in advance.</summary>
-    private static async Task<string> Loss(Call call, string name)
+    private static string Loss(Call call, string name, ExplainInstanceReply reply)
     {
-        var reply = await call.Read(options =>
-            call.Daemon.Components.ExplainInstanceAsync(new ExplainInstanceRequest { Instance = name }, options)
-        );
         var (home, standby) = (reply.Instance?.Node ?? "", reply.Instance?.Standby);
         if (standby is { InSync: true } && reply.Instance!.Leased)
         {

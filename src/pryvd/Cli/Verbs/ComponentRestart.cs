@@ -22,7 +22,7 @@ internal static class ComponentRestart
         };
         var detach = new Option<bool>("--detach")
         {
-            Description = "Do not wait for health after restarting a single instance or part, or with --all-at-once",
+            Description = "Do not wait for health, unless containers on several nodes restart in turn",
         };
         var force = ComponentChange.Force();
         var recreate = new Option<bool>("--recreate")
@@ -30,7 +30,6 @@ internal static class ComponentRestart
             Description = "Create the containers anew, without the files that they wrote outside their volumes",
         };
         var yes = Flags.Yes();
-        var shortForm = ComponentArguments.ShortForm();
         return new Verb(
             Change,
             "Restart a component, an instance or a part. Instances restart one at a time, and each must become healthy "
@@ -43,14 +42,13 @@ internal static class ComponentRestart
         {
             target,
             atOnce,
-            shortForm,
             detach,
             recreate,
             force,
             yes,
         }.WithAction(globals, async call =>
         {
-            var name = await ComponentArguments.ResolveAsync(call, target, shortForm);
+            var name = call.Value(target);
             if (call.Value(recreate))
             {
                 await ContainerDiscard.RunAsync(call, name);
@@ -147,7 +145,10 @@ internal static class ComponentRestart
             return;
         }
 
-        await ComponentChange.Announce(call, yes, Announcement(name, running, isRolling));
+        var announcement = call.Terminal.Wording is null
+            ? Announcement(name, running, isRolling)
+            : $"The containers of {name} restart{(isRolling ? ", on one node after the other" : ", and are unavailable meanwhile")}.";
+        await ComponentChange.Announce(call, yes, announcement);
         await (isRolling ? RestartRolling(call, name, force) : ComponentChange.Run(call, name, Change, Outcome));
         await (
             isRolling || isDetached
@@ -171,9 +172,12 @@ internal static class ComponentRestart
             Report.Note(call.Terminal, $"{instance.Id} is skipped: {reason}.");
         }
 
+        var count = $"{found.Instances.Count(ComponentFormatter.Runs)} of {found.Instances.Count}";
         call.Output.Print(
             JsonViews.Write(reply),
-            $"{found.Instances.Count(ComponentFormatter.Runs)} of {found.Instances.Count} instances of {name} restarted and healthy."
+            call.Terminal.Wording is null
+                ? $"{count} instances of {name} restarted and healthy."
+                : $"{name} has restarted and is healthy in {count} places."
         );
     }
 

@@ -79,10 +79,12 @@ internal static class ComponentRollback
 
             if (history.Deleted is null && !call.Output.IsJson)
             {
+                var export = $" 'pryvd component export {Visible.Sanitize(component)}' prints the file of the running version.";
                 Report.Note(
                     call.Terminal,
-                    "your component file is unchanged, so applying it again undoes this rollback. "
-                        + $"'pryvd component export {Visible.Sanitize(component)}' prints the file of the running version."
+                    call.Terminal.Wording is null
+                        ? $"your component file is unchanged, so applying it again undoes this rollback.{export}"
+                        : "your compose file is unchanged, so the next 'pryvd up' undoes this rollback."
                 );
             }
 

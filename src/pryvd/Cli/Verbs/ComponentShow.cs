@@ -73,7 +73,7 @@ internal static class ComponentShow
 
             call.Output.Print(
                 () => ToJson(reply, metrics),
-                table,
+                call.Terminal.Wording is null ? table : ServiceStatus.Table(ServiceStatus.ListOf(component)),
                 $"component {component.Name} is {ComponentFormatter.State(component)} and has no instances."
             );
             if (!call.Output.IsJson && component.Update is { Approved: > 0 } update)

@@ -42,24 +42,29 @@ internal static class DataRestore
                 call.Value(detach),
                 call.Value(withoutMoved)
             );
-            var listing = new CopyListing(call);
-            var reply = await listing.OnNodesAsync("", measure: !options.Yes);
-            if (reply.Copies.FirstOrDefault(item => item.Id == id) is { } onNode)
-            {
-                return await RestoreFromNodeAsync(call, onNode, listing.Describe(onNode), options);
-            }
-
-            var backup = listing.RequireBackup(reply, await listing.BackupsAsync(reply), id);
-            var request = new RestoreDataRequest
-            {
-                Target = backup.Subject,
-                Copy = backup.Id,
-                OnlyBackups = true,
-                AcceptWarnings = true,
-                Cause = options.Cause,
-            };
-            return await new RestoreFlow(call, request).RunAsync(options.Yes, options.Detach, options.WithoutMovedUsers);
+            return await RunAsync(call, id, options);
         });
+    }
+
+    public static async Task<int> RunAsync(Call call, string id, Options options)
+    {
+        var listing = new CopyListing(call);
+        var reply = await listing.OnNodesAsync("", measure: !options.Yes);
+        if (reply.Copies.FirstOrDefault(item => item.Id == id) is { } onNode)
+        {
+            return await RestoreFromNodeAsync(call, onNode, listing.Describe(onNode), options);
+        }
+
+        var backup = listing.RequireBackup(reply, await listing.BackupsAsync(reply), id);
+        var request = new RestoreDataRequest
+        {
+            Target = backup.Subject,
+            Copy = backup.Id,
+            OnlyBackups = true,
+            AcceptWarnings = true,
+            Cause = options.Cause,
+        };
+        return await new RestoreFlow(call, request).RunAsync(options.Yes, options.Detach, options.WithoutMovedUsers);
     }
 
     private static async Task<int> RestoreFromNodeAsync(Call call, CopyInfo copy, string description, Options options)
@@ -124,5 +129,5 @@ internal static class DataRestore
     private static string Warning(string instance, string description) =>
         $"The data of {instance} will be replaced with {description}. Data written after that copy will be missing.";
 
-    private sealed record Options(bool Yes, bool MachineOff, string Cause, bool Detach, bool WithoutMovedUsers);
+    public sealed record Options(bool Yes, bool MachineOff, string Cause, bool Detach, bool WithoutMovedUsers);
 }

@@ -12,9 +12,8 @@ internal static class ExecVerb
     {
         var instance = new Argument<string>("INSTANCE")
         {
-            Description =
-                "An instance or one of its parts, by its full name or an unambiguous short form: wiki, wiki/0, wiki/db "
-                + "or wiki/0/db",
+            HelpName = "SERVICE",
+            Description = "A service (shop/db), or a project that has only one. With a count, add the number: wiki/0/db",
         };
         var command = new Argument<string[]?>("COMMAND")
         {
@@ -23,15 +22,15 @@ internal static class ExecVerb
         };
         var user = new Option<string?>("--user", "-u")
         {
-            Description = "Run as this user [default: the instance's user]",
+            Description = "Run as this user [default: the service's user]",
             HelpName = "NAME",
         };
         var pipes = new Option<bool>("--no-terminal", "-T") { Description = "Use pipes instead of allocating a terminal" };
         var unseparated = new Option<bool>(ExecArguments.UnseparatedFlag) { Hidden = true };
         return new Verb(
             "exec",
-            "Run a program in an instance, from any node. The program runs in the instance's container, or with the "
-                + "instance's user, folder and variables. If the container is stopped, a new one is started with the same "
+            "Run a program in a service, from any node. The program runs in the service's container, or with the "
+                + "service's user, folder and variables. If the container is stopped, a new one is started with the same "
                 + "image and data. The exit code is that of the program",
             "pryvd exec wiki/db psql",
             "pryvd exec wiki/db pg_dump -U wiki wiki > wiki.sql",
@@ -45,7 +44,7 @@ internal static class ExecVerb
             pipes,
             unseparated,
         }
-            .WithUsage("pryvd exec [options] <INSTANCE> [--] [<COMMAND>...]")
+            .WithUsage("pryvd exec [options] <SERVICE> [--] [<COMMAND>...]")
             .WithAction(globals, async call =>
             {
                 var terminal = call.Terminal;

@@ -11,7 +11,7 @@ internal sealed class LogSearchFlags
     public Option<bool> Search { get; } =
         new("--search", "-s")
         {
-            Description = "Search this datacenter's collected logs, including those of removed instances and nodes",
+            Description = "Search this datacenter's collected logs, including those of deleted projects and nodes",
         };
 
     public Option<string> Until { get; } = Since.Until("Only lines up to this time; not with -f");

@@ -10,20 +10,20 @@ namespace Pryvd.Cli.Verbs;
 internal static class LogsVerb
 {
     private const int DefaultTail = 100;
-    private const string TargetHelp = "An instance (core/0) or part (wiki/db), or a component (core) for all of its instances";
+    private const string TargetHelp = "A project (shop), one of its services (shop/db), or one of several by its number (core/0)";
 
     public static Verb Create(GlobalOptions globals)
     {
-        var target = new Argument<string?>("INSTANCE") { Description = TargetHelp, Arity = ArgumentArity.ZeroOrOne };
+        var target = new Argument<string?>("INSTANCE") { HelpName = "PROJECT", Description = TargetHelp, Arity = ArgumentArity.ZeroOrOne };
         var part = new Option<string?>("--part")
         {
-            Description = "Only this part, for a component that has parts",
-            HelpName = "PART",
+            Description = "Only this service",
+            HelpName = "SERVICE",
         };
         var follow = new Option<bool>("--follow", "-f") { Description = "Keep printing new output until Ctrl-C (exit 130)" };
         var tail = new Option<int?>("--tail", "-n")
         {
-            Description = "Start with the last N lines of each instance; 0 for all retained lines [default: 100]",
+            Description = "Start with the last N lines of each service; 0 for all retained lines [default: 100]",
             HelpName = "N",
         };
         var since = Since.Option(
@@ -33,7 +33,7 @@ internal static class LogsVerb
         var search = new LogSearchFlags();
         return new Verb(
             "logs",
-            "Print the output of an instance or a component, from any node",
+            "Print the output of a project or a service, from any node",
             "pryvd logs core/0",
             "pryvd logs core/0 -f -n 20",
             "pryvd logs core -f -t",

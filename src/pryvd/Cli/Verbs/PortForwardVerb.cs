@@ -15,15 +15,16 @@ internal static class PortForwardVerb
     {
         var instance = new Argument<string>("INSTANCE")
         {
-            Description = "An instance or one of its parts, as for 'pryvd exec'. With replicas, connections go to the primary",
+            HelpName = "SERVICE",
+            Description = "A service, as for 'pryvd exec'. With replicas, connections go to the primary",
         };
         var ports = new Argument<string>("PORT")
         {
-            Description = "The instance's TCP port. LOCAL:PORT listens on another number, and :PORT on any free one",
+            Description = "The service's TCP port. LOCAL:PORT listens on another number, and :PORT on any free one",
         };
         return new Verb(
             "port-forward",
-            "Forward a port on 127.0.0.1 to an instance on any node, until Ctrl-C",
+            "Forward a port on 127.0.0.1 to a service on any node, until Ctrl-C",
             "pryvd port-forward shop/db 5432",
             "pryvd port-forward shop/db 15432:5432"
         )

@@ -17,6 +17,7 @@ internal static class PsVerb
     {
         var target = ComponentArguments.Target();
         target.Arity = ArgumentArity.ZeroOrOne;
+        target.Description = "A project (shop), or one of its services (shop/db) [default: all]";
         var stale = Flags.Stale();
         var verb = new Verb("ps", "List the services with their state, nodes and URLs", "pryvd ps", "pryvd ps shop")
         {

@@ -45,7 +45,8 @@ internal static class FailoverReports
         }
 
         var effect = FindProtection(state, instance) ?? "has no second copy that could take over";
-        return notice with { Effect = state.Running.Assignments.ServingOf(instance) is null ? "" : $"{instance} {effect}." };
+        notice = notice with { Effect = state.Running.Assignments.ServingOf(instance) is null ? "" : $"{instance} {effect}." };
+        return ProjectAlerts.Translate(state, notice);
     }
 
     /// <summary>Describes the copy that could take over now, or returns null if there is none.</summary>

@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using Pryvd.Model.Namespaces;
 using Pryvd.Specs;
 using Pryvd.Specs.Compose;
+using Pryvd.Tests.House;
 
 namespace Pryvd.Tests.Specs.Compose;
 
@@ -24,7 +25,8 @@ public sealed class ComposeKeyTests
     /// <summary>A key gets each of these values until one makes a difference.</summary>
     private const string Values = """
         ["b", "/b", "2", "2s", "2m", true, false, "host", "raw", "rslave", "service_healthy", "10.0.0.2", ["b"], ["b=c"], { "b": "c" },
-         { "max-size": "2m" }, { "order": "start-first" }, [{ "capabilities": ["gpu"] }], { "device": ":/b" }, ["entry:b"], "macvlan"]
+         { "max-size": "2m" }, { "order": "start-first" }, [{ "capabilities": ["gpu"] }], { "device": ":/b" }, ["entry:b"], "macvlan",
+         ["c 1:3 r"], ["/b"], "r"]
         """;
 
     private static readonly string[] WithoutEffect =
@@ -46,6 +48,15 @@ public sealed class ComposeKeyTests
         "configs.*.name",
         // 'compose watch' is refused.
         "services.*.develop",
+    ];
+
+    /// <summary>Keys whose values here name nothing that exists, or skip a service, and get a note for that reason.</summary>
+    private static readonly string[] NeedingMore =
+    [
+        "include",
+        "services.*.extends",
+        "services.*.profiles",
+        "services.*.configs.source",
     ];
 
     /// <summary>Keys that count only together with another setting of the same map.</summary>
@@ -96,6 +107,49 @@ public sealed class ComposeKeyTests
         Assert.All(Examples.Values, example =>
             Assert.Contains(example.Expected, Outcome(example.File), StringComparison.Ordinal)
         );
+    }
+
+    /// <summary>
+    /// The rows about differences are written by hand. Run with PRYVD_WRITE_COMPOSE=1 to regenerate the row of all other keys.
+    /// </summary>
+    [Fact]
+    public void The_manual_lists_each_key_and_calls_it_the_same_only_if_a_deploy_applies_it_without_a_note()
+    {
+        var page = Path.Combine(Repository.Root, "docs/reference/compose.md");
+        var lines = File.ReadAllLines(page);
+        var different = lines
+            .Where(line => line.Contains(" | different | ", StringComparison.Ordinal))
+            .SelectMany(row => row.Split('|')[1].Split(','))
+            .Select(name => name.Trim(' ', '`'))
+            .Where(name => !name.StartsWith("compose ", StringComparison.Ordinal))
+            .ToList();
+        var keys = (
+            from map in ComposeSchema.Keys
+            from key in map.Value.Split(' ')
+            let path = $"{map.Key}.{key}".TrimStart('.')
+            select (Map: map.Key, Key: key, Path: path, Name: NameInManual(path))
+        ).ToList();
+        var same = keys.FindAll(key =>
+            !HasOwnKeys(key.Path) && !different.Exists(name => $"{key.Name}.".StartsWith($"{name}.", StringComparison.Ordinal))
+        );
+        var row = $"| {string.Join(", ", same.Select(key => key.Name).Order(StringComparer.Ordinal).Select(name => $"`{name}`"))} | the same | |";
+        var index = Array.FindLastIndex(lines, line => line.EndsWith("| the same | |", StringComparison.Ordinal));
+        if (Environment.GetEnvironmentVariable("PRYVD_WRITE_COMPOSE") == "1")
+        {
+            lines[index] = row;
+            File.WriteAllLines(page, lines);
+        }
+
+        var noted = same.Where(key =>
+            !WithoutEffect.Contains(key.Path)
+            && !Examples.ContainsKey(key.Path)
+            && !NeedingMore.Contains(key.Path)
+            && !HasEffect(key.Map, key.Key, key.Path, withoutNote: true)
+        );
+        var names = string.Join(' ', noted.Select(key => key.Name));
+        Assert.True(names.Length == 0, $"These keys always get a note, so the manual must list them as different: {names}");
+        Assert.Empty(different.Except(keys.Select(key => key.Name)));
+        Assert.Equal(row, lines[index]);
     }
 
     [Theory]
@@ -176,9 +230,16 @@ public sealed class ComposeKeyTests
     private static bool HasOwnKeys(string path) =>
         ComposeSchema.Keys.ContainsKey(path) || ComposeSchema.Keys.ContainsKey($"{path}.*");
 
-    private static bool HasEffect(string map, string key, string path)
+    private static string NameInManual(string path)
     {
-        string OutcomeOf(JsonNode? value)
+        const string service = "services.*.";
+        var name = path.StartsWith(service, StringComparison.Ordinal) ? path[service.Length..] : $"/{path}";
+        return name.Replace(".*", "", StringComparison.Ordinal);
+    }
+
+    private static bool HasEffect(string map, string key, string path, bool withoutNote = false)
+    {
+        string FileWith(JsonNode? value)
         {
             var project = JsonNode.Parse(Project)!;
             var names = map.Replace("services.*", "services.web", StringComparison.Ordinal)
@@ -196,11 +257,15 @@ public sealed class ComposeKeyTests
                 settings[key] = value.DeepClone();
             }
 
-            return Outcome(project.ToJsonString());
+            return project.ToJsonString();
         }
 
-        var plain = OutcomeOf(null);
-        return JsonNode.Parse(Values)!.AsArray().Any(value => OutcomeOf(value) != plain);
+        var (plain, notes) = (Outcome(FileWith(null)), Import(FileWith(null)).Notes.Count);
+        return JsonNode
+            .Parse(Values)!
+            .AsArray()
+            .Select(FileWith)
+            .Any(file => Outcome(file) != plain && (!withoutNote || (Import(file) is { Fault: null } project && project.Notes.Count <= notes)));
     }
 
     private static ImportedProject Import(string text, params OtherProject[] others) =>

@@ -1,0 +1,80 @@
+using Grpc.Core;
+using Pryv.V1;
+using Pryvd.Cli.Compose;
+using Pryvd.Model;
+using Pryvd.Model.Projects;
+using Pryvd.Specs.Compose;
+using Pryvd.Summaries;
+
+namespace Pryvd.Cli.Client;
+
+/// <summary>Finds the project that a command means, and makes the command speak of projects and services.</summary>
+internal static class ProjectTerms
+{
+    /// <summary>Returns the full name of what was typed, or of the project in this folder.</summary>
+    /// <param name="typed">A project, a service or an instance, or null.</param>
+    /// <exception cref="CliException">There is no name and no compose file, or the deployed project is another one.</exception>
+    public static async Task<string> ResolveAsync(Call call, string? typed)
+    {
+        if (typed is not null)
+        {
+            return await ServiceNameResolver.ResolveAsync(call, typed);
+        }
+
+        LocalProject project;
+        try
+        {
+            project = await LocalProject.LoadAsync(call, new ComposeSelection());
+        }
+        catch (CliException failure)
+        {
+            throw CliException.Usage(failure.Message, "name the project, or run the command in its folder");
+        }
+
+        return project.Name;
+    }
+
+    /// <summary>Protects a deployed project that only has the same name as the one in this folder.</summary>
+    public static async Task RequireSameAsync(Call call)
+    {
+        var project = await LocalProject.LoadAsync(call, new ComposeSelection());
+        project.RequireSame(await ExistingProject.LoadAsync(call, project.Name));
+    }
+
+    /// <summary>Translates all further text of the command, if the target belongs to a compose project with one instance.</summary>
+    public static async Task UseAsync(Call call, string target)
+    {
+        if (call.Output.IsJson)
+        {
+            return;
+        }
+
+        // The reads are stale, because they must not fail a command that works without a leader.
+        var (name, mode) = (target.Split('/')[0], new ReadMode { Stale = true });
+        try
+        {
+            var record = new ListVarsRequest
+            {
+                Scope = $"{VarScope.ForComponent(name)}",
+                Prefix = ProjectRecord.Key,
+                Mode = mode,
+            };
+            if ((await call.Read(options => call.Daemon.Vars.ListVarsAsync(record, options))).Vars.Count == 0)
+            {
+                return;
+            }
+
+            var request = new GetComponentRequest { Name = name, Mode = mode };
+            var reply = await call.Read(options => call.Daemon.Components.GetComponentAsync(request, options));
+            if (ServiceSummaries.SpecOf(reply.Component) is { Count: 1 } spec)
+            {
+                call.UseWording(ProjectWording.Create(name, spec.WithAllParts().Parts.Select(part => part.Name)));
+            }
+        }
+        catch (RpcException failure)
+            when (failure.StatusCode is StatusCode.NotFound or StatusCode.PermissionDenied or StatusCode.InvalidArgument)
+        {
+            // The command itself reports a name that it cannot use.
+        }
+    }
+}
