@@ -42,7 +42,7 @@ OTHER_DISTRIBUTIONS = ("test_systems.Debian13", "test_systems.DebianSid")
 LONG_MACHINE_TESTS = (
     *OTHER_DISTRIBUTIONS, "test_restore.RestoringTheShop", "test_setup.CreatingWithObstacles", "test_setup.UpgradingWithObstacles",
     "test_setup.OperatingFromLaptop", "test_network.Traffic", "test_network.Firewalls", "test_network.Moves", "test_network.Failovers",
-    "test_machines.Rolling", "test_machines.Upgrading", "test_visitors.Visitors",
+    "test_machines.Rolling", "test_machines.Upgrading", "test_visitors.Visitors", "test_maintenance.Window",
 )
 # In one job, these tests would leave a CPU idle for minutes after all others have ended.
 CI_MIRROR_TESTS = {"mirror": "rules. damage. likeness. versions. views. power_cuts. sqlite", "mirror-returns": "returns. folders.", "mirror-model": "model."}

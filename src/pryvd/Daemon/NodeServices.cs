@@ -12,6 +12,7 @@ using Pryvd.LogCollection;
 using Pryvd.Membership;
 using Pryvd.Model;
 using Pryvd.Operations.Work;
+using Pryvd.Sessions;
 
 namespace Pryvd;
 
@@ -34,7 +35,7 @@ internal sealed class NodeServices : IAsyncDisposable
         var driver = new LazyDriver(_driver, GuardFolder.In(options.DataDir).Path);
         Agent = new NodeAgent(Host, Leader, Artifacts, driver, new NodeImages(options.ContainerEngine))
         {
-            Operations = NodeOperations.RunAsync,
+            Operations = (context, local, stop) => NodeOperations.RunAsync(context, local, new ImageUpdateWork(Host, Leader, Artifacts).Kinds, stop),
             CreateStandbyKinds = StandbyScheduler.CreateKinds,
             BackupRepositoryCheck = RepositoryProbe.RunAsync,
             IsService = isService,
@@ -58,6 +59,14 @@ internal sealed class NodeServices : IAsyncDisposable
     {
         new SessionTasks(Host, Leader, Agent, () => MachineWarnings(dashboardCertificateExpiry)).Register();
         Host.Started += session => _ = Host.SuperviseAsync(session, new LogSender(Host, session, daemonLog).RunAsync());
+        Host.Started += session =>
+        {
+            if (session is MemberSession member)
+            {
+                var registries = new RegistryWatch(Host, member, Leader, Agent.IsService);
+                _ = Host.SuperviseAsync(session, session.Faults.RunWithRestartAsync(registries.Periodic, session.Ended));
+            }
+        };
     }
 
     public ValueTask DisposeAsync()

@@ -16,6 +16,9 @@ public sealed class AlertCoverageTests
         AlertCode.ReceiverUnreadable,
         // The alert begins three weeks after the credential was granted, at the earliest.
         AlertCode.CredentialExpiring,
+        // These two alerts begin after a week or more.
+        AlertCode.SecurityUpdatesOverdue,
+        AlertCode.MaintenanceSkipped,
     ];
 
     [Fact]
@@ -25,6 +28,7 @@ public sealed class AlertCoverageTests
             .Sources("tests/EndToEnd")
             .Concat(Directory.GetFiles($"{Repository.Root}/tests/postgres", "*.py"))
             .Concat(Directory.GetFiles($"{Repository.Root}/tests/mirror", "*.py"))
+            .Append($"{Repository.Root}/tests/machines/test_maintenance.py")
             .Select(File.ReadAllText)
             .ToList();
         var untested = AlertCode.All.Where(code =>

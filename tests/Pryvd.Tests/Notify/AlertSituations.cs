@@ -148,6 +148,16 @@ internal static class AlertSituations
         ["dashboard_certificate_expiring"] = Warn(NodeWarningKind.DashboardCertificateExpiring, ""),
         ["https_certificate_expiring"] = Warn(NodeWarningKind.HttpsCertificateExpiring, "www.example.com"),
         ["reboot_required"] = Warn(NodeWarningKind.RebootRequired, ""),
+        ["security_updates"] = Warn(NodeWarningKind.SecurityUpdates, "2"),
+        ["security_updates_overdue"] = Change(node =>
+            node with { Warnings = NodeWarnings.From([new NodeWarning(NodeWarningKind.SecurityUpdates, "2", Make.StartMs)]) }
+        ),
+        ["newer_image"] = With(world =>
+        {
+            world.PutComponent(TestSpec.Create("web", 0) with { Image = new ImageSpec("nginx:1", "sha256:1", []) });
+            world.Set(ImageTags.Variable.Key, ImageTags.ToJson(new Dictionary<string, TagState> { ["nginx:1"] = new(["sha256:2"], ["sha256:1"]) }));
+        }),
+        ["maintenance_skipped"] = With(world => world.Set(MaintenanceWindow.Key, "\"sun 03:00 2h Mars/Olympus\"")),
         ["guard_outdated"] = Warn(NodeWarningKind.GuardOutdated, "0.4.0"),
         ["compose_project_restarted"] = Warn(NodeWarningKind.DockerProjectRestarted, "shop"),
         ["machine_cloned"] = Warn(NodeWarningKind.Cloned, "10.0.0.9:7411"),

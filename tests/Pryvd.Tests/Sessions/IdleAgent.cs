@@ -24,7 +24,7 @@ internal sealed class IdleAgent : IAsyncDisposable
             new NodeImages(host.Options.ContainerEngine)
         )
         {
-            Operations = NodeOperations.RunAsync,
+            Operations = (context, local, stop) => NodeOperations.RunAsync(context, local, [], stop),
             CreateStandbyKinds = StandbyScheduler.CreateKinds,
             BackupRepositoryCheck = RepositoryProbe.RunAsync,
         };

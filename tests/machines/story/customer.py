@@ -40,7 +40,7 @@ def longest_outage(orders: list[Order]) -> float:
     return max((later - earlier for earlier, later in itertools.pairwise(sorted(times))), default=0)
 
 
-def _enter_network(namespace: str) -> None:
+def enter_network(namespace: str) -> None:
     """Moves the calling thread into a network namespace."""
     with open(f"/run/netns/{namespace}") as file:
         if ctypes.CDLL(None, use_errno=True).setns(file.fileno(), CLONE_NEWNET) != 0:
@@ -51,7 +51,7 @@ class Customer:
     def __init__(self, provider: Provider, namespace: str, authority: pathlib.Path) -> None:
         self._provider = provider
         self._tls = ssl.create_default_context(cafile=authority)
-        self._pool = concurrent.futures.ThreadPoolExecutor(64, initializer=_enter_network, initargs=(namespace,))
+        self._pool = concurrent.futures.ThreadPoolExecutor(64, initializer=enter_network, initargs=(namespace,))
         self._orders: list[concurrent.futures.Future[Order]] = []
         self._stop = threading.Event()
         self._thread = threading.Thread(target=self._keep_ordering)

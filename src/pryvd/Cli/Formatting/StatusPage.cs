@@ -186,6 +186,11 @@ internal sealed class StatusPage(Terminal terminal)
             Field("backups", status.Backups);
         }
 
+        if (MaintenanceText.Summary(status.Maintenance, terminal.Zone) is { } maintenance)
+        {
+            Field("updates", maintenance);
+        }
+
         if (status.Observers > 0)
         {
             Field("observers", $"{status.Observers}, in addition to the members below; see 'pryvd node list'");

@@ -92,9 +92,10 @@ internal sealed class ProtectionOptions
             (call.Value(_backups) is null, "pryvd backup setup LOCATION", "make backups"),
             (call.Value(_notify) is null, "pryvd notify add ADDRESS", "send alerts to a mail address or a webhook"),
             (canFailOver, "pryvd dns enable NAME", "let host names follow the machines that work"),
+            (true, "pryvd maintenance set DAY TIME", "install security updates every week"),
             (true, "pryvd up", "deploy the project in the current folder"),
         ];
-        return steps.Where(step => step.IsDue).Select(step => $"  {step.Command, -30}# {step.Purpose}").Prepend("Next steps:");
+        return steps.Where(step => step.IsDue).Select(step => $"  {step.Command, -32}# {step.Purpose}").Prepend("Next steps:");
     }
 
     private static IEnumerable<string> Repeat(string option, IEnumerable<string?> values) =>

@@ -1,4 +1,5 @@
 using Pryv.Internal.V1;
+using Pryvd.Alerts;
 using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Alerts;
@@ -72,7 +73,7 @@ internal static class IncidentPlanner
         }
 
         command.Put.AddRange(
-            (failovers ?? []).Take(Incident.MaxCount - count).Select(report => IncidentCommand.ToRecord(report))
+            (failovers ?? []).Concat(MaintenanceAlerts.FindUnrecordedReport(state, nowMs)).Take(Incident.MaxCount - count).Select(report => IncidentCommand.ToRecord(report))
         );
         return command.Put.Count + command.Remove.Count > 0 ? command : null;
     }

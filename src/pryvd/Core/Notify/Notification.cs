@@ -34,6 +34,7 @@ internal sealed record Notification(
 
     private (string Title, string Text)? FixedContent { get; init; }
 
+    /// <summary>The reports of failovers and of maintenance windows.</summary>
     public IReadOnlyList<Notice> Failovers { get; init; } = [];
 
     /// <summary>The cluster time at which the newest of <see cref="Failovers"/> was recorded.</summary>
@@ -68,16 +69,19 @@ internal sealed record Notification(
             '\n',
             [
                 .. Section("CRITICAL", [.. Firing.Where(notice => notice.IsCritical).Select(Describe)]),
-                .. Section("FAILOVERS", [.. Failovers.Select(Describe)]),
+                .. Section("FAILOVERS", [.. Failovers.Where(IsFailover).Select(Describe)]),
+                .. Section("MAINTENANCE", [.. Failovers.Where(notice => !IsFailover(notice)).Select(Describe)]),
                 .. Section("WARNINGS", [.. Firing.Where(notice => !notice.IsCritical).Select(Describe)]),
                 .. Section("RESOLVED", [.. Resolved.Select(Describe)]),
                 Footer(),
             ]
         );
 
+    private static bool IsFailover(Notice notice) => notice.Code == AlertCode.FailedOver;
+
     private static (string Topic, string Text) Describe(Notice notice)
     {
-        var label = notice.Code == AlertCode.FailedOver ? "The failure was at" : "Since";
+        var label = IsFailover(notice) ? "The failure was at" : "Since";
         var since = notice.SinceMs > 0 ? $" {label} {ClusterTimeText.Format(notice.SinceMs)}." : "";
         var acknowledge = notice.Code.IsLoss ? $", then pryvd alert acknowledge {notice.Name}" : "";
         string[] lines = [notice.Text, $"{notice.Effect}{since}", $"Next: {notice.Command}{acknowledge}"];
@@ -113,9 +117,9 @@ internal sealed record Notification(
     private string Summary =>
         Firing.Count switch
         {
-            _ when Failovers.Count > 0 && !Firing.Any(notice => notice.IsCritical) => Failovers.Count == 1
-                ? Failovers[0].Text
-                : $"{Failovers.Count} instances failed over",
+            _ when Failovers.Count > 0 && !Firing.Any(notice => notice.IsCritical) => Failovers.Count(IsFailover) <= 1
+                ? Failovers.FirstOrDefault(IsFailover, Failovers[^1]).Text
+                : $"{Failovers.Count(IsFailover)} instances failed over",
             0 when Resolved.FirstOrDefault(alert => alert is { WasNotified: false, Worst.IsCritical: true }) is { } unsent =>
                 $"Resolved: {unsent.Worst!.Text}",
             0 when IsAllClear => Resolved.Count == 1 ? $"Resolved: {Notice.NameOf(Resolved[0].Key)}" : "All alerts resolved",

@@ -159,12 +159,12 @@ internal sealed class NotificationScheduler(NotificationState recorded, IEnumera
         }
     }
 
-    /// <summary>Queues the reports of failovers that are newer than the last notification.</summary>
+    /// <summary>Queues the reports of failovers and maintenance windows that are newer than the last notification.</summary>
     /// <param name="sinceMs">When the receiver was configured.</param>
     public void SetFailovers(ClusterState state, long sinceMs, Func<Notice, bool> wants, Func<string, bool> isSilenced)
     {
         var unsent = state
-            .Incidents.Values.Where(item => item.IsFailover && item.EndedMs > Math.Max(sinceMs, _failoversUntilMs))
+            .Incidents.Values.Where(item => item.IsReport && item.EndedMs > Math.Max(sinceMs, _failoversUntilMs))
             .ToList();
         _newestFailoverMs = unsent.Select(report => report.EndedMs).DefaultIfEmpty().Max();
         _failovers =

@@ -76,6 +76,7 @@ internal static class NodeAlerts
             .Concat(DeliveryNotices(cluster))
             .Concat(SilenceNotices(cluster, nowMs))
             .Concat(MachineAlerts.Collect(cluster, nowMs))
+            .Concat(MaintenanceAlerts.Collect(cluster, nowMs))
             .Concat(NetworkAlerts.Collect(cluster))
             .Concat(SharedHosts.Collect(cluster.Running))
             .Concat(OmittedRoutes.Collect(cluster))

@@ -134,6 +134,11 @@ internal sealed class ClusterService(NodeHost host, LeaderCalls leader) : Cluste
     {
         var reply = NodeStatus.Create(host, request.AllAlerts, Visibility.For(context));
         reply.Grant = Caller.GrantOf(context) is { } grant ? GrantService.ToProto(grant, host.RequireSession().Time.NowMs) : null;
+        if (Visibility.For(context).Cluster && host is { Phase: NodePhase.Running, Session: { } session })
+        {
+            reply.Maintenance = MaintenanceMessages.Create(session.Store.Read().State, session.Time.NowMs, request.RebootOutages);
+        }
+
         reply.Warning = Summaries.ClusterWarning.Describe(reply);
         return Task.FromResult(reply);
     }

@@ -17,6 +17,9 @@ internal static partial class ImageName
             _ => $"docker.io/{name}",
         };
 
+    /// <summary>Returns the name with its registry, and with a tag or a digest.</summary>
+    public static string WithTag(string name) => Qualify(name.LastIndexOf(':') > name.LastIndexOf('/') ? name : $"{name}:latest");
+
     /// <summary>
     /// Whether an engine's answer is the image that a name means. For redis:7, podman answers with any image whose name ends
     /// like that, such as bitnami/redis:7. It lists its own builds under the registry 'localhost'.

@@ -748,6 +748,51 @@ public sealed record AlertCode(
         "pryvd node roll --reboot"
     );
 
+    public static readonly AlertCode SecurityUpdates = Register(
+        "security_updates",
+        NoticeKind.Machine,
+        AlertSeverity.Info,
+        "Security updates wait for their installation on a machine.",
+        "{name} runs programs with known vulnerabilities.",
+        "pryvd maintenance show"
+    );
+
+    public static readonly AlertCode SecurityUpdatesOverdue = Register(
+        "security_updates_overdue",
+        NoticeKind.Machine,
+        AlertSeverity.Warning,
+        "A security update has waited for two weeks.",
+        "{name} runs programs with known vulnerabilities.",
+        "pryvd maintenance show"
+    );
+
+    public static readonly AlertCode NewerImage = Register(
+        "newer_image",
+        NoticeKind.Update,
+        AlertSeverity.Info,
+        "A registry has a newer image under a deployed tag.",
+        "{name} keeps its image until it is deployed with a pull.",
+        "pryvd up --pull"
+    );
+
+    public static readonly AlertCode MaintenanceSkipped = Register(
+        "maintenance_skipped",
+        NoticeKind.Cluster,
+        AlertSeverity.Warning,
+        "Two maintenance windows in a row were skipped, or stopped at a failure.",
+        "Machines and images are not updated.",
+        "pryvd maintenance show"
+    );
+
+    public static readonly AlertCode MaintenanceReport = Register(
+        "maintenance_report",
+        NoticeKind.Cluster,
+        AlertSeverity.Info,
+        "A maintenance window has ended. This report is sent once, and listed as an ended alert.",
+        "The next window continues with whatever is left.",
+        "pryvd maintenance show"
+    );
+
     public static readonly AlertCode GuardOutdated = Register(
         "guard_outdated",
         NoticeKind.Reboot,

@@ -29,6 +29,9 @@ public sealed record Incident(string Key, string Code, string Text, bool IsCriti
     /// <summary>Whether the incident is the report of a failover, which is recorded only when the failover is over.</summary>
     internal bool IsFailover => Code == AlertCode.FailedOver.Name;
 
+    /// <summary>Whether the incident is no alert, but a report that is sent once.</summary>
+    internal bool IsReport => IsFailover || Code == AlertCode.MaintenanceReport.Name;
+
     /// <summary>
     /// Whether the incident is still open. A data-loss incident stays open until it is acknowledged. Any other incident closes
     /// when its alert ends.
@@ -47,7 +50,7 @@ public sealed record Incident(string Key, string Code, string Text, bool IsCriti
                 Severity = this switch
                 {
                     { IsCritical: true } => AlertSeverity.Critical,
-                    { IsFailover: true } => AlertSeverity.Info,
+                    { IsReport: true } => AlertSeverity.Info,
                     _ => AlertSeverity.Warning,
                 },
             }

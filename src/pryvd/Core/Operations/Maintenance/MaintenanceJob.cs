@@ -29,6 +29,9 @@ internal static class MaintenanceJob
     /// <summary>In a large cluster, the inspection must leave time for the installation.</summary>
     private const long MaxInspectionMs = 30 * 60_000;
 
+    /// <summary>The leader's time can step back a little, just after it has started a run.</summary>
+    private const long ClockToleranceMs = 60_000;
+
     private static readonly TimeSpan InspectTimeout = TimeSpan.FromMinutes(15);
 
     public static readonly JobKind Kind = new(
@@ -80,7 +83,7 @@ internal static class MaintenanceJob
 
     /// <summary>Returns null if the window is closed. A run follows the current setting, so turning it off closes the window.</summary>
     public static long? FindClosingMs(ClusterState state, long nowMs) =>
-        MaintenanceWindow.Find(state.Vars) is { } window ? window.OpenSince(nowMs) + window.LengthMs : null;
+        MaintenanceWindow.Find(state.Vars) is { } window ? (window.OpenSince(nowMs) ?? window.OpenSince(nowMs + ClockToleranceMs)) + window.LengthMs : null;
 
     public static bool IsClosed(StepInput input) => FindClosingMs(input.State, input.NowMs) is null;
 

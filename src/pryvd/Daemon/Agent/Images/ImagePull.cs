@@ -15,7 +15,7 @@ internal static class ImagePull
     /// <exception cref="Guard.GuardException">The pull failed.</exception>
     public static void Run(Engine engine, string name, string login, int timeoutMs)
     {
-        var image = ImageName.Qualify(name.LastIndexOf(':') > name.LastIndexOf('/') ? name : $"{name}:latest");
+        var image = ImageName.WithTag(name);
         var connection = new AbortableConnection();
         using var stalled = new CancellationTokenSource();
         _ = AbortIfLimitedAsync(image, login, connection, stalled.Token);
@@ -79,9 +79,10 @@ internal static class ImagePull
     private static async Task AbortIfLimitedAsync(string image, string login, AbortableConnection pull, CancellationToken cancel)
     {
         await Task.Delay(StallTimeout, TimeProvider.System, cancel).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        using var registry = new RegistryClient(image, login);
         if (
             !cancel.IsCancellationRequested
-            && await RegistryLimit.IsReachedAsync(image, login, cancel)
+            && await registry.IsLimitReachedAsync(cancel)
             && !cancel.IsCancellationRequested
         )
         {

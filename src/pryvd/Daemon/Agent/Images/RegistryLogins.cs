@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Google.Protobuf;
 using Pryvd.Guard.Containers;
 using Pryvd.Membership;
 using Pryvd.Model;
@@ -54,6 +55,22 @@ internal sealed class RegistryLogins(NodeHost host, LeaderCalls leader)
             )
             : throw new EngineException($"The variable {key} is not a valid login; it must be USER:PASSWORD.");
     }
+
+    /// <summary>Returns the rights with which the cluster gets a project's images by itself: those of a deployer of its namespace.</summary>
+    public static Grant? GrantOf(string project) =>
+        NamespaceName.IsQualified(project)
+            ? new Grant
+            {
+                Name = "",
+                Role = AccessRole.Deploy,
+                Namespace = NamespaceName.OfComponent(project),
+                KeyHash = ByteString.Empty,
+                ProofKey = ByteString.Empty,
+                CreatedMs = 0,
+                ExpiresMs = 0,
+                CreatedBy = "",
+            }
+            : null;
 
     /// <summary>Returns the name of the variable that holds the credentials for an image's registry.</summary>
     internal static string KeyOf(string image) => Prefix + HostOf(image).Replace(':', '_');

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Formats.Tar;
 using System.Net;
 using System.Net.Sockets;
@@ -6,13 +7,14 @@ using System.Text;
 
 namespace Pryvd.Tests.Agent.Drivers.Containers;
 
-/// <summary>A local registry that serves one image under any name. It requires a login.</summary>
+/// <summary>A local registry that serves one image under any name, except for published tags. It requires a login.</summary>
 public sealed class TinyRegistry : IDisposable
 {
     private const string ManifestType = "application/vnd.oci.image.manifest.v1+json";
 
     private readonly HttpListener _listener = new();
-    private readonly Dictionary<string, byte[]> _blobs = [];
+    private readonly ConcurrentDictionary<string, byte[]> _blobs = [];
+    private readonly ConcurrentDictionary<string, byte[]> _tags = [];
     private readonly byte[] _manifest;
     private readonly string _login;
     private readonly string? _endlessLayer;
@@ -24,13 +26,8 @@ public sealed class TinyRegistry : IDisposable
     public TinyRegistry(string archive, string login, long? layerBytes = null)
     {
         _login = $"Basic {Convert.ToBase64String(Encoding.UTF8.GetBytes(login))}";
-        var files = Files(archive);
-        var config = Blob(files.Single(file => file.Name is not ("manifest.json" or "layer.tar")).Content, "config.v1+json");
-        var layer = Blob(files.Single(file => file.Name == "layer.tar").Content, "layer.v1.tar", layerBytes);
-        (_endlessLayer, _layerBytes) = (layerBytes is null ? null : _blobs.Keys.Last(), layerBytes ?? 0);
-        _manifest = Encoding.UTF8.GetBytes(
-            $$"""{"schemaVersion":2,"mediaType":"{{ManifestType}}","config":{{config}},"layers":[{{layer}}]}"""
-        );
+        _manifest = Add(archive, layerBytes);
+        (_endlessLayer, _layerBytes) = (layerBytes is null ? null : _blobs.MaxBy(blob => blob.Value.Length).Key, layerBytes ?? 0);
         Address = $"127.0.0.1:{FreePort()}";
         _listener.Prefixes.Add($"http://{Address}/");
         _listener.Start();
@@ -43,7 +40,23 @@ public sealed class TinyRegistry : IDisposable
     /// <summary>Whether the registry refuses manifests, as one does whose rate limit is reached.</summary>
     public bool IsLimited { get; set; }
 
+    /// <summary>The number of requests for layers and configurations.</summary>
+    public int Downloads { get; private set; }
+
+    /// <summary>Moves a tag to another image, and returns its manifest.</summary>
+    public byte[] Publish(string tag, string archive) => _tags[tag] = Add(archive, layerBytes: null);
+
     public void Dispose() => _listener.Close();
+
+    private byte[] Add(string archive, long? layerBytes)
+    {
+        var files = Files(archive);
+        var config = Blob(files.Single(file => file.Name is not ("manifest.json" or "layer.tar")).Content, "config.v1+json");
+        var layer = Blob(files.Single(file => file.Name == "layer.tar").Content, "layer.v1.tar", layerBytes);
+        return Encoding.UTF8.GetBytes(
+            $$"""{"schemaVersion":2,"mediaType":"{{ManifestType}}","config":{{config}},"layers":[{{layer}}]}"""
+        );
+    }
 
     private async Task ServeAsync()
     {
@@ -64,6 +77,8 @@ public sealed class TinyRegistry : IDisposable
     {
         var path = call.Request.Url!.AbsolutePath;
         var isAuthorized = call.Request.Headers["Authorization"] == _login;
+        var manifest = _tags.GetValueOrDefault(path.Split('/')[^1], _manifest);
+        Downloads += path.Contains("/blobs/", StringComparison.Ordinal) ? 1 : 0;
         byte[]? body;
         if (!isAuthorized)
         {
@@ -86,13 +101,13 @@ public sealed class TinyRegistry : IDisposable
             body = path switch
             {
                 "/v2/" => "{}"u8.ToArray(),
-                _ when path.Contains("/manifests/", StringComparison.Ordinal) => _manifest,
+                _ when path.Contains("/manifests/", StringComparison.Ordinal) => manifest,
                 _ => _blobs.GetValueOrDefault(path.Split('/')[^1]),
             };
             call.Response.StatusCode = body is null ? 404 : 200;
         }
 
-        call.Response.ContentType = body == _manifest ? ManifestType : "application/octet-stream";
+        call.Response.ContentType = body == manifest ? ManifestType : "application/octet-stream";
         call.Response.ContentLength64 = body?.Length ?? 0;
         if (!isAuthorized)
         {

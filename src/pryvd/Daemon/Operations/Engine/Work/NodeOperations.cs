@@ -12,12 +12,14 @@ internal static class NodeOperations
 {
     /// <summary>Runs until cancelled.</summary>
     /// <param name="local">This node's local, unreplicated store.</param>
+    /// <param name="apiKinds">The tasks that need the code of the API, which is in a higher layer.</param>
     /// <param name="cancel">Cancelled when the node's ClusterSession ends.</param>
-    public static Task RunAsync(AgentContext context, LocalStore local, CancellationToken cancel)
+    public static Task RunAsync(AgentContext context, LocalStore local, IEnumerable<WorkKind> apiKinds, CancellationToken cancel)
     {
         var processes = new JobProcess(context.Driver, context.Work, context.Self.Paths, context.Self.Name);
         var backupRunner = new BackupProcessRunner(context);
         var backups = new BackupWork(context, backupRunner);
+        var packages = new PackageWork(context, local, processes);
         IReadOnlyList<WorkKind> kinds =
         [
             new RollCommandWork(processes).Kind,
@@ -26,6 +28,8 @@ internal static class NodeOperations
             new StandbyPromoter(context.StandbyManager).Kind,
             new InstanceHook(context).Kind,
             new SiteVisit(context).Kind,
+            .. packages.Kinds,
+            .. apiKinds,
             .. backups.Kinds,
             .. new RestoreWork(context, backupRunner).Kinds,
             .. new CloneWork(context).Kinds,
@@ -97,6 +101,7 @@ internal static class NodeOperations
             faults.RunWithRestartAsync(new DatabaseWarnings(context).Periodic, ended, cancel, FailurePolicy.LogAndRetryAll),
             faults.RunWithRestartAsync(new CollationRepairs(context).Periodic, ended, cancel, FailurePolicy.LogAndRetryAll),
             faults.RunWithRestartAsync(new RestoredPasswords(context).Periodic, ended, cancel, FailurePolicy.LogAndRetryAll),
+            faults.RunWithRestartAsync(packages.Periodic, ended, cancel, FailurePolicy.LogAndRetryAll),
             faults.RunWithRestartAsync(backups.Cleanup, ended, cancel, FailurePolicy.LogAndRetryAll),
             faults.RunWithRestartAsync(
                 new LogArchiver(context, backupRunner).Periodic,

@@ -1,0 +1,98 @@
+using System.Text.Json;
+using Pryv.V1;
+using Pryvd.Agent.Artifacts;
+using Pryvd.Agent.Images;
+using Pryvd.Guard;
+using Pryvd.Membership;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+using Pryvd.Operations;
+using Pryvd.Operations.Work;
+using JobWork = Pryvd.Model.Jobs.JobWork;
+
+namespace Pryvd.Api;
+
+/// <summary>Does for a maintenance window what the API does before it commits a deploy: the pull, and the restore point.</summary>
+internal sealed class ImageUpdateWork(NodeHost host, LeaderCalls leader, ArtifactStore store)
+{
+    /// <summary>A restore point gets half of a call's time. The job ends the task when its window closes.</summary>
+    private static readonly TimeSpan CallTimeout = TimeSpan.FromDays(2);
+
+    public IEnumerable<WorkKind> Kinds => [new(JobWork.Pull, PullAsync), new(JobWork.RestorePoint, TakeRestorePointAsync)];
+
+    private ClusterState State => host.RequireStore().Read().State;
+
+    private async Task<string> PullAsync(WorkRequest request, CancellationToken cancel)
+    {
+        var (group, name) = (ImageUpdateSteps.GroupOf(request.Job), request.Work.Command);
+        try
+        {
+            var pull = new TakeImageRequest { Name = name, Pull = true };
+            var content = await new ImageExport(host, leader, store).ResolveAsync(pull, RegistryLogins.GrantOf(group.Project), cancel);
+            if (content.Kept.Length > 0)
+            {
+                throw new WorkException(content.Kept);
+            }
+
+            var (state, pulled) = (State, new PulledImage(name, content.ImageId, content.Sha256, content.Size));
+            foreach (var service in group.FindOutdated(state, [pulled]))
+            {
+                if (
+                    !RejectedImages.Contains(state.Running, state.Running.Components[group.Project], pulled.Id)
+                    && await FindChangeAsync(group, service, content, cancel) is { } change
+                )
+                {
+                    throw new WorkException($"the registry's image needs a deploy by hand, because {change}");
+                }
+            }
+
+            return pulled.Format();
+        }
+        catch (Exception failure) when (failure is GuardException or ArtifactException or InvalidDataException)
+        {
+            throw new WorkException(failure.Message);
+        }
+    }
+
+    private async Task<string?> FindChangeAsync(ImageGroup group, ProcessSpec service, ArtifactContent next, CancellationToken cancel)
+    {
+        var images = new DeployedImages(host, store);
+        if (await images.ReadAsync(service, cancel) is not var (old, created))
+        {
+            return "no node has the deployed image, which a rollback would need";
+        }
+
+        var archive = store.Find(next.Sha256) ?? throw new WorkException("the pulled image is no longer stored");
+        if (DeployedImages.CreationTimeOf(JsonElement.Parse(ImageArchive.ConfigOf(archive))) < created)
+        {
+            return "it is older than the deployed one";
+        }
+
+        var change = ImageCompatibility.FindChange(service, group.IsDatabases, old, next);
+        if (change is not null || !group.IsDatabases)
+        {
+            return change;
+        }
+
+        var (before, now) = await Task.Run(() => (ImageCollation.Read(store.Find(old.Sha256)!), ImageCollation.Read(archive)), cancel);
+        return before.Length > 0 && before == now ? null : "it may sort text differently";
+    }
+
+    private async Task<string> TakeRestorePointAsync(WorkRequest request, CancellationToken cancel)
+    {
+        if (ImageUpdateSteps.GroupOf(request.Job).CreateDeploy(State, ImageUpdateSteps.PulledOf(request.Job)) is not { } deploy)
+        {
+            return "";
+        }
+
+        var (session, deadline) = (host.RequireSession(), DateTime.UtcNow + CallTimeout);
+        List<string> warnings =
+        [
+            .. await new NewImagePoints(session, leader, [deploy.Spec]).TakeAsync(null!),
+            .. await RestorePointRequests.RunAsync(session, [deploy.Spec], null!),
+        ];
+
+        // With a rollback of the data, the update makes a copy of its own.
+        return deploy.RollsBackData ? "" : warnings.FirstOrDefault() ?? "";
+    }
+}
