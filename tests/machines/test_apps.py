@@ -1,29 +1,42 @@
-"""Gitea (PostgreSQL with replicas, and files) and WordPress (MariaDB and files) on the README's installation, on ext4.
+"""Gitea (PostgreSQL and files) and WordPress (MariaDB and files) on the README's installation, on ext4.
 
 No setting of pryvd is changed, and both users write throughout. story/exceptions.py lists what differs from a real installation.
 STEPS="pulled_plug reboots" runs only these steps after the first day. With "upgrade", both start on the previous release.
-TIME_LIMITS=1 also checks how long a failover takes.
+The compose files are those of the applications' manuals with a host name. With REPLICAS=1, or a step that needs an archive or the
+previous release, they also ask for continuous standbys and for replicas of PostgreSQL.
+TIME_LIMITS=1 also checks how long a failover takes, and how many requests fail during planned work.
 """
 
 import concurrent.futures
 import contextlib
 import dataclasses
 import datetime
+import os
+import re
 import time
 from collections.abc import Callable
 
 import lab
-from apps.site import APPS, Outcome, Site
+from apps.site import APPS, HOST_NAMES, Outcome, Site, Write
 from scenario import CHECKS_TIME_LIMITS, Scenario
 from story import manual
 from story.stage import REPOSITORY, save_journals, timestamp, until
+from visitors import internet
 
 # The reboots complete the upgrade: until then, the guards of the previous release start the containers.
-STEPS = ["upgrade", "reboots", "restart", "pulled_plug", "pulled_plug", "pulled_plug", "drain", "broken_update", "deleted_issue", "drill",
-         "loss_of_all_machines"]
+STEPS = ["upgrade", "reboots", "restart", "failover_drill", "pulled_plug", "pulled_plug", "pulled_plug", "drain", "broken_update",
+         "deleted_issue", "drill", "loss_of_all_machines"]
+STEPS_WITH_REPLICAS = {"upgrade", "deleted_issue", "drill", "loss_of_all_machines"}
+PLANNED_STEPS = {"restart", "failover_drill", "reboots"}
+
+# The share of the requests to an application that may fail during all planned steps together.
+FAILED_REQUESTS = 0.01
 
 # All times are in seconds.
 FAILOVER = 10
+BACK_AFTER_PLUG = 15
+# Requests count for a step until this long after its end, in case a command reports success too early.
+SETTLING = 5
 LOST_WITH_ALL_MACHINES = 300
 # How much earlier than requested a restore may end without asking.
 RESTORE_TOLERANCE = 60
@@ -46,6 +59,9 @@ class Apps(Scenario):
 
     def test_real_applications_survive_their_bad_days(self) -> None:
         self.choose_steps(STEPS)
+        self.has_replicas = os.environ.get("REPLICAS") == "1" or not STEPS_WITH_REPLICAS.isdisjoint(self.steps)
+        self.planned_steps_left = sum(step in PLANNED_STEPS for step in self.steps)
+        self.planned_requests: dict[str, list[Write]] = {app: [] for app in APPS}
         with contextlib.ExitStack() as cleanup:
             self.site = Site(cleanup)
             self.laptop = self.site.laptop
@@ -61,7 +77,9 @@ class Apps(Scenario):
     def play(self, step: Callable[[], Allowed]) -> list[str]:
         self.started = time.time()
         self.start_delays: list[float] = []
+        self.back_after: dict[str, float] = {}
         allowed = step()
+        ended = time.time()
         found = [line for machine in self.site.machines if machine.is_on for line in machine.fatal_lines("pryvd*")]
         for app, outcome in self.site.finish_step(self.started).items():
             lost_for = max(write.answered for write in outcome.lost) - min(write.answered for write in outcome.lost) if outcome.lost else 0
@@ -72,7 +90,33 @@ class Apps(Scenario):
             found += [f"{app}: {text}" for text in self.violations_of(app, allowed, outcome)]
         if CHECKS_TIME_LIMITS:
             found += [f"the containers started after {delay:.1f} s" for delay in self.start_delays if delay > FAILOVER]
+            found += [f"{app}: back after {delay:.1f} s" for app, delay in self.back_after.items() if delay > BACK_AFTER_PLUG]
+        return found + self.check_requests(step.__name__, ended)
+
+    def check_requests(self, step: str, ended: float) -> list[str]:
+        """The previous release holds no requests, and none are held for a replicated database that has died."""
+        if "upgrade" in self.steps or not (step in PLANNED_STEPS or (step == "pulled_plug" and not self.has_replicas)):
+            return []
+        found = []
+        self.planned_steps_left -= step in PLANNED_STEPS
+        for app in APPS:
+            requests = self.site.requests(app, self.started, ended + SETTLING)
+            self.assertTrue(requests, f"{app} got no request")
+            self.measured(f"{step}, {app}", f"{sum(bool(request.error) for request in requests)} of {len(requests)} requests failed")
+            if early := [request for request in requests if request.lacked_database]:
+                found.append(f"{app}: {len(early)} requests reached it while its database was not ready, such as {early[0]}")
+            if step in PLANNED_STEPS:
+                self.planned_requests[app] += requests
+                if CHECKS_TIME_LIMITS and self.planned_steps_left == 0:
+                    found += self.check_planned_requests(app)
         return found
+
+    def check_planned_requests(self, app: str) -> list[str]:
+        requests = self.planned_requests[app]
+        failed = [request for request in requests if request.error]
+        share = f"{len(failed)} of {len(requests)} requests failed"
+        self.measured(f"planned steps, {app}", share)
+        return [f"{app}: {share} in the planned steps, such as {failed[0]}"] if len(failed) > FAILED_REQUESTS * len(requests) else []
 
     def violations_of(self, app: str, allowed: Allowed, outcome: Outcome) -> list[str]:
         found = []
@@ -86,6 +130,43 @@ class Apps(Scenario):
         return found
 
     def first_day(self) -> Allowed:
+        if self.has_replicas:
+            self.install_with_replicas()
+        else:
+            self.install_in_four_commands()
+        self.site.create_accounts()
+        self.site.start_users()
+        self.started = time.time()
+        if not self.has_replicas:
+            self.assert_protected()
+        return Allowed()
+
+    def install_in_four_commands(self) -> None:
+        authority = [word.replace("--", "--https-", 1) for word in self.site.authority_options]
+        protections = ["--https", "ops@example.com", *authority, "--backups", REPOSITORY, "--notify", self.site.start_receiver()]
+        created = self.laptop.pryvd(*manual.CREATE, *protections, "--yes")
+        self.assertEqual(["dns", "up"], re.findall(r"^  pryvd (\w+)", created.partition("Next steps:")[2], re.M), created)
+        self.site.delegate(manual.ENABLE_DNS[-1], self.laptop.json(*manual.ENABLE_DNS, "--yes")["records"])
+        for app in APPS:
+            self.apply(app, manual.FIRST_DEPLOY)
+
+    def assert_protected(self) -> None:
+        def has_no_alert() -> bool:
+            if alerts := self.laptop.json("status")["alerts"]:
+                raise lab.Failed(str(alerts))
+            return True
+
+        self.wait_for_standbys()
+        addresses = [machine.address for machine in self.site.machines]
+        until("visitors get all addresses", lambda: all(internet.resolve(self.laptop, host) == addresses for host in HOST_NAMES.split()))
+        self.laptop.pryvd("notify", "test", "ops")
+        until("the receiver gets a notification", (self.laptop.home / "notifications.jsonl").exists)
+        until("the status has no alert", has_no_alert, patience=300, pace=3)
+
+    def install_with_replicas(self) -> None:
+        for app in APPS:
+            self.site.edit(app, "\nx-pryvd:\n", "\nx-pryvd:\n  standby: continuous\n")
+        self.site.edit("gitea", "    image: postgres:15\n", "    image: postgres:15\n    x-pryvd: { replicas: 3 }\n")
         if "upgrade" in self.steps:
             self.laptop.install("released")
         self.laptop.pryvd(*manual.CREATE, "--yes")
@@ -93,10 +174,6 @@ class Apps(Scenario):
         for app in APPS:
             self.apply(app)
         self.laptop.pryvd(*manual.SET_UP_BACKUPS, REPOSITORY)
-        self.site.create_accounts()
-        self.site.start_users()
-        self.started = time.time()
-        return Allowed()
 
     def upgrade(self) -> Allowed:
         """Installs this release, which takes over the continuous standbys of the previous one."""
@@ -113,6 +190,12 @@ class Apps(Scenario):
             self.laptop.pryvd("component", "restart", f"{app}/0", "--yes")
         return Allowed()
 
+    def failover_drill(self) -> Allowed:
+        for app in APPS:
+            self.wait_for_standbys()
+            self.laptop.pryvd(*(word.replace("shop", app) for word in manual.FAILOVER_DRILL), "--yes")
+        return Allowed()
+
     def pulled_plug(self) -> Allowed:
         """Switches off the next machine, beginning with one that has files, and switches it on when both users write again."""
         self.wait_for_standbys()
@@ -123,6 +206,9 @@ class Apps(Scenario):
         self.site.provider.pull_the_plug(machine)
         unplugged = time.time()
         self.site.wait_for_uploads(unplugged)
+        for app in APPS:
+            self.back_after[app] = self.site.first_answer(app, unplugged) - self.started
+            self.measured(f"failover, {app}", f"visitors get an answer after {self.back_after[app]:.1f} s")
         for app, home in zip(APPS, homes):
             if home == machine.name:
                 self.start_delays.append(self.site.containers_started(app) - self.started)
@@ -196,10 +282,10 @@ class Apps(Scenario):
         self.site.check_all_files()
         return Allowed(lost_between=(lost - LOST_WITH_ALL_MACHINES, lost), broken=("gitea",))
 
-    def apply(self, app: str, code: int = 0) -> str:
+    def apply(self, app: str, command: tuple[str, ...] = manual.APPLY, code: int = 0) -> str:
         self.laptop.folder = self.laptop.home / app
         try:
-            return self.laptop.pryvd(*manual.APPLY, "--yes", code=code)
+            return self.laptop.pryvd(*command, "--yes", code=code)
         finally:
             self.laptop.folder = self.laptop.home
 
@@ -208,7 +294,7 @@ class Apps(Scenario):
             self.assertEqual(self.release, self.laptop.pryvd("exec", service, "--", "sh", "-c", "echo $RELEASE").strip())
 
     def wait_for_standbys(self, mirrored: bool = True) -> None:
-        """Waits until both standbys are current, and the database has its followers."""
+        """Waits until both standbys are current, and a replicated database has its followers."""
         since = time.time()
 
         def is_ready(app: str) -> bool:
@@ -216,6 +302,8 @@ class Apps(Scenario):
             return bool(standby and standby["moment"] and timestamp(standby["moment"]) > since and (standby["in_sync"] or not mirrored))
 
         until("both standbys are current", lambda: all(map(is_ready, APPS)), patience=300)
+        if not self.has_replicas:
+            return
         replicas = lambda: self.laptop.json("component", "show", "gitea")["component"]["instances"]
         until("both followers are in sync", lambda: [item["in_sync"] and not item["missing"] for item in replicas() if item["role"] == "follower"] == [True, True])
 

@@ -34,6 +34,7 @@ class FromLaptop(OnMachines):
         created = laptop.pryvd("cluster", "create", "prod", "root@n1", "root@n2", "root@n3", "--yes")
         self.measured("cluster create", f"{seconds_since(start):.0f} s")
         self.assertEqual(["n1", "n3"], re.findall(r"(\w+): warning: /dev/fuse is missing", created))
+        self.assertEqual(["https", "backup", "notify", "dns", "up"], re.findall(r"^  pryvd (\w+)", created.partition("Next steps:")[2], re.M))
         self.assertEqual("", site[0].run("dpkg-query", "--show", "linux-image-*", check=False).stdout, "a kernel was installed")
         self.deploy(site, laptop)
         self.measured("from bare machines to an answer over HTTPS", f"{seconds_since(start):.0f} s")
@@ -43,6 +44,9 @@ class FromLaptop(OnMachines):
         self.assertFalse(site[0].has("/var/lib/pryvd/recovery.key"))
         self.assertTrue(laptop.json("network", "status")["enabled"])
         self.assertIn("notes.example.com", laptop.pryvd("https", "status"))
+        for machine in site:
+            if "bookworm" in machine.read("/etc/os-release"):
+                self.assertIn("ngx_stream_js_module", machine.sh('cat "/proc/$(pidof -s nginx)/maps"').stdout, "the proxy did not install its filter for Early Hints")
         self.a_refused_name_blocks_no_other(laptop)
 
     def a_refused_name_blocks_no_other(self, laptop):

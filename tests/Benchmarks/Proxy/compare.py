@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Compares the built-in proxy with a hand-tuned nginx in front of the same application. Requires root, nginx, openssl and wrk.
 
-PRYVD names the program. The exit code is 1 if the proxy serves less than 0.9 of the requests with GET or POST, or if a POST fails
-or repeats. PUT, and pages before nginx 1.29, pass the proxy twice, and are measured briefly without a goal.
+PRYVD names the program. The exit code is 1 if the proxy serves less than 0.9 of the requests of any kind, or if a POST fails or
+repeats.
 """
 import argparse
 import http.client
@@ -29,7 +29,9 @@ SCRIPTS = {
     "GET": "",
     "POST": 'wrk.method = "POST"; wrk.body = "a=1"',
     "PUT": 'wrk.method = "PUT"; wrk.body = "a=1"',
+    "DELETE": 'wrk.method = "DELETE"',
     "page": 'wrk.headers["Accept"] = "text/html"',
+    "form": 'wrk.headers["Accept"] = "text/html"; wrk.method = "POST"; wrk.body = "a=1"',
 }
 
 APPLICATION = """
@@ -156,7 +158,8 @@ def post_at_idle_timeouts(count: int) -> bool:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--seconds", type=int, default=60, help="of load for each side and method")
+    parser.add_argument("--seconds", type=int, default=60, help="of load for each side and kind of request")
+    parser.add_argument("--kinds", nargs="+", choices=SCRIPTS, default=list(SCRIPTS))
     options = parser.parse_args()
     if os.getpid() != 1:
         environment = {name: value for name, value in os.environ.items() if not name.startswith("PRYVD")}
@@ -168,9 +171,8 @@ def main() -> None:
 
     assert not run("ip", "route"), "this script must run in namespaces of its own"
     start()
-    results = [compare("GET", options.seconds), compare("POST", options.seconds), post_at_idle_timeouts(options.seconds // 5)]
-    for kind in ("PUT", "page"):
-        compare(kind, 2 * SLICE_SECONDS)
+    results = [compare(kind, options.seconds) for kind in options.kinds]
+    results.append(post_at_idle_timeouts(options.seconds // 5))
     sys.exit(0 if all(results) else 1)
 
 

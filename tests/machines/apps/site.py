@@ -11,10 +11,14 @@ import lab
 from laptop import ADDRESS, Laptop
 from story.provider import TREE, Provider
 from story.stage import install_engine, until
+from visitors import internet
 
 HERE = lab.HERE / "apps"
 APPS = ["blog", "gitea"]
 HOST_NAMES = "git.example.com blog.example.com"
+RECEIVER_PORT = 8081
+# No request of user.py takes longer, in seconds.
+MAX_REQUEST = 20
 
 ENTRY = 'ENTRYPOINT ["entry"]'
 IMAGES = {
@@ -54,6 +58,10 @@ class Write:
     answered: float
     error: str
 
+    @property
+    def lacked_database(self) -> bool:
+        return self.error.startswith("ApplicationError")
+
 
 @dataclasses.dataclass(frozen=True)
 class Outcome:
@@ -76,6 +84,8 @@ class Site:
     def __init__(self, cleanup: contextlib.ExitStack) -> None:
         self.lab = cleanup.enter_context(contextlib.closing(lab.Lab(0, tree=TREE, cgroups="v2")))
         self.laptop = cleanup.enter_context(contextlib.closing(Laptop(self.lab)))
+        # A bridge otherwise takes the lowest MAC address of its ports, so a booting machine could cut the laptop off.
+        self.laptop.run("ip", "link", "set", "br0", "address", "02:77:00:00:00:64")
         self.provider = ProviderWithLoopDevices(self.lab, (self.laptop.home / "key.pub").read_text())
         self.rent(1, 2, 3)
         self.authority_options = self.laptop.start_authority()
@@ -94,6 +104,17 @@ class Site:
     def rent(self, *numbers: int) -> None:
         self.machines = self.provider.rent(*numbers)
         (self.laptop.home / "addresses").write_text(" ".join(self.provider.addresses))
+
+    def start_receiver(self) -> str:
+        """Returns the URL of a webhook."""
+        self.laptop.start("/usr/bin/python3", HERE / "receiver.py", ADDRESS, RECEIVER_PORT, stdout=subprocess.DEVNULL)
+        return f"http://{ADDRESS}:{RECEIVER_PORT}/"
+
+    def delegate(self, zone: str, records: list[str]) -> None:
+        """Does what the operator does at the DNS provider, and gives the machines a resolver that sees it."""
+        internet.delegate(self.laptop, [*records, *(f"{host}. CNAME {zone}." for host in HOST_NAMES.split())])
+        for machine in self.machines:
+            machine.write("/etc/resolv.conf", f"nameserver {internet.RESOLVER}\n")
 
     def edit(self, app: str, old: str, new: str) -> None:
         file = self.laptop.home / app / "compose.yaml"
@@ -117,7 +138,22 @@ class Site:
         return self.laptop.run("curl", "-fsS", "-m", "30", "--cacert", "root.pem", "-u", login, "-X", method, *options, f"https://git.example.com/api/v1/{path}")
 
     def writes(self, app: str) -> list[Write]:
-        record = self.laptop.home / f"{app}.jsonl"
+        return self._read(f"{app}.jsonl")
+
+    def visits(self, app: str) -> list[Write]:
+        return self._read(f"{app}-visits.jsonl")
+
+    def requests(self, app: str, start: float, end: float) -> list[Write]:
+        """Returns the writes and visits that were sent in that time, once each has had its answer or its timeout."""
+        until(f"the requests to {app} have ended", lambda: any(visit.sent > end + MAX_REQUEST for visit in self.visits(app)))
+        return [request for request in self.writes(app) + self.visits(app) if start <= request.sent <= end]
+
+    def first_answer(self, app: str, since: float) -> float:
+        """Returns when the first visit succeeded that was sent after that time."""
+        return min(until(f"{app} answers", lambda: [visit.answered for visit in self.visits(app) if visit.sent > since and not visit.error]))
+
+    def _read(self, name: str) -> list[Write]:
+        record = self.laptop.home / name
         return [Write(**json.loads(line)) for line in record.read_text().split("\n")[:-1]] if record.exists() else []
 
     def instance(self, app: str) -> dict:

@@ -1,6 +1,7 @@
 """user.py write|check gitea|blog: a user of Gitea or WordPress, who records each attempt to write in APP.jsonl.
 
 write   uploads files until it is killed. In Gitea each file belongs to a new issue, and there are commits too.
+        It also reads from the database at a steady rate, and records that in APP-visits.jsonl.
 check   prints as JSON which of the user's rows, files and commits the application has, and which files do not open.
 
 It runs in the laptop's folder, which has root.pem, APP.login (USER:PASSWORD) and the addresses of the machines in 'addresses'.
@@ -29,11 +30,15 @@ LOGIN = "Basic " + base64.b64encode(pathlib.Path(f"{APP}.login").read_bytes().st
 FAILURES = (OSError, ValueError, http.client.HTTPException)
 
 # In seconds.
-UPLOAD_INTERVAL, COMMIT_INTERVAL, CONNECT_TIMEOUT, ANSWER_TIMEOUT = 1, 15, 1, 15
+UPLOAD_INTERVAL, COMMIT_INTERVAL, VISIT_INTERVAL, CONNECT_TIMEOUT, ANSWER_TIMEOUT = 1, 15, 0.5, 1, 15
 # A request to a machine that dies gets no answer. Like the next visitor, the next write does not wait for its timeout.
 NEXT_VISITOR = 3
 
 working_address = ""
+
+
+class ApplicationError(OSError):
+    """An answer that the applications give without their database, and that the proxy never gives itself."""
 
 
 def connect() -> socket.socket:
@@ -61,7 +66,8 @@ def request(method: str, path: str, body: bytes | dict | None = None, headers: d
         data = answer.read()
         connection.close()
     if answer.status >= 300:
-        raise OSError(f"{answer.status} {data[:150]!r}")
+        failure = ApplicationError if answer.status in (401, 500) else OSError
+        raise failure(f"{answer.status} {data[:150]!r}")
     return data
 
 
@@ -79,7 +85,7 @@ def attempt(kind: str, name: str, action: Callable[[], Any]) -> Any:
         answer = action()
     except FAILURES as failure:
         entry["error"] = repr(failure)
-    with open(f"{APP}.jsonl", "a") as record:
+    with open(f"{APP}-visits.jsonl" if kind == "visit" else f"{APP}.jsonl", "a") as record:
         print(json.dumps(entry | {"answered": time.time()}), file=record)
     return answer
 
@@ -105,6 +111,14 @@ def repeat(action: Callable[[str], None], interval: float) -> None:
         visit.start()
         visit.join(NEXT_VISITOR)
         time.sleep(max(interval / 4, interval - (time.monotonic() - started)))
+
+
+def visit_steadily() -> None:
+    """No visit waits for an earlier one, so an outage counts with all of its length."""
+    path = {"gitea": REPOSITORY, "blog": "/?rest_route=/wp/v2/users/me"}[APP]
+    while True:
+        threading.Thread(target=attempt, args=("visit", path, lambda: call("GET", path)), daemon=True).start()
+        time.sleep(VISIT_INTERVAL)
 
 
 def pages(path: str, size: int) -> Iterator[dict]:
@@ -147,6 +161,7 @@ def check(since: float) -> dict[str, list[str]]:
 if VERB == "check":
     print(json.dumps(check(float(sys.argv[3]))))
 else:
+    threading.Thread(target=visit_steadily, daemon=True).start()
     if APP == "gitea":
         threading.Thread(target=repeat, args=(commit, COMMIT_INTERVAL), daemon=True).start()
     repeat(upload, UPLOAD_INTERVAL)

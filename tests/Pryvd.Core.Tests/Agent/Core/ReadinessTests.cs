@@ -1,3 +1,4 @@
+using Pryvd.Agent.Core;
 using Pryvd.Model.Components;
 
 namespace Pryvd.Tests.Agent.Core;
@@ -81,6 +82,60 @@ public sealed class ReadinessTests
         Assert.True(IsRouted);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_database_that_is_replaced_alone_outlasts_the_open_requests_and_gets_no_new_ones(bool isUpdate)
+    {
+        Deploy(Project);
+        var (web, database) = (RunOf("web"), RunOf("db"));
+        var endMs = _world.Now + 2_500;
+        _world.ConnectionsOf = run => run.Instance.Part == "web" && _world.Now < endMs ? ["request"] : [];
+
+        Replace("db", isUpdate);
+        _world.RunFor(2_400);
+        Assert.Equal((false, database), (IsRouted, RunOf("db")));
+        for (var waitedMs = 0; waitedMs < DatabaseStartMs; waitedMs += 100)
+        {
+            _world.RunFor(100);
+            Assert.False(IsRouted);
+        }
+
+        _world.RunFor(2_000);
+
+        Assert.Equal((true, InstanceState.Healthy, web), (IsRouted, Recorded.State, RunOf("web")));
+    }
+
+    [Fact]
+    public void A_replaced_database_that_never_listens_holds_the_route_only_for_a_minute()
+    {
+        Deploy(Project);
+        _world.OtherPortsOf = _ => [];
+
+        Replace("db", isUpdate: true);
+        _world.RunFor(55_000);
+        Assert.False(IsRouted);
+        _world.RunFor(6_000);
+
+        Assert.True(IsRouted);
+    }
+
+    [Fact]
+    public void A_replaced_worker_leaves_the_route_in_place()
+    {
+        Deploy(Project);
+        var worker = RunOf("worker");
+
+        Replace("worker", isUpdate: true);
+        for (var waitedMs = 0; waitedMs < 5_000; waitedMs += 100)
+        {
+            _world.RunFor(100);
+            Assert.True(IsRouted);
+        }
+
+        Assert.True(RunOf("worker") > worker);
+    }
+
     [Fact]
     public void A_service_that_crashes_later_leaves_the_route_in_place()
     {
@@ -125,6 +180,26 @@ public sealed class ReadinessTests
         _world.RunFor(5_000);
 
         Assert.Empty(_world.Alive);
+    }
+
+    private long? RunOf(string part) => _world.Run(Make.Core0 with { Part = part })?.Run;
+
+    private void Replace(string part, bool isUpdate)
+    {
+        if (!isUpdate)
+        {
+            _world.Deliver(new AgentEvent.RestartRequested(Make.Core0 with { Part = part }));
+            return;
+        }
+
+        _world.Assign(Make.Core0, (old, _) =>
+            old! with
+            {
+                SpecVersion = old.SpecVersion + 1,
+                RunVersion = old.RunVersion + 1,
+                Unchanged = Project.Parts.Where(other => other.Name != part).ToDictionary(other => other.Name, _ => old.RunVersion),
+            }
+        );
     }
 
     private void Restart() => _world.Assign(Make.Core0, (old, _) => old! with { Restart = old.Restart + 1 });

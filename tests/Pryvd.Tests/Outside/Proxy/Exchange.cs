@@ -105,7 +105,10 @@ internal sealed class Exchange(Visit visit)
             if (exchange.Visit.Pauses)
             {
                 await stream.FlushAsync();
-                await exchange.HasArrived.Task.WaitAsync(Timeout);
+                if (!exchange.Visit.MayBeBuffered)
+                {
+                    await exchange.HasArrived.Task.WaitAsync(Timeout);
+                }
             }
 
             await stream.WriteAsync(content.AsMemory(content.Length / 2));

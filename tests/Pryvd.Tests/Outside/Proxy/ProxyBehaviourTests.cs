@@ -26,6 +26,48 @@ public sealed class ProxyBehaviourTests
         Assert.InRange(connections.Count, 1, 30);
     }
 
+    [ProgramFact("nginx")]
+    public async Task The_usual_requests_pass_the_proxy_once()
+    {
+        await using var site = new ProxySite();
+        await StartAsync(site);
+        (string Method, int? Bytes)[] kinds = [("GET", null), ("DELETE", null), ("PATCH", 10), ("PUT", 10), ("PUT", 100_000)];
+
+        foreach (var (method, bytes) in kinds)
+        {
+            await site.SendAsync(Shop with { Method = method, ContentBytes = bytes });
+            await site.SendAsync(Shop with { Method = method, ContentBytes = bytes, Protocol = Protocol.Http2 });
+        }
+
+        await Within.UntilAsync(() => site.Proxy.AccessLog.Count('\n') == 2 * kinds.Length);
+        Assert.Equal(2 * kinds.Length, CountDirectRequests(site));
+    }
+
+    /// <summary>Before version 1.29, nginx needs the filter for hints, which a busy site uses only after it has sent some.</summary>
+    [ProgramFact("nginx")]
+    public async Task A_busy_site_serves_its_pages_directly_until_it_sends_Early_Hints()
+    {
+        await using var site = new ProxySite();
+        site.Set("cluster", "https.login.staff.example", "ana:secret");
+        await StartAsync(site);
+        var stranger = new Visit("staff.example") { Protocol = Protocol.Http2, Headers = [("Accept", "text/html")] };
+        var page = stranger with { Headers = [.. stranger.Headers, ("Authorization", "Basic YW5hOnNlY3JldA==")] };
+        var form = page with { Method = "POST", ContentBytes = 10 };
+
+        async Task<bool> LoadAsync(int hints)
+        {
+            var visits = Enumerable.Range(0, 60).Select(number => (number % 2 == 0 ? page : form) with { Hints = hints });
+            var exchanges = await Task.WhenAll(visits.Append(stranger).Select(site.SendAsync));
+            Assert.Equal(401, exchanges[^1].Status);
+            return exchanges[..^1].All(exchange => exchange is { Status: 200, Arrivals.Count: 1 });
+        }
+
+        await Within.UntilAsync(async () => await LoadAsync(hints: 0) && CountDirectRequests(site) > 60, TimeSpan.FromMinutes(2));
+        await Within.UntilAsync(() => LoadAsync(hints: 1), TimeSpan.FromMinutes(1));
+
+        Assert.True(await LoadAsync(hints: 1));
+    }
+
     /// <summary>Before version 1.29, nginx would leave the response to a HEAD with Early Hints to the connection's next request.</summary>
     [ProgramFact("nginx")]
     public async Task No_request_follows_a_HEAD_on_its_connection()
@@ -197,6 +239,9 @@ public sealed class ProxyBehaviourTests
             Assert.Equal(308, (await site.SendAsync(visit, "http", 1, 7480, prelude)).Status);
         }
     }
+
+    private static int CountDirectRequests(ProxySite site) =>
+        Regex.Count(site.Proxy.AccessLog, Regex.Escape($"\"upstream\":\"{site.Address(2)}:{ProxySite.ApplicationPort}\""));
 
     private static string AddressIn(Exchange exchange) => Assert.Single(exchange.Arrivals).Headers["x-real-ip"];
 

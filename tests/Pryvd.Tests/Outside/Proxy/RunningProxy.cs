@@ -32,6 +32,7 @@ internal sealed class RunningProxy : IAsyncDisposable
         var loader = new ConfigurationLoader(proxy, new TemplateData(world.State, self, previous: null), SecretCache.Masked);
         var files = paths.FilesOf(proxy.Instance);
         Data = Directory.CreateDirectory(paths.DataOf(proxy)).FullName;
+        File.SetUnixFileMode(Data, (UnixFileMode)0b111_000_000);
         File.SetUnixFileMode(_folder.Path, (UnixFileMode)0b111_101_101);
         var temporary = "client_body proxy fastcgi uwsgi scgi".Split(' ').Select(kind => $"{kind}_temp_path {Data}/{kind};");
         foreach (var file in proxy.Spec.Files)

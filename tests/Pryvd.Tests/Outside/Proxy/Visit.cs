@@ -31,6 +31,14 @@ internal sealed record Visit(string Host, string Method = "GET", string Target =
     /// <summary>Each side sends its second half only after the other has seen the beginning, which fails if the proxy buffers.</summary>
     public bool Pauses { get; init; }
 
+    /// <summary>
+    /// Whether the proxy may wait for all of the content. It does so for short content of methods that nginx would repeat, if that
+    /// reaches it over HTTP/1.1, as it does from the filter for pages.
+    /// </summary>
+    public bool MayBeBuffered =>
+        this is { Method: not ("POST" or "PATCH" or "LOCK"), AnnouncesLength: true, ContentBytes: < 100_000 }
+        && (Protocol == Protocol.Http1 || Headers.Any(header => header.Value.StartsWith("text/html", StringComparison.Ordinal)));
+
     public Death Death { get; init; }
 
     /// <summary>The number of times that the application sends Early Hints before its response.</summary>

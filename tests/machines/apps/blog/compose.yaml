@@ -1,7 +1,6 @@
 # WordPress with MariaDB, laid out as the image's manual advises: two named volumes, no health checks and no depends_on.
 x-pryvd:
   routes: { blog.example.com: wordpress }
-  standby: continuous
 services:
   wordpress:
     image: wordpress:6.1

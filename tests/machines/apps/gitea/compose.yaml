@@ -1,7 +1,6 @@
 # Gitea with PostgreSQL, laid out as Gitea's manual advises: bind folders, a named network, and a second port for git over ssh.
 x-pryvd:
   routes: { git.example.com: server-3000 }
-  standby: continuous
 networks:
   gitea: { external: false }
 services:
@@ -32,7 +31,6 @@ services:
       GITEA__cron_0X2E_update_checker__ENABLED: "false"
   db:
     image: postgres:15
-    x-pryvd: { replicas: 3 }
     restart: always
     networks: [gitea]
     volumes: ["./postgres:/var/lib/postgresql/data"]

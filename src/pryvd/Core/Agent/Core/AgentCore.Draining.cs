@@ -142,10 +142,12 @@ public sealed partial class AgentCore
 
     /// <summary>
     /// Whether a job has already stopped the instance's writes with the 'freeze' or 'demote' hook. There is then no need to drain
-    /// requests, because clients are already waiting for the instance to come back.
+    /// requests, because clients are already waiting for the instance to come back. A project's database still commits
+    /// after its hook, so the requests that the proxies have forwarded can finish.
     /// </summary>
-    private static bool HasStoppedWrites(Assignment assignment) =>
+    private bool HasStoppedWrites(Assignment assignment) =>
         !assignment.Wanted
+        && !RouteHolds.AppliesTo(assignment.Parent ?? assignment, _assignments.All)
         && (assignment.Parent ?? assignment).Spec.Hooks is var hooks
         && (hooks.ContainsKey(HookNames.Freeze) || hooks.ContainsKey(HookNames.Demote));
 

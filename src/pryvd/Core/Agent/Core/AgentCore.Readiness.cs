@@ -4,7 +4,7 @@ namespace Pryvd.Agent.Core;
 
 /// <summary>
 /// Lets an instance with routes serve only while all of its parts do, even if its file names neither dependencies nor checks. The
-/// routes wait for the other parts at a start, and the parts that others may use stop last.
+/// routes wait for the other parts at a start and while one of them is replaced, and the parts that others may use stop last.
 /// </summary>
 public sealed partial class AgentCore
 {
@@ -102,9 +102,81 @@ public sealed partial class AgentCore
             : runtime;
     }
 
-    /// <summary>Whether a process that has just started gets no requests yet, because another part is still starting.</summary>
+    /// <summary>Whether a process must not stop yet, because requests may still reach it, directly or through a routed part.</summary>
+    private bool AwaitsClients(InstanceRuntime runtime, long run)
+    {
+        // Both waits must advance in each pass, so that they overlap.
+        var awaitsRoutedParts = DrainRoutedParts(runtime, run);
+        return IsDraining(RuntimeOf(runtime.Instance), run) || awaitsRoutedParts;
+    }
+
+    /// <summary>Holds the routes before a server is replaced alone. Returns whether the routed parts still have requests.</summary>
+    private bool DrainRoutedParts(InstanceRuntime server, long run)
+    {
+        if (!InterruptsService(server, run))
+        {
+            return false;
+        }
+
+        var routed = Parts(server)
+            .Where(part => part.Current is { } current && !part.StopRequested.Contains(current.Run))
+            .Where(part => HasRoutes(part.Assignment!) && !MustStop(part))
+            .ToList();
+        if (routed.Count > 0 && server.RouteHold?.Run != run)
+        {
+            _instances[server.Instance] = server with { RouteHold = (run, _nowMs + ReadinessTimeoutMs) };
+        }
+
+        var hasRequests = false;
+        foreach (var part in routed.Where(IsHeld))
+        {
+            var partRun = part.Current!.Run;
+            var draining = part.Draining?.Run == partRun ? part : part with { Draining = new Drain(partRun, _nowMs) };
+            hasRequests |= !HasRoutingSettled(draining, MinDrainMs) || HasOpenRequests(RuntimeOf(part.Instance), partRun);
+        }
+
+        return hasRequests;
+    }
+
+    /// <summary>Whether a container that has served is stopped on purpose, and no other one takes its connections.</summary>
+    private bool InterruptsService(InstanceRuntime runtime, long run) =>
+        _stopsAtMs is null
+        && runtime is { Assignment.Wanted: true }
+        && runtime.HealthyRun == run
+        && (IsOutdated(runtime) || IsRestartRequested(runtime))
+        && IsServer(runtime)
+        && !FinishesRequests(runtime, run)
+        && !ServingPeers(runtime).Any();
+
+    /// <summary>Whether a routed process gets no requests, because a part that it probably needs is being replaced.</summary>
+    private bool IsHeld(InstanceRuntime runtime)
+    {
+        if (runtime.Assignment is not { } assignment || !HasRoutes(assignment))
+        {
+            return false;
+        }
+
+        var endMs = Parts(runtime).Where(IsStarting).Max(other => other.RouteHold?.EndMs);
+        if (endMs is null || _nowMs >= endMs)
+        {
+            return false;
+        }
+
+        Wake(endMs.Value);
+        return true;
+    }
+
+    private static bool IsStarting(InstanceRuntime part) =>
+        part.Status?.State is InstanceState.Pending or InstanceState.Preparing or InstanceState.Starting;
+
+    /// <summary>Whether a running process gets no requests, because another part is starting.</summary>
     private bool AwaitsOtherParts(InstanceRuntime runtime)
     {
+        if (IsHeld(runtime))
+        {
+            return true;
+        }
+
         if (runtime.Serves || !HasRoutes(runtime.Assignment!) || IsRoutedTo(runtime))
         {
             return false;
@@ -112,7 +184,7 @@ public sealed partial class AgentCore
 
         var startedMs = runtime.Current!.StartedBootMs;
         var endMs = Parts(runtime)
-            .Where(other => other.Status?.State is InstanceState.Pending or InstanceState.Preparing or InstanceState.Starting)
+            .Where(IsStarting)
             .Where(other => !IsStep(other) && !HasRoutes(other.Assignment!))
             .Max(other => (long?)Math.Min(startedMs, other.Current?.StartedBootMs ?? startedMs) + ReadinessTimeoutMs);
         if (endMs is null || _nowMs >= endMs)
@@ -133,8 +205,10 @@ public sealed partial class AgentCore
     /// Whether a part stops after all others, because it listens and depends on none, as a database does. No part waits for one
     /// without dependencies, so this order cannot contradict that of the file.
     /// </summary>
-    private static bool StopsLast(InstanceRuntime runtime) =>
-        runtime is { Assignment: { Spec.After.Count: 0 } assignment }
+    private static bool StopsLast(InstanceRuntime runtime) => runtime is { Assignment.Spec.After.Count: 0 } && IsServer(runtime);
+
+    private static bool IsServer(InstanceRuntime runtime) =>
+        runtime.Assignment is { } assignment
         && IsBehindRoutes(assignment)
         && (runtime.ExpectedPorts.Count > 0 || ListenersOf(runtime) is { IsReachable: true });
 }

@@ -132,9 +132,14 @@ public sealed partial class AgentCore
         }
 
         runtime = RuntimeOf(runtime.Instance);
-        if (step.Action != LocalAction.Stop && runtime.Draining is not null)
+        if (step.Action != LocalAction.Stop && runtime.Draining is not null && !IsHeld(runtime))
         {
             _instances[runtime.Instance] = runtime = runtime with { Draining = null };
+        }
+
+        if (runtime.RouteHold is not null && step.State == InstanceState.Healthy)
+        {
+            _instances[runtime.Instance] = runtime = runtime with { RouteHold = null };
         }
 
         switch (step.Action)
@@ -157,7 +162,7 @@ public sealed partial class AgentCore
                 Start(runtime, runtime.Assignment!);
                 return true;
             case LocalAction.Stop when IsFinishingRequests(runtime, step.Run) || WaitsForHandover(runtime):
-            case LocalAction.Stop when IsStillNeeded(runtime, step.Run) || IsDraining(RuntimeOf(runtime.Instance), step.Run):
+            case LocalAction.Stop when IsStillNeeded(runtime, step.Run) || AwaitsClients(RuntimeOf(runtime.Instance), step.Run):
                 return false;
             case LocalAction.Stop:
                 Stop(runtime, step.Run, StopReason(runtime, step.Run), IsUnhealthy(runtime, step.Run));

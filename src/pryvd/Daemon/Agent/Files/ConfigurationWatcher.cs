@@ -3,6 +3,7 @@ using System.Diagnostics;
 using System.Threading.Channels;
 using Pryvd.Agent.Core;
 using Pryvd.Model.Components;
+using Pryvd.Model.Projects;
 using Pryvd.Store;
 
 namespace Pryvd.Agent.Files;
@@ -71,7 +72,8 @@ internal sealed class ConfigurationWatcher(
         {
             var startedAt = Stopwatch.GetTimestamp();
             var view = store.Read();
-            data = new TemplateData(view.State, self(), data);
+            var holds = (data?.Holds ?? RouteHolds.None).Update(view.State.Running, Environment.TickCount64);
+            data = new TemplateData(view.State, self(), data) { Holds = holds };
             await RoundAsync(data, stop);
             if (_loaders.Values.Any(loader => loader.ListsInstances))
             {
@@ -109,12 +111,12 @@ internal sealed class ConfigurationWatcher(
         secrets.KeepOnly(_loaders.Values.SelectMany(loader => loader.Secrets).ToHashSet());
     }
 
-    /// <summary>Waits until an assignment or the cluster state changes, or a retry is due.</summary>
+    /// <summary>Waits until an assignment or the cluster state changes, or a retry or the end of a hold may be due.</summary>
     private async Task WaitForChangeAsync(TemplateData last, CancellationToken stop)
     {
         using var woken = CancellationTokenSource.CreateLinkedTokenSource(stop);
         var assigned = _assignmentSignal.Reader.ReadAsync(woken.Token).AsTask();
-        var retry = _loaders.Values.Any(loader => loader.MayRetry)
+        var retry = last.Holds.IsActive || _loaders.Values.Any(loader => loader.MayRetry)
             ? Task.Delay(RetryInterval, TimeProvider.System, woken.Token)
             : Task.Delay(Timeout.InfiniteTimeSpan, TimeProvider.System, woken.Token);
         var changed = _assignments.IsEmpty

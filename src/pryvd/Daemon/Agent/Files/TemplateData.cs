@@ -3,6 +3,7 @@ using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Namespaces;
 using Pryvd.Model.Networking;
+using Pryvd.Model.Projects;
 
 namespace Pryvd.Agent.Files;
 
@@ -23,6 +24,8 @@ internal sealed class TemplateData(ClusterState state, AgentSelf self, TemplateD
     private ILookup<string, string>? _namespaceOfLogin;
 
     public AgentSelf Self => self;
+
+    public RouteHolds Holds { get; init; } = RouteHolds.None;
 
     public string Group => _group;
 
@@ -94,7 +97,7 @@ internal sealed class TemplateData(ClusterState state, AgentSelf self, TemplateD
                 NamespaceName.Matches(pattern, NamespaceName.OfComponent(component))
             );
             list = TemplateList<Route>.CreateOrReuse(
-                [.. ProxyRoutes.From(state, routes).Served],
+                [.. ProxyRoutes.From(state, routes).Served.Select(route => Holds.Apply(state.Running, route))],
                 _cache.Routes.GetValueOrDefault(pattern),
                 TemplateValues.From
             );
