@@ -18,12 +18,15 @@ def is_sound(folder: Path) -> bool:
     return bool(check == "ok" and average == 100)
 
 
-def main(rows: int) -> None:
+def main(rows: int, ballast_megabytes: int) -> None:
     database = sqlite3.connect(FILE)
     if not Path("open").exists():
         database.executescript("create table account (id integer primary key, balance, note); create index by_balance on account (balance)")
         with database:
             database.executemany("insert into account values (?, 100, zeroblob(950))", ((row,) for row in range(rows)))
+        with database:
+            database.execute("create table document (content)")
+            database.executemany("insert into document values (zeroblob(1000000))", [()] * ballast_megabytes)
         Path("open").touch()
     while True:
         with database:
@@ -32,4 +35,4 @@ def main(rows: int) -> None:
 
 
 if __name__ == "__main__":
-    main(int(sys.argv[1]) * ROWS_PER_MEGABYTE)
+    main(int(sys.argv[1]) * ROWS_PER_MEGABYTE, int(sys.argv[2]))

@@ -11,6 +11,7 @@ import hashlib
 import json
 import os
 import random
+import re
 import shutil
 import sys
 import time
@@ -25,10 +26,12 @@ from typing import Any
 import bank
 
 sys.path.append(str(Path(__file__).resolve().parents[1] / "postgres"))
-from lab import Machine, attempt, enter, say, until
+from lab import Machine, attempt, enter, run, say, until
 from remote import on_laptop, start_sshd
 
 NAMES = ("shop", "blog")
+BALLAST_MEGABYTES = (2_000, 4_000, 8_000)
+DISK_GB, SERVER_PORT = 24, 8000
 # No scheduled backup falls into a run.
 SCHEDULE = f"0 {(time.gmtime().tm_hour + 12) % 24} * * *"
 
@@ -281,16 +284,17 @@ def lose_cluster(world: World, project: Project) -> None:
 
 
 @contextmanager
-def busy_database(world: World, megabytes: int) -> Iterator[Project]:
+def busy_database(world: World, megabytes: int, ballast: int = 0) -> Iterator[Project]:
     """Afterwards, every backup of the database that does not count as failed must be sound."""
-    text = f"component: bank\ncommand: [{sys.executable}, {bank.__file__}, '{megabytes}']\nupdate: {{ healthy_for: 0s }}\n"
+    text = f"component: bank\ncommand: [{sys.executable}, {bank.__file__}, '{megabytes}', '{ballast}']\nupdate: {{ healthy_for: 0s }}\n"
     world.machine.pryvd("component", "apply", "-", "--yes", text=text)
-    until("the database is filled", (world.home(project := Project("bank")) / "open").exists)
+    until("the database is filled", (world.home(project := Project("bank")) / "open").exists, 300)
     world.await_jobs()
     yield project
     for backup in world.backups("bank"):
         if backup["one_moment"] and not backup["of_deleted_project"]:
             assert world.download("bank/0", "--from", backup["id"]) is not None and bank.is_sound(Path("download")), backup
+    shutil.rmtree("download", ignore_errors=True)
     world.await_jobs()
     world.machine.pryvd("component", "delete", "bank", "--purge", "--yes")
     until("the purge", lambda: not world.home(project).exists())
@@ -323,17 +327,52 @@ def fill_disk(world: World, _: Project) -> None:
 
 
 def exceed_short_pause(world: World, _: Project) -> None:
-    """The database and the pause are both a hundredth of their real size."""
-    with busy_database(world, megabytes=200):
-        world.machine.pryvd("var", "set", "pryvd.hold_ms=10")
-        world.machine.pryvd("backup", "create", "bank")
-        assert world.backups("bank")[0]["one_moment"]
-        world.machine.pryvd("var", "delete", "pryvd.hold_ms")
+    """The database grows until this machine cannot read it within the default pause."""
+    for ballast in BALLAST_MEGABYTES:
+        with busy_database(world, megabytes=40, ballast=ballast):
+            result = world.attempt("backup", "create", "bank")
+            assert result.returncode == 0 and world.backups("bank")[0]["one_moment"], result
+        if long_pause := re.search("after a long pause.*", result.stdout + result.stderr):
+            say(f"  {ballast} MB were saved {long_pause[0]}")
+            return
+    raise AssertionError("no database needed the long pause")
+
+
+def mount_repository(world: World, project: Project) -> None:
+    inside, share = f"{world.machine.data}/pryvd/homes/{project.name}/0/share", Path("share").resolve()
+    world.machine.shell(f"mkdir -p {inside} {share}; mount --bind {inside} {share}")
+    refusal = world.attempt("backup", "setup", share / "backups")
+    assert refusal.returncode == 1 and f"{inside}/backups lies in the data of a project" in refusal.stderr, refusal
+    world.machine.shell(f"umount {share}; rm -r {inside}")
+
+
+def serve_repository(world: World, project: Project) -> None:
+    """A project stores the backups of the others, so neither its backup nor its restore may touch them."""
+    machine, server = world.machine, Path(__file__).with_name("server.py").resolve()
+    world.await_jobs()
+    protected = world.protected()
+    machine.pryvd("component", "apply", "-", "--yes", text=f"component: vault\ncommand: [{sys.executable}, {server}, '{SERVER_PORT}']\n")
+    run(*machine.inside, *machine.command("backup", "setup", f"rest:http://127.0.0.1:{SERVER_PORT}/", "--schedule", SCHEDULE))
+    back_up_only(world, project.name)
+    world.await_jobs()
+    refusal = world.attempt("backup", "create", "vault")
+    assert refusal.returncode == 1 and "served lies in the data of a project" in refusal.stderr, refusal
+    world.await_jobs()
+    began = time.time()
+    world.set_up()
+    machine.pryvd("component", "delete", "vault", "--purge", "--yes")
+    world.await_new_backups(protected, began)
+    back_up_only(world, "cluster")
+
+
+def back_up_only(world: World, name: str) -> None:
+    world.await_jobs()
+    world.machine.pryvd("backup", "create", name)
 
 
 ALL: list[Callable[[World, Project], None]] = [
     write, back_up, restore_newest, restore_older, reuse_name, change_repository, empty_repository, delete_repository, delete_file,
-    forget_newest, lose_cluster, fill_disk, exceed_short_pause,
+    forget_newest, lose_cluster, fill_disk, exceed_short_pause, mount_repository, serve_repository,
 ]
 
 
@@ -350,7 +389,7 @@ def main() -> None:
     named = {step.__name__: step for step in ALL}
     steps = ([named[name] for name in options.steps] or random.sample(ALL, len(ALL))) + random.choices(ALL, k=options.more)
     names = random.choices(NAMES, k=len(steps))
-    machine = Machine(1, 2)
+    machine = Machine(1, DISK_GB)
     try:
         world = World(machine)
         for step, name in zip(steps, names, strict=True):

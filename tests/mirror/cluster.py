@@ -13,10 +13,12 @@ import os
 import random
 import shutil
 import signal
+import subprocess
 import sys
 import threading
 import time
 from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
@@ -28,7 +30,7 @@ from reboots import reboot_all, shut_down
 
 CONNECTION_REFUSED = 7
 LOWEST_PRIORITY = 19
-CONFIRM_INTERVAL = 10
+CONFIRM_INTERVAL = 5
 COMPOSE = """name: notes
 x-pryvd: {standby: continuous%s}
 services:
@@ -66,7 +68,7 @@ class Notes:
     def __init__(self, machines: list[Machine], is_mirrored: bool) -> None:
         self.machines, self.releases, self.writing = machines, itertools.count(), threading.Lock()
         self.acknowledged: dict[str, float] = {}
-        self.is_mirrored = is_mirrored
+        self.is_mirrored, self.image = is_mirrored, "localhost/notes:1"
         create_cluster(machines)
         run("sh", "-ec", "mkdir -p image/bin image/www/cgi-bin; cp /bin/busybox image/bin; image/bin/busybox --install image/bin")
         Path("image/www/cgi-bin/write").write_text(WRITE)
@@ -89,7 +91,7 @@ class Notes:
         return find_alerts(lambda *words: attempt(*self.any.command(*words, seconds=30)), code)
 
     def deploy(self, more: str = "", *options: str) -> None:
-        Path("compose.yaml").write_text(COMPOSE % (more, next(self.releases)))
+        Path("compose.yaml").write_text(COMPOSE.replace("localhost/notes:1", self.image) % (more, next(self.releases)))
         engine = f"PRYVD_CONTAINER_ENGINE={self.any.folder}/engine.sock"
         run("env", engine, *self.any.command("component", "apply", "compose.yaml", "--yes", *options))
 
@@ -279,6 +281,22 @@ def standby_disk_is_reset_while_both_are_off(notes: Notes) -> None:
         notes.acknowledged = {number: at for number, at in notes.acknowledged.items() if at < saved - 5}
     notes.home.power_on()
     notes.third.pryvd("var", "set", "pryvd.standby.after=2m")
+
+
+def standby_disk_is_reset_while_all_are_off(notes: Notes) -> None:
+    """The third machine has stored how far the standby had come."""
+    image, saved = notes.standby.save_disk(), time.monotonic()
+    until("later writes exist", lambda: max(list(notes.acknowledged.values())) > saved + 5)
+    with notes.writing:
+        notes.home.shell(f"sync -f {notes.home.data}")
+        for machine in notes.machines:
+            machine.cut_power()
+        notes.standby.await_disks()
+        image.replace(notes.standby.disk)
+        notes.third.power_on()
+        notes.standby.power_on()
+        await_decision(notes)
+    notes.home.power_on()
 
 
 def loss_is_refused(notes: Notes) -> None:
@@ -546,6 +564,56 @@ def backup(notes: Notes) -> None:
         notes.pryvd("backup", "restore", "notes/0", "--yes")
 
 
+def back_up_and_check(notes: Notes) -> str:
+    """Returns the node that has made the backup, which must have all writes from before the command."""
+    def listed() -> dict[str, Any]:
+        return {item["id"]: item for item in json.loads(notes.pryvd("backup", "list", "notes", "-o", "json"))["backups"]}
+
+    earlier, written = listed(), set(notes.acknowledged)
+    notes.pryvd("backup", "create", "notes")
+    # The standby's node may have made a frequent backup meanwhile.
+    backup = max((item for key, item in listed().items() if key not in earlier), key=lambda item: item["node"] == notes.home.name)
+    shutil.rmtree("download", ignore_errors=True)
+    notes.pryvd("backup", "restore", "notes/0", "--from", backup["id"], "--to", "./download")
+    [ledger] = Path("download").rglob("ledger")
+    assert backup["one_moment"] and written <= set(ledger.read_text().split())
+    return str(backup["node"])
+
+
+def backup_job(notes: Notes) -> None:
+    """The standby makes it, unless a program writes through a mapping or the standby fails. Needs the step 'backup'."""
+    assert back_up_and_check(notes) == notes.standby.name
+    with open(f"/proc/{notes.home.pid}/root{notes.home.data}/pryvd/homes/notes/0/mapped", "wb") as file:
+        file.write(bytes(4096))
+    program = "import mmap, sys; file = open(sys.argv[1], 'r+b'); pages = mmap.mmap(file.fileno(), 0); print(flush=True); input()"
+    command = [*notes.home.inside, sys.executable, "-c", program, f"{notes.home.data}/pryvd/homes/notes/0/mapped"]
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as mapper:
+        mapper.stdout.readline()
+        assert back_up_and_check(notes) == notes.home.name
+        mapper.communicate(b"\n")
+    with ThreadPoolExecutor() as pool:
+        saving = pool.submit(back_up_and_check, notes)
+        for restic in until("the standby is read", lambda: notes.standby.find("restic .*--host notes"), interval=0.01):
+            os.kill(restic, signal.SIGKILL)
+        saving.result()
+
+
+def new_image_without_standby(notes: Notes) -> None:
+    """The history cannot take the restore point, so the project's node does."""
+    for machine in notes.machines:
+        machine.import_image("localhost/notes:2", "image.tar", "ENV RELEASE=2")
+    with notes.writing:
+        notes.standby.cut_power()
+        notes.pryvd("exec", "notes/web", "--", "sh", "-c", "echo last >/rows/before-deploy")
+        notes.image = "localhost/notes:2"
+        notes.deploy()
+        notes.pryvd("exec", "notes/web", "rm", "/rows/before-deploy")
+        notes.pryvd("component", "rollback", "notes", "--data", "--yes")
+        assert notes.pryvd("exec", "notes/web", "cat", "/rows/before-deploy") == "last\n"
+    notes.image = "localhost/notes:1"
+    notes.standby.power_on()
+
+
 def backup_during_failover(notes: Notes) -> None:
     """Needs the step 'backup'."""
     place = [{"tag": "node", "is": notes.third.name}]
@@ -736,10 +804,11 @@ def purge(notes: Notes) -> None:
 
 
 FAULTS = [machine_dies, power_cut_damages_containers, standby_dies, all_machines_die, daemon_hangs, all_daemons_hang, sender_crashes, sender_hangs, receiver_crashes, receiver_hangs]
-FAULTS += [random_reboots, standby_disk_is_reset_while_both_are_off, loss_is_refused,
+FAULTS += [random_reboots, standby_disk_is_reset_while_both_are_off, standby_disk_is_reset_while_all_are_off, loss_is_refused,
            standby_that_has_missed_nothing_takes_over, distant_standby, mirror_is_unmounted]
 FAULTS += [failover_is_reported, machine_reboots, all_machines_reboot, standby_returns_with_old_disk, home_returns_with_old_disk, failover_in_namespace]
-OPERATIONS = [roles_are_swapped, machines_are_awaited, line_is_added_during_a_sync, replace_daemons, history, history_after_failover, history_after_move, backup, backup_during_failover, scrub, rollback_with_data]
+OPERATIONS = [roles_are_swapped, machines_are_awaited, line_is_added_during_a_sync, replace_daemons, history, history_after_failover, history_after_move, backup, backup_job, backup_during_failover, scrub, rollback_with_data]
+OPERATIONS += [new_image_without_standby]
 HALF_DEAD = [*map(half_dead_step, half_dead.FAULTS), standby_disk_hangs, forced_failover, busy_machine, network_outage, cut_off_proxy, outdated_proxy]
 STEPS = {step.__name__: step for step in [upgrade, upgrade_mirror, *FAULTS, port_is_closed, standby_is_full, *OPERATIONS, without_fuse, *HALF_DEAD]}
 

@@ -165,6 +165,40 @@ def repairs_a_large_project_in_the_background(service: Service) -> None:
     until("the file is repaired", lambda: service.shell("cat ledger") == content)
 
 
+def restore_beside_damage(service: Service, name: str, is_standby_damaged: bool) -> tuple[str, str]:
+    """Restores one block of a large project, while another block of its 4 MiB is damaged. Returns that block's text and the output."""
+    content = os.urandom(16).hex()
+    service.shell(f"printf {content} | dd of=photos bs=1M seek=3 conv=notrunc,fsync status=none")
+    service.change(f"{name}-wanted")
+    point = service.point_with(f"{name}-wanted")
+    service.change(f"{name}-later")
+    machine = service.standby if is_standby_damaged else service.home
+    machine.shell(f"sync -f {machine.data}")
+    flip_in_image(machine.disk, content.encode())
+    photos = "0.standby/mirrored/photos" if is_standby_damaged else "0/photos"
+    machine.shell(f"dd if={machine.data}/pryvd/homes/album/{photos} iflag=nocache count=0 status=none")
+    return content, service.any.pryvd("data", "restore", point, "--yes")
+
+
+def repairs_damage_beside_a_restored_block(service: Service) -> None:
+    content, output = restore_beside_damage(service, "beside", is_standby_damaged=False)
+    assert "Blocks differed" in output, output
+    service.settle()
+    assert service.shell("dd if=photos bs=32 skip=98304 count=1 iflag=nocache status=none") == content
+
+
+def keeps_the_live_blocks_if_the_standby_is_damaged(service: Service) -> None:
+    service.home.shell(f"rm -f {service.home.data}/other")
+    before = service.copies(role="history", reason="replaced", node=service.home.name)
+    content, output = restore_beside_damage(service, "wrong", is_standby_damaged=True)
+    assert "Blocks differed" in output, output
+    [kept] = set(service.copies(role="history", reason="replaced", node=service.home.name)) - set(before)
+    service.any.pryvd("cp", "album/0:photos", "photos", "--from", kept)
+    with open("photos", "rb") as photos:
+        assert os.pread(photos.fileno(), len(content), 3 << 20) == content.encode()
+    Path("photos").unlink()
+
+
 def copies_a_file_from_the_history_across_a_move(service: Service) -> None:
     service.change("copied")
     point, expected = service.point_with("copied"), service.shell("md5sum <photos")
@@ -224,6 +258,7 @@ def restores_from_before_the_failover(service: Service) -> None:
 STEPS = [restores_and_returns_to_the_previous_data, rolls_back_an_update, undoes_a_restore_that_does_not_start]
 STEPS += [survives_a_crash_of_the_daemon, fails_over_to_the_old_data, restores_from_before_the_failover]
 STEPS += [undoes_a_restore_without_its_standby, repairs_a_large_project_in_the_background]
+STEPS += [repairs_damage_beside_a_restored_block, keeps_the_live_blocks_if_the_standby_is_damaged]
 STEPS += [copies_a_file_from_the_history_across_a_move, repairs_a_block_that_the_disk_has_changed]
 
 

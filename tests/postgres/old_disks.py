@@ -9,11 +9,15 @@ from lab import Machine, say, until
 from shop import Shop
 
 REMEDY = "pryvd component switchover shop.db/0 --accept-loss"
+# The other machines learn a follower's position within this time.
+WITNESS_SECONDS = 4
 
 
 def restart_without(shop: Shop, late: Machine, reset: Machine | None = None) -> None:
     """All machines lose power. The disk of one is replaced with an image that lacks acknowledged commits."""
     image: Path | None = reset.save_disk() if reset else None
+    saved = time.monotonic()
+    until("later commits exist", lambda: not reset or shop.history.acknowledged[-1][2] > saved + WITNESS_SECONDS)
     shop.settle()
     for machine in shop.machines:
         machine.cut_power()
@@ -98,12 +102,31 @@ def accept_old_primary(shop: Shop) -> None:
 
 
 def old_follower_with_late_primary(shop: Shop) -> None:
-    """No running machine can tell that the follower's disk is old, so it takes over. The primary then keeps its commits."""
+    """The third machine has stored how far the follower had come."""
     primary, [follower] = shop.primary, shop.holding("follower")
     restart_without(shop, primary, reset=follower)
+    await_blocked(shop)
+    primary.power_on()
+    shop.settle()
+    assert shop.primary == primary
+
+
+def accept_old_follower(shop: Shop) -> None:
+    primary, [follower] = shop.primary, shop.holding("follower")
+    restart_without(shop, primary, reset=follower)
+    await_blocked(shop)
+    shop.any.pryvd(*shlex.split(REMEDY)[1:])
     tokens = forget_lost_commits(shop)
     primary.power_on()
     require_copy(shop, primary, tokens)
+
+
+def intact_follower_with_late_primary(shop: Shop) -> None:
+    primary, [follower] = shop.primary, shop.holding("follower")
+    restart_without(shop, primary)
+    shop.history.await_commits(150)
+    assert shop.primary == follower
+    primary.power_on()
 
 
 def stop_and_start(shop: Shop) -> None:
@@ -116,4 +139,4 @@ def stop_and_start(shop: Shop) -> None:
 
 
 ALL = [old_primary_with_late_follower, intact_primary_with_late_follower, accept_intact_primary, accept_old_primary,
-       old_follower_with_late_primary, stop_and_start]
+       old_follower_with_late_primary, accept_old_follower, intact_follower_with_late_primary, stop_and_start]

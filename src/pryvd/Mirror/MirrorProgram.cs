@@ -42,10 +42,10 @@ internal static class MirrorProgram
                     return 0;
                 case [PatchProgram.Measure or PatchProgram.Write, var work, var tree, var from, var to, var marker]
                     when long.TryParse(from, out var later) && long.TryParse(to, out var point):
-                    var readsHashes = Array.IndexOf(arguments, PatchProgram.HashesOption) >= 0;
-                    return RunBriefly(() => PatchProgram.Compare(arguments[0], work, tree, later, point, marker, readsHashes));
-                case [PatchProgram.Hash, var folder]:
-                    return RunBriefly(() => PatchProgram.PrintHashes(folder));
+                    var readsDamage = Array.IndexOf(arguments, PatchProgram.DamageOption) >= 0;
+                    return RunBriefly(() => PatchProgram.Compare(arguments[0], work, tree, later, point, marker, readsDamage));
+                case [PatchProgram.Check, var folder, var patch]:
+                    return RunBriefly(() => PatchProgram.PrintDamage(folder, patch));
                 case [PatchProgram.Apply, var folder, var patch]:
                     return RunBriefly(() => PatchProgram.ApplyTo(folder, patch));
                 case [TreeSize.Verb, var folder]:

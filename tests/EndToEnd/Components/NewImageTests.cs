@@ -1,3 +1,4 @@
+using EndToEnd.Faults.Lab;
 using EndToEnd.Harness;
 using Pryvd.Tests.Agent.Drivers.Containers;
 using Xunit.Abstractions;
@@ -52,6 +53,23 @@ public sealed class NewImageTests(ITestOutputHelper output) : ClusterTest(output
             .EnumerateArray()
             .Single(item => $"{item.GetProperty("cause")}" == "the restore point of a deploy");
         (await Nodes[0].Cli("job", "watch", $"{job.GetProperty("id")}")).Exits(1);
+        var deploy = await Nodes[0].Cli("component", "apply", file, "--yes", "--timeout", "2m");
+        Assert.Contains("shop/0 gets no restore point", $"{deploy.Ok()}", StringComparison.Ordinal);
+    }
+
+    /// <summary>The plan checks only the size of the data, and no snapshot has folders that are nested this deeply.</summary>
+    [ContainerFact]
+    public async Task A_deploy_whose_snapshot_fails_is_refused_until_its_plan_says_that_there_is_no_restore_point()
+    {
+        await StartShopAsync(keys: "");
+        Shell.Run("mkdir", "-p", $"{Orders}-by-year{string.Concat(Enumerable.Repeat("/a", 2_100))}");
+        var file = await WriteAsync(version: 2, Serve, keys: "");
+
+        var refused = await Nodes[0].Cli("component", "apply", file, "--yes", "--timeout", "2m");
+        Shell.Run("rm", "-r", $"{Orders}-by-year");
+        refused.Refused(5, "Nothing was deployed");
+        Assert.DoesNotContain("gets no restore point", $"{refused}", StringComparison.Ordinal);
+
         var deploy = await Nodes[0].Cli("component", "apply", file, "--yes", "--timeout", "2m");
         Assert.Contains("shop/0 gets no restore point", $"{deploy.Ok()}", StringComparison.Ordinal);
     }

@@ -76,6 +76,54 @@ public sealed partial class BackupCatalogTests
         Assert.Equal("paused", await File.ReadAllTextAsync($"{RestoreFolder}/data"));
     }
 
+    /// <summary>The server puts back every backup that was deleted.</summary>
+    [ResticFact]
+    public async Task A_torn_attempt_that_cannot_be_deleted_counts_as_no_backup_and_expires_first()
+    {
+        await PrepareAsync();
+        var (place, kept) = (_folder.In("place"), _folder.In("kept"));
+        await File.WriteAllTextAsync(
+            _folder.In("server"),
+            $"mkdir -p {kept}; cp -rn {place}/snapshots/. {kept}; cp -rn {kept}/. {place}/snapshots; exec /usr/lib/openssh/sftp-server"
+        );
+        var appendOnly = new Repository(
+            "server",
+            new Dictionary<string, string>(Key("right")) { [Repository.LocationVariable] = $"sftp:server:{place}" },
+            ["-o", $"sftp.command=sh {_folder.In("server")}"]
+        );
+        var writer = new BackupWriter(appendOnly, _progress.Add)
+        {
+            Now = () =>
+            {
+                File.WriteAllText($"{Home}/data", "half a transaction");
+                return DateTimeOffset.UtcNow;
+            },
+        };
+
+        var task = RunningTask with { IsStopped = true };
+        await BackupProcess.SaveAsync(writer, task, Home, new PausingHooks(), _progress.Add, default);
+
+        var stored = await new BackupCatalog(Open()).ListAsync(default);
+        Assert.Equal([false, true], stored.Select(backup => backup.IsSalvage));
+        Assert.Equal([stored[1]], Retention.Expired("last=10", stored, BackupSubjects.Unknown, DateTimeOffset.UtcNow));
+    }
+
+    [ResticFact]
+    public async Task An_attempt_whose_process_ended_before_its_check_is_discarded_by_the_next_backup()
+    {
+        await PrepareAsync();
+        await ShellAsync("echo one >one");
+        var task = RunningTask with { Tags = [.. RunningTask.Tags, StoredBackup.PointInTimeTag] };
+        await Assert.ThrowsAsync<IOException>(() =>
+            new BackupWriter(Open(), _progress.Add).TryRunAsync(task, Home, null, () => throw new IOException("killed"), default)
+        );
+
+        await SaveWithAsync(RunningTask, new PausingHooks());
+        await SaveWithAsync(RunningTask, new PausingHooks());
+
+        Assert.Equal([false, false, true], (await new BackupCatalog(Open()).ListAsync(default)).Select(backup => backup.IsSalvage));
+    }
+
     [ResticFact(mounts: true)]
     public async Task A_snapshot_uses_the_reserve_of_the_disk_and_the_backup_fails_when_that_is_too_small()
     {
@@ -99,6 +147,7 @@ public sealed partial class BackupCatalogTests
 
             await LeaveAsync(megabytes: 200);
             await SaveHomeAsync();
+            await RunAsync(disk, "yes no | head -c 20M 1<>home/data");
             await LeaveAsync(megabytes: 70);
             var failure = await Assert.ThrowsAsync<IOException>(SaveHomeAsync);
 

@@ -90,6 +90,9 @@ public sealed partial record BackupTaskSpec
     /// <summary>Whether the instance was not running, so that no snapshot is needed unless it starts during the backup.</summary>
     public bool IsStopped { get; init; }
 
+    /// <summary>Whether the files have a mirrored standby that can be backed up in their place.</summary>
+    public bool MayLeaveToStandby { get; init; }
+
     public string Copy { get; init; } = "";
 
     /// <summary>Absolute path of the folder to restore into.</summary>

@@ -38,12 +38,20 @@ public static class Retention
                 .. ExpiredFrequent(copies, subjects, now),
             ];
 
-    /// <summary>Returns the frequent backups that have expired, which does not depend on the retention policy.</summary>
+    /// <summary>
+    /// Returns the frequent backups that have expired, which does not depend on the retention policy. A discarded attempt expires
+    /// at once, because it must not outlive the backup that names it.
+    /// </summary>
     internal static IEnumerable<StoredBackup> ExpiredFrequent(
         IReadOnlyList<StoredBackup> copies,
         BackupSubjects subjects,
         DateTimeOffset now
-    ) => copies.GroupBy(subjects.LivesOf(copies).LifeOf).SelectMany(life => FrequentRetention.Expired(life, now));
+    ) =>
+        copies
+            .Where(copy => !copy.IsDiscarded)
+            .GroupBy(subjects.LivesOf(copies).LifeOf)
+            .SelectMany(life => FrequentRetention.Expired(life, now))
+            .Concat(copies.Where(copy => copy.IsDiscarded));
 
     /// <summary>Predicts when each backup will be deleted, by simulating the future scheduled backups.</summary>
     /// <param name="settings">The retention policy and the schedule.</param>
@@ -88,7 +96,7 @@ public static class Retention
     private static List<BackupSeries> AllSeries(string keep, IReadOnlyList<StoredBackup> copies, BackupSubjects subjects)
     {
         var lives = subjects.LivesOf(copies);
-        copies = [.. copies.Where(copy => !copy.IsFrequent)];
+        copies = [.. copies.Where(copy => !copy.IsFrequent && !copy.IsDiscarded)];
         var rules = BackupSettings.ParseRetention(keep).ToList();
         var complete = copies
             .Where(copy => !copy.IsSalvage && !copy.IsAfterDeploy)

@@ -63,6 +63,9 @@ public sealed record StoredBackup(
     /// <summary>Whether a failed backup has left these files. They are restored only by their id, and count as no backup.</summary>
     internal bool IsSalvage => IsIncomplete || IsPointInTime == false;
 
+    /// <summary>Whether a later backup says that this one was an attempt whose files may have changed while they were read.</summary>
+    internal bool IsDiscarded { get; init; }
+
     /// <summary>The <see cref="ArchivedLog.Series"/> that continues this backup, or empty.</summary>
     public string Series { get; init; } = "";
 
@@ -116,6 +119,7 @@ public sealed record StoredBackup(
     private const string ProjectTag = "project:";
     private const string LifeTag = "life:";
     private const string ReplacedTag = "replaced-data-at:";
+    private const string DiscardTag = "discards:";
 
     /// <summary>
     /// Whether this is a backup of the given subject, or of an instance of the given component. Empty matches all.
@@ -186,6 +190,8 @@ public sealed record StoredBackup(
 
     internal static string ReplacedTagOf(long ms) => string.Create(CultureInfo.InvariantCulture, $"{ReplacedTag}{ms}");
 
+    internal static string DiscardTagOf(long timeMs) => string.Create(CultureInfo.InvariantCulture, $"{DiscardTag}{timeMs}");
+
     public static string SizeTagOf(long bytes) => string.Create(CultureInfo.InvariantCulture, $"{SizeTag}{bytes}");
 
     /// <summary>Returns the tag that selects the backups of one cluster.</summary>
@@ -198,7 +204,8 @@ public sealed record StoredBackup(
     /// <exception cref="ResticException">The output is not a snapshot list.</exception>
     public static IReadOnlyList<StoredBackup> ReadAll(string json)
     {
-        var (backups, logs) = (ReadList(json, Read), ReadLogs(json));
+        var tagged = ReadList(json, item => Read(item) is { } backup ? new TaggedBackup(backup, TagsIn(item)) : null);
+        var (backups, logs) = (MarkDiscarded(tagged), ReadLogs(json));
         return
         [
             .. backups
@@ -233,6 +240,24 @@ public sealed record StoredBackup(
                     Wal = WalCoverage.Parse(Tag(TagsIn(item), ArchivedLog.WalTag)),
                 }
                 : null);
+
+    private static List<StoredBackup> MarkDiscarded(List<TaggedBackup> all)
+    {
+        var discarded = (
+            from later in all
+            from tag in later.Tags
+            where tag.StartsWith(DiscardTag, StringComparison.Ordinal)
+            select (later.Backup.Cluster, later.Backup.Subject, tag)
+        ).ToHashSet();
+        return all.ConvertAll(item =>
+        {
+            var backup = item.Backup;
+            var tag = DiscardTagOf(backup.Time.ToUnixTimeMilliseconds() + backup.Millisecond);
+            return !backup.IsIncomplete && discarded.Contains((backup.Cluster, backup.Subject, tag))
+                ? backup with { IsDiscarded = true, IsPointInTime = false }
+                : backup;
+        });
+    }
 
     private static List<string> TagsIn(JsonElement item) =>
         item.TryGetProperty("tags", out var tags) && tags.ValueKind == JsonValueKind.Array
@@ -299,4 +324,6 @@ public sealed record StoredBackup(
 
     private static string? Tag(IEnumerable<string> tags, string name) =>
         tags.FirstOrDefault(tag => tag.StartsWith(name, StringComparison.Ordinal))?[name.Length..];
+
+    private sealed record TaggedBackup(StoredBackup Backup, List<string> Tags);
 }

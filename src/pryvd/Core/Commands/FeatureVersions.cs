@@ -80,9 +80,9 @@ public static class FeatureVersions
     public const uint IntactStandbys = 10;
     public const uint IsolatedServices = 10;
     internal const uint KnownPorts = 10;
-    public const uint PatchHashes = 10;
     public const uint ProjectCredentials = 10;
     internal const uint ResumingRollbacks = 10;
+    internal const uint StandbyBackups = 10;
     internal const uint TimeZoneMounts = 10;
     internal const uint TypedRestores = 10;
     public const uint WildcardLogins = 10;

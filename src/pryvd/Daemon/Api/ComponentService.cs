@@ -37,6 +37,7 @@ internal sealed class ComponentService(
     private readonly DataDecisions _decisions = new(host, new InstanceReassigner(host, leader));
     private readonly ProjectWrites _projects = new(host, leader);
 
+    private readonly FailedRestorePoints _failedPoints = new();
     private readonly ComponentParts _parts = new(host);
     private readonly RestartCounts _restarts = new(host, leader);
 
@@ -70,7 +71,7 @@ internal sealed class ComponentService(
         (plan.RefreshesFiles, plan.SingleServices) = (true, true);
         if (request.Former is null)
         {
-            plan.Notes.Add(await new NewImagePoints(host.RequireSession(), leader, specs).PlanAsync(context.CancellationToken));
+            plan.Notes.Add(await new NewImagePoints(host.RequireSession(), leader, _failedPoints, specs).PlanAsync(context.CancellationToken));
         }
 
         IEnumerable<string> paths = Caller.GrantOf(context) is { IsRestricted: true } ? [] : request.NodePaths;
@@ -99,8 +100,7 @@ internal sealed class ComponentService(
         }
         else
         {
-            notes = notes.Concat(await new NewImagePoints(host.RequireSession(), leader, specs).TakeAsync(context));
-            notes = notes.Concat(await RestorePointRequests.RunAsync(host.RequireSession(), specs, context));
+            notes = notes.Concat(await new NewImagePoints(host.RequireSession(), leader, _failedPoints, specs).TakeAsync(context));
         }
 
         var reply = await writes.SendAsync<ApplyComponentsReply>(

@@ -15,16 +15,18 @@ using Job = Pryvd.Model.Jobs.Job;
 namespace Pryvd.Api;
 
 /// <summary>
-/// Takes the restore point for data that gets a new image, and has neither a mirror nor an archive: a snapshot on its node, or else
-/// a backup. A deploy is refused if the backup that its plan has promised is missing. The next attempt waits for the same backup,
-/// or its plan says that there is no restore point.
+/// Takes the restore points of a deploy. Data that gets a new image is kept by its mirror or archive, or else by a snapshot on its
+/// node, or else by a backup. The deploy is refused if the point that its plan has promised is missing. The next attempt waits for
+/// the same backup, or its plan says that there may be no restore point.
 /// </summary>
-internal sealed class NewImagePoints(ClusterSession session, LeaderCalls leader, IEnumerable<ComponentSpec> specs)
+internal sealed class NewImagePoints(
+    ClusterSession session,
+    LeaderCalls leader,
+    FailedRestorePoints failures,
+    IEnumerable<ComponentSpec> specs
+)
 {
     private const string BackupCause = "the restore point of a deploy";
-
-    /// <summary>How long a backup that has ended counts for the next attempt.</summary>
-    private const long AttemptWindowMs = 600_000;
 
     /// <summary>A backup that took less is made again, so that it has the latest writes.</summary>
     private const long SlowBackupMs = 60_000;
@@ -42,12 +44,11 @@ internal sealed class NewImagePoints(ClusterSession session, LeaderCalls leader,
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         limit.CancelAfter(CheckTimeout);
         var notes = new List<string>();
-        foreach (var assignment in FindUnprotected())
+        foreach (var assignment in FindAffected())
         {
-            if (
-                await RequestSnapshotAsync(new DataCall { CheckDeploySnapshot = new() }, assignment, limit.Token)
-                is not { } reason
-            )
+            var reason = FindEarlierFailure(assignment);
+            reason ??= HasHistoryOrArchive(assignment) ? null : await CheckSnapshotAsync(assignment, limit.Token);
+            if (reason is null)
             {
                 continue;
             }
@@ -63,32 +64,87 @@ internal sealed class NewImagePoints(ClusterSession session, LeaderCalls leader,
     }
 
     /// <returns>A warning for each instance whose data was not copied.</returns>
-    /// <exception cref="RpcException">The backup has failed, or has not finished in time.</exception>
+    /// <exception cref="RpcException">A restore point has failed, or has not finished in time.</exception>
     public async Task<IEnumerable<string>> TakeAsync(ServerCallContext context)
     {
         // The commit needs the other half of the caller's time.
         var available = (context.Deadline - DateTime.UtcNow) / 2;
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
         limit.CancelAfter(TimeSpan.FromTicks(Math.Clamp(available.Ticks, 0, MaxWait.Ticks)));
-        var warnings = new List<string>();
-        foreach (var assignment in FindUnprotected())
+        var affected = FindAffected();
+        var unprotected = affected.FindAll(assignment => !HasHistoryOrArchive(assignment));
+        var missing = new List<MissingPoint?>();
+        foreach (var assignment in unprotected)
         {
-            var error = await RequestSnapshotAsync(new DataCall { TakeDeploySnapshot = new() }, assignment, limit.Token);
-            if (error is not null && HasBackups(assignment))
-            {
-                error = await BackUpAsync(assignment, limit.Token);
-            }
+            missing.Add(await TakeCopyAsync(assignment, historyError: null, context, limit.Token));
+        }
 
-            if (error is not null)
+        foreach (var (assignment, error) in await RestorePointRequests.RunAsync(session, specs, context))
+        {
+            if (!affected.Exists(item => item.Instance == assignment.Instance))
             {
-                warnings.Add(RestorePointRequests.Warning(assignment, error));
+                missing.Add(new MissingPoint(assignment, error, IsPromised: false));
+            }
+            else if (!unprotected.Exists(item => item.Instance == assignment.Instance))
+            {
+                missing.Add(await TakeCopyAsync(assignment, error, context, limit.Token));
             }
         }
 
-        return warnings;
+        var all = missing.OfType<MissingPoint>().ToList();
+        if (all.Find(point => point.IsPromised) is { } promised)
+        {
+            throw Refusal(promised.Assignment, $"{promised.Error}. Run the command again to deploy even without one");
+        }
+
+        return all.Select(point => RestorePointRequests.Warning(point.Assignment, point.Error));
     }
 
-    private List<Assignment> FindUnprotected()
+    private static RpcException Refusal(Assignment assignment, string reason) =>
+        Errors.Conflict($"Nothing was deployed, because {assignment.Instance} has no restore point: {reason}.");
+
+    /// <summary>Takes a snapshot, or else a backup.</summary>
+    /// <param name="historyError">Why the mirror or the archive has taken no point. Null if there is neither.</param>
+    /// <returns>Null if the data was copied.</returns>
+    private async Task<MissingPoint?> TakeCopyAsync(
+        Assignment assignment,
+        string? historyError,
+        ServerCallContext context,
+        CancellationToken cancel
+    )
+    {
+        if (await RequestSnapshotAsync(new DataCall { TakeDeploySnapshot = new() }, assignment, cancel) is not { } error)
+        {
+            return null;
+        }
+
+        using var checkLimit = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
+        checkLimit.CancelAfter(CheckTimeout);
+        var isPromised =
+            FindEarlierFailure(assignment) is null
+            && (historyError is not null || await CheckSnapshotAsync(assignment, checkLimit.Token) is null);
+        error = historyError is null ? error : $"{historyError}, and {error}";
+        if (isPromised)
+        {
+            failures.Record(assignment.Instance, error, session.Time.NowMs);
+        }
+
+        if (!HasBackups(assignment))
+        {
+            return new MissingPoint(assignment, error, isPromised);
+        }
+
+        return await BackUpAsync(assignment, cancel) is { } failure ? new MissingPoint(assignment, failure, isPromised) : null;
+    }
+
+    private string? FindEarlierFailure(Assignment assignment) =>
+        failures.Find(assignment.Instance, LastDeployMs(assignment), session.Time.NowMs);
+
+    private long LastDeployMs(Assignment assignment) =>
+        State.Running.Versions.ForComponent(assignment.Spec.ProjectName) is [.., var last] ? last.TimeMs : 0;
+
+    /// <summary>Returns the instances whose data gets a new image.</summary>
+    private List<Assignment> FindAffected()
     {
         var state = State;
         return
@@ -102,23 +158,43 @@ internal sealed class NewImagePoints(ClusterSession session, LeaderCalls leader,
             from member in Project.MemberSpecsOf(current!.Spec)
             from assignment in state.Running.Assignments.ForComponent(member.Name)
             where assignment is { HomeMade: true, Role: not InstanceRole.Follower } && DataSet.HasFiles(assignment.Spec)
-            where !HasHistoryOrArchive(state, assignment)
             select assignment,
         ];
     }
 
-    private static bool HasHistoryOrArchive(ClusterState state, Assignment assignment) =>
-        (assignment.Standby is not null && Standbys.IsContinuous(assignment.Spec) && CopyPolicy.HistoryMs(state) > 0)
-        || BackupJob.ArchivesLog(state, assignment)
-        || RestorePointCopier.BackupNodeOf(state, assignment) is not null;
+    /// <summary>An archived log is of no use until it has a backup to begin with.</summary>
+    private bool HasHistoryOrArchive(Assignment assignment)
+    {
+        var state = State;
+        var hasHistory =
+            assignment.Standby is { } standby
+            && state.Nodes.Find(standby) is { IsRemoved: false, IsUnresponsive: false }
+            && Standbys.IsContinuous(assignment.Spec)
+            && CopyPolicy.HistoryMs(state) > 0;
+        var hasArchive =
+            BackupJob.ArchivesLog(state, assignment)
+            && state.Backups.GetValueOrDefault($"{assignment.Instance.First}") > BackupJob.LogStartMsOf(state, assignment);
+        return hasHistory || hasArchive || RestorePointCopier.BackupNodeOf(state, assignment) is not null;
+    }
+
+    /// <summary>Whether the backup is likely to fail, because it needs a node or a hook that is down. The deploy may be the repair.</summary>
+    private bool IsDown(Assignment assignment) =>
+        State.Nodes.Find(assignment.Node) is not { IsRemoved: false, IsUnresponsive: false }
+        || (NeedsBackup(assignment) && !State.Running.IsServing(assignment));
+
+    private static bool NeedsBackup(Assignment assignment) =>
+        assignment.Spec.IsReplicated
+        || assignment.Spec.Hooks.ContainsKey(HookNames.Backup)
+        || assignment.Spec.Hooks.ContainsKey(HookNames.Freeze);
+
+    private Task<string?> CheckSnapshotAsync(Assignment assignment, CancellationToken cancel) =>
+        RequestSnapshotAsync(new DataCall { CheckDeploySnapshot = new() }, assignment, cancel);
 
     private bool HasBackups(Assignment assignment) => assignment.Spec.Backup && BackupSettings.From(State.Vars).To.Length > 0;
 
     /// <returns>Why there is no snapshot, or null.</returns>
     private async Task<string?> RequestSnapshotAsync(DataCall call, Assignment assignment, CancellationToken cancel) =>
-        assignment.Spec.IsReplicated
-        || assignment.Spec.Hooks.ContainsKey(HookNames.Backup)
-        || assignment.Spec.Hooks.ContainsKey(HookNames.Freeze)
+        NeedsBackup(assignment)
             ? "only a backup can copy its data"
             : await RestorePointRequests.RequestAsync(session, call, assignment, assignment.Node, cancel);
 
@@ -132,7 +208,8 @@ internal sealed class NewImagePoints(ClusterSession session, LeaderCalls leader,
     {
         if (FindEarlierBackup(assignment) is not { IsOpen: false } job)
         {
-            return $"The deploy first waits for a backup of {assignment.Instance} as its restore point.";
+            var risk = IsDown(assignment) ? " The instance is down, so the deploy continues even if that backup fails." : "";
+            return $"The deploy first waits for a backup of {assignment.Instance} as its restore point.{risk}";
         }
 
         return FindFailure(job, assignment) is { } failure
@@ -144,7 +221,7 @@ internal sealed class NewImagePoints(ClusterSession session, LeaderCalls leader,
     private Job? FindEarlierBackup(Assignment assignment)
     {
         var (state, name) = (State, $"{assignment.Instance.First}");
-        var deployedMs = state.Running.Versions.ForComponent(assignment.Spec.ProjectName) is [.., var last] ? last.TimeMs : 0;
+        var deployedMs = LastDeployMs(assignment);
         var job = state.Jobs.Values.LastOrDefault(job =>
             job.Cause == BackupCause && job.StartedMs > deployedMs && BackupJob.AllOf(job).Contains(name)
         );
@@ -154,7 +231,7 @@ internal sealed class NewImagePoints(ClusterSession session, LeaderCalls leader,
         }
 
         var isWorthRepeating = BackupJob.HasSaved(job, name) && job.ChangedMs - job.StartedMs < SlowBackupMs;
-        return isWorthRepeating || session.Time.NowMs - job.ChangedMs > AttemptWindowMs ? null : job;
+        return isWorthRepeating || session.Time.NowMs - job.ChangedMs > FailedRestorePoints.WindowMs ? null : job;
     }
 
     /// <returns>Why the deploy continues without a backup, or null.</returns>
@@ -166,8 +243,7 @@ internal sealed class NewImagePoints(ClusterSession session, LeaderCalls leader,
             return FindFailure(earlier, assignment);
         }
 
-        // The deploy may be the repair of an instance that is down.
-        var isDown = !State.Running.IsServing(assignment);
+        var isDown = IsDown(assignment);
         if (await AwaitBackupAsync(assignment.Instance.First, earlier?.Id, cancel) is not { } error)
         {
             return null;
@@ -175,7 +251,7 @@ internal sealed class NewImagePoints(ClusterSession session, LeaderCalls leader,
 
         return isDown
             ? "the instance is down, and its backup did not finish"
-            : throw Errors.Conflict($"Nothing was deployed, because {assignment.Instance} has no restore point: {error}.");
+            : throw Refusal(assignment, error);
     }
 
     /// <param name="id">The job to wait for, or null to start one.</param>
@@ -232,4 +308,7 @@ internal sealed class NewImagePoints(ClusterSession session, LeaderCalls leader,
         var reply = await leader.CallAsync<WriteReply>(BackupService.CreateMethod, request, actor, DateTime.MaxValue, cancel);
         return reply.Versions[0];
     }
+
+    /// <param name="IsPromised">False if the plan has said that the point may be missing, or if the deploy brings no new image.</param>
+    private sealed record MissingPoint(Assignment Assignment, string Error, bool IsPromised);
 }

@@ -10,14 +10,14 @@ using Pryvd.Sessions;
 
 namespace Pryvd.Api;
 
-/// <summary>Has the data copied before a deploy is committed. A failure never stops the deploy, which may be an urgent repair.</summary>
+/// <summary>Has the history or a frequent backup keep the data before a deploy is committed.</summary>
 internal static class RestorePointRequests
 {
     /// <summary>A node serves a limited number of streams.</summary>
     private const int MaxParallel = 8;
 
-    /// <returns>A warning for each instance whose data was not copied.</returns>
-    public static async Task<List<string>> RunAsync(
+    /// <returns>The instances whose data was not copied, with the reasons.</returns>
+    public static async Task<List<(Assignment Assignment, string Error)>> RunAsync(
         ClusterSession session,
         IEnumerable<ComponentSpec> specs,
         ServerCallContext context
@@ -36,18 +36,16 @@ internal static class RestorePointRequests
         var available = (context.Deadline - DateTime.UtcNow) / 2;
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
         limit.CancelAfter(TimeSpan.FromTicks(Math.Clamp(available.Ticks, 0, RestorePointCopier.Timeout.Ticks)));
-        var warnings = new List<string?>();
+        var failures = new List<(Assignment Assignment, string Error)>();
         foreach (var some in requests.Chunk(MaxParallel))
         {
-            warnings.AddRange(await Task.WhenAll(some.Select(item => WarningOfAsync(item.Assignment, item.Node))));
+            var errors = await Task.WhenAll(
+                some.Select(item => RequestAsync(session, new DataCall { TakeRestorePoint = new() }, item.Assignment, item.Node, limit.Token))
+            );
+            failures.AddRange(some.Zip(errors).Where(pair => pair.Second is not null).Select(pair => (pair.First.Assignment, pair.Second!)));
         }
 
-        return [.. warnings.OfType<string>()];
-
-        async Task<string?> WarningOfAsync(Assignment assignment, NodeId node) =>
-            await RequestAsync(session, new DataCall { TakeRestorePoint = new() }, assignment, node, limit.Token) is { } error
-                ? Warning(assignment, error)
-                : null;
+        return [.. failures.DistinctBy(failure => failure.Assignment.Instance)];
     }
 
     public static string Warning(Assignment assignment, string error) =>

@@ -17,7 +17,7 @@ namespace Pryvd.PeerPort;
 internal sealed class PeerService(NodeHost host, LeaderCalls leader, ArtifactStore artifacts, PeerAccess access) : Peer.PeerBase
 {
     private readonly ArtifactSender _artifacts = new(artifacts);
-    private readonly WitnessedPositions _positions = new();
+    private readonly WitnessedPositions _positions = new($"{host.Folder.Path}/witnessed-positions", host.Logger);
     private readonly LogIntake _collected = new(host);
     private readonly LogService _logs = new(host, new Watches(host, WatchLimits.Default));
 

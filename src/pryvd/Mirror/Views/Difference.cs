@@ -1,3 +1,4 @@
+using Pryvd.Mirror.Changes;
 using Pryvd.Mirror.Files;
 using Pryvd.Mirror.Receiver;
 using Pryvd.Mirror.Wire;
@@ -13,10 +14,19 @@ internal sealed class Difference
     private const int BufferBytes = 256 << 10;
     private const long BytesPerEntry = 4_096;
 
+    /// <summary>The instance is stopped while its data is compared.</summary>
+    private const long MaxSmallBytes = 128 << 20;
+
+    /// <summary>A small file costs a seek, and counts as this much.</summary>
+    private const long MinBytesPerFile = 32 << 10;
+
     private readonly PointReader _point;
     private readonly PointReader? _later;
     private readonly Dictionary<ulong, ExtentMap> _changed;
-    private readonly Dictionary<string, UInt128[]> _hashes;
+    private readonly ILookup<string, long> _damaged;
+
+    /// <summary>The files that both states have. The list ends when they are more than <see cref="MaxSmallBytes"/>.</summary>
+    private readonly List<PointFile> _common = [];
 
     /// <summary>The names that must go, because the point has no such name or another file there.</summary>
     private readonly List<string> _removed = [];
@@ -29,11 +39,13 @@ internal sealed class Difference
     /// <summary>The files to create that have several names, and a name that exists by then.</summary>
     private readonly Dictionary<ulong, string?> _linked = [];
 
+    private long _commonBytes;
+
     /// <param name="later">Null for the tree as it is.</param>
-    /// <param name="hashes">The <see cref="TreeHashes"/> of the folder that gets the steps, and should equal the later state.</param>
-    public Difference(PointReader point, PointReader? later, Dictionary<string, UInt128[]> hashes)
+    /// <param name="damaged">The <see cref="DamagedBlocks"/> of the folder that gets the steps, and should equal the later state.</param>
+    public Difference(PointReader point, PointReader? later, ILookup<string, long> damaged)
     {
-        (_point, _later, _hashes) = (point, later, hashes);
+        (_point, _later, _damaged) = (point, later, damaged);
         _changed = point.ChangedRanges(before: later?.Point ?? long.MaxValue);
         NoteIfChanged(point.Root);
         Compare(NoteIfChanged, OnDifferent);
@@ -50,6 +62,11 @@ internal sealed class Difference
 
     public void WriteTo(Patch patch)
     {
+        if (_later is not null && _damaged.Count == 0)
+        {
+            WriteExpectations(patch, _later);
+        }
+
         var buffer = new byte[BufferBytes];
         _removed.ForEach(patch.Remove);
         var written = new List<PointFile>();
@@ -142,38 +159,87 @@ internal sealed class Difference
     private void NoteIfChanged(PointFile file)
     {
         _changed.Remove(file.Inode, out var ranges);
-        foreach (var block in FindDamagedBlocks(file))
+        foreach (var offset in _damaged.Count == 0 ? [] : _damaged[PathOf(file)])
         {
-            (ranges ??= new ExtentMap()).Put(block);
+            (ranges ??= new ExtentMap()).Put(new Extent(offset, offset + BlockHashes.BlockBytes));
         }
 
         if (ranges is not null)
         {
             _updated.Add((file, ranges));
         }
+
+        if (_later is not null && _commonBytes <= MaxSmallBytes)
+        {
+            _commonBytes += Math.Max(_later.Stat(file).Size, MinBytesPerFile);
+            _common.Add(file);
+        }
     }
 
-    private IEnumerable<Extent> FindDamagedBlocks(PointFile file)
+    /// <summary>
+    /// Lets the data folder find its damage before it is patched. A small folder is compared as a whole. A large one is scrubbed
+    /// after the restore, so it needs only the chunks that the standby's catch-up would copy before that.
+    /// </summary>
+    private void WriteExpectations(Patch patch, PointReader later)
     {
-        if (
-            _later is null
-            || _hashes.Count == 0
-            || !_hashes.TryGetValue(PathOf(file), out var hashes)
-            || _later.Stat(file) is not { Type: FileType.Regular, Size: var size }
-        )
+        var buffer = new byte[BlockHashes.RangeBytes];
+        var files = _commonBytes <= MaxSmallBytes ? _common.Select(file => (file, (ExtentMap?)null)) : _updated.Select(item => (item.File, (ExtentMap?)item.Ranges));
+        foreach (var (file, ranges) in files)
         {
-            yield break;
+            if (later.Stat(file) is not { Type: FileType.Regular, Size: var size })
+            {
+                continue;
+            }
+
+            var chunks = ranges is null ? null : ChunksOf(ranges, size, _point.Stat(file).Size);
+            for (long offset = 0; offset < size; offset += buffer.Length)
+            {
+                if (chunks?.Contains(offset) != false && TryHash(later, file, offset, buffer) is { } hashes)
+                {
+                    patch.Expect(PathOf(file), offset, hashes);
+                }
+            }
+        }
+    }
+
+    private static ChangedRanges ChunksOf(ExtentMap ranges, long size, long restoredSize)
+    {
+        var chunks = new ChangedRanges();
+        foreach (var range in ranges.All)
+        {
+            chunks.Add(range.Start, range.End);
         }
 
-        var buffer = new byte[BlockHashes.BlockBytes];
-        for (long index = 0; index < hashes.Length || index * buffer.Length < size; index++)
+        if (size != restoredSize)
         {
-            var offset = index * buffer.Length;
-            var count = _later.Read(file, buffer, offset);
-            if (index >= hashes.Length || hashes[index] != BlockHashes.Hash(buffer.AsSpan(0, count)))
+            chunks.Add(Math.Min(size, restoredSize), Math.Min(size, restoredSize) + 1);
+        }
+
+        return chunks;
+    }
+
+    /// <returns>Null for a hole, and for a range that the standby's disk cannot read.</returns>
+    private static UInt128[]? TryHash(PointReader state, PointFile file, long offset, byte[] buffer)
+    {
+        try
+        {
+            if (state.NextData(file, offset) - offset >= buffer.Length)
             {
-                yield return new Extent(offset, offset + buffer.Length);
+                return null;
             }
+
+            var range = buffer.AsSpan(0, state.Read(file, buffer, offset));
+            var hashes = new UInt128[(range.Length + BlockHashes.BlockBytes - 1) / BlockHashes.BlockBytes];
+            for (var index = 0; index < hashes.Length; index++)
+            {
+                hashes[index] = BlockHashes.Hash(BlockHashes.BlockAt(range, index * BlockHashes.BlockBytes));
+            }
+
+            return hashes;
+        }
+        catch (PosixException failure) when (failure.Error == Errno.InputOutput)
+        {
+            return null;
         }
     }
 

@@ -1,4 +1,5 @@
 using System.IO.Hashing;
+using System.Runtime.InteropServices;
 using Pryvd.Mirror.Files;
 using Pryvd.Mirror.Wire;
 
@@ -18,6 +19,9 @@ internal sealed class Patch(Stream output)
         Zero,
         Finish,
         End,
+
+        /// <summary>Changes nothing, so release 0.9 may ignore it.</summary>
+        Expect,
     }
 
     /// <exception cref="IOException">A step has failed. If the patch is incomplete or damaged, nothing was changed.</exception>
@@ -26,7 +30,7 @@ internal sealed class Patch(Stream output)
         // The process of an earlier attempt may not have ended yet.
         patch.WaitForLock();
         Verify(patch);
-        foreach (var step in Steps(patch))
+        foreach (var step in Steps(patch).Where(step => (Step)step.Written[0] != Step.Expect))
         {
             Apply(new ByteReader(step.Written), root);
         }
@@ -40,6 +44,13 @@ internal sealed class Patch(Stream output)
             throw new IOException("the list of changes is incomplete");
         }
     }
+
+    /// <summary>Returns the ranges that the folder should have before the patch, with the hashes of their blocks.</summary>
+    public static IEnumerable<(string Path, long Offset, UInt128[] Hashes)> Expectations(Descriptor patch) =>
+        Steps(patch).Where(step => (Step)step.Written[0] == Step.Expect).Select(ReadExpectation);
+
+    public void Expect(string path, long offset, UInt128[] hashes) =>
+        Send(Begin(Step.Expect, path).Write(offset).WriteRaw(MemoryMarshal.AsBytes(hashes.AsSpan())));
 
     public void Remove(string path) => Send(Begin(Step.Remove, path));
 
@@ -78,6 +89,12 @@ internal sealed class Patch(Stream output)
 
             yield return step;
         }
+    }
+
+    private static (string Path, long Offset, UInt128[] Hashes) ReadExpectation(ByteWriter step)
+    {
+        var reader = new ByteReader(step.Written[1..]);
+        return (reader.ReadText(), reader.Read<long>(), MemoryMarshal.Cast<byte, UInt128>(reader.Rest).ToArray());
     }
 
     private static void Apply(ByteReader reader, Descriptor root)

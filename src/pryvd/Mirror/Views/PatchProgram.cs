@@ -14,18 +14,18 @@ internal static class PatchProgram
     public const string Write = "write-patch";
     public const string Apply = "apply-patch";
 
-    /// <summary>Prints the <see cref="TreeHashes"/> of a folder.</summary>
-    public const string Hash = "hash-tree";
+    /// <summary>Prints the <see cref="DamagedBlocks"/> of a folder.</summary>
+    public const string Check = "check-patch";
 
-    /// <summary>Makes <see cref="Write"/> read the output of <see cref="Hash"/> from its input.</summary>
-    public const string HashesOption = "--hashes";
+    /// <summary>Makes <see cref="Write"/> read the output of <see cref="Check"/> from its input.</summary>
+    public const string DamageOption = "--damage";
 
     /// <summary>A standby stores a change in its journal, in its tree and as an undo record.</summary>
     private const int CopiesOnStandby = 3;
 
     /// <param name="later">The point that the patch starts from, or 0 for the tree as it is.</param>
     /// <param name="marker">The name of a file in the root that the patch leaves alone.</param>
-    public static void Compare(string mode, string work, string treePath, long later, long point, string marker, bool readsHashes)
+    public static void Compare(string mode, string work, string treePath, long later, long point, string marker, bool readsDamage)
     {
         using var tree = Descriptor.OpenBelowMount(treePath);
         using var history = History.OpenIn(work);
@@ -38,8 +38,8 @@ internal static class PatchProgram
         using var laterReader =
             later == 0 ? null : new PointReader(work, later, tree, saved: null, marker: null) { Hidden = marker };
         pointReader.Check();
-        using var input = readsHashes ? new FileStream(new SafeFileHandle(0, ownsHandle: false), FileAccess.Read) : Stream.Null;
-        var difference = new Difference(pointReader, laterReader, TreeHashes.Read(input));
+        using var input = readsDamage ? new FileStream(new SafeFileHandle(0, ownsHandle: false), FileAccess.Read) : Stream.Null;
+        var difference = new Difference(pointReader, laterReader, DamagedBlocks.Read(input));
         using var output = OpenOutput();
         if (mode == Write)
         {
@@ -62,11 +62,12 @@ internal static class PatchProgram
         Patch.Apply(patch, root);
     }
 
-    public static void PrintHashes(string folder)
+    public static void PrintDamage(string folder, string patchPath)
     {
         using var tree = Descriptor.OpenBelowMount(folder);
+        using var patch = Descriptor.OpenPath(patchPath, Posix.ReadOnly);
         using var output = OpenOutput();
-        TreeHashes.Write(tree, output);
+        DamagedBlocks.Write(patch, tree, output);
     }
 
     private static FileStream OpenOutput() => new(new SafeFileHandle(1, ownsHandle: false), FileAccess.Write, 256 << 10);

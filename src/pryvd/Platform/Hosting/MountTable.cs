@@ -11,6 +11,8 @@ namespace Pryvd.Hosting;
 internal sealed partial class MountTable
 {
     private const string MountInfo = "/proc/self/mountinfo";
+    private const int DeviceField = 2;
+    private const int RootField = 3;
     private const int MountPointField = 4;
 
     /// <summary>The kernel's limit on the number of symbolic links in one path.</summary>
@@ -69,14 +71,26 @@ internal sealed partial class MountTable
     /// <summary>Returns the type and the source of the file system that contains a folder. Both are empty if it is not listed.</summary>
     public (string Type, string Source) FileSystemOf(string folder)
     {
-        var real = $"{RealPath(folder)}/";
-        var line = _lines
-            .Zip(_points, (text, point) => (Text: text, Folder: $"{point.TrimEnd('/')}/"))
-            .Where(mount => real.StartsWith(mount.Folder, StringComparison.Ordinal))
-            .OrderBy(mount => mount.Folder.Length)
-            .LastOrDefault()
-            .Text;
+        var line = LineOf($"{RealPath(folder)}/");
         return line?.Split(" - ")[^1].Split(' ') is [var type, var source, ..] ? (type, Unescape(source)) : ("", "");
+    }
+
+    /// <summary>Returns the paths at which bind mounts show a folder, and its own. Each ends with a slash.</summary>
+    public IEnumerable<string> AliasesOf(string folder)
+    {
+        var real = $"{RealPath(folder).TrimEnd('/')}/";
+        if (LineOf(real)?.Split(' ') is not { } own)
+        {
+            return [real];
+        }
+
+        var onDisk = FolderIn(own[RootField]) + real[FolderIn(own[MountPointField]).Length..];
+        return
+            from line in _lines
+            let fields = line.Split(' ')
+            let root = FolderIn(fields[RootField])
+            where fields[DeviceField] == own[DeviceField] && onDisk.StartsWith(root, StringComparison.Ordinal)
+            select FolderIn(fields[MountPointField]) + onDisk[root.Length..];
     }
 
     /// <summary>Returns the absolute path without symbolic links.</summary>
@@ -85,6 +99,17 @@ internal sealed partial class MountTable
         var linksLeft = MaxLinks;
         return Resolve(Path.GetFullPath(path), ref linksLeft);
     }
+
+    private static string FolderIn(string field) => $"{Unescape(field).TrimEnd('/')}/";
+
+    /// <param name="real">A path without links that ends with a slash.</param>
+    private string? LineOf(string real) =>
+        _lines
+            .Zip(_points, (text, point) => (Text: text, Folder: $"{point.TrimEnd('/')}/"))
+            .Where(mount => real.StartsWith(mount.Folder, StringComparison.Ordinal))
+            .OrderBy(mount => mount.Folder.Length)
+            .LastOrDefault()
+            .Text;
 
     private IEnumerable<string> PointsIn(string path)
     {

@@ -172,6 +172,7 @@ public sealed class BackupCatalog(Repository repository) : IBackupCatalog
         return answer.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
     }
 
-    private Task OpenAsync(CancellationToken cancel) =>
+    /// <exception cref="ResticException">The repository does not answer in time.</exception>
+    internal Task OpenAsync(CancellationToken cancel) =>
         new Restic(repository) { RunTimeout = OpenTimeout }.QueryAsync(["cat", "config", "--no-lock"], cancel);
 }

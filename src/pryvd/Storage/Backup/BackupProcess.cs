@@ -32,6 +32,9 @@ public static class BackupProcess
 
     internal const int DamagedExitCode = 6;
 
+    /// <summary>The exit code if <see cref="BackupTaskSpec.MayLeaveToStandby"/> applied.</summary>
+    internal const int LeftToStandbyExitCode = 7;
+
     /// <param name="environment">Reads this process's environment, which holds the task, the repository and its key.</param>
     /// <param name="report">Prints a line.</param>
     /// <param name="hooks">The component's hooks, or null if it has none.</param>
@@ -59,7 +62,14 @@ public static class BackupProcess
             repository = repository with { LockTimeout = task.LockTimeout ?? repository.LockTimeout };
             if (task.Action == BackupTaskSpec.Save)
             {
-                var writer = new BackupWriter(repository, report) { Now = Now };
+                if (task.MayLeaveToStandby && MirrorFlush.TryFlush(Environment.CurrentDirectory))
+                {
+                    report("the standby has all writes");
+                    return LeftToStandbyExitCode;
+                }
+
+                var folder = environment(Repository.LocationVariable) is ['/', ..] path ? path : null;
+                var writer = new BackupWriter(repository, report) { Now = Now, Folder = folder };
                 if (await new CachedBackup(writer, task, Environment.CurrentDirectory, hooks).TryRunAsync(cancel) is { } isSaved)
                 {
                     return isSaved ? 0 : UnchangedExitCode;
@@ -129,6 +139,12 @@ public static class BackupProcess
         }
 
         var pointInTime = task with { Tags = [.. task.Tags, StoredBackup.PointInTimeTag] };
+        if (hooks is null && task.DataTimeMs > 0)
+        {
+            // Nothing writes to an earlier state.
+            return (await writer.RunAsync(LogArchive.WithLogStart(pointInTime, folder), folder, null, cancel)).Summary;
+        }
+
         if (hooks is null || task.Beside.Length == 0)
         {
             return await SaveInPlaceAsync(writer, pointInTime, folder, hooks, cancel);
@@ -142,7 +158,7 @@ public static class BackupProcess
         var (saved, reason) = await new SnapshotBackup(writer, pointInTime, folder, hooks).RunAsync(cancel);
         if (saved is not null)
         {
-            return writer.DiscardError is { } error ? throw new IOException($"{saved}, but {error}") : saved;
+            return saved;
         }
 
         reason = reason.TrimEnd('.');
@@ -206,14 +222,8 @@ public static class BackupProcess
         var unseen = new UnseenWrites(folder, task.Paths, DateTimeOffset.UtcNow);
         try
         {
-            var saved = await writer.RunAsync(LogArchive.WithLogStart(task, folder), folder, null, cancel);
-            if (!unseen.HasChanges(DateTimeOffset.UtcNow))
-            {
-                return saved.Summary;
-            }
-
-            await writer.DiscardAsync(saved.Copy);
-            return null;
+            bool HasChanged() => unseen.HasChanges(DateTimeOffset.UtcNow);
+            return (await writer.TryRunAsync(LogArchive.WithLogStart(task, folder), folder, null, HasChanged, cancel))?.Summary;
         }
         finally
         {

@@ -6,6 +6,8 @@ namespace Pryvd.Backup;
 /// </summary>
 internal sealed class BackupPruner(Repository repository)
 {
+    private static readonly TimeSpan SlowListing = TimeSpan.FromSeconds(3);
+
     /// <summary>The instances that currently exist in the cluster.</summary>
     public BackupSubjects Subjects { get; init; } = BackupSubjects.Unknown;
 
@@ -22,17 +24,18 @@ internal sealed class BackupPruner(Repository repository)
     /// <exception cref="ResticException">The backups could not be deleted.</exception>
     public async Task<string> RunAsync(string cluster, string keep, DateTimeOffset now, CancellationToken cancel)
     {
-        var copies = new BackupCatalog(repository);
-        var own = (await copies.ListAsync(cancel)).Where(copy => copy.Cluster == cluster).ToList();
+        var json = await ListAsync(cancel);
+        var own = StoredBackup.ReadAll(json).Where(copy => copy.Cluster == cluster).ToList();
+        var hasLogs = StoredBackup.ReadLogs(json).Count > 0;
         if (keep.Length == 0)
         {
-            await ForgetAsync(Retention.ExpiredFrequent(own, Subjects, now), cancel);
+            await ForgetAsync(Retention.ExpiredFrequent(own, Subjects, now), hasLogs, cancel);
             await new PruneRounds(repository, ReportWaiting).CompactAsync(cancel);
             return "kept all";
         }
 
         var expired = Retention.Expired(keep, own, Subjects, now);
-        await ForgetAsync(expired, cancel);
+        await ForgetAsync(expired, hasLogs, cancel);
         await new PruneRounds(repository, ReportWaiting).RunAsync(isThorough: !ToleratesUnused, cancel);
         var remaining = own.Except(expired).Select(copy => copy.Subject);
         var ended = expired.Select(copy => copy.Subject).Except(remaining).ToList();
@@ -41,9 +44,33 @@ internal sealed class BackupPruner(Repository repository)
             : $"deleted the last backups of {Model.Clip.To(string.Join(", ", ended), 200)} (no longer in the cluster)";
     }
 
-    private async Task ForgetAsync(IEnumerable<StoredBackup> expired, CancellationToken cancel)
+    /// <summary>Each start of restic takes half a second, so the repository's answer is tested only if the listing is slow.</summary>
+    private async Task<string> ListAsync(CancellationToken cancel)
+    {
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        var listing = new Restic(repository).QueryAsync(["snapshots", "--json", "--no-lock"], stop.Token);
+        try
+        {
+            if (await Task.WhenAny(listing, Task.Delay(SlowListing, TimeProvider.System, stop.Token)) != listing)
+            {
+                await new BackupCatalog(repository).OpenAsync(cancel);
+            }
+
+            return await listing;
+        }
+        finally
+        {
+            await stop.CancelAsync();
+            await ((Task)listing).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private async Task ForgetAsync(IEnumerable<StoredBackup> expired, bool hasLogs, CancellationToken cancel)
     {
         await new BackupCatalog(repository).ForgetAsync([.. expired.Select(copy => copy.Id)], ReportWaiting, cancel);
-        await new LogArchive(repository).ForgetExpiredAsync(DeletionLimit.None, ReportWaiting, cancel);
+        if (hasLogs)
+        {
+            await new LogArchive(repository).ForgetExpiredAsync(DeletionLimit.None, ReportWaiting, cancel);
+        }
     }
 }

@@ -11,7 +11,13 @@ namespace Pryvd.Backup;
 internal sealed class BackupWriter(Repository repository, Action<string> report)
 {
     private static readonly TimeSpan ProgressInterval = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan FolderTimeout = TimeSpan.FromSeconds(2);
 
+    /// <summary>A cleanup may delete the parent after it was listed.</summary>
+    private static readonly TimeSpan MaxListingAge = TimeSpan.FromSeconds(5);
+
+    private (string[] Ids, Deadline Expiry)? _listed;
+    private UnconfirmedBackups? _unconfirmed;
     private JsonElement? _summary;
     private long _lastReportMs = Environment.TickCount64;
 
@@ -21,13 +27,19 @@ internal sealed class BackupWriter(Repository repository, Action<string> report)
     /// </summary>
     public Func<DateTimeOffset> Now { get; init; } = () => DateTimeOffset.UtcNow;
 
-    /// <summary>Describes a backup that <see cref="DiscardAsync"/> could not remove, or null.</summary>
-    public string? DiscardError { get; private set; }
+    /// <summary>The repository's folder, if this machine can list it without restic.</summary>
+    public string? Folder { get; init; }
 
     /// <summary>Waits until the repository can accept a backup.</summary>
     /// <exception cref="ResticException">The repository is not available.</exception>
-    public Task WaitAsync(CancellationToken cancel) =>
-        new Restic(repository) { ReportWaiting = report, RunTimeout = Restic.OpenTimeout }.WaitAsync(cancel);
+    public async Task WaitAsync(CancellationToken cancel)
+    {
+        var isUnlocked = await TryListFolderAsync("locks", cancel) is [];
+        var ids = isUnlocked ? await TryListFolderAsync("snapshots", cancel) : null;
+        var restic = new Restic(repository) { ReportWaiting = report, RunTimeout = Restic.OpenTimeout };
+        ids ??= (await restic.QueryAsync(["list", "snapshots"], cancel)).Split('\n');
+        _listed = (ids, Deadline.In(MaxListingAge));
+    }
 
     /// <inheritdoc cref="RepositoryRepair.RunAsync"/>
     public Task RepairAsync(BackupTaskSpec task, CancellationToken cancel) =>
@@ -43,11 +55,11 @@ internal sealed class BackupWriter(Repository repository, Action<string> report)
     {
         var time = FormatExactTime(task.DataTimeMs > 0 ? DateTimeOffset.FromUnixTimeMilliseconds(task.DataTimeMs) : Now());
         var host = StoredBackup.HostOf(task.Subject, repository.Environment[Repository.KeyVariable]);
-        var tags = string.Join(
-            ',',
-            task.Tags.Append(StoredBackup.SizeTagOf(task.Paths.Sum(path => DirectoryTree.Size(Path.Combine(folder, path)))))
-        );
+        var size = StoredBackup.SizeTagOf(task.Paths.Sum(path => DirectoryTree.Size(Path.Combine(folder, path))));
+        var discarded = UnconfirmedOf(task).TimesMs.Where(timeMs => timeMs != task.DataTimeMs).Select(StoredBackup.DiscardTagOf);
+        var tags = string.Join(',', task.Tags.Append(size).Concat(discarded));
         var parentOptions = await ParentOptionsAsync(task, parentId, cancel);
+        _listed = null;
         var target = Subvolumes.IsSubvolume(folder) ? await WithoutDeviceNumbersAsync(cancel) : repository;
         if (await SaveAsync(host, parentOptions, requireComplete: true) is { Length: > 0 } readErrors)
         {
@@ -93,22 +105,43 @@ internal sealed class BackupWriter(Repository repository, Action<string> report)
     }
 
     /// <summary>
-    /// Removes a backup whose files changed while they were read. Its data stays for the next attempt. A refusal is only recorded,
-    /// because this backup must not remain the newest one.
+    /// Like <see cref="RunAsync"/>, for files that may change while restic reads them. The data of such an attempt stays for the
+    /// next one.
     /// </summary>
-    public async Task DiscardAsync(string copy)
+    /// <param name="hasChanged">Called after restic has read the files.</param>
+    /// <returns>Null if the files have changed.</returns>
+    public async Task<SavedResult?> TryRunAsync(
+        BackupTaskSpec task,
+        string folder,
+        string? parentId,
+        Func<bool> hasChanged,
+        CancellationToken cancel
+    )
     {
+        var (unconfirmed, timeMs) = (UnconfirmedOf(task), Now().ToUnixTimeMilliseconds());
+        unconfirmed.Add(timeMs);
+        var saved = await RunAsync(task with { DataTimeMs = timeMs }, folder, parentId, cancel);
+        if (!hasChanged())
+        {
+            unconfirmed.Clear();
+            return saved;
+        }
+
         try
         {
-            await ForgetAsync(copy);
+            var catalog = new BackupCatalog(repository with { LockTimeout = TimeSpan.Zero });
+            await catalog.ForgetAsync([saved.Copy], report, CancellationToken.None);
         }
         catch (ResticException failure)
         {
-            DiscardError =
-                $"the earlier attempt {copy[..8]} is no point-in-time copy and could not be deleted. Delete it with "
-                + $"'pryvd backup forget --from {copy[..8]}': {failure.Message}";
+            report($"files changed during the attempt {saved.Copy[..8]}, which a later cleanup deletes: {failure.Message}");
         }
+
+        _listed = null;
+        return null;
     }
+
+    private UnconfirmedBackups UnconfirmedOf(BackupTaskSpec task) => _unconfirmed ??= new(task.Before, report);
 
     private Task ForgetAsync(string copy) => new BackupCatalog(repository).ForgetAsync([copy], report, CancellationToken.None);
 
@@ -199,10 +232,33 @@ internal sealed class BackupWriter(Repository repository, Action<string> report)
     }
 
     /// <summary>Lists only the ids, because reading the records of thousands of backups takes seconds.</summary>
-    private async Task<bool> IsStoredAsync(string id, CancellationToken cancel) =>
-        Array.Exists(await new BackupCatalog(repository).ListIdsAsync(cancel), stored =>
-            stored.StartsWith(id, StringComparison.Ordinal)
-        );
+    private async Task<bool> IsStoredAsync(string id, CancellationToken cancel)
+    {
+        var ids = _listed is { Expiry.IsExpired: false } listed
+            ? listed.Ids
+            : await TryListFolderAsync("snapshots", cancel) ?? await new BackupCatalog(repository).ListIdsAsync(cancel);
+        return Array.Exists(ids, stored => stored.StartsWith(id, StringComparison.Ordinal));
+    }
+
+    /// <summary>Each start of restic spends half a second on deriving the key.</summary>
+    /// <returns>Null if restic must be asked, which also explains a failure.</returns>
+    private async Task<string[]?> TryListFolderAsync(string kind, CancellationToken cancel)
+    {
+        if (Folder is null)
+        {
+            return null;
+        }
+
+        try
+        {
+            var files = await Task.Run(() => Directory.GetFiles($"{Folder}/{kind}"), cancel).WaitAsync(FolderTimeout, cancel);
+            return Array.ConvertAll(files, file => Path.GetFileName(file));
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or TimeoutException)
+        {
+            return null;
+        }
+    }
 
     private void RecordParent(BackupTaskSpec task, string id)
     {

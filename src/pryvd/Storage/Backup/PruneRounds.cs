@@ -51,11 +51,11 @@ internal sealed partial class PruneRounds(Repository repository, Action<string> 
     public async Task RunAsync(bool isThorough, CancellationToken cancel)
     {
         var started = Stopwatch.GetTimestamp();
-        var (minBytes, bytes) = (MinRoundBytes, MinRoundBytes);
+        var (minBytes, bytes, isStrict) = (MinRoundBytes, MinRoundBytes, isThorough);
         for (var number = 1; isThorough || Stopwatch.GetElapsedTime(started) < MaxRoutineTime; number++)
         {
             // The first round tolerates nothing, so that deleted data also leaves a repository that hardly changes.
-            var round = await RunWithRetriesAsync(isThorough || number == 1 ? "0" : $"{ToleratedPercent}%", bytes, cancel);
+            var round = await RunWithRetriesAsync(isStrict || number == 1 ? "0" : $"{ToleratedPercent}%", bytes, cancel);
             if (round.IsClean || (!isThorough && round.UnusedPercent <= ToleratedPercent))
             {
                 return;
@@ -69,8 +69,9 @@ internal sealed partial class PruneRounds(Repository repository, Action<string> 
             }
             else if (bytes < MaxRoundBytes)
             {
-                // No pack fitted into the round.
+                // No pack fitted into the round, or restic has left out the duplicates of two simultaneous backups from its limit.
                 minBytes = bytes = Math.Min(MaxRoundBytes, 2 * bytes);
+                isStrict = true;
             }
             else
             {

@@ -7,4 +7,7 @@ namespace Pryvd.Agent.Data;
 internal sealed record PatchPlan(string Node, string Copy, string? Previous = null, DateTimeOffset? ReplacedAt = null)
 {
     public const string Kind = "plan";
+
+    /// <summary>Whether blocks of the data folder differed from the standby's.</summary>
+    public bool HasDamage { get; init; }
 }

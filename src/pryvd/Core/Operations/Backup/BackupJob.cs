@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
@@ -29,6 +30,10 @@ public static class BackupJob
     private static readonly JobField<bool> IsScheduled = JobField.Flag("scheduled");
     private static readonly JobField<bool> Repairs = JobField.Flag("repairs");
     private static readonly JobField<bool> ReadsRepository = JobField.Flag("reads_repository");
+
+    /// <summary>The last item whose node has left the backup to its standby, and the last one that the standby has not saved.</summary>
+    private static readonly JobField<string> LeftToStandby = JobField.Text("left_to_standby");
+    private static readonly JobField<string> FailedOnStandby = JobField.Text("failed_on_standby");
 
     /// <summary>
     /// One character per finished backup, giving its result. Unlike <see cref="Failures"/>, this field is never truncated. A job
@@ -181,6 +186,20 @@ public static class BackupJob
             .OrderBy(assignment => assignment.Role == InstanceRole.Follower)
             .FirstOrDefault();
 
+    /// <summary>
+    /// Whether the instance's node may leave a job's backup to the mirrored standby, whose states need no copy and no pause.
+    /// </summary>
+    internal static bool MayLeaveToStandby(ClusterState state, Job job, Assignment assignment) =>
+        assignment is { Standby: { } standby, History.Sync.InSync: true }
+        && job.Get(LeftToStandby) != $"{assignment.Instance}"
+        && !IsRepair(job)
+        && !assignment.Spec.Hooks.ContainsKey(HookNames.Freeze)
+        && FrequentBackupSchedule.NodeOf(state, assignment) == standby
+        && CommandVersions.FindNodeBehind(state, FeatureVersions.StandbyBackups) is null;
+
+    /// <summary>Returns the time before which the job's current backup must have all writes.</summary>
+    internal static long BeganMsOf(Job job) => job.Get(BeganMs);
+
     /// <summary>Returns the time of the data in an instance's last backup, or 0. A large backup ends hours after that time.</summary>
     public static long DataMsOf(ClusterState state, InstanceId instance) => RecordedBackups.DataMs(state, $"{instance.First}");
 
@@ -308,6 +327,11 @@ public static class BackupJob
             Action = UserOf(name) is null ? JobWork.Save : JobWork.UserSave,
             Command = name,
         };
+        if (IsLeftToStandby(job, name))
+        {
+            return StartOnStandby(reordered, input, task);
+        }
+
         if (input.IsResponsive(node))
         {
             if (name == Cluster)
@@ -328,6 +352,22 @@ public static class BackupJob
 
         return StepResult.Wait($"waiting for a response from {NameOf(input, node)}, which hosts {DisplayName(name)}");
     }
+
+    private static bool IsLeftToStandby(Job job, string name) =>
+        job.Get(LeftToStandby) == name && job.Get(FailedOnStandby) != name;
+
+    private static StepResult StartOnStandby(Job job, StepInput input, JobWork task) =>
+        InstanceId.TryParse(task.Command, out var instance)
+        && SourceAssignment(input.State, instance) is { Standby: { } standby }
+        && input.IsResponsive(standby)
+            ? StepResult.Wait($"saving {task.Command} on {NameOf(input, standby)}") with
+            {
+                Job = job with { Subjects = [SubjectOf(task.Command)], Work = task with { Node = standby } },
+            }
+            : Repeat(job.With(FailedOnStandby, task.Command), job.Message);
+
+    /// <summary>Starts the current item again, on the node that the job's fields select.</summary>
+    private static StepResult Repeat(Job job, string message) => StepResult.Wait(message) with { Job = job with { Work = null } };
 
     /// <summary>
     /// Checks that the backup repository is in a location that the component's 'stays_in' setting allows. The location is known
@@ -376,7 +416,16 @@ public static class BackupJob
                     Saved = UserOf(name) is null ? [name] : [],
                     SavedDataMs = job.Get(BeganMs),
                 },
+                { Code: WorkResult.LeftToStandby } => Repeat(job.With(LeftToStandby, name), job.Message),
+                { State: WorkState.Failed or WorkState.Lost } result when IsLeftToStandby(job, name) => Repeat(
+                    job.With(FailedOnStandby, name),
+                    $"saving the live data of {name}, because its standby was not saved: {result.Detail}"
+                ),
                 { State: WorkState.Failed or WorkState.Lost } result => Skip(job, at, name, result.Detail),
+                _ when IsLeftToStandby(job, name) && IsDeadOrRemoved(input, work.Node) => Repeat(
+                    job.With(FailedOnStandby, name),
+                    job.Message
+                ),
                 _ when IsDeadOrRemoved(input, work.Node) => AwaitNode(job, input, at, name, NameOf(input, work.Node)),
                 _ => StepResult.Wait($"saving {DisplayName(name)} on {NameOf(input, work.Node)}") with
                 {

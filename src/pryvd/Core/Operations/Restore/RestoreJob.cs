@@ -611,6 +611,26 @@ public static class RestoreJob
             : result;
     }
 
+    /// <summary>
+    /// Returns the restore that has replaced the data of a follower's primary, if it ended before it reset that follower. While the
+    /// primary's node is down, the followers have the only data that can take over.
+    /// </summary>
+    internal static Job? FindUnfinishedReset(ClusterState state, InstanceId follower)
+    {
+        var subject = JobRules.SubjectOf(follower);
+        var job = state.Jobs.Values.LastOrDefault(job =>
+            job.Kind == Name && job.Subjects.Contains(subject) && job.Get(Swapped) && !IsUndone(job)
+        );
+        return
+            job is { IsOpen: false }
+            && FollowersToReset(job).Contains(subject)
+            && state.Running.Assignments.PrimaryOf(follower) is { } primary
+            && !FollowersToReset(job).Contains(JobRules.SubjectOf(primary.Instance))
+            && !JobPreemption.IsNodeDown(state, primary.Node)
+            ? job
+            : null;
+    }
+
     private static IEnumerable<string> FollowersToReset(Job job) => job.Subjects.Skip((int)(job.Get(Emptied) ?? 1));
 
     private static string NameOf(Job job) =>

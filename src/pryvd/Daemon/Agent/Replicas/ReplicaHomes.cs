@@ -9,20 +9,49 @@ using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
 using Pryvd.Model.Projects;
+using Pryvd.Operations;
 
 namespace Pryvd.Agent.Replicas;
 
-/// <summary>Prepares the data folder of a separate part before it starts. Each step can be repeated after a crash.</summary>
+/// <summary>Prepares the data folder of a replica before it starts. Each step can be repeated after a crash.</summary>
 internal sealed class ReplicaHomes(AgentContext context)
 {
     private const int MaxReportBytes = 1_024;
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan StopTimeout = TimeSpan.FromMinutes(1);
+    private static readonly Lock ResetLock = new();
 
     private AgentPaths Paths => context.Self.Paths;
 
     private ClusterState State => context.Session.Store.Read().State;
+
+    private RetentionTerms ReplacedTerms => new(CopyReason.Replaced, context.Session.Time.NowMs + CopyPolicy.DefaultRetentionMs);
+
+    /// <summary>Empties a follower that a cancelled restore has left with newer data than its primary.</summary>
+    /// <exception cref="IOException">The follower must not start.</exception>
+    public async Task FinishResetAsync(Assignment replica, CancellationToken cancel)
+    {
+        if (
+            replica.Role != InstanceRole.Follower
+            || RestoreJob.FindUnfinishedReset(State, replica.Instance) is not { } job
+            || (await context.Driver.ListAsync(cancel)).Any(run => run.Instance.Parent == replica.Instance && run.End is null)
+        )
+        {
+            return;
+        }
+
+        // The parts of an instance are prepared at the same time.
+        lock (ResetLock)
+        {
+            var home = Paths.Home(replica.Instance);
+            if (HomeMarker.Read(home)?.Lineage.ToUnixTimeMilliseconds() < job.StartedMs)
+            {
+                SetAside(replica, ReplacedTerms);
+                UserAccount.ChownToComponentUser(home, replica.Spec);
+            }
+        }
+    }
 
     /// <exception cref="IOException">The replica must not start yet.</exception>
     public async Task PrepareAsync(Assignment replica, CancellationToken cancel)
@@ -135,19 +164,24 @@ internal sealed class ReplicaHomes(AgentContext context)
             throw new IOException("the data must be copied again, which waits until the primary is healthy without this replica");
         }
 
-        // The exchange leaves a valid data folder in place at every moment.
+        // The retention policy gives data that was left behind its expiry.
+        var terms = FileStat.FromPath($"{home}/{ReplicaFolders.UniqueCommits}") is null
+            ? ReplacedTerms
+            : new RetentionTerms(CopyReason.LeftBehind, ExpiresMs: null);
+        SetAside(follower, terms);
+    }
+
+    /// <summary>The exchange leaves a valid data folder in place at every moment.</summary>
+    private void SetAside(Assignment follower, RetentionTerms terms)
+    {
+        var home = Paths.Home(follower.Instance);
         var retired = Enumerable
             .Range(1, int.MaxValue)
             .Select(number => $"{home}{AgentPaths.RetiredSuffix}{number}")
             .First(path => !Path.Exists(path));
-        var now = context.Session.Time.Now;
-
-        // The retention policy gives data that was left behind its expiry.
-        var terms = FileStat.FromPath($"{home}/{ReplicaFolders.UniqueCommits}") is null
-            ? new RetentionTerms(CopyReason.Replaced, now.ToUnixTimeMilliseconds() + CopyPolicy.DefaultRetentionMs)
-            : new RetentionTerms(CopyReason.LeftBehind, ExpiresMs: null);
+        MountTable.RequireNoMount(home);
         Subvolumes.CreateFolder(retired);
-        HomeMarker.Write(retired, context.Session.ClusterId, follower, now);
+        HomeMarker.Write(retired, context.Session.ClusterId, follower, context.Session.Time.Now);
         CopyStore.Exchange(home, retired);
         CopyStore.SetTerms(retired, terms);
     }

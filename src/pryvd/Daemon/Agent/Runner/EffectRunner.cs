@@ -407,7 +407,7 @@ internal sealed class EffectRunner : IAsyncDisposable
     private async Task PrepareFolderAsync(Assignment assignment)
     {
         using var storage = await _context.Storage.UseForStartAsync(assignment.Instance, _stop);
-        var result = CreateFolder(assignment);
+        var result = await FinishResetAsync(assignment) ?? CreateFolder(assignment);
         if (result is AgentEvent.FolderCreated created && assignment.Parent is { Spec.Kind: MemberKind.Database } replica)
         {
             try
@@ -427,6 +427,21 @@ internal sealed class EffectRunner : IAsyncDisposable
         }
 
         await _post(result);
+    }
+
+    /// <returns>Null unless the instance must not start.</returns>
+    private async Task<AgentEvent?> FinishResetAsync(Assignment assignment)
+    {
+        try
+        {
+            await new ReplicaHomes(_context).FinishResetAsync(assignment.Parent ?? assignment, _stop);
+            return null;
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or DriverException)
+        {
+            var reason = $"its data is from before a restore, and was not set aside: {failure.Message}";
+            return new AgentEvent.FolderFailed(assignment.Instance, assignment.Generation, reason, false);
+        }
     }
 
     /// <summary>An instance must start even if the disk of the logs is full.</summary>

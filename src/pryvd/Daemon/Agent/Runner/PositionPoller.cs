@@ -1,6 +1,9 @@
+using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Globalization;
+using Microsoft.Extensions.Logging;
 using Pryvd.Agent.Core;
+using Pryvd.Agent.Mirroring;
 using Pryvd.Hosting;
 using Pryvd.Model;
 using Pryvd.Model.Components;
@@ -27,6 +30,11 @@ internal sealed class PositionPoller(AgentContext context, Func<AgentEvent, Valu
     };
 
     private static readonly Dictionary<string, string> Stopped = new(StringComparer.Ordinal) { [InstanceVariables.Running] = "" };
+
+    /// <summary>The followers whose old disk has been logged.</summary>
+    private readonly ConcurrentDictionary<InstanceId, long> _behindWitnesses = new();
+
+    private PositionWitnesses Witnesses => context.StandbyManager.Context.Witnesses;
 
     public async Task RunAsync(CancellationToken cancel)
     {
@@ -130,6 +138,27 @@ internal sealed class PositionPoller(AgentContext context, Func<AgentEvent, Valu
         }
     }
 
+    /// <summary>Identifies the time for which a follower counts as having the acknowledged commits. Its position only grows meanwhile.</summary>
+    private static long? WitnessedStreamOf(ClusterState state, Assignment copy) =>
+        copy is { Role: InstanceRole.Follower, InSync: true, Spec.IsSynchronous: true }
+        && state.Running.Assignments.PrimaryOf(copy.Instance) is { } primary
+            ? primary.Quorum.Term ^ copy.SyncMs
+            : null;
+
+    /// <summary>A follower without a position takes over only if an operator accepts the loss.</summary>
+    private long? ReportOldDisk(Assignment copy)
+    {
+        if (_behindWitnesses.TryAdd(copy.Instance, copy.SyncMs))
+        {
+            context.Session.Context.Logger.LogWarning(
+                "{Instance} lacks commits that it has had, so it does not take over. Its disk may be an older image.",
+                copy.Instance
+            );
+        }
+
+        return null;
+    }
+
     private static string LagTaskOf(InstanceId instance) => $"replay of {instance}";
 
     private async Task<long?> ReadAsync(ClusterState state, Assignment copy, long applied, CancellationToken cancel)
@@ -154,6 +183,17 @@ internal sealed class PositionPoller(AgentContext context, Func<AgentEvent, Valu
             if (!isAwaited && value is { } received && words is [_, var second] && ParsePosition(second) is { } replayed)
             {
                 ObserveReplay(copy, received, replayed);
+
+                // The received part can end within a record, which a restart drops.
+                if (WitnessedStreamOf(state, copy) is { } noted)
+                {
+                    Witnesses.Note(copy.Instance, noted, replayed);
+                }
+            }
+
+            if (isAwaited && value is { } own && WitnessedStreamOf(state, copy) is { } stream)
+            {
+                value = await Witnesses.AskAsync(copy.Instance, stream, own, cancel) > own ? ReportOldDisk(copy) : own;
             }
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)

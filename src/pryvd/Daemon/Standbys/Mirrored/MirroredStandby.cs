@@ -28,8 +28,12 @@ internal sealed class MirroredStandby(StandbyContext context, InstanceId instanc
     private static readonly TimeSpan CatchUpTimeout = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
 
+    /// <summary>An image of the project's disk is recognized as old only if a confirmation has followed it.</summary>
+    private const long BusyConfirmIntervalMs = 2_000;
+
     private readonly StandbyFolder _folder = new(context.Paths.Standby(instance));
     private long _confirmedMs;
+    private long _confirmedPosition;
     private StandbyStatus? _status;
 
     /// <summary>The scrub as of the last round, or null if a step has used it since.</summary>
@@ -167,7 +171,7 @@ internal sealed class MirroredStandby(StandbyContext context, InstanceId instanc
     {
         var stream = status.Stream != 0 ? status.Stream : status.SetAsideStream;
         var needsWitness = status.IsUnverified && stream != 0;
-        var known = needsWitness ? await context.Witnesses.AskAsync(instance, stream, cancel) : status.Position;
+        var known = needsWitness ? await context.Witnesses.AskAsync(instance, stream, status.Position, cancel) : status.Position;
         var promotion = Promotion.Check(timeMs, status.IsComplete ? stream : 0, status.Position, known);
         return status.Stream != 0
             ? promotion with
@@ -244,7 +248,10 @@ internal sealed class MirroredStandby(StandbyContext context, InstanceId instanc
     {
         var reply = await context.Receiver.OpenAsync(instance, cancel);
         var status = reply.Status!;
-        var failure = status.IsConnected && !round.Confirms ? null : await IntroduceAsync(state, assignment, reply, cancel);
+        var hasNewWrites = status.Durable != _confirmedPosition && context.NowMs - _confirmedMs >= BusyConfirmIntervalMs;
+        var confirms = round.Confirms || (hasNewWrites && status.IsConnected);
+        _confirmedPosition = confirms ? status.Durable : _confirmedPosition;
+        var failure = status.IsConnected && !confirms ? null : await IntroduceAsync(state, assignment, reply, cancel);
         if (failure is null && !round.MayBypassLink)
         {
             status = await WaitAsync(status, found => found.IsConnected, ConnectTimeout, cancel);
@@ -253,7 +260,7 @@ internal sealed class MirroredStandby(StandbyContext context, InstanceId instanc
         status = await WaitAsync(status, found => found.TimeMs >= neededMs || !found.IsConnected, CatchUpTimeout, cancel);
         var isNew =
             (status.IsComplete, status.StandbyId, status.Stream) != (_status?.IsComplete, _status?.StandbyId, _status?.Stream);
-        if (round.Confirms || isNew || neededMs > 0)
+        if (confirms || isNew || neededMs > 0)
         {
             MirrorReceiver.Record(_folder, status, isInSync: false, _confirmedMs);
         }

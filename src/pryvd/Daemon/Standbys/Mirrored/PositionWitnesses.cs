@@ -9,8 +9,8 @@ using Pryvd.Sessions;
 namespace Pryvd.Agent.Mirroring;
 
 /// <summary>
-/// Has other nodes remember how far this node's mirrored standbys have flushed their streams. If this machine returns with an
-/// older disk while the senders are gone, only those nodes can tell.
+/// Has other nodes remember how far this node's mirrored standbys and synchronous followers have flushed their streams. If this
+/// machine returns with an older disk while the senders are gone, only those nodes can tell.
 /// </summary>
 internal sealed class PositionWitnesses(ClusterSession session)
 {
@@ -19,7 +19,7 @@ internal sealed class PositionWitnesses(ClusterSession session)
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(1);
 
-    /// <summary>A witness forgets the positions when its daemon restarts.</summary>
+    /// <summary>A witness may have been away.</summary>
     private static readonly TimeSpan RepeatInterval = TimeSpan.FromSeconds(30);
 
     private readonly ConcurrentDictionary<InstanceId, (long Stream, long Position)> _unsent = new();
@@ -40,10 +40,12 @@ internal sealed class PositionWitnesses(ClusterSession session)
     public void Forget(InstanceId instance) => _noted.TryRemove(instance, out _);
 
     /// <summary>Returns the highest position that a witness remembers, or null if none knows the stream.</summary>
-    public async Task<long?> AskAsync(InstanceId instance, long stream, CancellationToken cancel) =>
+    /// <param name="own">The position on this disk. A witness that has restarted can disprove it, but not confirm it.</param>
+    public async Task<long?> AskAsync(InstanceId instance, long stream, long own, CancellationToken cancel) =>
         (await CallAllAsync(new StandbyPositions(), cancel))
             .SelectMany(reply => reply.Positions)
             .Where(known => known.Instance == $"{instance}" && known.Stream == stream)
+            .Where(known => !known.IsFromDisk || known.Position > own)
             .Max(known => (long?)known.Position);
 
     private async Task PublishAsync(CancellationToken cancel)

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Pryvd.Hosting;
 using Pryvd.Snapshots;
 
@@ -13,6 +14,9 @@ internal sealed class SnapshotBackup(BackupWriter writer, BackupTaskSpec task, s
 {
     private const int MaxAttempts = 3;
     private const long MaxSpareBytes = 2L << 30;
+
+    /// <summary>The duration of the last pause, if it followed one that was too short.</summary>
+    private TimeSpan? _longPause;
 
     /// <returns>A summary of the backup, or the reason why no snapshot could be taken and nothing was stored.</returns>
     /// <exception cref="ResticException">The repository did not accept the backup.</exception>
@@ -135,17 +139,16 @@ internal sealed class SnapshotBackup(BackupWriter writer, BackupTaskSpec task, s
                 SavedIdentities = before?.Files ?? new HashSet<ulong>(),
                 MinFreeBytes = minFreeBytes,
             };
-            if (await tree.TakeAsync(hooks.PauseLimits, hooks.FreezeAsync, freeSpace.Token) is { } why)
+            if (await tree.TakeAsync(hooks.PauseLimits, FreezeAsync, freeSpace.Token) is { } why)
             {
                 return (null, why);
             }
 
             (files, var hasReusedIdentity) = tree.Identities();
             var parent = hasReusedIdentity ? null : before?.Copy;
-            saved = await writer.RunAsync(task, copy, parent, freeSpace.Token);
-            if (tree.HasModifiedLink())
+            saved = await writer.TryRunAsync(task, copy, parent, tree.HasModifiedLink, freeSpace.Token);
+            if (saved is null)
             {
-                await writer.DiscardAsync(saved.Copy);
                 return null;
             }
         }
@@ -164,6 +167,15 @@ internal sealed class SnapshotBackup(BackupWriter writer, BackupTaskSpec task, s
             // record, the next backup merely reads more files.
         }
 
-        return (saved.Summary, "");
+        var pause = _longPause is { } took ? $", after a long pause of {took.TotalSeconds:0.#} s" : "";
+        return (saved.Summary + pause, "");
+    }
+
+    private async Task<string?> FreezeAsync(TimeSpan limit, Func<CancellationToken, Task> work, CancellationToken cancel)
+    {
+        var started = Stopwatch.GetTimestamp();
+        var why = await hooks.FreezeAsync(limit, work, cancel);
+        _longPause = limit > hooks.PauseLimits[0] ? Stopwatch.GetElapsedTime(started) : null;
+        return why;
     }
 }

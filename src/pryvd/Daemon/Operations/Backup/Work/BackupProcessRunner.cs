@@ -1,3 +1,4 @@
+using Pryvd.Agent.HostInfo;
 using Pryvd.Agent.Runner;
 using Pryvd.Backup;
 using Pryvd.Hosting;
@@ -10,6 +11,8 @@ namespace Pryvd.Operations.Work;
 /// <summary>Runs backup requests in separate processes, which get the repository's credentials in their environment.</summary>
 internal sealed class BackupProcessRunner(AgentContext context)
 {
+    private static readonly TimeSpan MaxRunTime = TimeSpan.FromDays(20);
+
     /// <summary>The signal also reaches restic, which before 0.17 removes its lock only on SIGINT.</summary>
     private readonly JobProcess _processes = new(context.Driver, context.Work, context.Self.Paths, context.Self.Name)
     {
@@ -118,17 +121,44 @@ internal sealed class BackupProcessRunner(AgentContext context)
             return JobProcess.DescribeOrThrow(exit);
         }
 
-        if (exit.ExitCode == BackupProcess.NoSpaceExitCode)
+        request.ResultCode = exit.ExitCode switch
         {
-            request.ResultCode = WorkResult.NoSpace;
-        }
-
-        if (exit.ExitCode == BackupProcess.DamagedExitCode)
-        {
-            request.ResultCode = WorkResult.DamagedRepository;
-        }
-
+            BackupProcess.NoSpaceExitCode => WorkResult.NoSpace,
+            BackupProcess.DamagedExitCode => WorkResult.DamagedRepository,
+            BackupProcess.LeftToStandbyExitCode => WorkResult.LeftToStandby,
+            _ => request.ResultCode,
+        };
         return exit.ExitCode == 0 ? lastLine : throw new WorkException(lastLine);
+    }
+
+    /// <summary>Runs a backup request in a process that ends with this daemon. A killed process leaves its lock.</summary>
+    /// <returns>A summary, or null if the files were unchanged and no backup was needed.</returns>
+    public async Task<string?> RunAttachedAsync(PreparedBackup backup, CancellationToken cancel)
+    {
+        var (command, variables) = await BuildCommandAsync(backup.Request, cancel);
+        var environment = new Dictionary<string, string>(variables, StringComparer.Ordinal)
+        {
+            ["PATH"] = HostCommand.SearchPath,
+            ["HOME"] = Environment.GetFolderPath(Environment.SpecialFolder.UserProfile),
+        };
+        if (backup.Hooks?.ToVariable() is var (name, value))
+        {
+            environment[name] = value;
+        }
+
+        var end = await new BoundedCommand(command, environment, backup.Folder)
+        {
+            Driver = context.Driver,
+            Timeout = MaxRunTime,
+            MaxOutput = 1 << 20,
+            IncludesStderr = true,
+        }.RunAsync(cancel);
+        return end.ExitCode switch
+        {
+            0 => end.LastLine,
+            BackupProcess.UnchangedExitCode => null,
+            _ => throw new WorkException(end.LastLine.Length > 0 ? end.LastLine : "its process was killed"),
+        };
     }
 
     /// <summary>Returns the command and environment that run a backup request.</summary>

@@ -22,6 +22,7 @@ internal sealed class BackupWork(AgentContext context, BackupProcessRunner runne
 
     private readonly WriteFreezer _writes = new(context.Self.Paths, context.Hooks, context.Driver);
     private readonly BackupHookCopies _copies = new(context.Self.Paths, context.Hooks, context.Driver);
+    private readonly StandbyBackup _standbys = new(context, runner);
 
     public IEnumerable<WorkKind> Kinds => [runner.KindOf(JobWork.Save, SaveAsync), runner.KindOf(JobWork.Prune, PruneAsync)];
 
@@ -87,12 +88,17 @@ internal sealed class BackupWork(AgentContext context, BackupProcessRunner runne
 
     private async Task<string> SaveAsync(WorkRequest request, CancellationToken cancel)
     {
+        if (_standbys.Find(request.Work.Command) is { } mirrored)
+        {
+            return await _standbys.SaveAsync(request.Job, mirrored, cancel);
+        }
+
         var saving = runner.RunAsync(
             request,
             stop =>
                 request.Work.Command == StoredBackup.ClusterSubject
                     ? SaveStateAsync(request.Job, stop)
-                    : SaveInstanceAsync(request.Job.Id, runner.RequireLocalAssignment(request.Work.Command), stop),
+                    : SaveInstanceAsync(request.Job, runner.RequireLocalAssignment(request.Work.Command), stop),
             cancel
         );
 
@@ -138,7 +144,7 @@ internal sealed class BackupWork(AgentContext context, BackupProcessRunner runne
         return runner.RunAsync(request, _ => Task.FromResult<PreparedBackup>(new("/", backupRequest)), cancel);
     }
 
-    private async Task<PreparedBackup> SaveInstanceAsync(long job, Assignment assignment, CancellationToken cancel)
+    private async Task<PreparedBackup> SaveInstanceAsync(Job job, Assignment assignment, CancellationToken cancel)
     {
         var home = context.Self.Paths.Home(assignment.Instance);
         if (HomeFolders.FindDataError(assignment, home) is { } lost)
@@ -146,13 +152,9 @@ internal sealed class BackupWork(AgentContext context, BackupProcessRunner runne
             throw new WorkException($"{assignment.Instance} has no data on {context.Self.Name}: {lost.TrimEnd('.')}");
         }
 
-        if (RepositoryFolder.FindError(context.Session.Store.Read().State, context.Self.Name, home) is { } inside)
-        {
-            throw new WorkException(inside);
-        }
-
+        await RepositoryFolder.RequireOutsideAsync(context, runner, home, cancel);
         var backupRequest = runner.CreateSaveRequest(assignment);
-        if (await _copies.PrepareAsync(job, assignment, cancel) is { } copy)
+        if (await _copies.PrepareAsync(job.Id, assignment, cancel) is { } copy)
         {
             if (BackupJob.ArchivesLog(context.Session.Store.Read().State, assignment))
             {
@@ -170,10 +172,12 @@ internal sealed class BackupWork(AgentContext context, BackupProcessRunner runne
         var runs = await context.Driver.ListAsync(cancel);
         backupRequest = backupRequest with
         {
-            Beside = context.Self.Paths.Staging(assignment.Instance, job),
+            Beside = context.Self.Paths.Staging(assignment.Instance, job.Id),
             Before = context.Self.Paths.LastBackupInfo(assignment.Instance),
             IsWritten = hooks.Before is null,
             IsStopped = hooks.Before is null && !runs.Any(run => run.Instance.Parent == assignment.Instance && run.End is null),
+            MayLeaveToStandby =
+                BackupJob.MayLeaveToStandby(context.Session.Store.Read().State, job, assignment) && MountTable.Read().IsMirror(home),
         };
         return new PreparedBackup(home, backupRequest) { Hooks = hooks with { AllowsLongPause = true } };
     }

@@ -3,7 +3,6 @@ using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Pryvd.Agent.Data;
 using Pryvd.Agent.Drivers;
-using Pryvd.Agent.HostInfo;
 using Pryvd.Agent.Runner;
 using Pryvd.Backup;
 using Pryvd.Hosting;
@@ -21,7 +20,6 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
 
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan WatchInterval = TimeSpan.FromMilliseconds(100);
-    private static readonly TimeSpan MaxRunTime = TimeSpan.FromDays(20);
     private static readonly TimeSpan MaxSyncDelay = TimeSpan.FromMinutes(1);
 
     /// <summary>A standby is often away only for a reboot, and the first backup of the live data reads all of it.</summary>
@@ -72,6 +70,7 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
             .Where(item =>
                 IsDue(item.Key, item.Value) && own.TryGetValue(item.Key, out var assignment) && IsReady(state, assignment)
             )
+            .Where(item => JobRules.OpenJobOn(state, item.Key)?.Work?.Node != self)
             .OrderBy(item => item.Value.BeganAt)
             .Take(MaxParallel - _series.Values.Count(series => !series.Work.IsCompleted));
         foreach (var (instance, series) in due.ToList())
@@ -346,33 +345,8 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
     }
 
     /// <returns>False if the files were unchanged, and no backup was needed.</returns>
-    private async Task<bool> RunProcessAsync(PreparedBackup backup, CancellationToken cancel)
-    {
-        var (command, variables) = await runner.BuildCommandAsync(backup.Request, cancel);
-        var environment = new Dictionary<string, string>(variables, StringComparer.Ordinal)
-        {
-            ["PATH"] = HostCommand.SearchPath,
-            ["HOME"] = Environment.GetFolderPath(Environment.SpecialFolder.UserProfile),
-        };
-        if (backup.Hooks?.ToVariable() is var (name, value))
-        {
-            environment[name] = value;
-        }
-
-        var end = await new BoundedCommand(command, environment, backup.Folder)
-        {
-            Driver = context.Driver,
-            Timeout = MaxRunTime,
-            MaxOutput = 1 << 20,
-            IncludesStderr = true,
-        }.RunAsync(cancel);
-        return end.ExitCode switch
-        {
-            0 => true,
-            BackupProcess.UnchangedExitCode => false,
-            _ => throw new WorkException(end.LastLine.Length > 0 ? end.LastLine : "its process was killed"),
-        };
-    }
+    private async Task<bool> RunProcessAsync(PreparedBackup backup, CancellationToken cancel) =>
+        await runner.RunAttachedAsync(backup, cancel) is not null;
 
     /// <summary>The backups of one instance. Times are timestamps of <see cref="Stopwatch"/>.</summary>
     private sealed class Series

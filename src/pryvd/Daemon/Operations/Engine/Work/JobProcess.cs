@@ -19,6 +19,10 @@ internal sealed class JobProcess(IDriver driver, WorkJournal memory, AgentPaths 
     private static readonly LogPolicy Logs = new(8 << 20, 2);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
 
+    /// <summary>Many processes end within seconds, and a command waits for several in a row.</summary>
+    private static readonly TimeSpan EarlyPollInterval = TimeSpan.FromMilliseconds(30);
+    private static readonly TimeSpan EarlyPhase = TimeSpan.FromSeconds(3);
+
     /// <summary>
     /// How long to keep retrying when pryvd's supervisor (the guard process) does not respond or cannot start the job's process.
     /// </summary>
@@ -41,7 +45,9 @@ internal sealed class JobProcess(IDriver driver, WorkJournal memory, AgentPaths 
     )
     {
         var (instance, number) = (JobWork.RunOf(request.Job.Id), request.Work.AssignedAt);
-        for (var failedAt = 0L; ; await Task.Delay(PollInterval, TimeProvider.System, request.Shutdown))
+        var startedAt = Stopwatch.GetTimestamp();
+        TimeSpan NextDelay() => Stopwatch.GetElapsedTime(startedAt) < EarlyPhase ? EarlyPollInterval : PollInterval;
+        for (var failedAt = 0L; ; await Task.Delay(NextDelay(), TimeProvider.System, request.Shutdown))
         {
             try
             {

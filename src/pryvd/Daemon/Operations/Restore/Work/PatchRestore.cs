@@ -5,7 +5,6 @@ using Pryv.Internal.V1;
 using Pryvd.Agent.Data;
 using Pryvd.Agent.Mirroring;
 using Pryvd.Agent.Runner;
-using Pryvd.Commands;
 using Pryvd.Hosting;
 using Pryvd.Mirror.Views;
 using Pryvd.Model;
@@ -91,12 +90,35 @@ internal sealed partial class PatchRestore(AgentContext context, Job job, Assign
             plan = plan with { Previous = await KeepPresentAsync(SyncTimeout, cancel), ReplacedAt = marker.ReplacedAt };
             RecordFile.Write(PlanPath, plan, PlanFormat.Default.PatchPlan);
             new PendingThaws(context.Self.Paths).Write(assignment.Instance);
-            await FetchPatchAsync(plan, cancel);
-            await ApplyAsync(marker, point => MirroredHistory.WritePlaceholder(Home, point, UndoPlaceholder), cancel);
+            if (await FetchPatchAsync(plan, cancel))
+            {
+                plan = plan with { HasDamage = true };
+                RecordFile.Write(PlanPath, plan, PlanFormat.Default.PatchPlan);
+            }
+
+            await ApplyAsync(marker, KeepOwnPoint, cancel);
         }
 
         return plan.Previous!;
+
+        void KeepOwnPoint(long point)
+        {
+            MirroredHistory.WritePlaceholder(Home, point, UndoPlaceholder);
+
+            // The standby's disk may be the bad one, so the blocks that it replaces must outlast the job.
+            if (plan.HasDamage)
+            {
+                KeepReplaced(point);
+            }
+        }
     }
+
+    /// <summary>Returns a notice if <see cref="PutAsync"/> has found damage, and otherwise an empty text.</summary>
+    public string DescribeDamage() =>
+        IsPlanned && Plan.HasDamage
+            ? $"Blocks differed between {context.Self.Name} and the standby, whose content was used. Check both disks. "
+                + $"'pryvd data list {assignment.Instance}' shows the previous data of each node as 'replaced'"
+            : "";
 
     /// <summary>Returns to the previous data.</summary>
     /// <returns>The id of the copy with the data that the instance has used meanwhile, or null if nothing had been changed.</returns>
@@ -121,7 +143,7 @@ internal sealed partial class PatchRestore(AgentContext context, Job job, Assign
 
         var tried = await KeepPresentAsync(CatchUpTimeout, cancel);
         var (_, _, marker) = await DescribeAsync(Standby, plan.Previous!, cancel);
-        await ReceivePatchAsync(Standby, new PatchRange { WantedCopy = plan.Previous, PresentCopy = tried }, hashes: [], cancel);
+        await ReceivePatchAsync(Standby, new PatchRange { WantedCopy = plan.Previous, PresentCopy = tried }, damage: [], cancel);
         await ApplyAsync(marker with { IsReturned = true }, keepPresent: null, cancel);
         return tried;
     }
@@ -170,24 +192,29 @@ internal sealed partial class PatchRestore(AgentContext context, Job job, Assign
         return plan.ReplacedAt is not null && HomeMarker.Read(Home)?.ReplacedAt == plan.ReplacedAt;
     }
 
-    /// <summary>The data folder may have damage that the standby lacks, so the standby compares its hashes.</summary>
-    private async Task FetchPatchAsync(PatchPlan plan, CancellationToken cancel)
+    /// <returns>Whether the data folder differs from the standby. The patch then replaces those blocks too.</returns>
+    private async Task<bool> FetchPatchAsync(PatchPlan plan, CancellationToken cancel)
     {
         var source = new NodeId(plan.Node);
         var isStandby = source != context.Self.Node;
-        using var hashes = new MemoryStream();
-        var hasHashes =
-            isStandby
-            && CommandVersions.FindNodeBehind(State, FeatureVersions.PatchHashes) is null
-            && await TryRunAsync(hashes, cancel, PatchProgram.Hash, Home);
         var range = new PatchRange { WantedCopy = plan.Copy, PresentCopy = isStandby ? plan.Previous : "" };
-        await ReceivePatchAsync(source, range, hasHashes ? hashes.ToArray() : [], cancel);
+        await ReceivePatchAsync(source, range, damage: [], cancel);
+        using var output = new MemoryStream();
+        var isChecked = isStandby && await TryRunAsync(output, cancel, PatchProgram.Check, Home, PatchPath);
+        var damage = output.ToArray();
+        if (!isChecked || damage.Length == 0)
+        {
+            return false;
+        }
+
+        await ReceivePatchAsync(source, range, damage, cancel);
+        return true;
     }
 
-    private async Task ReceivePatchAsync(NodeId source, PatchRange range, byte[] hashes, CancellationToken cancel)
+    private async Task ReceivePatchAsync(NodeId source, PatchRange range, byte[] damage, CancellationToken cancel)
     {
         var reader = ReaderOf(source, range);
-        var end = await reader.ReadAsync(PatchSource.Stream.Name, () => File.Create(PatchPath), SyncTimeout, cancel, hashes);
+        var end = await reader.ReadAsync(PatchSource.Stream.Name, () => File.Create(PatchPath), SyncTimeout, cancel, damage);
         if (end.ExitCode != 0)
         {
             throw new WorkException($"the history on {reader.Name} cannot be read: {end.LastWords}");

@@ -17,7 +17,7 @@ namespace Pryvd.Operations.Work;
 /// </summary>
 internal sealed class PatchSource(AgentContext context, Model.Jobs.Job job, Assignment assignment)
 {
-    /// <summary>Sends the patch from the present data to the wanted copy. Its input may have the hashes of the data folder.</summary>
+    /// <summary>Sends the patch from the present data to the wanted copy. Its input may name damaged blocks of the data folder.</summary>
     public static readonly StreamKind Stream = new("patch-send", (request, cancel) =>
         Task.Run(() => For(request).Send(request.Opening.Patch ?? DataCallText.ReadPatch(request.Opening)), cancel)
     );
@@ -26,7 +26,7 @@ internal sealed class PatchSource(AgentContext context, Model.Jobs.Job job, Assi
 
     public BoundedCommand Send(PatchRange range) =>
         range.PresentCopy.Length > 0
-            ? Compare(PatchProgram.Write, Find(range.WantedCopy), Find(range.PresentCopy), PatchProgram.HashesOption)
+            ? Compare(PatchProgram.Write, Find(range.WantedCopy), Find(range.PresentCopy), PatchProgram.DamageOption)
             : Compare(PatchProgram.Write, Find(range.WantedCopy), later: null);
 
     public async Task<DataReply> AnswerAsync(DataCall call, CancellationToken cancel)

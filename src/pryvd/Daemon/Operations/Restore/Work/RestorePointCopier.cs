@@ -49,7 +49,7 @@ internal sealed class RestorePointCopier(AgentContext context, InstanceId instan
     {
         var (standbys, time) = (context.StandbyManager, context.Session.Time);
         var isStandby = assignment.Standby == context.Self.Node;
-        if (isStandby && CopyPolicy.HistoryMs(state) > 0 && standbys.HasHistory(instance))
+        if (isStandby && CopyPolicy.HistoryMs(state) > 0 && (standbys.HasHistory(instance) || assignment.History.Sync.InSync))
         {
             var snapshot = await standbys.KeepPointAsync(instance, await SyncAsync(), cancel)
                 ?? throw Errors.Conflict("no snapshot could be taken; check the free space there");
@@ -64,6 +64,10 @@ internal sealed class RestorePointCopier(AgentContext context, InstanceId instan
             var sinceMs = isStandby ? await SyncAsync() : time.NowMs;
             context.Backups.Request(instance, sinceMs);
             await UntilAsync(() => !context.Backups.IsRequested(instance));
+        }
+        else if (BackupNodeOf(state, assignment) is null && Standbys.IsContinuous(assignment.Spec) && CopyPolicy.HistoryMs(state) > 0)
+        {
+            throw Errors.Conflict("the standby has no history");
         }
     }
 

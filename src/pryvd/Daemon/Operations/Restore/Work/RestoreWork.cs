@@ -35,11 +35,7 @@ internal sealed class RestoreWork(AgentContext context, BackupProcessRunner back
         }
 
         var home = context.Self.Paths.Home(assignment.Instance);
-        if (RepositoryFolder.FindError(context.Session.Store.Read().State, context.Self.Name, home) is { } inside)
-        {
-            throw new WorkException(inside);
-        }
-
+        await RepositoryFolder.RequireOutsideAsync(context, backupRunner, home, cancel);
         var folder = context.Self.Paths.Staging(assignment.Instance, request.Job.Id);
         var origin = CloneJob.OriginOf(request.Job, assignment.Instance);
         var prepared = new PreparedBackup(
@@ -245,6 +241,8 @@ internal sealed class RestoreWork(AgentContext context, BackupProcessRunner back
                                 : _removedUsers
                                     .Check(assignment, HomeMarker.Read(context.Self.Paths.Home(assignment.Instance)))
                                     .Notice;
+                        var damage = new PatchRestore(context, request.Job, assignment).DescribeDamage();
+                        notice = string.Join(". ", new[] { damage, notice }.Where(text => text.Length > 0));
                         return RestoreTaskText.WriteResult(request.Work, request.ResultCopy, notice);
                 }
 
