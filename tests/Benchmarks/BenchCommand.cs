@@ -60,6 +60,11 @@ internal static class BenchCommand
             )
         );
         root.Add(
+            PryvdOnlyCommand("balance", "How long the plan of a rebalance takes at 1,000 nodes.", (_, output, _) =>
+                Planning.BalanceBench.Run(output)
+            )
+        );
+        root.Add(
             PryvdOnlyCommand("state", "The cost of a write to the replicated state of one node.", (options, output, _) =>
                 new StateBench(options, output).RunAsync()
             )

@@ -43,6 +43,7 @@ SCENARIOS = [
     Scenario("protection", PROTECTION, f"{PROTECTION} daemon_hangs machine_is_lost"),
     Scenario("protection-Speed", PROTECTION, checks_time_limits=True),
     Scenario("mirror-cluster", MIRROR, f"{MIRROR} standby_dies roles_are_swapped sender_crashes backup all_machines_reboot"),
+    Scenario("mirror-balance", "tests/mirror/balance.py", "PROJECTS=6 SPREAD_AFTER=10s tests/mirror/balance.py"),
     Scenario("mirror-contract", "tests/mirror/contract.py", "tests/mirror/contract.py keeps_points_that_can_be_opened_and_restored takes_over"),
     Scenario("mirror-restores", "tests/mirror/restores.py", "tests/mirror/restores.py undoes_a_restore_that_does_not_start fails_over_to_the_old_data"),
     with_steps("mirror-visitors", MIRROR, "failover_is_reported outdated_proxy"),

@@ -317,6 +317,7 @@ internal static class CommandTree
             NodeMaintenance.Create(globals),
             NodeRestore.Create(globals),
             NodeRoll.Create(globals),
+            NodeRebalance.Create(globals),
             NodePlan.Create(globals),
             NodeTag.Create(globals),
             globals.HasDaemon ? NodeUseBtrfs.Create(globals) : Verb.LinuxOnly("use-btrfs"),

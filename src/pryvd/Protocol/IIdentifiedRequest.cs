@@ -92,6 +92,8 @@ namespace Pryv.V1
 
     public sealed partial class StartDrillRequest : IStartingRequest;
 
+    public sealed partial class StartRebalanceRequest : IStartingRequest;
+
     public sealed partial class SwitchOverRequest : IStartingRequest;
 
     public sealed partial class MoveInstanceRequest : IStartingRequest;

@@ -84,7 +84,7 @@ internal static class PlannerBench
     }
 
     /// <summary>Builds an input in which all nodes have just reported and no earlier lease remains.</summary>
-    private static PlanInput Input(ClusterState state)
+    public static PlanInput Input(ClusterState state)
     {
         var now = TimeSpan.FromHours(1);
         var view = state.Nodes.Active.Aggregate(ClusterView.Create(TimeSpan.Zero), (current, node) =>

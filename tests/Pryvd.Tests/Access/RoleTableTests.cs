@@ -91,9 +91,11 @@ public sealed class RoleTableTests(TenantCluster cluster) : IClassFixture<Tenant
         Jobs/ListJobs                  | view          |
         Jobs/MoveInstance              | admin         | 'instance':'$C/0','to':'n9'
         Jobs/PlanKeyRotation           | cluster admin |
+        Jobs/PlanRebalance             | cluster view  |
         Jobs/RollNodes                 | cluster admin | 'requestId':'!'
         Jobs/RotateKeys                | cluster admin | 'requestId':'!'
         Jobs/StartDrill                | admin         | 'name':'$C','requestId':'!'
+        Jobs/StartRebalance            | cluster admin | 'requestId':'!'
         Jobs/SwitchOver                | admin         | 'instance':'$C/0'
         Jobs/WatchJob                  | view          | 'id':$JOB
         Logs/FindLogs                  | deploy        | 'subject':'$C'

@@ -52,6 +52,7 @@ public sealed class ReadAfterWriteTests : IAsyncLifetime
         Jobs/MoveInstance              | 'instance':'core/4','to':'n2' | Jobs/GetJob | 'id':$JOB,$STALE | "move"
         Jobs/SwitchOver                | 'instance':'db/0' | Jobs/GetJob | 'id':$JOB,$STALE | "switchover"
         Jobs/StartDrill                | 'name':'wiki' | Jobs/GetJob | 'id':$JOB,$STALE | failover-drill
+        Jobs/StartRebalance            | | Jobs/GetJob | 'id':$JOB,$STALE | "rebalance"
         Jobs/ApproveJob                | 'id':1 | Events/ListEvents | 'limit':1000,$STALE | job approve
         Jobs/RollNodes                 | 'run':'true','approve':true,'tags':{'color':'teal'} | Jobs/GetJob | 'id':$JOB,$STALE | "roll"
         Jobs/CancelJob                 | 'id':2 | Events/ListEvents | 'limit':1000,$STALE | job cancel

@@ -64,6 +64,7 @@ public sealed class ProjectOperationTests
         FailoverJob.Kind,
         SwitchoverJob.Kind,
         DrillJob.Kind,
+        RebalanceJob.Kind,
         UserMoveJob.Kind,
         UserRestoreJob.Kind,
         UserRestoreJob.Verification,

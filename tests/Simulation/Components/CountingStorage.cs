@@ -103,7 +103,7 @@ internal sealed class CountingStorage(ComponentRun run, SimNode node) : INodeSto
             {
                 node.Disk.Standbys[assignment.Instance] = (
                     home.Written,
-                    ComponentRun.StartMs + run.Scheduler.Now,
+                    run.NowMs,
                     0,
                     assignment.History.StandbyTerm
                 );

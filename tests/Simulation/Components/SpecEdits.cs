@@ -97,6 +97,7 @@ internal static class SpecEdits
         ["internal_networks"] = ["[shared]"],
         ["address"] = ["172.20.0.5/24"],
         ["stays_in"] = ["datacenter", "rack"],
+        ["preferred_node"] = ["n2"],
         ["update_order"] = ["start_first"],
         ["nodes"] = ["1", "2"],
         ["disposable_volumes"] = ["true"],

@@ -1,3 +1,4 @@
+using Pryvd.Agent.Data;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
@@ -6,7 +7,7 @@ using Pryvd.Operations;
 namespace Simulation.Data;
 
 /// <summary>
-/// Checks rules 1 to 6 and invariants 16, 23 and 25 of promises.md. It judges copies by the writes that they really contain, and never by markers,
+/// Checks rules 1 to 6 and invariants 16, 23, 25 and 35 of promises.md. It judges copies by the writes that they really contain, and never by markers,
 /// lineages or the catalogue.
 /// </summary>
 internal sealed class DataChecker(DataRun run)
@@ -55,6 +56,11 @@ internal sealed class DataChecker(DataRun run)
     {
         this[instance].History.Acknowledge(write);
         this[instance].LastAcknowledgedMs = Now;
+        this[instance].LastAcknowledged = write;
+        if (run.State.Running.Assignments.Find(instance) is { History.Sync.Next: not null } assignment)
+        {
+            RequireProtected(assignment, "during its handover");
+        }
     }
 
     public void OnStart(DataMachine machine, InstanceId instance, int data, int format)
@@ -198,6 +204,11 @@ internal sealed class DataChecker(DataRun run)
             {
                 CheckFailover(after.Jobs[assignment.HomeJob], previous, data);
             }
+
+            if (previous?.History.Sync.Next is { } next && assignment is { History.Sync.InSync: true } && assignment.Standby == next)
+            {
+                RequireProtected(assignment, "after its handover");
+            }
         }
 
         foreach (var model in _models.Values)
@@ -254,6 +265,17 @@ internal sealed class DataChecker(DataRun run)
                 throw Violation(6, $"{instance} runs on {home} with frozen data, and nothing thaws it");
             }
         }
+    }
+
+    private void RequireProtected(Assignment assignment, string when)
+    {
+        var model = this[assignment.Instance];
+        var tree = new StandbyFolder(run.MachineOf(assignment.Standby!.Value).Paths.Standby(assignment.Instance)).Mirrored;
+        Require(
+            model.HasLostDisk || (Directory.Exists(tree) && model.History.Contains(DataFile.Read(tree).Write, model.LastAcknowledged)),
+            35,
+            $"the standby of {assignment.Instance} lacks the acknowledged write #{model.LastAcknowledged} {when}"
+        );
     }
 
     /// <summary>Whether the instance's machine has lost data so recently that the cluster still counts on it.</summary>

@@ -89,7 +89,11 @@ internal sealed class DataMachine : INodeStorage, IDisposable
         Mirrors.CutPower();
     }
 
-    public void KillDaemon() => Work.KillDaemon();
+    public void KillDaemon()
+    {
+        Work.KillDaemon();
+        Mirrors.KillDaemon();
+    }
 
     public void Wipe() => Directory.Delete(Paths.Homes, recursive: true);
 
@@ -154,7 +158,12 @@ internal sealed class DataMachine : INodeStorage, IDisposable
         }
 
         Mirrors.Mount(order.Instance);
-        var program = new SimProgram(order, Paths.Home(order.Instance), _run.Cluster.NowMs);
+        var program = new SimProgram(order, Paths.Home(order.Instance), _run.Cluster.NowMs)
+        {
+            IsUnhealthy =
+                order.Command.Contains(ComponentRun.Unhealthy)
+                || (State.Running.Assignments.Find(order.Instance) is { } known && _run.Cluster.Updates.IsBroken(known.Spec)),
+        };
         _programs.Add(program);
         _run.Note($"{this} opens {order.Instance} with #{program.Data.Write}, format {program.Format}");
         _run.Checker.OnStart(this, order.Instance, program.Data.Write, program.Format);
@@ -182,7 +191,7 @@ internal sealed class DataMachine : INodeStorage, IDisposable
         foreach (var program in _programs.Where(program => IsHomeOf(program.Request.Instance)))
         {
             var isFlushing = Mirrors.SenderOf(program.Request.Instance)?.Flushing is not null;
-            if (!isFlushing && !program.Data.IsFrozen && !program.Request.Command.Contains(ComponentRun.Unhealthy))
+            if (!isFlushing && !program.Data.IsFrozen && !program.IsUnhealthy)
             {
                 Write(program, isAcknowledged: true);
             }
@@ -205,18 +214,17 @@ internal sealed class DataMachine : INodeStorage, IDisposable
     public List<FoundCopy> FindCopies()
     {
         var copies = new List<FoundCopy>();
-        var component = Path.Combine(Paths.Homes, DataOptions.Name);
-        if (!Directory.Exists(component))
+        if (!Directory.Exists(Paths.Homes))
         {
             return copies;
         }
 
         var options = new EnumerationOptions { RecurseSubdirectories = true, AttributesToSkip = FileAttributes.ReparsePoint };
-        foreach (var file in Directory.EnumerateFiles(component, DataFile.Name, options).Order(StringComparer.Ordinal))
+        foreach (var file in Directory.EnumerateFiles(Paths.Homes, DataFile.Name, options).Order(StringComparer.Ordinal))
         {
             var folder = Path.GetDirectoryName(file)!;
-            var name = Path.GetRelativePath(component, folder);
-            var instance = new InstanceId(DataOptions.Name, name[0] - '0');
+            var path = Path.GetRelativePath(Paths.Homes, folder).Split('/', 2);
+            var (name, instance) = (path[1], new InstanceId(path[0], path[1][0] - '0'));
             copies.Add(new FoundCopy(this, instance, name, DataFile.Read(folder).Write, IsComplete(instance, folder)));
         }
 

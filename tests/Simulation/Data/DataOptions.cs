@@ -20,6 +20,8 @@ internal sealed record DataOptions(HomePolicy Home, bool RollsDataBack, bool Fre
 
     public int LinkMbPerSecond { get; init; } = 100;
 
+    public int WriteIntervalMs { get; init; } = 400;
+
     public int CatchUpMs => 1_000 * SizeMb / LinkMbPerSecond;
 
     public static DataOptions Continuous(ulong seed)

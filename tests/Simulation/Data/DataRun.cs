@@ -16,7 +16,6 @@ internal sealed class DataRun : IDisposable
 
     private const int MachineCount = 5;
     private const int StepMs = 50;
-    private const int WriteIntervalMs = 400;
 
     /// <summary>Flushes cost nothing in a file system in memory.</summary>
     private static readonly string Parent = Directory.Exists("/dev/shm") ? "/dev/shm" : Path.GetTempPath();
@@ -166,7 +165,7 @@ internal sealed class DataRun : IDisposable
         Cluster.Advance(StepMs);
         _machines.ForEach(machine => machine.Mirrors.Tick());
         CheckCommitted();
-        if (Cluster.Scheduler.Now % WriteIntervalMs == 0)
+        if (Cluster.Scheduler.Now % Options.WriteIntervalMs == 0)
         {
             _machines.ForEach(machine => machine.AcceptWrites());
             Checker.Tick();

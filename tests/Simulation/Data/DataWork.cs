@@ -22,6 +22,8 @@ internal sealed class DataWork(DataRun run, DataMachine machine)
     private const int LastCopyTimeoutMs = 15_000;
 
     private readonly HashSet<string> _running = [];
+    private readonly HashSet<string> _reboots = [];
+    private readonly Dictionary<string, string> _codes = [];
 
     /// <summary>The results of finished work, which the daemon keeps on its disk.</summary>
     public ImmutableDictionary<string, WorkResult> Results { get; set; } = ImmutableDictionary<string, WorkResult>.Empty;
@@ -40,6 +42,7 @@ internal sealed class DataWork(DataRun run, DataMachine machine)
             Id = item.Work.Id,
             State = workState.Word(),
             Detail = result?.Detail ?? "",
+            Code = _codes.GetValueOrDefault(item.Work.Id, ""),
         };
 
     public void OnStateChanged(ClusterState state)
@@ -113,9 +116,33 @@ internal sealed class DataWork(DataRun run, DataMachine machine)
             JobWork.Save => Save(work),
             JobWork.Fetch => Fetch(job, work),
             JobWork.Put => Put(job, work),
-            JobWork.Prune => [""],
+            JobWork.Prune or JobWork.RestorePoint => [""],
+            JobWork.Reboot => Reboot(work),
+            JobWork.Inspect or JobWork.Patch or JobWork.Pull => Maintain(work),
             _ => throw new SimulationException($"The simulator does not know the work '{work.Action}'."),
         };
+
+    /// <summary>The daemon of the next boot starts this work again, and ends it.</summary>
+    private IEnumerable<string?> Reboot(JobWork work)
+    {
+        if (_reboots.Add(work.Id))
+        {
+            run.Faults.Reboot(machine, awayMs: 3_000);
+            while (true)
+            {
+                yield return null;
+            }
+        }
+
+        run.Cluster.Updates.OnRebooted(machine.Node);
+        yield return "";
+    }
+
+    private IEnumerable<string?> Maintain(JobWork work)
+    {
+        (var state, var detail, _codes[work.Id]) = run.Cluster.Updates.Do(machine.Node, work);
+        yield return state == WorkState.Done ? detail : throw new WorkException(detail);
+    }
 
     private IEnumerable<string?> Copy(Job job, JobWork work)
     {

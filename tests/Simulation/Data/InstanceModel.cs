@@ -25,6 +25,8 @@ internal sealed class InstanceModel
     /// <summary>The machine on which the program crashed at its last start; null if it ran.</summary>
     public DataMachine? CrashedOn { get; set; }
 
+    public int LastAcknowledged { get; set; }
+
     public long LastAcknowledgedMs { get; set; }
 
     /// <summary>Since when nothing but a job has kept a failover from starting; null if that is not so.</summary>

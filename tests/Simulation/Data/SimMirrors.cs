@@ -81,6 +81,8 @@ internal sealed class SimMirrors(DataRun run, DataMachine machine)
         }
     }
 
+    public void KillDaemon() => _senders.Values.ToList().ForEach(sender => sender.KillDaemon());
+
     public void CutPower()
     {
         _senders.Values.ToList().ForEach(sender => sender.Disconnect());

@@ -11,6 +11,9 @@ internal sealed class SimProgram(StartRequest request, string home, long started
 
     public StartRequest Request => request;
 
+    /// <summary>Whether the program never becomes healthy, so that no client reaches it.</summary>
+    public bool IsUnhealthy { get; init; }
+
     public int Format { get; } = FormatOf(request.Command);
 
     public DataFile Data { get; private set; } = DataFile.Read(home);

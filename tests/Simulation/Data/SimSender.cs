@@ -2,6 +2,7 @@ using Pryv.Internal.V1;
 using Pryvd.Agent.Mirroring;
 using Pryvd.Commands;
 using Pryvd.Hosting;
+using Pryvd.Mirror.Control;
 using Pryvd.Mirror.Sender;
 using Pryvd.Mirror.Wire;
 using Pryvd.Model.Components;
@@ -14,9 +15,18 @@ namespace Simulation.Data;
 /// </summary>
 internal sealed class SimSender(DataRun run, DataMachine machine, InstanceId instance, long stream)
 {
+    /// <summary>The change log limits the catch-up of a standby that the sender has left for a moment.</summary>
+    private const int MaxReturnMs = 500;
+
     private readonly FlowControl _flow = new(stream);
+    private readonly Dictionary<string, SimReceiver> _offered = [];
     private readonly ulong? _folder = FileStat.FromPath(machine.Paths.Home(instance))?.Inode;
     private SimReceiver? _target;
+    private StandbyHandover _handover = new();
+
+    /// <summary>The standby that a handover has disconnected.</summary>
+    private SimReceiver? _left;
+
     private long _end;
 
     /// <summary>The position that the standby has confirmed. Earlier changes are no longer queued.</summary>
@@ -35,6 +45,8 @@ internal sealed class SimSender(DataRun run, DataMachine machine, InstanceId ins
 
     private long NowMs => run.Cluster.Scheduler.Now;
 
+    private TimeSpan Now => TimeSpan.FromMilliseconds(NowMs);
+
     /// <param name="flushed">The write that a program flushes, or null for a change for which nothing waits.</param>
     public void Append(int? flushed)
     {
@@ -48,14 +60,16 @@ internal sealed class SimSender(DataRun run, DataMachine machine, InstanceId ins
 
     public void SetTarget(Assignment assignment, SimReceiver receiver)
     {
-        if (receiver != _target)
+        _offered[receiver.StandbyId] = receiver;
+        _handover.Offer(assignment, new StandbyTarget(receiver.StandbyId, Host: "", Port: 0, Key: ""));
+        if (assignment.History.Sync.Next is null)
         {
-            Disconnect();
+            Connect(receiver);
+            Configure(assignment);
         }
-
-        _target = receiver;
-        Configure(assignment);
     }
+
+    public void KillDaemon() => _handover = new StandbyHandover();
 
     public void Disconnect()
     {
@@ -73,7 +87,7 @@ internal sealed class SimSender(DataRun run, DataMachine machine, InstanceId ins
         )
         {
             Configure(assignment);
-            Relay();
+            Relay(assignment);
         }
 
         if (_target is { IsOpen: true } target && Reaches(target.Machine))
@@ -99,9 +113,25 @@ internal sealed class SimSender(DataRun run, DataMachine machine, InstanceId ins
     private bool Reaches(DataMachine other) =>
         run.Cluster.Reaches(machine.Node, other.Node) && run.Cluster.Reaches(other.Node, machine.Node);
 
+    private void Connect(SimReceiver receiver)
+    {
+        if (receiver != _target)
+        {
+            Disconnect();
+        }
+
+        _target = receiver;
+    }
+
     private void Configure(Assignment assignment)
     {
-        var request = SyncRelay.RequestFor(assignment);
+        var request = _handover.RequestFor(assignment, Now);
+        if (request.Target is { } offered && _offered[offered.StandbyId] is var receiver && receiver != _target)
+        {
+            _left = receiver.Machine.Id == assignment.Standby ? _left : _target;
+            Connect(receiver);
+        }
+
         if (_target is not null && _target.StandbyId != request.StandbyId)
         {
             Disconnect();
@@ -111,9 +141,22 @@ internal sealed class SimSender(DataRun run, DataMachine machine, InstanceId ins
         _flow.Record = request.Record;
     }
 
-    private void Relay()
+    private void Relay(Assignment assignment)
     {
-        if (_flow.NextRequest(NowMs, isCallWaiting: Flushing is not null) is not { } request || !run.IsConnected(machine))
+        var request = _flow.NextRequest(NowMs, isCallWaiting: Flushing is not null);
+        if (_handover.IsHolding || request is null)
+        {
+            var status = new SenderStatus(stream, request, _flow.Standby?.Phase, Error: "");
+            if (_handover.Observe(machine.State, assignment, status, Now) is { } end && run.IsConnected(machine))
+            {
+                // The command may take effect after the daemon has died or changed its mind.
+                run.Cluster.Scheduler.After(run.Cluster.Delay(1_000), () => EndHandover(end));
+            }
+
+            return;
+        }
+
+        if (!run.IsConnected(machine))
         {
             return;
         }
@@ -123,6 +166,15 @@ internal sealed class SimSender(DataRun run, DataMachine machine, InstanceId ins
         {
             run.Note($"the standby of {instance} is {(request.InSync ? "in sync" : "behind")}");
             run.Cluster.Commit(new CommandEnvelope { Cause = "mirror", SetStandbySync = command });
+        }
+    }
+
+    private void EndHandover(SetStandbySync end)
+    {
+        if (run.HasLeader && StandbySyncCommand.FindConflict(run.State, end) is null)
+        {
+            run.Count(end.NextIsComplete ? "standby handed over" : "handover abandoned");
+            run.Cluster.Commit(new CommandEnvelope { Cause = "mirror", SetStandbySync = end });
         }
     }
 
@@ -139,8 +191,10 @@ internal sealed class SimSender(DataRun run, DataMachine machine, InstanceId ins
 
         if (_readyAtMs is null)
         {
-            _isCatchingUp = !target.CanResume(stream, _confirmed);
-            _readyAtMs = NowMs + (_isCatchingUp ? run.Options.CatchUpMs : 0);
+            var isReturn = target == _left;
+            _isCatchingUp = isReturn || !target.CanResume(stream, _confirmed);
+            _readyAtMs = NowMs + (_isCatchingUp ? Math.Min(run.Options.CatchUpMs, isReturn ? MaxReturnMs : int.MaxValue) : 0);
+            _left = isReturn ? null : _left;
         }
 
         if (NowMs < _readyAtMs)

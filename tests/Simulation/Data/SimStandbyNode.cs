@@ -52,7 +52,7 @@ internal sealed class SimStandbyNode(DataRun run, DataMachine machine)
     {
         machine.Node.Later(PollIntervalMs, Poll);
         var state = machine.State;
-        var standbys = state.Running.Assignments.StandbysOn(machine.Id).ToList();
+        var standbys = state.Running.Assignments.RoundsOn(machine.Id).ToList();
         foreach (var instance in standbys.Select(assignment => assignment.Instance).Except(_timers.Instances))
         {
             Report(instance, "");
@@ -62,7 +62,7 @@ internal sealed class SimStandbyNode(DataRun run, DataMachine machine)
         {
             _running++;
             var lastRound = order.Kind == RoundKind.Last ? Registry.TakeLastRoundRequest(order.Instance) : null;
-            var assignment = state.Running.Assignments.Find(order.Instance)!;
+            var assignment = standbys.Find(item => item.Instance == order.Instance)!;
             var round = new SimRound(order, state, assignment, Registry.IsRoundRequested(order.Instance), lastRound);
             machine.Node.Later(run.Cluster.Delay(MaxStageMs), () => Transfer(round));
         }
@@ -95,7 +95,7 @@ internal sealed class SimStandbyNode(DataRun run, DataMachine machine)
         var isOffered =
             run.CanTalk(machine, source)
             && known?.Node == source.Id
-            && CopyPolicy.MayOverwriteStandby(known, machine.Id, isDiskVerified: true)
+            && CopyPolicy.MayOverwriteStandby(Standbys.SeenBy(known, machine.Id), machine.Id, isDiskVerified: true)
             && HomeFolders.FindDataError(known, home) is null;
         if (round.Assignment.History.Sync.IsMirrored)
         {
@@ -130,7 +130,7 @@ internal sealed class SimStandbyNode(DataRun run, DataMachine machine)
         var instance = round.Assignment.Instance;
         if (
             FolderOf(instance).Complete is { Job: > 0 }
-            || machine.State.Running.Assignments.Find(instance)?.Standby != machine.Id
+            || !machine.State.Running.Assignments.RoundsOn(machine.Id).Any(item => item.Instance == instance)
         )
         {
             End(round, RoundResult.Failed("the standby has moved, or is being promoted"));
@@ -180,6 +180,11 @@ internal sealed class SimStandbyNode(DataRun run, DataMachine machine)
                 Stream = sync.Stream,
             };
             run.Cluster.Commit(new CommandEnvelope { Cause = "mirror", SetStandbySync = command });
+        }
+
+        if (!receiver.IsConnected && machine.State.Running.Assignments.Find(instance)?.History.Sync.Next is not null)
+        {
+            return RoundResult.Skipped;
         }
 
         if ((receiver.Refusal ?? (receiver.IsConnected ? null : "the home is not available")) is { } error)

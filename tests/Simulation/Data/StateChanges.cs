@@ -44,5 +44,7 @@ internal static class StateChanges
     private static string Describe(ClusterState state, Assignment assignment) =>
         $"{assignment.Instance} on {assignment.Node} version {assignment.SpecVersion}"
         + (assignment.Wanted ? " wanted" : " unwanted")
-        + $" standby {assignment.Standby?.Value ?? "none"}: {state.Running.StatusOf(assignment)?.State}";
+        + $" standby {assignment.Standby?.Value ?? "none"}"
+        + (assignment.History.Sync.Next is { } next ? $" next {next}" : "")
+        + $": {state.Running.StatusOf(assignment)?.State}";
 }

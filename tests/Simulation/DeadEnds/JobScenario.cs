@@ -48,6 +48,7 @@ internal sealed record JobScenario(string Name, InstanceId Instance, Action<JobC
         new("failover", Core, DeployAndKillHome, cluster => cluster.Put(FailoverJob.Create(Core, machineOff: true))),
         new("drain", Core, DeployWithStandby, Drain),
         new("drill", Core, DeployBehindProxy, cluster => cluster.Put(DrillJob.Create(Core.Component, Core.Component))),
+        new("rebalance", Core, DeployAwayFromChosenNode, cluster => cluster.Put(RebalanceJob.Create(untilMs: null))),
         new("clone", Core, DeployCore, cluster => cluster.Put(CreateClone(cluster))),
         new("rehearsal", Core, DeployCore, Rehearse),
         new("restore test", Core, DeployCore, cluster =>
@@ -134,6 +135,16 @@ internal sealed record JobScenario(string Name, InstanceId Instance, Action<JobC
             }
         );
         cluster.Pass(30_000);
+    }
+
+    private static void DeployAwayFromChosenNode(JobCluster cluster)
+    {
+        DeployWithStandby(cluster);
+        foreach (var isChosen in new[] { true, false })
+        {
+            cluster.Put(MoveJob.Create(Core, to: null).With(NodeChoices.Begins, isChosen));
+            cluster.Pass(20_000);
+        }
     }
 
     private static void DeployAndKillHome(JobCluster cluster)

@@ -59,11 +59,14 @@ internal static partial class DecideCommand
             SparePorts = StandIns.SparePorts(decision.Ports),
             Standby = old.Standby == id ? null : old.Standby,
             History = DataHistories.AfterMove(old, id),
+            ChosenNode = decision.EndsChoice ? null : old.ChosenNode,
         };
         if (transaction.State.Cluster!.ClusterVersion >= FeatureVersions.OverlappingOperations)
         {
             next = next with { VersionAssignedMs = transaction.TimeMs };
         }
+
+        next = decision.IsChosen ? next with { ChosenNode = id } : next;
 
         // A stateless instance has no data to transfer. If the target node has a folder from an earlier version of the component,
         // keep the job id recorded for it.
@@ -144,7 +147,7 @@ internal static partial class DecideCommand
             return $"the standby of {old.Instance} is not being handed over to that node";
         }
 
-        var next = old with { History = old.History.WithoutPreviousStandby() };
+        var next = old with { History = old.History.WithoutPreviousStandby() with { Spread = default } };
         transaction.Put(next);
         transaction.Emit(
             "instance.standby",
@@ -179,6 +182,39 @@ internal static partial class DecideCommand
         }
 
         var next = old with { Standby = standbyNode, History = DataHistories.AfterStandbyChange(transaction, old, standbyNode) };
+        transaction.Put(next);
+        transaction.Emit(
+            "instance.standby",
+            InstanceTransactionExtensions.Subject(old.Instance),
+            transaction.Show(old),
+            transaction.Show(WithReason(next, decision))
+        );
+        return null;
+    }
+
+    /// <summary>A mirrored standby stays as it is, until the instance's node reports that the next one is complete.</summary>
+    private static string? SpreadStandby(StateTransaction transaction, Decision decision, Assignment old)
+    {
+        var (node, sync) = (new NodeId(decision.NodeId), old.History.Sync);
+        var isSettled = old is { Standby: not null, History.PreviousStandby: null } && sync.Next is null && sync.InSync == sync.IsMirrored;
+        if (!isSettled || node == old.Node || node == old.Standby)
+        {
+            return $"the standby of {old.Instance} has changed in the meantime";
+        }
+
+        if (CheckNodeAccepts(transaction, node, decision.NodeChanged) is { } error)
+        {
+            return error;
+        }
+
+        var attempts = new SpreadAttempts(old.History.Spread.Count + 1, transaction.TimeMs, transaction.Index.Value);
+        var next = old with { History = old.History with { Spread = attempts } };
+        if (!sync.IsMirrored)
+        {
+            return SetStandby(transaction, decision, next);
+        }
+
+        next = next with { History = next.History with { Sync = sync with { Epoch = sync.Epoch + 1, Next = node } } };
         transaction.Put(next);
         transaction.Emit(
             "instance.standby",
@@ -239,6 +275,14 @@ internal static partial class DecideCommand
             ),
             "instance.promoted"
         );
+        if (decision.IsChosen || decision.EndsChoice)
+        {
+            foreach (var copy in transaction.State.Running.Assignments.CopiesOf(old.Instance).ToList())
+            {
+                transaction.Put(copy with { IsChosenPrimary = decision.IsChosen && copy.Instance == old.Instance });
+            }
+        }
+
         return null;
     }
 

@@ -26,6 +26,7 @@ internal static partial class DecideCommand
     public const string StandbyAction = "standby";
     public const string CopyKeptAction = "copy_kept";
     public const string StandbyReadyAction = "standby_ready";
+    public const string SpreadStandbyAction = "spread_standby";
 
     public static CommandReply Apply(StateTransaction transaction, Decide command)
     {
@@ -128,6 +129,7 @@ internal static partial class DecideCommand
             ),
             (StandbyAction, _, { } assignment) when transaction.State.Cluster!.ClusterVersion >= FeatureVersions.Standbys =>
                 SetStandby(transaction, decision, assignment),
+            (SpreadStandbyAction, _, { } assignment) => SpreadStandby(transaction, decision, assignment),
             (CopyKeptAction, { } wanted, { } assignment) when DataRollbacks.AreRecorded(transaction.State) =>
                 DataRollbackTransactions.RecordCopy(transaction, decision, wanted, assignment),
             (JobDecision.DataReturned, { } wanted, { } assignment) when job > 0 && DataRollbacks.AreRecorded(transaction.State) =>
@@ -276,6 +278,7 @@ internal static partial class DecideCommand
             HomeFrom = role == InstanceRole.Follower ? 0 : from,
             Restart = 0,
             DoneTasks = old?.DoneTasks ?? "",
+            ChosenNode = old?.ChosenNode,
             Release = Release(transaction, component, instance),
             VersionAssignedMs = AssignedAtMs(transaction, component),
             KnownPorts = old?.KnownPorts ?? KnownPorts.None,

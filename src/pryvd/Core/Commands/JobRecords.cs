@@ -96,6 +96,8 @@ public static class JobRecords
             NodeChanged = requested.NodeChanged.Value,
             CopyMomentMs = requested.CopySnapshotTimeMs,
             PrimaryChanged = requested.PrimaryChanged.Value,
+            IsChosen = requested.IsChosen,
+            EndsChoice = requested.EndsChoice,
         };
         foreach (var (name, number) in requested.Ports)
         {

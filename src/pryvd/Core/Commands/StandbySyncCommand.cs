@@ -27,6 +27,11 @@ internal static class StandbySyncCommand
             return $"{assignment.Instance} has no mirrored standby";
         }
 
+        if (command.EndsHandover && sync.Next is null)
+        {
+            return $"the standby of {assignment.Instance} is not being handed over";
+        }
+
         // The failover relies on the record as it is.
         var subject = InstanceTransactionExtensions.Subject(assignment.Instance);
         var isBeingPromoted = state.Jobs.Values.Any(job =>
@@ -43,9 +48,11 @@ internal static class StandbySyncCommand
         }
 
         var old = Find(transaction.State, command)!;
-        var next = old with { History = old.History with { Sync = NextRecord(transaction, old.History.Sync, command) } };
+        var next = command.EndsHandover
+            ? AfterHandover(old, command.NextIsComplete)
+            : old with { History = old.History with { Sync = NextRecord(transaction, old.History.Sync, command) } };
         transaction.Put(next);
-        if (command.InSync != old.History.Sync.InSync)
+        if (command.EndsHandover || command.InSync != old.History.Sync.InSync)
         {
             transaction.Emit(
                 "instance.standby",
@@ -56,6 +63,23 @@ internal static class StandbySyncCommand
         }
 
         return Reply.Ok();
+    }
+
+    /// <summary>No write was confirmed during the handover, so either standby has all of them.</summary>
+    private static Assignment AfterHandover(Assignment old, bool isNextComplete)
+    {
+        var sync = old.History.Sync;
+        var history = old.History with { Sync = sync with { Epoch = sync.Epoch + 1, Next = null } };
+        return isNextComplete
+            ? old with
+            {
+                Standby = sync.Next,
+                History = history with { StandbyTerm = history.Spread.Term, Spread = default },
+            }
+            : old with
+            {
+                History = history,
+            };
     }
 
     /// <summary>A standby that may lack a confirmed write stays so until it is in sync again.</summary>

@@ -50,6 +50,19 @@ internal static class DecisionMessages
         return message;
     }
 
+    public static Pryv.Internal.V1.Decision ToProto(Model.ClusterState state, CopyMove standby) =>
+        new()
+        {
+            Component = standby.Assignment.Instance.Component,
+            Ordinal = standby.Assignment.Instance.Number,
+            Action = Commands.DecideCommand.SpreadStandbyAction,
+            NodeId = standby.To.Id.Value,
+            Reason = Model.Clip.AtWord(standby.Reason, Commands.Limits.ReasonCharacters),
+            ComponentVersion = state.Running.Components[standby.Assignment.Instance.Component].Version,
+            AssignmentChanged = standby.Assignment.Changed.Value,
+            NodeChanged = standby.To.Changed.Value,
+        };
+
     public static Pryv.Internal.V1.UpdateStep ToProto(Planning.UpdateStep step) =>
         new()
         {

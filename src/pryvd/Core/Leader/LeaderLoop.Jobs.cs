@@ -127,6 +127,7 @@ public sealed partial class LeaderLoop
                 StartJob(job, cause);
             }
         });
+        KeepBalance();
     }
 
     private IEnumerable<Job> DueSwitchovers()
@@ -282,6 +283,7 @@ public sealed partial class LeaderLoop
                 && Input is { } input
                 && HasLeaseEnded(input, assignment),
             HomeOf = HomeOf,
+            PlanBalance = includesMoved => BalancePlanner.Plan(Input!, includesMoved).Moves,
             DestinationOf = (assignment, node) => Destinations.Choose(Input!, assignment, node),
             ResultOf = work => _view.Find(work.Node)?.Work.FirstOrDefault(result => result.Id == work.Id),
         };

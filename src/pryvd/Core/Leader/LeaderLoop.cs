@@ -205,6 +205,7 @@ public sealed partial class LeaderLoop(NodeId self)
         (_longLeaseProposal, _firstLeaseEnd) = (null, null);
         ResetPromiseGroups();
         (_evacuation, _stops, _blockages) = (new Evacuation(), new PendingStops(), new BlockageRecorder());
+        _stability = new NodeStability();
         _election = (led.QuorumAge, led.Predecessor);
         (_freshAsOf, _plannedAt, _prunedAt, _isDirty, _waits, _paused) = (_now, _now, _now, true, true, null);
         (_decidedAt, _isOutcomeUnknown, _mayStillApply, _time) = (null, false, false, (led.TimeMs, _now));

@@ -105,6 +105,9 @@ public sealed record SettingRule(string Key, long Default, long Minimum, long Ma
     /// <summary>If a file accepts a loss, flushes do not wait for a continuous standby that is further away.</summary>
     public static readonly SettingRule StandbyMaxRoundTrip = new("pryvd.standby.max_round_trip_ms", 10, 0, 500);
 
+    /// <summary>How long nodes must be ready before standbys and followers spread out across them. 0 means never.</summary>
+    public static readonly SettingRule SpreadAfter = new("pryvd.spread_after", 600_000, 0, WeekMs) { IsTime = true };
+
     /// <summary>How often each standby and its source are read and compared with their hashes. 0 means never.</summary>
     public static readonly SettingRule Scrub = new("pryvd.standby.scrub", WeekMs, 0, 3 * WeekMs) { IsTime = true };
 
@@ -153,6 +156,7 @@ public sealed record SettingRule(string Key, long Default, long Minimum, long Ma
         AuditMaxAgeDays,
         AppendOnly,
         StandbyMaxRoundTrip,
+        SpreadAfter,
     ];
 
     /// <summary>True if the value is a duration written with a unit, such as 5m. It is represented in milliseconds.</summary>

@@ -98,7 +98,7 @@ internal sealed class CopySpace(PlanInput input)
     }
 
     /// <summary>Until the data has been measured, everything on its disk is the upper bound.</summary>
-    private DataSize SizeOf(Assignment assignment)
+    public DataSize SizeOf(Assignment assignment)
     {
         if (!Standbys.WantsMirror(assignment.Spec) || SpaceOf(assignment.Node) is not { } space)
         {

@@ -320,6 +320,12 @@ internal sealed class PlanBuilder
             return PlaceOn(item, node);
         }
 
+        if (FindPreferred(item) is { } preferred && search.Assign(new Candidate(preferred, 0, []), item.Instance) is { } there)
+        {
+            Assign(item, preferred, there, $"the project prefers node {preferred.Node.Name}");
+            return true;
+        }
+
         if (item.Bucket == Bucket.ReplaceFromDead && PlaceByDisplacing(item, search, parallel))
         {
             return true;
@@ -347,6 +353,18 @@ internal sealed class PlanBuilder
         Assign(item, best.Slot, ports, PlanExplainer.DescribeChoice(best));
         return true;
     }
+
+    /// <summary>Returns the project's preferred node if this is its first instance, and that node can take it.</summary>
+    private NodeSlot? FindPreferred(ClassifiedInstance item) =>
+        item is { Assignment: null, Component.Spec: { Kind: not MemberKind.Spread, Cloned: null } spec }
+        && Input.Running.Components.GetValueOrDefault(spec.ProjectName) is { Spec.PreferredNode: [_, ..] name }
+        && item.Instance.Copy == 0
+        && !Input.Running.Assignments.CopiesOf(item.Instance).Any()
+        && Input.State.Nodes.FindActive(name) is { } node
+        && Pool.Find(node.Id) is { } slot
+        && Obstacle.Find(slot, spec, item.Instance, parallel: null) is null
+            ? slot
+            : null;
 
     /// <summary>Uses the room of instances that give way, but only if no node has free room. The next plan stops them.</summary>
     private bool PlaceByDisplacing(ClassifiedInstance item, NodeSearch search, int? parallel)

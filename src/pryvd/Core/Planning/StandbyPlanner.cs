@@ -9,6 +9,7 @@ namespace Pryvd.Planning;
 /// <summary>
 /// Chooses the node for each instance's standby copy. Prefers a node in another failure domain that could run the instance. The
 /// copy moves only if its node is removed, away for too long, too full, or drained (<see cref="Standbys.StaysWhileDrained"/>).
+/// <see cref="CopySpreading"/> also moves it for the sake of balance.
 /// It never moves while the instance's own node is down, because it may be the last copy.
 /// </summary>
 internal static class StandbyPlanner
@@ -72,6 +73,23 @@ internal static class StandbyPlanner
                 WaitForSpace(builder, item.Assignment);
             }
         }
+    }
+
+    /// <summary>Whether the standby would protect the instance on the node as well as it does now.</summary>
+    public static bool IsAsGood(PlanBuilder builder, Assignment assignment, NodeSlot slot)
+    {
+        var (input, node) = (builder.Input, slot.Node.Id);
+        return slot.Ineligibility is null
+            && node != assignment.Node
+            && node != assignment.Standby
+            && input.View.Find(node) is { LacksStandbySpace: false } view
+            && !(view.LacksFuse && assignment.History.Sync.IsMirrored)
+            && Tags.IsAtLeastAsFar(assignment.Spec, builder.Pool.Find(assignment.Node)!, builder.Pool.Find(assignment.Standby!.Value)!, slot)
+            && Obstacle.FindInTags(slot, DataResidency.SpecOf(input.State, assignment.Instance, assignment.Spec)) is null
+            && WhyUnsuitable(input, assignment, node) is null
+            && FindFailoverObstacle(input, assignment, slot) is null
+            && StartErrors.Find(input.State, assignment, slot.Node) is null
+            && builder.Space.FindShortageForStandby(node, assignment) is null;
     }
 
     private static void WaitForSpace(PlanBuilder builder, Assignment assignment)
@@ -184,6 +202,15 @@ internal static class StandbyPlanner
                 previous,
                 $"the instance's data folder is unavailable, and only node {previous.Node.Name} has a complete standby copy"
             );
+            return;
+        }
+
+        // A standby that moves for the sake of balance must not let the previous copy miss a sync.
+        var (history, intervalMs) = (assignment.History, Standbys.IntervalMs(input.State.Settings, assignment.Spec));
+        var isLate = history.IsSpreading && input.TimeMs - input.State.PastMs(history.Spread.TimeMs) > intervalMs / 2;
+        if (isLate && previous is { Node.IsUnresponsive: false } && !CopyPolicy.IsHomeUnavailable(input.State, assignment))
+        {
+            builder.AssignStandby(item, previous, $"node {previous.Node.Name} keeps the standby, because the new copy takes too long");
             return;
         }
 

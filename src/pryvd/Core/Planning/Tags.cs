@@ -30,6 +30,10 @@ internal static class Tags
         return isMet != constraint.Not;
     }
 
+    /// <summary>Whether a candidate shares no wider failure domain with the anchor than the current node does.</summary>
+    public static bool IsAtLeastAsFar(ComponentSpec spec, NodeSlot anchor, NodeSlot current, NodeSlot candidate) =>
+        spec.Spread.All(key => ValueOf(current, key) == ValueOf(anchor, key) || ValueOf(candidate, key) != ValueOf(anchor, key));
+
     public static string Text(TagConstraint constraint)
     {
         var what = constraint.Values.Count == 0 ? constraint.Key : $"{constraint.Key}={string.Join("|", constraint.Values)}";

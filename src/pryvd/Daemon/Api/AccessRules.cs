@@ -119,6 +119,8 @@ internal static class AccessRules
             ["Jobs/SwitchOver"] = Admin.On<SwitchOverRequest>((may, r) => may.Operate(r.Instance)),
             ["Jobs/StartDrill"] = Admin.On<StartDrillRequest>((may, r) => may.Operate(r.Name)),
             ["Jobs/RollNodes"] = ClusterAdmin,
+            ["Jobs/PlanRebalance"] = ClusterView,
+            ["Jobs/StartRebalance"] = ClusterAdmin,
             ["Jobs/PlanKeyRotation"] = ClusterAdmin,
             ["Jobs/RotateKeys"] = ClusterAdmin,
 

@@ -31,6 +31,9 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop, NodeHost host
         leader.Register<PlanInstanceMovesRequest, PlanInstanceMovesReply>("/pryv.v1.Components/PlanInstanceMoves", (_, _, _) =>
             Task.FromResult(InstanceMoves(leaderLoop.InputNow))
         );
+        leader.Register<PlanRebalanceRequest, PlanRebalanceReply>(RebalanceRequests.PlanMethod, (request, _, _) =>
+            Task.FromResult(RebalanceRequests.Plan(leaderLoop.InputNow, request))
+        );
         leader.Register<ExplainInstanceRequest, ExplainInstanceReply>("/pryv.v1.Components/ExplainInstance", (request, _, _) =>
             Task.FromResult(Explain(request, leaderLoop.InputNow))
         );

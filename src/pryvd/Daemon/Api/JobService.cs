@@ -37,6 +37,7 @@ internal sealed class JobService(NodeHost host, LeaderCalls leader, Reads reads,
         leader.Register<MoveInstanceRequest, WriteReply>(MoveRequest.Start.Method, StartMoveAsync);
         Register(SwitchoverRequest.Start);
         Register(DrillRequest.Start);
+        Register(RebalanceRequests.Start);
         leader.Register<ApproveJobRequest, WriteReply>(ApproveMethod, (request, actor, cancel) =>
             ChangeAsync(request.Id, actor, "job approve", Approved, cancel)
         );
@@ -53,6 +54,12 @@ internal sealed class JobService(NodeHost host, LeaderCalls leader, Reads reads,
 
     public override Task<WriteReply> StartDrill(StartDrillRequest request, ServerCallContext context) =>
         StartAsync(DrillRequest.Start, request, context);
+
+    public override Task<PlanRebalanceReply> PlanRebalance(PlanRebalanceRequest request, ServerCallContext context) =>
+        leader.CallAsync<PlanRebalanceReply>(request, context, Caller.Identify(context, host.RequireSession().NodeName));
+
+    public override Task<WriteReply> StartRebalance(StartRebalanceRequest request, ServerCallContext context) =>
+        StartAsync(RebalanceRequests.Start, request, context);
 
     public override Task<WriteReply> RotateKeys(RotateKeysRequest request, ServerCallContext context) =>
         StartAsync(RotateKeysRequests.Start, request, context);

@@ -98,6 +98,8 @@ internal static class DataReports
     private static string Describe(SetStandbySync command) =>
         command switch
         {
+            { NextIsComplete: true } => "the next standby has every confirmed write, and takes over",
+            { EndsHandover: true } => "the standby stays, because the next one was not complete in time",
             { InSync: true } => "the standby is in sync",
             { Intact: true } => "the standby is behind, but has every confirmed write",
             _ => "the standby is behind",

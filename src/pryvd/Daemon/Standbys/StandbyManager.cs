@@ -35,7 +35,8 @@ internal sealed class StandbyManager(
         using var standbyLock = await LockAsync(instance, cancel);
         var state = context.State;
         if (
-            state.Running.Assignments.Find(instance) is not { } assignment
+            state.Running.Assignments.Find(instance) is not { } recorded
+            || Standbys.SeenBy(recorded, context.Node) is not { } assignment
             || assignment.Standby != context.Node
             || (round.Kind != RoundKind.Last && !StandbySchedule.MayRunRound(state, assignment))
         )
@@ -48,6 +49,13 @@ internal sealed class StandbyManager(
         var result = assignment.History.Sync.IsMirrored
             ? await kinds.Mirrored.CatchUpAsync(state, assignment, round, cancel)
             : await SyncUntilMirroredAsync(kinds, state, assignment, round, cancel);
+
+        // The sender leaves its standby while it fills the next one.
+        if (result.IsLinkDown && context.State.Running.Assignments.Find(instance)?.History.Sync.Next is not null)
+        {
+            return RoundResult.Skipped;
+        }
+
         if (result.IsLinkDown && round.MayBypassLink && !assignment.History.Sync.HasAllWrites)
         {
             return await BypassLinkAsync(kinds, state, assignment, round, result, cancel);

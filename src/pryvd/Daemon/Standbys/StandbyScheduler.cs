@@ -63,7 +63,7 @@ internal sealed class StandbyScheduler(StandbyManager standbys)
 
     private void StartDue(ClusterState state, CancellationToken cancel)
     {
-        var assignments = state.Running.Assignments.StandbysOn(_context.Node).ToList();
+        var assignments = state.Running.Assignments.RoundsOn(_context.Node).ToList();
         var known = _timers.Instances.ToList();
 
         // A copy may be left from before a restart of the daemon, or from before the instance was removed and added again.
@@ -77,7 +77,7 @@ internal sealed class StandbyScheduler(StandbyManager standbys)
             _running.FindAll(watch => watch.Round.Instance == round.Instance).ForEach(watch => watch.Stop.Cancel());
             var request = round.Kind == RoundKind.Last ? _context.Registry.TakeLastRoundRequest(round.Instance) : null;
             var stop = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-            var assignment = state.Running.Assignments.Find(round.Instance)!;
+            var assignment = assignments.Find(item => item.Instance == round.Instance)!;
             var result = Task.Run(
                 () => round.Kind == RoundKind.Watch ? WatchAsync(round, assignment, stop.Token) : CatchUpAsync(round, cancel),
                 cancel

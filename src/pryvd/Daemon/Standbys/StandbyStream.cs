@@ -63,7 +63,7 @@ internal static class StandbyStream
             ? Model.SettingRule.StandbyMaxRoundTrip.Read(request.State.Vars)
             : int.MaxValue;
         var target = new StandbyTarget(offered.StandbyId, host, offered.Port, offered.Key, maxRoundTripMs);
-        await request.Context.Senders.SetTargetAsync(request.State.Running.Assignments.Find(instance)!, target, cancel);
+        await request.Context.Senders.SetTargetAsync(instance, target, cancel);
         RecordUse(request, sinceOpeningMs: 0);
         return new DataReply();
     }
@@ -110,7 +110,8 @@ internal static class StandbyStream
         var self = request.Context.Self;
         if (
             !InstanceId.TryParse(request.Opening.Replica, out var instance)
-            || request.State.Running.Assignments.Find(instance) is not { } assignment
+            || request.State.Running.Assignments.Find(instance) is not { } recorded
+            || Standbys.SeenBy(recorded, request.Caller) is not { } assignment
             || assignment.Node != self.Node
             || assignment.Standby != request.Caller
         )

@@ -189,6 +189,12 @@ public sealed record Assignment
     /// </summary>
     public NodeId? Standby { get; init; }
 
+    /// <summary>The node to which an operator has last moved the instance, or null. A rebalance takes it back there.</summary>
+    public NodeId? ChosenNode { get; init; }
+
+    /// <summary>Whether an operator's last switchover made this replica the primary. A rebalance gives it that role back.</summary>
+    public bool IsChosenPrimary { get; init; }
+
     /// <summary>Stays with the instance when it moves, so that the next node knows what to wait for.</summary>
     public KnownPorts KnownPorts { get; init; } = KnownPorts.None;
 

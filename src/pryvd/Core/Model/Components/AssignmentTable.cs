@@ -53,6 +53,10 @@ public sealed class AssignmentTable
     /// <summary>Returns the assignments whose standby is on a node, sorted by instance id.</summary>
     public IEnumerable<Assignment> StandbysOn(NodeId node) => WithStandby.Where(assignment => assignment.Standby == node);
 
+    /// <summary>Returns the standbys that a node must keep up to date, including those that it is about to take over.</summary>
+    internal IEnumerable<Assignment> RoundsOn(NodeId node) =>
+        WithStandby.Select(assignment => Standbys.SeenBy(assignment, node)).Where(assignment => assignment.Standby == node);
+
     public AssignmentTable Put(Assignment item)
     {
         var old = Find(item.Instance);

@@ -265,6 +265,18 @@ public static partial class SpecRules
             );
         }
 
+        if (spec.PreferredNode.Length > 0 && !Names.IsName(spec.PreferredNode))
+        {
+            yield return new SpecError(
+                "preferred_node",
+                $"'{Clip.To(spec.PreferredNode, 64)}' is not the name of a node; 'pryvd node list' shows them"
+            );
+        }
+        else if (spec is { PreferredNode.Length: > 0 } and ({ Count: > 1 } or { OnEachNode: true }))
+        {
+            yield return new SpecError("preferred_node", "several instances cannot prefer one node; use 'constraints' instead");
+        }
+
         if (spec.Spread.Count > SpecLimits.SpreadDomains)
         {
             yield return TooMany("spread", spec.Spread.Count, SpecLimits.SpreadDomains);

@@ -43,6 +43,20 @@ public static class Standbys
 
     public static bool WantsMirror(ComponentSpec spec) => IsContinuous(spec) && AreSupported(spec);
 
+    /// <summary>The node of the next standby fills it like any new standby, so it sees itself as the standby already.</summary>
+    internal static Assignment SeenBy(Assignment assignment, NodeId node) =>
+        assignment.History.Sync.Next == node
+            ? assignment with
+            {
+                Standby = node,
+                History = assignment.History.OutOfSync() with
+                {
+                    StandbyTerm = assignment.History.Spread.Term,
+                    PreviousStandby = assignment.Standby,
+                },
+            }
+            : assignment;
+
     /// <summary>Returns how long a standby's node may be dead before the standby moves to another node.</summary>
     public static TimeSpan ReplacementDelay(ClusterState state, Assignment assignment) =>
         assignment.History.Sync.IsMirrored ? MirrorReplacementDelay : FailoverDelay(state, assignment);

@@ -388,7 +388,7 @@ public static partial class CopyPolicy
     {
         var assignment = AssignmentOfCopy(context.State, standby);
         var isRetained =
-            assignment is null || assignment.Standby == standby.Node || assignment.History.PreviousStandby == standby.Node;
+            assignment is null || assignment.Standby == standby.Node || assignment.History.PreviousStandby == standby.Node || assignment.History.Sync.Next == standby.Node;
         if (assignment?.Node == standby.Node)
         {
             var home = context.LocalHome;
@@ -410,7 +410,8 @@ public static partial class CopyPolicy
 
         if (standby.ExpiresMs is null)
         {
-            var expiresMs = context.NowMs + DefaultRetentionMs;
+            // The history of a mirror ends with its tree.
+            var expiresMs = context.NowMs + Math.Max(DefaultRetentionMs, HistoryMs(context.State));
             return Change(standby, standby with { Reason = CopyReason.FormerStandby, ExpiresMs = expiresMs });
         }
 

@@ -38,6 +38,11 @@ public sealed record DataHistory
 
     public StandbySync Sync { get; init; }
 
+    public SpreadAttempts Spread { get; init; }
+
+    /// <summary>Whether a synced standby is being filled for the sake of balance.</summary>
+    public bool IsSpreading => PreviousStandby is not null && Spread.Count > 0 && Spread.Term == StandbyTerm;
+
     public DataHistory OutOfSync() => this with { Sync = Sync.Invalidated() };
 
     public DataHistory WithoutPreviousStandby() => this with { PreviousStandby = null, PreviousStandbyTerm = 0 };

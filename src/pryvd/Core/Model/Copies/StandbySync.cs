@@ -17,6 +17,9 @@ public readonly record struct StandbySync(long Epoch, long Stream, bool InSync)
     /// <summary>The cluster time at which the last standby left sync. 0 while one is in sync, or if that time is unknown.</summary>
     public long BehindMs { get; init; }
 
+    /// <summary>The node that is to replace a standby that is in sync. Any other change of this record ends that handover.</summary>
+    public NodeId? Next { get; init; }
+
     /// <summary>Whether a failover to the standby would lose no confirmed write.</summary>
     public bool HasAllWrites => InSync || IntactStream != 0;
 
@@ -24,5 +27,5 @@ public readonly record struct StandbySync(long Epoch, long Stream, bool InSync)
     public bool IsCompleteWith(long stream) => HasAllWrites && stream != 0 && (stream == Stream || stream == IntactStream);
 
     /// <summary>Returns the record after the data, its node or its standby has changed.</summary>
-    public StandbySync Invalidated() => IsMirrored ? this with { Epoch = Epoch + 1, InSync = false, IntactStream = 0 } : this;
+    public StandbySync Invalidated() => IsMirrored ? this with { Epoch = Epoch + 1, InSync = false, IntactStream = 0, Next = null } : this;
 }

@@ -46,6 +46,12 @@ public sealed record JobDecision(InstanceId Instance, string Action, string Reas
     /// <summary>For a failover: when the standby copy of the data was taken.</summary>
     public long CopySnapshotTimeMs { get; init; }
 
+    /// <summary>For a move or a promotion: whether an operator has asked for it.</summary>
+    public bool IsChosen { get; init; }
+
+    /// <summary>For a move or a promotion: whether it overrides what an operator has asked for.</summary>
+    public bool EndsChoice { get; init; }
+
     public required long ComponentVersion { get; init; }
 
     public required LogIndex AssignmentChanged { get; init; }

@@ -56,6 +56,8 @@ public static class AssignmentRow
             DoneTasks = row.OptionalText("done_tasks"),
             PartSchedules = ReadPartSchedules(row),
             Standby = row.Has("standby") ? new NodeId(row.Text("standby")) : null,
+            ChosenNode = row.Has("chosen_node") ? new NodeId(row.Text("chosen_node")) : null,
+            IsChosenPrimary = row.Has("chosen_primary"),
             Rollback = RollbackDataRow.Read(row),
             History = DataHistoryRow.Read(row),
             LongLease = new LongLease(
@@ -180,6 +182,8 @@ public static class AssignmentRow
             .Unchanged(item.Unchanged)
             .Previous(item.Previous)
             .OptionalText("standby", item.Standby?.Value)
+            .OptionalText("chosen_node", item.ChosenNode?.Value)
+            .OptionalNumber("chosen_primary", item.IsChosenPrimary ? 1 : 0)
             .Rollback(item.Rollback)
             .History(item.History)
             .OptionalNumber("lease_ms", item.LongLease.TtlMs)

@@ -16,7 +16,11 @@ internal static class DataHistoryRow
             .OptionalNumber("sync_stream", history.Sync.Stream)
             .OptionalNumber("standby_in_sync", history.Sync.InSync ? 1 : 0)
             .OptionalNumber("sync_intact_stream", history.Sync.IntactStream)
-            .OptionalNumber("sync_behind_ms", history.Sync.BehindMs);
+            .OptionalNumber("sync_behind_ms", history.Sync.BehindMs)
+            .OptionalText("next_standby", history.Sync.Next?.Value)
+            .OptionalNumber("spread_attempts", history.Spread.Count)
+            .OptionalNumber("spread_ms", history.Spread.TimeMs)
+            .OptionalNumber("spread_term", history.Spread.Term);
 
     public static DataHistory Read(RowReader row) =>
         new()
@@ -35,6 +39,12 @@ internal static class DataHistoryRow
             {
                 IntactStream = row.OptionalNumber("sync_intact_stream"),
                 BehindMs = row.OptionalNumber("sync_behind_ms"),
+                Next = row.Has("next_standby") ? new NodeId(row.Text("next_standby")) : null,
             },
+            Spread = new SpreadAttempts(
+                (int)row.OptionalNumber("spread_attempts"),
+                row.OptionalNumber("spread_ms"),
+                row.OptionalNumber("spread_term")
+            ),
         };
 }

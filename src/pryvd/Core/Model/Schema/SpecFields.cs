@@ -695,6 +695,16 @@ internal static class SpecFields
                 isReleased: true
             )
             .Add(
+                "preferred_node",
+                Codecs.Text("the name of a node"),
+                s => s.PreferredNode,
+                (s, node) => s with { PreferredNode = node },
+                "the node on which the project starts, and to which `pryvd node rebalance` and the maintenance window return it",
+                "none",
+                isHotReloadable: true,
+                scope: KeyScope.Component
+            )
+            .Add(
                 "update_order",
                 Codecs.Choice<UpdateOrder>("default stop_first start_first"),
                 s => s.UpdateOrder,

@@ -26,6 +26,7 @@ public static class JobRules
         FailoverJob.Kind,
         SwitchoverJob.Kind,
         DrillJob.Kind,
+        RebalanceJob.Kind,
         UserMoveJob.Kind,
         UserEraseJob.Kind,
         BackupJob.Kind,
@@ -70,7 +71,7 @@ public static class JobRules
             return new JobChange(cancelled, []);
         }
 
-        if (job.State == JobState.Running && DrillHandovers.Interrupt(input.State, job) is { } interrupted)
+        if (job.State == JobState.Running && (DrillHandovers.Interrupt(input.State, job) ?? BalanceJobs.Interrupt(input.State, job, input.NowMs)) is { } interrupted)
         {
             return new JobChange(interrupted, []);
         }

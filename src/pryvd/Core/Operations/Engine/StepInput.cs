@@ -64,6 +64,9 @@ public sealed record StepInput
     /// <summary>Returns why a serving instance would not start on a node, or on any node if that is null.</summary>
     internal Func<Assignment, Node?, StopHold?> StartErrorOf { get; init; } = (_, _) => null;
 
+    /// <summary>Returns the steps that would even out the projects. The flag overrides the moves of operators.</summary>
+    internal Func<bool, IReadOnlyList<BalanceMove>> PlanBalance { get; init; } = _ => [];
+
     /// <summary>Returns for how long this leader has had no report from a node.</summary>
     internal Func<NodeId, TimeSpan> SilenceOf { get; init; } = _ => TimeSpan.Zero;
 

@@ -249,13 +249,14 @@ public static partial class RollJob
     private static StepResult Finish(Job job, StepInput input)
     {
         var updated = $"updated {JobMessages.Names(job.Get(Updated))}";
-        if (
-            job.Get(Updated).Count == 0
-            || job.Get(JobRules.Retry)
-            || ClusterHealth.FindUnhealthyComponent(input) is not { } blocker
-        )
+        if (job.Get(Updated).Count == 0 || job.Get(JobRules.Retry))
         {
             return new StepResult(StepOutcome.End, updated);
+        }
+
+        if (BalanceJobs.IsAwaitingRebalance(job) || ClusterHealth.FindUnhealthyComponent(input) is not { } blocker)
+        {
+            return BalanceJobs.EndRoll(job, input, updated);
         }
 
         return input.Waited > StepTimeout

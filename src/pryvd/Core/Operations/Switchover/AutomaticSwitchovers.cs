@@ -76,7 +76,7 @@ public static class AutomaticSwitchovers
             .Exists(copy => Stays(state, copy) && state.Running.IsServing(copy));
 
     /// <summary>A restart in place keeps what the followers lack, such as unlogged tables and replication slots.</summary>
-    private static bool HasUnreplicatedData(ClusterState state, Assignment primary) =>
+    internal static bool HasUnreplicatedData(ClusterState state, Assignment primary) =>
         state
             .Nodes.Find(primary.Node)
             ?.Warnings.Any(warning =>

@@ -125,6 +125,7 @@ public static class SwitchoverJob
         }
 
         var toReboot = RollJob.FindNodesToReboot(input.State);
+        var services = job.Get(DrainMoves.Automatic) ? FindNodeOfServices(input.State, primary) : null;
         var successor = input
             .State.Running.Assignments.CopiesOf(primary.Instance)
             .Where(copy =>
@@ -138,6 +139,7 @@ public static class SwitchoverJob
             .OrderBy(copy =>
                 toReboot.Count > 0 && (!copy.InSync || toReboot.Contains(input.State.Nodes.Find(copy.Node)?.Name ?? ""))
             )
+            .ThenByDescending(copy => copy.InSync && copy.Node == services)
             .ThenByDescending(copy => input.PositionOf(copy)?.Value ?? 0)
             .FirstOrDefault();
         if (
@@ -163,6 +165,15 @@ public static class SwitchoverJob
                     + $"replica that is healthy; 'pryvd component show {primary.Instance.Component}' shows the replicas"
             );
     }
+
+    /// <summary>Returns where a database's project runs or is about to move. A primary there saves a later switchover.</summary>
+    private static NodeId? FindNodeOfServices(ClusterState state, Assignment primary) =>
+        state.Running.Assignments.Find(new InstanceId(primary.Spec.ProjectName, 0)) switch
+        {
+            null or { Role: not InstanceRole.Alone } => null,
+            var main when state.Nodes.Find(main.Node) is { State: NodeState.Draining } => main.Standby,
+            var main => main.Node,
+        };
 
     /// <summary>Runs the 'demote' hook, so that the primary can finish its writes before it is stopped.</summary>
     private static StepResult Demote(Job job, StepInput input)
@@ -280,21 +291,16 @@ public static class SwitchoverJob
         return Promote(job, input, primary, successor);
     }
 
-    private static StepResult Promote(Job job, StepInput input, Assignment primary, Assignment successor) =>
-        StepResult.Done($"{successor.Instance} becomes the primary") with
+    /// <summary>An operator who moves a primary has not chosen its successor.</summary>
+    private static StepResult Promote(Job job, StepInput input, Assignment primary, Assignment successor)
+    {
+        var reason = $"job {job.Id} made this replica the primary in place of {primary.Instance}";
+        var promotion = input.Decide(successor, JobDecision.MakePrimary, reason) with { PrimaryChanged = primary.Changed };
+        return StepResult.Done($"{successor.Instance} becomes the primary") with
         {
-            Instances =
-            [
-                input.Decide(
-                    successor,
-                    JobDecision.MakePrimary,
-                    $"job {job.Id} made this replica the primary in place of {primary.Instance}"
-                ) with
-                {
-                    PrimaryChanged = primary.Changed,
-                },
-            ],
+            Instances = [job.Kind == Name ? promotion.WithChoiceOf(job, input.State) : promotion],
         };
+    }
 
     private static StepResult Start(Job job, StepInput input)
     {

@@ -68,7 +68,7 @@ internal static class MoveRequest
 
         return request.WithoutData
             ? RehomeJob.Create(instance, to?.Name).With(MoveJob.MayLeave, request.MayLeave)
-            : CreateJob(state, assignment, to, request).With(Job.Force, request.Force);
+            : CreateJob(state, assignment, to, request).With(Job.Force, request.Force).With(NodeChoices.Begins, true);
     }
 
     /// <summary>

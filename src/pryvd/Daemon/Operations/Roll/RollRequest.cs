@@ -65,6 +65,7 @@ internal static class RollRequest
             ? RollJob
                 .Create(nodes, request.Run, request.Reboot, request.Approve, request.Ignore)
                 .With(RollJob.Force, request.Force)
+                .With(BalanceJobs.EndsBalanced, request.Reboot)
                 .With(
                     RollJob.CommandTimeoutMs,
                     request.CommandTimeoutMs > 0 ? Math.Min(request.CommandTimeoutMs, MaxTimeoutMs) : null

@@ -71,7 +71,8 @@ internal sealed class MirrorReceiver(ClusterSession session, AgentPaths paths, I
         using var gate = await _locks.EnterAsync(instance, "", cancel);
         var folder = RequireUnpromoted(instance);
         if (
-            session.Store.Read().State.Running.Assignments.Find(instance) is not { } assignment
+            session.Store.Read().State.Running.Assignments.Find(instance) is not { } recorded
+            || Standbys.SeenBy(recorded, new NodeId(session.NodeId)) is not { } assignment
             || assignment.Standby?.Value != session.NodeId
         )
         {

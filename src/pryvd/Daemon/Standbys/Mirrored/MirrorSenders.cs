@@ -35,6 +35,7 @@ internal sealed class MirrorSenders(
 
     private readonly ConcurrentDictionary<InstanceId, Entry> _entries = new();
     private readonly MirrorLauncher _launcher = new(paths, driver);
+    private readonly UserLocks _offers = new();
     private Deadline _nextMountCheck = Deadline.In(MountCheckInterval);
 
     public SyncMonitor Monitor { get; } = new(session);
@@ -94,17 +95,29 @@ internal sealed class MirrorSenders(
         }
     }
 
-    /// <summary>Tells the sender where its standby listens.</summary>
-    public async Task<SenderStatus> SetTargetAsync(Assignment assignment, StandbyTarget target, CancellationToken cancel)
+    /// <summary>
+    /// Tells the sender where its standby listens. During a handover, only the relay talks to the sender. A handover begins with an
+    /// offer, so the lock keeps an earlier call from giving the sender the cluster's record after that.
+    /// </summary>
+    public async Task SetTargetAsync(InstanceId instance, StandbyTarget target, CancellationToken cancel)
     {
-        using var sender = Connect(assignment.Instance)
-            ?? throw Rpc.Errors.Conflict($"The mirror of {assignment.Instance} is not running on {session.NodeName}.");
-        if (new PendingPatch(paths.Home(assignment.Instance)).Exists)
+        using var offering = await _offers.EnterAsync(instance, "", cancel);
+        using var sender = Connect(instance);
+        if (sender is null || Find(instance) is not { } assignment)
         {
-            throw Rpc.Errors.Conflict($"The data of {assignment.Instance} is being restored.");
+            throw Rpc.Errors.Conflict($"The mirror of {instance} is not running on {session.NodeName}.");
         }
 
-        return await sender.CallAsync(SyncRelay.RequestFor(assignment) with { Target = target }, cancel);
+        if (new PendingPatch(paths.Home(instance)).Exists)
+        {
+            throw Rpc.Errors.Conflict($"The data of {instance} is being restored.");
+        }
+
+        _entries.GetOrAdd(instance, _ => new Entry()).Handover.Offer(assignment, target);
+        if (assignment.History.Sync.Next is null)
+        {
+            await sender.CallAsync(SyncRelay.RequestFor(assignment) with { Target = target }, cancel);
+        }
     }
 
     private Assignment? Find(InstanceId instance) =>
@@ -303,19 +316,19 @@ internal sealed class MirrorSenders(
     {
         if (entry.Relay.IsCompleted && Connect(instance) is { } sender)
         {
-            entry.Relay = Task.Run(() => RelayAsync(instance, sender, cancel), CancellationToken.None);
+            entry.Relay = Task.Run(() => RelayAsync(instance, sender, entry.Handover, cancel), CancellationToken.None);
             session.Problems.Set($"mirror of {instance}", null);
         }
     }
 
-    private async Task RelayAsync(InstanceId instance, ControlConnection sender, CancellationToken cancel)
+    private async Task RelayAsync(InstanceId instance, ControlConnection sender, StandbyHandover handover, CancellationToken cancel)
     {
         var task = $"renewing the mirror of {instance}";
         var isOutdated = MirrorExecutable.IsOutdated(sender.Pid);
         session.Problems.Set(task, isOutdated ? new NodeWarning(NodeWarningKind.GuardOutdated, $"{instance}") : null);
         try
         {
-            await RelayOf(instance).RunAsync(sender, Monitor, cancel);
+            await RelayOf(instance).RunAsync(sender, Monitor, handover, cancel);
         }
         finally
         {
@@ -449,6 +462,8 @@ internal sealed class MirrorSenders(
         private int _starts;
 
         public SemaphoreSlim Gate { get; } = new(1);
+
+        public StandbyHandover Handover { get; } = new();
 
         public Task Relay { get; set; } = Task.CompletedTask;
 

@@ -28,6 +28,10 @@ internal sealed class SyncRelay(ClusterSession session, LeaderCalls leader, Inst
 
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(100);
 
+    private static readonly TimeSpan HandoverInterval = TimeSpan.FromMilliseconds(20);
+
+    private TimeSpan Now => session.Clock.GetElapsedTime(startingTimestamp: 0);
+
     private Assignment? Assignment =>
         session.Store.Read().State.Running.Assignments.Find(instance) is { } found && found.Node.Value == session.NodeId
             ? found
@@ -53,21 +57,28 @@ internal sealed class SyncRelay(ClusterSession session, LeaderCalls leader, Inst
         };
 
     /// <summary>Runs until the sender exits. A sender that hangs is killed, because every user of its mount hangs with it.</summary>
-    public async Task RunAsync(ControlConnection sender, SyncMonitor monitor, CancellationToken cancel)
+    public async Task RunAsync(ControlConnection sender, SyncMonitor monitor, StandbyHandover handover, CancellationToken cancel)
     {
         using var connection = sender;
         try
         {
             while (true)
             {
-                var request = Assignment is { } assignment ? RequestFor(assignment) : new SenderRequest();
+                var assignment = Assignment;
+                var request = assignment is null ? new SenderRequest() : handover.RequestFor(assignment, Now);
                 if (request.Record is { IsIntact: true } record && patch.Exists)
                 {
                     request = request with { Record = record with { IsIntact = false } };
                 }
 
-                var status = await CallAsync(sender, request with { WaitMs = PollMs }, cancel);
+                var isHandover = assignment?.History.Sync.Next is not null;
+                var status = await CallAsync(sender, request with { WaitMs = isHandover ? 0 : PollMs }, cancel);
                 monitor.Note(instance, status);
+                if (isHandover && await TryAdvanceAsync(handover, assignment!, status, cancel))
+                {
+                    continue;
+                }
+
                 if (
                     status.Request is { } wanted
                     && !await TryRecordAsync(
@@ -91,24 +102,11 @@ internal sealed class SyncRelay(ClusterSession session, LeaderCalls leader, Inst
     /// <summary>Returns whether the cluster has accepted the record, and this node has applied it.</summary>
     public async Task<bool> TryRecordAsync(SyncRecord wanted, string cause, CancellationToken cancel)
     {
-        var state = session.Store.Read().State;
-        var command = CommandFor(state, instance, session.NodeId, wanted);
-        if (!session.Context.Trust.IsVerified || StandbySyncCommand.FindConflict(state, command) is not null)
-        {
-            return false;
-        }
-
+        var command = CommandFor(session.Store.Read().State, instance, session.NodeId, wanted);
         var fallsBehind =
             command is { InSync: false, Intact: false, Stream: not 0 } && Assignment?.History.Sync.HasAllWrites == true;
-        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        timeout.CancelAfter(RequestTimeout);
-        try
+        if (!await TryProposeAsync(command, cancel))
         {
-            await DataReports.RecordStandbySyncAsync(leader, session, command, timeout.Token);
-        }
-        catch (Exception failure) when (failure is RpcException or OperationCanceledException)
-        {
-            cancel.ThrowIfCancellationRequested();
             return false;
         }
 
@@ -122,6 +120,44 @@ internal sealed class SyncRelay(ClusterSession session, LeaderCalls leader, Inst
         }
 
         return true;
+    }
+
+    /// <returns>False if the sender has a request of its own, which then ends the handover.</returns>
+    private async Task<bool> TryAdvanceAsync(StandbyHandover handover, Assignment assignment, SenderStatus status, CancellationToken cancel)
+    {
+        if (!handover.IsHolding && status.Request is not null)
+        {
+            return false;
+        }
+
+        var end = handover.Observe(session.Store.Read().State, assignment, status, Now);
+        if (end is null || !await TryProposeAsync(end, cancel))
+        {
+            await Task.Delay(end is null ? HandoverInterval : RetryDelay, TimeProvider.System, cancel);
+        }
+
+        return true;
+    }
+
+    private async Task<bool> TryProposeAsync(SetStandbySync command, CancellationToken cancel)
+    {
+        if (!session.Context.Trust.IsVerified || StandbySyncCommand.FindConflict(session.Store.Read().State, command) is not null)
+        {
+            return false;
+        }
+
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        timeout.CancelAfter(RequestTimeout);
+        try
+        {
+            await DataReports.RecordStandbySyncAsync(leader, session, command, timeout.Token);
+            return true;
+        }
+        catch (Exception failure) when (failure is RpcException or OperationCanceledException)
+        {
+            cancel.ThrowIfCancellationRequested();
+            return false;
+        }
     }
 
     private async Task<SenderStatus> CallAsync(ControlConnection sender, SenderRequest request, CancellationToken cancel)

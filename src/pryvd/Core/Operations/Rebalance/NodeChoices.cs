@@ -1,0 +1,25 @@
+using Pryvd.Commands;
+using Pryvd.Model;
+using Pryvd.Model.Jobs;
+
+namespace Pryvd.Operations;
+
+/// <summary>Records the moves and switchovers of operators in the assignments, so that a rebalance respects them for good.</summary>
+internal static class NodeChoices
+{
+    /// <summary>Set for a job that an operator has started.</summary>
+    public static readonly JobField<bool> Begins = JobField.Flag("chosen");
+
+    /// <summary>Set for a job that overrides an operator's choice.</summary>
+    public static readonly JobField<bool> Ends = JobField.Flag("ends_choice");
+
+    /// <summary>While a node runs release 0.9, nothing is recorded.</summary>
+    public static JobDecision WithChoiceOf(this JobDecision decision, Job job, ClusterState state) =>
+        CommandVersions.FindNodeBehind(state, CommandVersions.Known) is null
+            ? decision with
+            {
+                IsChosen = job.Get(Begins),
+                EndsChoice = job.Get(Ends),
+            }
+            : decision;
+}
