@@ -305,6 +305,9 @@ else ifeq ($(firstword $(ARGS)),compose)
 else ifeq ($(firstword $(ARGS)),mirror)
 	$(PREPARE) apps
 	PRYVD=$(OUT)/publish/pryvd tests/Benchmarks/Mirror/compare.py $(wordlist 2,$(words $(ARGS)),$(ARGS))
+else ifeq ($(firstword $(ARGS)),distances)
+	$(PREPARE) apps released
+	PRYVD=$(OUT)/publish/pryvd RELEASED=$(abspath $(MACHINES))/released/pryvd tests/Benchmarks/Mirror/distances.py $(wordlist 2,$(words $(ARGS)),$(ARGS))
 else ifeq ($(firstword $(ARGS)),mariadb)
 	tests/releases.sh $(OUT)/releases 0.8
 	PRYVD=$(OUT)/publish/pryvd tests/Benchmarks/Mirror/mariadb.py $(OUT)/releases/0.8/pryvd $(wordlist 2,$(words $(ARGS)),$(ARGS))

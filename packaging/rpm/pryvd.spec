@@ -97,7 +97,7 @@ if [ $1 -eq 0 ] && [ -d /run/systemd/system ]; then
   systemctl --no-reload disable --now pryvd-guard.service >/dev/null 2>&1 || :
   rm -r /run/systemd/system/pryvd-guard.service.d
   # A mirror unmounts by itself once its instance has stopped. One that had to be killed would hide its data folder.
-  findmnt --list --noheadings --types fuse.pryvd --output TARGET | while read -r folder; do
+  findmnt --list --noheadings --types fuse.pryvd,fuseblk.pryvd --output TARGET | while read -r folder; do
     /usr/libexec/pryvd-mirror mirror-process unmount "$folder" || :
   done
   # The table that forwards ports to containers is named after a hash of this path.

@@ -18,6 +18,9 @@ ROOT, PROJECT = HERE.parents[1], "src/pryvd/Mirror"
 BUGS = [
     ("Receiver/Journal.cs", "_file!.FlushData();", "", "each_kind_of_flush"),
     ("Fuse/RequestHandler.cs", "WaitFor.Receipt, Node.ChangedAt", "WaitFor.Space, Node.ChangedAt", "flushes_wait"),
+    ("Gate/PacketQueue.cs", "_outbox.Hold(() => TryRelease(packet, out _))", "TryRelease(packet, out _)", "packets_wait_in_their_place"),
+    ("Sender/FlowControl.cs", "= new(0, 0);", "= new(0, -1);", "a_new_one_starts_closed"),
+    ("Gate/ProjectGate.cs", "outbox.Hold(() => passed.Release());", "passed.Release();", "the_daemon_passes_the_gate"),
     ("Sender/ContentOperations.cs", "isDirect ? offset + data.Length :", "isDirect ? offset :", "direct_writes"),
     ("Fuse/RequestHandler.cs", "case Opcode.OpenDir:", "case (Opcode)0:", "random_operations"),
     ("Receiver/StandbyStore.cs", "History.UnlinkLiveFiles();", "", "random_operations"),

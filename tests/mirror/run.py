@@ -11,6 +11,7 @@ import traceback
 
 import damage
 import folders
+import gate
 import likeness
 import model
 import power_cuts
@@ -26,7 +27,7 @@ def main() -> None:
     base, first = enter(), int(os.environ.get("SEED") or 1)
     tests = {
         f"{module.__name__}.{name}": test
-        for module in (rules, damage, likeness, versions, views, model, returns, folders, power_cuts, programs)
+        for module in (rules, gate, damage, likeness, versions, views, model, returns, folders, power_cuts, programs)
         for name, test in vars(module).items()
         if name.startswith("test_")
     }

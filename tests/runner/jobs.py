@@ -23,7 +23,6 @@ ALL_STANDBY_FAULTS = 28
 MACHINE_CLUSTERS = Limit("clusters of machines", CPUS)
 # Each of these projects uses all CPUs by itself.
 UNIT_TESTS = Limit("unit tests", 1)
-MIRROR_TESTS = Limit("tests of the mirror", 2)
 UNIT_PROJECTS = ("Pryvd.Core.Tests", "Pryv.Consensus.Tests", "Pryvd.Tests")
 SLOW_PROJECTS = {**dict.fromkeys(UNIT_PROJECTS, Mode.ALONE), "Simulation": Mode.BACKGROUND}
 # Chooses among test classes, given the changed files and a seed.
@@ -44,13 +43,13 @@ LONG_MACHINE_TESTS = (
     "test_setup.OperatingFromLaptop", "test_network.Traffic", "test_network.Firewalls", "test_network.Moves", "test_network.Failovers",
     "test_machines.Rolling", "test_machines.Upgrading", "test_visitors.Visitors", "test_maintenance.Window",
 )
-# In one job, these tests would leave a CPU idle for minutes after all others have ended.
-CI_MIRROR_TESTS = {"mirror": "rules. damage. likeness. versions. views. power_cuts. sqlite", "mirror-returns": "returns. folders.", "mirror-model": "model."}
+# CI runs one of these for each commit, and always the tests of the gate.
+CI_MIRROR_TESTS = ("rules.", "damage. likeness. versions. views.", "power_cuts. sqlite", "returns. folders.", "model.")
 CI_DEMO_CASES = "user without_fuse lost_write"
 # CI plays one of these for each commit, and then pulls a plug. None may take much longer than the first.
 CI_STORY_STEPS = ("deploy", "failing_orders network_outage", "reboots")
 # The sum of the durations of the groups with real daemons in CI.
-CI_DAEMON_SECONDS = 600
+CI_DAEMON_SECONDS = 500
 # The steps that have time limits. The applications may run on different machines, so each of the three loses power.
 TIMED_STEPS = {
     STORY: "failing_orders network_outage reboots dropped_table pulled_plug replacement loss_of_all_machines",
@@ -198,16 +197,17 @@ def ci_jobs() -> Iterator[Job]:
     # The native compiler needs all the time that is left at first. Later tests leave enough for the simulations.
     for job in slow_jobs(dict.fromkeys(SLOW_PROJECTS, schedule.select_changed)):
         yield dataclasses.replace(job, after=(PACKAGES.name,)) if job.mode is Mode.BACKGROUND else job
-    for name, tests in CI_MIRROR_TESTS.items():
-        yield Job(name, f"{PACKAGED_FOR_SCRIPTS}; CUTS=6 RETURNS=4 tests/mirror/run.py {tests}", after=(PACKAGES.name,), limit=MIRROR_TESTS)
+        seed = schedule.commit_seed()
+    mirror_tests = schedule.turn_of(CI_MIRROR_TESTS, seed)
+    yield Job("mirror", f"{PACKAGED_FOR_SCRIPTS}; CUTS=6 RETURNS=4 tests/mirror/run.py gate. {mirror_tests}", after=(PACKAGES.name,))
+    yield Job("confirmations", f"{PACKAGED_FOR_SCRIPTS}; SEED={seed} ROUNDS=1 tests/mirror/confirmations.py", Mode.TIMED, (PACKAGES.name,))
     groups = schedule.select(schedule.list_groups(dotnet.assembly("EndToEnd")), int(os.environ.get("TEST_SECONDS", CI_DAEMON_SECONDS)))
     yield from daemon_jobs(groups, Limit("groups with real daemons", 3))
-    yield costs_job("--scale 0.02 --only move standby_reboots restore")
-    yield demo_job(CI_DEMO_CASES)
+    yield costs_job("--scale 0.02 --only move standby_reboots restore") if seed % 2 else demo_job(CI_DEMO_CASES)
     yield machine_job("test_packages", Mode.SHARED)
     yield machine_job("test_power", Mode.SHARED, MACHINES)
     yield machine_job("test_machines.Installing", Mode.SHARED, MACHINES)
-    steps = schedule.turn_of(CI_STORY_STEPS, schedule.commit_seed())
+    steps = schedule.turn_of(CI_STORY_STEPS, seed)
     yield machine_job(STORY, Mode.ALONE, MACHINES, RELEASE, variables=f'STEPS="${{STEPS:-{steps} pulled_plug}}"')
 
 

@@ -156,8 +156,8 @@ def select_share(classes: list[str], changed: set[str], seed: int) -> list[str]:
 
 
 def select_changed(classes: list[str], changed: set[str], seed: int) -> list[str]:
-    """Returns the changed classes, but at most a third of all."""
-    return [name for name in select_share(classes, changed, seed) if has_changed(name, changed)]
+    """Returns the changed classes, but at most a sixth of all."""
+    return [name for name in select_share(classes, changed, seed) if has_changed(name, changed)][:len(classes) // 6 + 1]
 
 
 def select(groups, budget):

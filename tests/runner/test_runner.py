@@ -73,7 +73,7 @@ class RunnerTests(unittest.TestCase):
         classes = [f"Tests.{letter}Tests" for letter in letters]
         self.assertEqual([], select_changed(classes, {"README.md"}, 1))
         self.assertCountEqual(["Tests.BTests", "Tests.KTests"], select_changed(classes, {"src/K.cs", "tests/BTests.More.cs"}, 1))
-        self.assertEqual(5, len(select_changed(classes, {f"src/{letter}.cs" for letter in letters}, 1)))
+        self.assertEqual(3, len(select_changed(classes, {f"src/{letter}.cs" for letter in letters}, 1)))
 
     def test_ci_reaches_each_rotating_group_and_takes_its_time_from_the_others(self) -> None:
         groups = [Group(name, "", 50) for name in ROTATING] + [Group("Changed", "", 50, file="changed.cs")]

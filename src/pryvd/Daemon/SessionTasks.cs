@@ -46,6 +46,7 @@ internal sealed class SessionTasks(
     {
         Members.Register(leader);
         _leaderLoop.Register(leader);
+        host.ReadView = () => _leaderLoop.Input?.View;
         new Admissions(host, Members, _leaderLoop).Register(leader);
         new ComponentPlans(_leaderLoop, host).Register(leader);
         new ComponentChanges(host, _leaderLoop).Register(leader);

@@ -16,6 +16,9 @@ internal sealed class Fence : IDisposable
     private const int AbsoluteTime = 1;
     private const long RetryMs = 1_000;
 
+    /// <summary>How long a container whose gate has closed may wait for a new lease.</summary>
+    private const long MaxPauseMs = 60_000;
+
     private readonly Lock _lock = new();
     private readonly Dictionary<RunKey, Entry> _entries = [];
     private readonly Action<RunKey, FenceCause> _killed;
@@ -42,11 +45,12 @@ internal sealed class Fence : IDisposable
     /// <summary>
     /// Watches a process group until <see cref="Remove"/> is called. Remove must be called before the group id can be reused.
     /// </summary>
-    public void Add(RunKey run, int group, long? leaseEndBootMs)
+    /// <param name="cell">Belongs to the fence from now on.</param>
+    public void Add(RunKey run, int group, long? leaseEndBootMs, LeaseCell? cell = null)
     {
         lock (_lock)
         {
-            _entries[run] = new Entry(group) { LeaseEnd = leaseEndBootMs };
+            _entries[run] = new Entry(group, cell) { LeaseEnd = leaseEndBootMs };
             Arm();
         }
     }
@@ -92,6 +96,7 @@ internal sealed class Fence : IDisposable
         lock (_lock)
         {
             _entries.Remove(run, out var entry);
+            entry?.Cell?.Dispose();
             Arm();
             return entry?.Killed ?? FenceCause.None;
         }
@@ -163,7 +168,7 @@ internal sealed class Fence : IDisposable
         }
 
         SetTimer(next);
-        _backstop?.Set(_entries.Values.Min(entry => entry.Killed == FenceCause.None ? entry.LeaseEnd : null));
+        _backstop?.Set(_entries.Values.Min(entry => entry.Killed == FenceCause.None ? entry.LeaseKillAt : null));
     }
 
     // Arms the timer. The time is at least 1, because zero would disarm the timer.
@@ -186,11 +191,24 @@ internal sealed class Fence : IDisposable
         }
     }
 
-    private sealed class Entry(int group)
+    private sealed class Entry(int group, LeaseCell? cell)
     {
         public int Group { get; } = group;
 
-        public long? LeaseEnd { get; set; }
+        public LeaseCell? Cell => cell;
+
+        public long? LeaseEnd
+        {
+            get;
+            set
+            {
+                field = value;
+                cell?.SetEnd(value ?? long.MaxValue);
+            }
+        }
+
+        /// <summary>A container that is being stopped does not pause, because whoever stops it may go on once its lease has ended.</summary>
+        public long? LeaseKillAt => LeaseEnd + (cell is { IsEnforced: true } && GraceEnd is null ? MaxPauseMs : 0);
 
         public long? GraceEnd { get; set; }
 
@@ -198,7 +216,7 @@ internal sealed class Fence : IDisposable
 
         public FenceCause Killed { get; set; }
 
-        public long NextBootMs => RetryAt ?? Math.Min(LeaseEnd ?? long.MaxValue, GraceEnd ?? long.MaxValue);
+        public long NextBootMs => RetryAt ?? Math.Min(LeaseKillAt ?? long.MaxValue, GraceEnd ?? long.MaxValue);
     }
 }
 

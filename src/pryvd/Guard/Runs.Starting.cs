@@ -111,7 +111,9 @@ internal sealed partial class Runs
             run.Record.Group = stat.Group;
         }
 
-        fence.Add(run.Key, run.Group, run.IsLeased ? run.Record.Run.LeaseEndBootMs : null);
+        var cell = run is { IsLeased: true, IsContainer: true } ? LeaseCell.TryCreate(pid) : null;
+        run.Record.Run.LeaseCell = cell?.Path ?? "";
+        fence.Add(run.Key, run.Group, run.IsLeased ? run.Record.Run.LeaseEndBootMs : null, cell);
         if (run.IsLeased)
         {
             deathWatch.Add(run.Group);

@@ -124,8 +124,15 @@ internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch d
 
         if (shorten || endBootMs > run.Record.Run.LeaseEndBootMs)
         {
-            (run.Record.Run.LeaseEndBootMs, run.LeaseSetBootMs) = (endBootMs, BootClock.NowMs());
+            var (previousEnd, now) = (run.Record.Run.LeaseEndBootMs, BootClock.NowMs());
+            (run.Record.Run.LeaseEndBootMs, run.LeaseSetBootMs) = (endBootMs, now);
             fence.SetLease(key, endBootMs);
+            if (previousEnd < now && now < endBootMs && run is { IsContainer: true, Process: not null } && !fence.HasKilled(key))
+            {
+                (run.Record.Run.LapsedFromBootMs, run.Record.Run.LapsedUntilBootMs) = (previousEnd, now);
+                log.Log($"{key} continues after {now - previousEnd} ms without a lease");
+                Changed(run.Record.Run);
+            }
         }
     }
 

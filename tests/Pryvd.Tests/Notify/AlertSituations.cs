@@ -185,6 +185,8 @@ internal static class AlertSituations
         ["machine_fault"] = Warn(NodeWarningKind.MachineFault, "disk"),
         ["mirror_outdated"] = Warn(NodeWarningKind.GuardOutdated, "db/0"),
         ["mirror_failed"] = Warn(NodeWarningKind.MirrorFailed, "db/0"),
+        ["lease_lapsed"] = Warn(NodeWarningKind.LeaseLapsed, "db/0"),
+        ["unflushed_writes_lost"] = Warn(NodeWarningKind.UnflushedWritesLost, "db/0"),
         ["standby_behind"] = Warn(NodeWarningKind.StandbyBehind, "db/0"),
         ["history_failed"] = Warn(NodeWarningKind.HistoryFailed, "db/0"),
         ["user_task_failed"] = Warn(NodeWarningKind.UserTaskFailed, "db/0"),

@@ -62,6 +62,9 @@ internal sealed class ShopCluster
 
     public Func<string, string> ArchitectureOf { get; set; } = _ => "";
 
+    /// <summary>Null leaves out the standby that a new project gets by default.</summary>
+    public ClusterView? ViewForDefaults { get; set; }
+
     public ComponentSpec Read(string yaml, string space = "")
     {
         var file = new Pryv.V1.ComponentFile
@@ -83,7 +86,7 @@ internal sealed class ShopCluster
             };
         }
 
-        return SpecCompiler.Compile(State, [file], previous: null, space)[0];
+        return SpecCompiler.Compile(State, [file], previous: null, space, ViewForDefaults)[0];
     }
 
     /// <param name="voters">How many of the nodes vote.</param>

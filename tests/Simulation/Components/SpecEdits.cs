@@ -90,6 +90,7 @@ internal static class SpecEdits
         ["standby"] = ["30s", "none"],
         ["standby_after"] = ["30s"],
         ["standby_max_loss"] = ["0s"],
+        ["gate"] = ["false"],
         ["unit"] = ["{ ProtectSystem: strict }"],
         ["networks"] = ["[shared]"],
         ["allow_from"] = ["[staging]", "[project/blog]"],

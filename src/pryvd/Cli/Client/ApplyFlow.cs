@@ -84,17 +84,22 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
             FolderSync.NoteLiveData(call, imported.Record, imported.Folders.Select(folder => folder.Home));
         }
 
-        var wait = new HealthyWait(call)
+                var created = reply
+            .Components.Where(diff => diff.Change == "new" && Start is not { StartsNothing: true })
+            .Select(diff => diff.Name)
+            .ToHashSet(StringComparer.Ordinal);
+        var wait = CreateWait();
+        IReadOnlyList<Component> found;
+        try
         {
-            ByService = report is not null,
-            Dependencies = files.Secrets.Project is { } applied ? new DependencyWatch(call, applied.Imported.Details) : null,
-            MinHealthyTime = reply.Components.Any(IsReportedLater) ? ReportDelay : TimeSpan.Zero,
-            New = reply
-                .Components.Where(diff => diff.Change == "new" && Start is not { StartsNothing: true })
-                .Select(diff => diff.Name)
-                .ToHashSet(StringComparer.Ordinal),
-        };
-        var found = isDetached ? [] : await WaitAsync(wait, reply);
+            found = isDetached ? [] : await WaitAsync(wait, reply);
+        }
+        catch (CliException failure) when (plan.AddsDefaultStandby && files.Files.Count == 1 && failure.ExitCode == ExitCode.Failed)
+        {
+            var fallback = new PlainFolderFallback(call, reply.Components[0].Name, ApplyAgainAsync);
+            found = await fallback.TryAsync(() => WaitAsync(wait = CreateWait(), reply)) ?? throw failure;
+        }
+
         var isRunning = found.Any(component => !component.Stopped);
         var isHealthy = wait.AwaitingOperator.Count == 0 && isRunning;
         Show(files.Secrets.LinesFor('-', reply.DeletedSecrets));
@@ -130,6 +135,21 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
                     + $"{call.Output.Time(component.Instances.Where(instance => instance.NextRunMs > 0).Min(instance => instance.NextRunMs))}; "
                     + $"'pryvd component trigger {component.Name}' runs it now."
             );
+        }
+
+        HealthyWait CreateWait() =>
+            new(call)
+            {
+                ByService = report is not null,
+                Dependencies = files.Secrets.Project is { } applied ? new DependencyWatch(call, applied.Imported.Details) : null,
+                MinHealthyTime = reply.Components.Any(IsReportedLater) ? ReportDelay : TimeSpan.Zero,
+                New = created,
+            };
+
+        async Task ApplyAgainAsync(bool withStandby)
+        {
+            files.Files[0].DefaultStandby = withStandby;
+            reply = await Apply(new PlanComponentsReply { Versions = { reply.Versions } }, ifVersion: null, project: null);
         }
     }
 

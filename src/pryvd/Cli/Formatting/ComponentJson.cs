@@ -85,6 +85,8 @@ internal static class ComponentJson
                     ["moment"] = standby.MomentMs == 0 ? null : Times.Rfc3339(standby.MomentMs),
                     ["mirrored"] = standby.Mirrored,
                     ["in_sync"] = standby.InSync,
+                    ["gated"] = standby.Gated,
+                    ["without_gate"] = JsonText.OrNull(standby.WithoutGate),
                     ["held_ms"] = standby.HeldMs,
                     ["problem"] = JsonText.OrNull(standby.Problem),
                     ["kept_version"] = standby.KeptVersion == 0 ? null : standby.KeptVersion,

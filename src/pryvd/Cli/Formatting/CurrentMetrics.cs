@@ -64,6 +64,14 @@ internal sealed class CurrentMetrics(GetFiguresReply reply)
         ];
     }
 
+    /// <summary>Returns how long the calls and packets of the instances wait for their standbys.</summary>
+    public string ForStandbyWaits(IEnumerable<Instance> instances)
+    {
+        var known = FiguresOf(instances);
+        (string Kind, float? Seconds)[] waits = [("calls", known.Max(one => (float?)one.CallWaitSeconds)), ("packets", known.Max(one => (float?)one.PacketWaitSeconds))];
+        return string.Join(", ", waits.Where(wait => wait.Seconds > 0).Select(wait => string.Create(CultureInfo.InvariantCulture, $"{wait.Kind} {wait.Seconds * Kilo:0.0} ms")));
+    }
+
     /// <summary>Returns the cores and the memory that a node uses for anything but the given instances.</summary>
     public string ForOtherPrograms(string name, IEnumerable<Instance> instances)
     {
@@ -96,6 +104,8 @@ internal sealed class CurrentMetrics(GetFiguresReply reply)
             ["disk"] = Value(metrics.Disk),
             ["network"] = Value(metrics.Network),
             ["space"] = metrics.HasSpaceBytes ? metrics.SpaceBytes : null,
+            ["call_wait_seconds"] = metrics.HasCallWaitSeconds ? metrics.CallWaitSeconds : null,
+            ["packet_wait_seconds"] = metrics.HasPacketWaitSeconds ? metrics.PacketWaitSeconds : null,
             ["cpu_most"] = Capacity(metrics.CpuMost),
             ["memory_most"] = Capacity(metrics.MemoryMost),
             ["disk_most"] = Capacity(metrics.DiskMost),

@@ -56,7 +56,7 @@ internal sealed class TopPage(Terminal terminal)
         );
         Section(
             "COMPONENTS",
-            new TextTable("NAME", "STATE", "HEALTHY", "VERSION", "CORES", "MEMORY", "DATA", "DISK TRAFFIC"),
+            new TextTable("NAME", "STATE", "HEALTHY", "VERSION", "CORES", "MEMORY", "DATA", "DISK TRAFFIC", "STANDBY WAIT"),
             components,
             (table, component) =>
                 table.Row([
@@ -66,6 +66,7 @@ internal sealed class TopPage(Terminal terminal)
                     $"{component.Version}",
                     .. metrics.ForInstances(component.Instances),
                     .. metrics.ForDisks(component.Instances),
+                    metrics.ForStandbyWaits(component.Instances),
                 ])
         );
     }

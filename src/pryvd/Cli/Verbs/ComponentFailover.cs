@@ -127,7 +127,7 @@ internal static class ComponentFailover
         var (home, standby) = (reply.Instance?.Node ?? "", reply.Instance?.Standby);
         if (standby is { InSync: true } && reply.Instance!.Leased)
         {
-            return $"{Visible.Sanitize(name)} fails over to its standby on node {standby.Node}, which has every flushed write.";
+            return $"{Visible.Sanitize(name)} fails over to its standby on node {standby.Node}, which has every {(standby.Gated ? "confirmed" : "flushed")} write.";
         }
 
         var age = standby is { MomentMs: > 0 }

@@ -201,6 +201,20 @@ internal static class ComponentShow
 
         call.Terminal.Out.WriteLine();
         table.Print(call.Terminal);
+        foreach (var promise in withStandby.Select(instance => PromiseOf(instance.Standby)).OfType<string>().Distinct())
+        {
+            call.Terminal.Out.WriteLine(Visible.Sanitize(promise));
+        }
+    }
+
+    private static string? PromiseOf(Standby standby)
+    {
+        if (standby is { InSync: true, Gated: true })
+        {
+            return "The gate is on: a failover keeps every write that had returned before anything was sent.";
+        }
+
+        return standby.WithoutGate.Length > 0 ? $"The gate is off, because {standby.WithoutGate}. Flushes wait for the standby, and a failover keeps those." : null;
     }
 
     /// <summary>Prints the next start time and the past executions of scheduled instances.</summary>

@@ -258,6 +258,18 @@ internal static class MachineAlerts
                 $"instance/{warning.Subject}",
                 $"The standby of {warning.Subject} does not stay in sync{CauseOf(warning)}"
             ),
+            NodeWarningKind.LeaseLapsed => new Notice(
+                AlertCode.LeaseLapsed,
+                $"instance/{warning.Subject}",
+                $"{warning.Subject} {warning.Detail}, because {node} was out of touch with the cluster for some seconds. Check its load "
+                    + "and its network. With 'standby_after: 30s', it outlasts such a silence, and a failover takes that much longer."
+            ),
+            NodeWarningKind.UnflushedWritesLost => new Notice(
+                AlertCode.UnflushedWritesLost,
+                $"instance/{warning.Subject}",
+                $"{warning.Subject} has continued on {node} after a crash, because its standby could not take over. Writes of the last "
+                    + "two seconds before the crash may be missing, unless the program had flushed them."
+            ),
             NodeWarningKind.HistoryFailed => new Notice(
                 AlertCode.HistoryFailed,
                 $"instance/{warning.Subject}",

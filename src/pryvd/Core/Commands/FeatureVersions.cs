@@ -77,6 +77,7 @@ public static class FeatureVersions
     internal const uint BackupsAfterRemovals = 10;
     public const uint AcceptedAlerts = 10;
     internal const uint CheckTrials = 10;
+    internal const uint Gates = 10;
     public const uint IntactStandbys = 10;
     public const uint IsolatedServices = 10;
     internal const uint KnownPorts = 10;

@@ -85,7 +85,7 @@ internal static class StandbySyncCommand
     /// <summary>A standby that may lack a confirmed write stays so until it is in sync again.</summary>
     private static StandbySync NextRecord(StateTransaction transaction, StandbySync old, SetStandbySync command)
     {
-        var next = new StandbySync(command.Epoch + 1, command.Stream, command.InSync);
+        var next = new StandbySync(command.Epoch + 1, command.Stream, command.InSync) { IsGated = command.Gated };
         if (command.InSync || transaction.State.Cluster is not { ClusterVersion: >= FeatureVersions.IntactStandbys })
         {
             return next;

@@ -163,6 +163,12 @@ public enum NodeWarningKind
     /// <c>ExpiresMs</c> on, the oldest one is overdue.
     /// </summary>
     SecurityUpdates,
+
+    /// <summary>A mirrored instance was paused or killed, because its lease ran out. <c>Subject</c> contains the instance id.</summary>
+    LeaseLapsed,
+
+    /// <summary>An instance has continued after a crash without its standby's last writes. <c>Subject</c> contains the instance id.</summary>
+    UnflushedWritesLost,
 }
 
 /// <summary>A bounded list of a node's warnings, compared by value.</summary>

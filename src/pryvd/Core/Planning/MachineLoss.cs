@@ -103,7 +103,7 @@ public sealed class MachineLoss(ClusterState state, IReadOnlyList<NodeId> voters
             && Fitness?.FindLongRoundTripMs(CandidatesFor(spec)) is { } ms
         )
         {
-            yield return $"Each flush of {spec.Name} waits for a round trip of {ms:0} ms to its standby. "
+            yield return $"Each {(Gates.FindObstacle(spec) is null ? "reply after a write" : "flush")} of {spec.Name} waits for a round trip of {ms:0} ms to its standby. "
                 + "With 'standby_max_loss', it does not wait, and a failover can lose writes.";
         }
 
@@ -256,7 +256,7 @@ public sealed class MachineLoss(ClusterState state, IReadOnlyList<NodeId> voters
         protection.Copy switch
         {
             SurvivingCopy.Replica => "no commit is lost",
-            SurvivingCopy.Mirror => "no flushed write is lost",
+            SurvivingCopy.Mirror => $"no {(Gates.FindObstacle(member) is null ? "confirmed" : "flushed")} write is lost",
             SurvivingCopy.Standby when protection.StandbyFault is not null => "the writes since the last sync are lost",
             SurvivingCopy.Standby =>
                 $"the writes of about the last {Math.Max(1, Standbys.IntervalMs(state.Settings, member) / 1_000)} s are lost",
@@ -340,7 +340,7 @@ public sealed class MachineLoss(ClusterState state, IReadOnlyList<NodeId> voters
 
     private ILookup<string, string?> ArchitecturesInUse => field ??= Architectures.InUse(state);
 
-    private List<Node> CandidatesFor(ComponentSpec member) =>
+    internal List<Node> CandidatesFor(ComponentSpec member) =>
         [
             .. from node in state.Nodes.Active
             where Architectures.FindObstacle(ArchitecturesInUse, node, member) is null

@@ -117,11 +117,16 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
             var receiver = new Mirroring.MirrorReceiver(session, self.Paths, driver);
             var storage = new Storage.StorageManager(session, self.Paths, driver, senders, receiver);
             var standbys = new StandbyContext(session, leader, self.Paths, driver, receiver, new StandbyRegistry());
+            var gates = new Mirroring.GateKeeper(session, self.Paths, driver);
+            var lapses = new Mirroring.LapsedLeases(() => session.Store.Read().State, self.Node);
+            var gated = new Mirroring.GatedDriver(driver, gates, lapses);
             var context = new AgentContext
             {
                 GetSelf = SelfNow,
                 Session = session,
-                Driver = driver,
+                Driver = gated,
+                Gates = gates,
+                Lapses = lapses,
                 ExecSessions = _execSessions,
                 Memory = new MemoryFile(local),
                 Versions = new VersionInstaller(self, fetcher, UnpackLimits.Default, driver, images)
@@ -135,7 +140,7 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
                 Work = new WorkJournal(local),
                 Restarts = restarts,
                 ReportReturnedProjects = projects => Returned = projects,
-                Hooks = new HookRunner(() => session.Store.Read().State, SelfNow, _secrets, driver),
+                Hooks = new HookRunner(() => session.Store.Read().State, SelfNow, _secrets, gated),
                 Folders = new HomeFolders(self.Paths, session.ClusterId, host.Clock),
                 Storage = storage,
                 Senders = senders,
@@ -253,6 +258,7 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
     public GetFiguresReply ReadMetrics(GetFiguresRequest request)
     {
         var reply = Metrics.Read(request);
+        Context?.Senders.Monitor.AddWaitsTo(reply);
         if (request is { WithSpace: true, Subject: "" } && Context is { } context)
         {
             var meter = new Mirroring.DataMeter(driver, host.Clock, host.Logger);

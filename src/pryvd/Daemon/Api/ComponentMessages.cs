@@ -142,6 +142,8 @@ internal static class ComponentMessages
                 MomentMs = copy?.SnapshotTimeMs ?? 0,
                 Mirrored = assignment.History.Sync.IsMirrored,
                 InSync = assignment.History.Sync.InSync,
+                Gated = assignment.History.Sync.IsGated,
+                WithoutGate = Gates.Explain(assignment) ?? "",
                 HeldMs = copy?.PausedMs ?? 0,
                 Problem = copy?.Error ?? "",
                 HistoryMs = copy?.HistoryMs ?? 0,

@@ -137,7 +137,7 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop, NodeHost host
     private PlanComponentsReply Plan(PlanComponentsRequest request, PlanInput input, Model.Grant? grant)
     {
         var space = RequestNames.Namespace(request.Namespace);
-        var specs = SpecCompiler.Compile(input.State, request.Files, request.Former, space);
+        var specs = SpecCompiler.Compile(input.State, request.Files, request.Former, space, input.View);
         DeployLimits.Require(grant, input.State, specs);
         var raised = CommandVersions.AsRaised(input.State);
         if (
@@ -192,6 +192,13 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop, NodeHost host
             ),
             Reported = { Standbys = { StandbysIn(input) }, BackupMs = { BackupsIn(input) } },
         };
+        var withoutDefaults = SpecCompiler.Compile(input.State, request.Files, request.Former, space);
+        foreach (var (spec, _) in specs.Zip(withoutDefaults).Where(pair => pair.First.StandbyMs != pair.Second.StandbyMs))
+        {
+            reply.AddsDefaultStandby = true;
+            reply.Notes.Add(DefaultStandbys.Describe(spec));
+        }
+
         reply.Notes.AddRange(specs.SelectMany(loss.Describe));
         reply.Notes.AddRange(specs.SelectMany(spec => Model.Postgres.PostgresNotes.For(input.State, spec)));
         reply.Notes.AddRange(SharedHosts.FindWarnings(desired.Running, specs));

@@ -377,7 +377,8 @@ internal sealed class ComponentService(
         CancellationToken cancel
     )
     {
-        var specs = RequestedSpecs(request.Files, request.Former, request.Namespace);
+        var view = host.ReadView() ?? Health.ClusterView.Create(TimeSpan.Zero);
+        var specs = SpecCompiler.Compile(host.RequireStore().Read().State, request.Files, request.Former, request.Namespace, view);
         DeployLimits.Require(actor.Grant, host.RequireStore().Read().State, specs);
         var cause = request.Former is { } previous
             ? $"{RestorePoints.RollbackCause} to version {previous.Version}"

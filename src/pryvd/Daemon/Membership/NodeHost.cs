@@ -117,6 +117,9 @@ public sealed class NodeHost : IAsyncDisposable
     /// <summary>The condition that impairs this node, such as a full disk, or null.</summary>
     public Model.NodeCondition? Condition { get; set; }
 
+    /// <summary>Returns what the nodes have reported to this node as the leader, or null.</summary>
+    internal Func<Health.ClusterView?> ReadView { get; set; } = () => null;
+
     /// <summary>Completes when the process must exit because of an unrecoverable failure.</summary>
     public Task<Exception> Fatal => _fatal.Task;
 

@@ -126,6 +126,18 @@ internal static class MetricDefinitions
             ["instance"],
             s => (s.Session?.Unprotected ?? []).Select(item => new MetricSample(item.Total.TotalSeconds, $"{item.Instance}"))
         ),
+        Counter(
+            "pryvd_standby_waits_total",
+            "Calls and batches of packets that have waited for the continuous standby. The kind is `call` or `packet`.",
+            ["instance", "kind"],
+            s => (s.Session?.StandbyWaits ?? []).Select(item => new MetricSample(item.Count, $"{item.Instance}", item.Kind))
+        ),
+        Counter(
+            "pryvd_standby_wait_seconds_total",
+            "Time for which they have waited.",
+            ["instance", "kind"],
+            s => (s.Session?.StandbyWaits ?? []).Select(item => new MetricSample(item.Seconds, $"{item.Instance}", item.Kind))
+        ),
         Gauge(
             "pryvd_replica_replay_lag_seconds",
             "How long ago each follower on the node received the oldest log record that it has not replayed.",

@@ -62,7 +62,8 @@ internal static class StandbyStream
         var maxRoundTripMs = Standbys.MayRunAhead(request.State.Running.Components[instance.Component].Spec)
             ? Model.SettingRule.StandbyMaxRoundTrip.Read(request.State.Vars)
             : int.MaxValue;
-        var target = new StandbyTarget(offered.StandbyId, host, offered.Port, offered.Key, maxRoundTripMs);
+        var mayBeAhead = request.Context.Senders.Crashes.OnIntroduced(instance, offered);
+        var target = new StandbyTarget(offered.StandbyId, host, offered.Port, offered.Key, maxRoundTripMs, mayBeAhead);
         await request.Context.Senders.SetTargetAsync(instance, target, cancel);
         RecordUse(request, sinceOpeningMs: 0);
         return new DataReply();

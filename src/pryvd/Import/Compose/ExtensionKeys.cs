@@ -69,6 +69,12 @@ internal static class ExtensionKeys
     public static bool HasContinuousStandby(ComposeSection project) =>
         (project.Peek(ExtensionKey) as YamlMap)?.Find("standby") is YamlText { Value: Model.Components.Standbys.ContinuousWord };
 
+    /// <summary>Whether the file has a setting for its failover, and leaves the kind of its standby to the default.</summary>
+    public static bool TunesDefaultStandby(ComposeSection project) =>
+        project.Peek(ExtensionKey) is YamlMap keys
+        && (keys.Find("standby_after") ?? keys.Find("standby_max_loss")) is not null
+        && (keys.Find("standby") ?? keys.Find("home")) is null;
+
     /// <summary>Returns the port names that the routes in x-pryvd use, except for those that x-pryvd also declares.</summary>
     public static IEnumerable<string> UndeclaredRoutePorts(ComposeSection project)
     {

@@ -34,7 +34,11 @@ internal sealed class ProjectComponent(
     {
         var component = new ComponentFileWriter();
         component.Add("component", name);
-        if (!ExtensionKeys.HasContinuousStandby(document))
+        if (ExtensionKeys.TunesDefaultStandby(document))
+        {
+            component.Add("standby", Model.Components.Standbys.ContinuousWord);
+        }
+        else if (!ExtensionKeys.HasContinuousStandby(document))
         {
             component.Add("home", "move");
         }

@@ -12,23 +12,46 @@ internal sealed record SyncRecord(long Epoch, long Stream, bool InSync)
 {
     /// <summary>Whether a standby that is behind has every confirmed write. Calls then wait as if it were in sync.</summary>
     public bool IsIntact { get; init; }
+
+    /// <summary>Whether the standby also has each write that has returned before the project sent anything. Null from a sender of 0.9.</summary>
+    public bool? IsGated { get; init; }
 }
 
 /// <param name="StandbyId">Changes when the cluster chooses another standby, or replaces the data.</param>
 /// <param name="Key">A <see cref="LinkKey"/>.</param>
 /// <param name="MaxRoundTripMs">Flushes do not wait for a standby that is further away.</param>
-internal sealed record StandbyTarget(string StandbyId, string Host, int Port, string Key, double MaxRoundTripMs = 10);
+/// <param name="MayBeAhead">Whether the standby may have confirmed writes that this disk has lost. Its state is then pinned.</param>
+internal sealed record StandbyTarget(
+    string StandbyId,
+    string Host,
+    int Port,
+    string Key,
+    double MaxRoundTripMs = 10,
+    bool MayBeAhead = false
+);
+
+/// <param name="IsCovered">Whether the container is known to have no way out but its own network.</param>
+/// <param name="Lease">The path of its <see cref="Gate.SharedLease"/>, or null.</param>
+internal sealed record GatedContainer(int Pid, bool IsCovered, string? Lease = null);
+
+/// <param name="IsWanted">Whether the gate can cover the project's services.</param>
+/// <param name="IsStarting">Whether a container may run that is not listed yet.</param>
+/// <param name="Containers">All processes of the project that the guard runs.</param>
+internal sealed record GateOrder(bool IsWanted, bool IsStarting, List<GatedContainer> Containers);
 
 /// <param name="Record">If null, the sender's configuration stays as it is.</param>
 /// <param name="StandbyId">The standby that the record describes. The sender disconnects from any other.</param>
 /// <param name="WaitMs">How long the reply may be delayed while the record needs no change.</param>
 /// <param name="Unmount">Ends the sender. There is no reply; the connection closes when the process has exited.</param>
+/// <param name="PassesGate">Delays the reply like a packet of the project.</param>
 internal sealed record SenderRequest(
     SyncRecord? Record = null,
     string? StandbyId = null,
     StandbyTarget? Target = null,
     int WaitMs = 0,
-    bool Unmount = false
+    bool Unmount = false,
+    GateOrder? Gate = null,
+    bool PassesGate = false
 );
 
 /// <param name="Request">The change that the cluster's record needs, or null.</param>
@@ -40,7 +63,20 @@ internal sealed record SenderStatus(long Stream, SyncRecord? Request, ReceiverPh
 
     /// <summary>Null unless a catch-up is comparing files.</summary>
     public CatchUpProgress? Progress { get; init; }
+
+    /// <summary>Why packets cannot be held on this machine, or null.</summary>
+    public string? GateError { get; init; }
+
+    /// <summary>Null from a sender of 0.9.</summary>
+    public SenderWaits? Waits { get; init; }
 }
+
+/// <param name="Packets">Those that arrive together count as one.</param>
+/// <param name="LongHoldBootMs">The last time on CLOCK_BOOTTIME at which a packet had waited unusually long, or 0.</param>
+internal sealed record SenderWaits(WaitTotals Calls, WaitTotals Packets, long LongHoldBootMs);
+
+/// <summary>The waits for the standby that have ended since the sender started.</summary>
+internal sealed record WaitTotals(long Count, double Seconds);
 
 /// <param name="Bytes">How much the sender has read.</param>
 internal sealed record CatchUpProgress(int Files, long Bytes);
@@ -100,7 +136,11 @@ internal sealed record ScrubFindings(long Id, int Differences, int Unreadable, s
 /// <summary>The standby's state from before it was overwritten with data whose difference no write explains.</summary>
 /// <param name="TimeMs">That state has every change before this time.</param>
 /// <param name="Path">The first file that differs, or null if it is unknown.</param>
-internal sealed record DivergedPoint(long Point, long TimeMs, string? Path = null);
+internal sealed record DivergedPoint(long Point, long TimeMs, string? Path = null)
+{
+    /// <summary>Stands in place of a path if the cause is known: the home has lost unflushed writes.</summary>
+    public const string AfterCrash = "/";
+}
 
 internal enum DamageKind
 {

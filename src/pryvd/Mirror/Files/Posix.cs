@@ -41,6 +41,28 @@ internal static unsafe class Posix
         }
     }
 
+    /// <summary>CLOCK_BOOTTIME, which also runs while the machine is suspended.</summary>
+    public static long BootTimeMs
+    {
+        get
+        {
+            const int bootClock = 7;
+            var time = stackalloc long[2];
+            Check(clock_gettime(bootClock, time), "clock_gettime");
+            return (time[0] * 1_000) + (time[1] / 1_000_000);
+        }
+    }
+
+    /// <summary>glibc has a wrapper for gettid only since 2.30.</summary>
+    public static uint ThreadId => (uint)syscall(IsArm ? 178 : 186, 0, null, 0);
+
+    public static bool WaitUntilReadable(Descriptor file, int timeoutMs)
+    {
+        const int readable = 1;
+        var item = stackalloc int[] { file.Number, readable };
+        return poll(item, 1, timeoutMs) > 0;
+    }
+
     /// <summary>File names need not be UTF-8, so their strings have one character for each byte.</summary>
     public static byte[] Name(string name)
     {
@@ -175,6 +197,24 @@ internal static unsafe class Posix
     public static extern int unshare(int flags);
 
     [DllImport(Library, SetLastError = true)]
+    public static extern int setns(int file, int kind);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern int socket(int family, int type, int protocol);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern int setsockopt(int socket, int level, int name, void* value, int length);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern nint recv(int socket, byte* buffer, nint count, int flags);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern int recvmmsg(int socket, void* messages, uint count, int flags, void* timeout);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern int memfd_create(byte[] name, uint flags);
+
+    [DllImport(Library, SetLastError = true)]
     public static extern int prctl(int option, nuint value, nuint third, nuint fourth, nuint fifth);
 
     /// <summary>Returns pages that <see cref="munmap"/> gives back to the system. The C library would keep them.</summary>
@@ -212,6 +252,9 @@ internal static unsafe class Posix
 
     [DllImport(Library)]
     public static extern uint getegid();
+
+    [DllImport(Library, SetLastError = true)]
+    private static extern int poll(int* items, nuint count, int timeoutMs);
 
     [DllImport(Library, SetLastError = true)]
     private static extern int clock_gettime(int clock, long* time);

@@ -7,6 +7,7 @@ internal enum Errno
     None = 0,
     NotPermitted = 1,
     NoEntry = 2,
+    NoProcess = 3,
     Interrupted = 4,
     InputOutput = 5,
     NoAddress = 6,

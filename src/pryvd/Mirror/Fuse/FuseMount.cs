@@ -6,7 +6,6 @@ namespace Pryvd.Mirror.Fuse;
 /// <summary>A FUSE mount and its connection to the kernel.</summary>
 internal sealed unsafe class FuseMount
 {
-    public const string TypeName = "fuse.pryvd";
     public const int MaxTransferBytes = 256 << 10;
     public const int HeaderBytes = 16;
 
@@ -17,16 +16,18 @@ internal sealed unsafe class FuseMount
     private readonly Descriptor _device = Descriptor.OpenPath("/dev/fuse", Posix.ReadWrite);
     private readonly ManualResetEventSlim _unmounted = new();
     private readonly string _folder;
+    private readonly bool _hasDevice;
 
-    private FuseMount(string folder, long flags, string access)
+    private FuseMount(string folder, long flags, string access, LoopDevice? device = null)
     {
         const long noAccessTimes = 1_024;
-        _folder = folder;
+        (_folder, _hasDevice) = (folder, device is not null);
+        var (source, type) = device is null ? ("pryvd", "fuse.pryvd") : (device.Path, "fuseblk.pryvd");
         var options = Posix.Text(
             $"fd={_device.Number},rootmode=40000,user_id={Posix.geteuid()},group_id={Posix.getegid()},{access},max_read={MaxTransferBytes}"
         );
         if (
-            Posix.mount(Posix.Text("pryvd"), Posix.Text(folder), Posix.Text(TypeName), (nuint)(flags | noAccessTimes), options)
+            Posix.mount(Posix.Text(source), Posix.Text(folder), Posix.Text(type), (nuint)(flags | noAccessTimes), options)
             != 0
         )
         {
@@ -44,12 +45,17 @@ internal sealed unsafe class FuseMount
     /// <summary>Whether the folder's path leads to this mount.</summary>
     public bool IsInPlace => !_unmounted.IsSet && Descriptor.FindCachedId(_folder)?.Device == Device;
 
+    /// <summary>The thread whose calls of syncfs need only the kernel's writeback.</summary>
+    public uint WritebackThread { get; private set; }
+
     private string DeviceName => $"{(uint)Device}:{Device >> 32}";
 
     /// <param name="disk">The file system below, whose restrictions the mount keeps.</param>
-    public static FuseMount Over(string folder, DiskStatus disk)
+    /// <param name="mayHaveDevice">A daemon of 0.9 does not recognize a mount with a device.</param>
+    public static FuseMount Over(string folder, DiskStatus disk, bool mayHaveDevice)
     {
-        var mount = new FuseMount(folder, disk.Flags & NoSuidDevExec, "allow_other,default_permissions");
+        using var device = mayHaveDevice ? LoopDevice.TryCreate() : null;
+        var mount = new FuseMount(folder, disk.Flags & NoSuidDevExec, "allow_other,default_permissions", device);
         mount.LiftDirtyLimit();
         return mount;
     }
@@ -162,6 +168,7 @@ internal sealed unsafe class FuseMount
             // The thread therefore gets a descriptor table of its own, without the device.
             Posix.Check(Posix.unshare(cloneFiles), "unshare");
             _ = Posix.close(_device.Number);
+            WritebackThread = Posix.ThreadId;
             isSeparate.Set();
             var path = Posix.Text(_folder);
             while (!_unmounted.Wait(WritebackInterval))
@@ -206,11 +213,12 @@ internal sealed unsafe class FuseMount
     /// <summary>The kernel distrusts FUSE, and stops a program whenever a few of its mapped pages wait for writeback.</summary>
     private void LiftDirtyLimit()
     {
+        var folder = $"/sys/class/bdi/{DeviceName}{(_hasDevice ? "-fuseblk" : "")}";
         try
         {
             foreach (var (name, value) in new[] { ("max_ratio", "100"), ("strict_limit", "0") })
             {
-                using var setting = Descriptor.OpenPath($"/sys/class/bdi/{DeviceName}/{name}", Posix.ReadWrite);
+                using var setting = Descriptor.OpenPath($"{folder}/{name}", Posix.ReadWrite);
                 setting.Write(Posix.Text(value).AsSpan(..^1), 0);
             }
         }

@@ -34,11 +34,13 @@ internal enum Opcode : uint
     ReleaseDir = 29,
     FsyncDir = 30,
     Create = 35,
+    Destroy = 38,
     Ioctl = 39,
     BatchForget = 42,
     Fallocate = 43,
     Rename2 = 45,
     Lseek = 46,
+    SyncFs = 50,
     TmpFile = 51,
     Statx = 52,
 }

@@ -1,10 +1,11 @@
 using Pryvd.Mirror.Files;
+using Pryvd.Mirror.Gate;
 using Pryvd.Mirror.Sender;
 
 namespace Pryvd.Mirror.Fuse;
 
 /// <summary>The threads that take requests from the kernel. Another one starts whenever all are busy, and unneeded ones end.</summary>
-internal sealed class FuseServer(FuseMount mount, NodeTable nodes, Outbox outbox)
+internal sealed class FuseServer(FuseMount mount, NodeTable nodes, Outbox outbox, ProjectGate gate)
 {
     /// <summary>Asynchronous reads and writes must leave threads for the calls that programs wait for.</summary>
     public const ushort MaxBackgroundRequests = MaxThreads * 3 / 4;
@@ -45,7 +46,7 @@ internal sealed class FuseServer(FuseMount mount, NodeTable nodes, Outbox outbox
         var data = buffer + page;
         var request = data - sizeof(InHeader) - sizeof(TransferIn);
         var readReply = new Span<byte>(data - FuseMount.HeaderBytes, FuseMount.HeaderBytes + FuseMount.MaxTransferBytes);
-        var handler = new RequestHandler(this, mount, nodes, outbox);
+        var handler = new RequestHandler(this, mount, nodes, outbox, gate);
         while (mount.Receive(request, FuseMount.MaxTransferBytes + page) is > 0 and var length)
         {
             if (Interlocked.Decrement(ref _idleThreads) == 0)

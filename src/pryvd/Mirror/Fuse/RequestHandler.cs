@@ -1,5 +1,6 @@
 using System.Text;
 using Pryvd.Mirror.Files;
+using Pryvd.Mirror.Gate;
 using Pryvd.Mirror.Sender;
 using Pryvd.Mirror.Wire;
 
@@ -20,14 +21,15 @@ internal sealed class RequestHandler
     private readonly FuseMount _mount;
     private readonly NodeTable _nodes;
     private readonly Outbox _outbox;
+    private readonly ProjectGate _gate;
     private readonly NameOperations _names;
     private readonly ContentOperations _content;
     private readonly ByteWriter _reply = new();
     private InHeader _header;
 
-    public RequestHandler(FuseServer server, FuseMount mount, NodeTable nodes, Outbox outbox)
+    public RequestHandler(FuseServer server, FuseMount mount, NodeTable nodes, Outbox outbox, ProjectGate gate)
     {
-        (_server, _mount, _nodes, _outbox) = (server, mount, nodes, outbox);
+        (_server, _mount, _nodes, _outbox, _gate) = (server, mount, nodes, outbox, gate);
         _names = new NameOperations(nodes, outbox);
         _content = new ContentOperations(nodes, _names);
     }
@@ -35,6 +37,8 @@ internal sealed class RequestHandler
     private Node Node => _nodes[_header.Node];
 
     private Caller Caller => new(_header.User, _header.Group, _header.Thread);
+
+    private bool IsBehindGate => _outbox.Coverage == Coverage.Full && _gate.Contains(_header.Thread);
 
     /// <param name="readReply">The buffer for data that is read. It overlaps the request.</param>
     public void Handle(ReadOnlySpan<byte> request, Span<byte> readReply)
@@ -85,7 +89,10 @@ internal sealed class RequestHandler
                 Write(body.Read<TransferIn>(), body.Rest);
                 break;
             case Opcode.Fsync or Opcode.FsyncDir:
-                Flush(body.Read<FsyncIn>().IsDataOnly);
+                Flush(body.Read<FsyncIn>().IsDataOnly ? static file => file.FlushData() : static file => file.Flush());
+                break;
+            case Opcode.SyncFs when _header.Thread != _mount.WritebackThread:
+                Flush(FlushDisk);
                 break;
             case Opcode.Flush:
                 ReplyAfter(WaitFor.Receipt, Node.ChangedAt);
@@ -99,7 +106,7 @@ internal sealed class RequestHandler
                 _reply.WriteOpened(keepsCache: false);
                 Reply();
                 break;
-            case Opcode.Release or Opcode.ReleaseDir:
+            case Opcode.Release or Opcode.ReleaseDir or Opcode.SyncFs or Opcode.Destroy:
                 Reply();
                 break;
             case Opcode.GetAttr
@@ -361,7 +368,7 @@ internal sealed class RequestHandler
         // The kernel follows other synchronous writes with an fsync, but not those that were submitted asynchronously.
         if (request is { IsDirect: true, IsSynchronous: true })
         {
-            Flush(isDataOnly: true);
+            Flush(static file => file.FlushData());
             return;
         }
 
@@ -404,20 +411,19 @@ internal sealed class RequestHandler
         return file.Stat();
     }
 
-    /// <summary>Both disks flush at the same time.</summary>
-    private void Flush(bool isDataOnly)
+    /// <summary>The kernel reports a failed writeback once to each descriptor, and the change log must see it too.</summary>
+    private static void FlushDisk(Descriptor root)
     {
-        var position = _outbox.RequestFlush();
-        using var file = _nodes.Open(Node);
-        if (isDataOnly)
-        {
-            file.FlushData();
-        }
-        else
-        {
-            file.Flush();
-        }
+        using var own = root.Reopen(Posix.Folder);
+        own.FlushDisk();
+    }
 
+    /// <summary>Both disks flush at the same time.</summary>
+    private void Flush(Action<Descriptor> flushLocally)
+    {
+        var position = _outbox.RequestFlush(isAwaited: !IsBehindGate);
+        using var file = _nodes.Open(Node);
+        flushLocally(file);
         ReplyAfter(WaitFor.Flush, position);
     }
 
@@ -425,7 +431,13 @@ internal sealed class RequestHandler
 
     private void ReplyAfter(WaitFor condition, long position)
     {
-        if (_outbox.TryConfirm(condition, position))
+        var isConfirmed = _outbox.TryReturn(ref condition, ref position);
+        if (!isConfirmed && condition is WaitFor.Receipt or WaitFor.Flush && IsBehindGate)
+        {
+            isConfirmed = _outbox.TryReturnEarly(ref condition, position);
+        }
+
+        if (isConfirmed)
         {
             Reply();
             return;

@@ -43,6 +43,9 @@ internal sealed class ReceiverSession(Standby standby, Link link)
     private long? _scrubId;
     private bool _holdsTree;
 
+    /// <summary>One flush answers all requests that have arrived together.</summary>
+    private bool _owesFlush;
+
     private long _flushedAtMs;
     private long _spaceCheckedAt;
     private double _throttleMs;
@@ -67,6 +70,10 @@ internal sealed class ReceiverSession(Standby standby, Link link)
             while (true)
             {
                 Handle(link.Receive(out var body), body);
+                if (_owesFlush && !link.HasMessage)
+                {
+                    Acknowledge(flushes: true);
+                }
             }
         }
         finally
@@ -129,6 +136,11 @@ internal sealed class ReceiverSession(Standby standby, Link link)
             case MessageKind.BeginCatchUp when _phase is null && _holdsTree:
                 (_catchUp, _phase) = ((body.Read<long>(), body.Read<long>()), ReceiverPhase.CatchingUp);
                 var isNewSender = standby.Store.State.IsComplete && ResumableStream != 0 && ResumableStream != _catchUp.Stream;
+                if (isNewSender && body.Rest is [_, not 0, ..])
+                {
+                    standby.Use(() => standby.Store.PinDiverged(standby.NowMs, DivergedPoint.AfterCrash));
+                }
+
                 _divergence = isNewSender ? new DivergenceCheck(standby.Store.Tree, _journal.TimeMs) : null;
                 if (!standby.Store.State.IsComplete)
                 {
@@ -222,7 +234,12 @@ internal sealed class ReceiverSession(Standby standby, Link link)
         _divergence?.Add(changes);
         _journal.Append(position, changes);
         standby.Backlog.AddFiles(files);
-        Acknowledge(flushes || _journal.Received - _journal.Durable >= MaxUnflushedBytes);
+        _owesFlush |= flushes || _journal.Received - _journal.Durable >= MaxUnflushedBytes;
+        if (!_owesFlush || !link.HasMessage)
+        {
+            Acknowledge(_owesFlush);
+        }
+
         if (standby.BacklogMs is > Backlog.MaxMs and var backlogMs && !standby.IsHeld)
         {
             // The changes are taken more slowly than they can be applied, the more so the longer the backlog is.
@@ -237,7 +254,7 @@ internal sealed class ReceiverSession(Standby standby, Link link)
         if (flushes)
         {
             _journal.Flush();
-            _flushedAtMs = Environment.TickCount64;
+            (_flushedAtMs, _owesFlush) = (Environment.TickCount64, false);
         }
 
         if (_pong is { } pong && _journal.Received >= pong.Position)

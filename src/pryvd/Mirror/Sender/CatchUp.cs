@@ -46,7 +46,8 @@ internal sealed class CatchUp(
     private CatchUpPlan Plan => nodes.Plan!;
 
     /// <param name="place">The state of the standby's data, if it knows one.</param>
-    public void Begin(StreamPlace place)
+    /// <param name="pins">Whether the standby keeps that state as a point.</param>
+    public void Begin(StreamPlace place, bool pins)
     {
         var root = StandbyListing.Open(link, Receive, nodes.Log.FindOrigin());
         nodes.Log.FlushEarlierWrites();
@@ -61,7 +62,7 @@ internal sealed class CatchUp(
 
         MirrorLog.Write($"The standby needs a catch-up. Comparing {(Plan.Filter is null ? "all" : "the changed")} files.");
         // A receiver of 0.9 reads whether it must hold its tree.
-        link.Send(Link.Begin(MessageKind.BeginCatchUp).Write(outbox.Stream).Write(Plan.Start).Write(true));
+        link.Send(Link.Begin(MessageKind.BeginCatchUp).Write(outbox.Stream).Write(Plan.Start).Write(true).Write(pins));
         outbox.StartSending(Plan.Start);
     }
 

@@ -19,15 +19,32 @@ internal enum WaitFor
     Flush,
 }
 
-/// <summary>Decides which calls wait for the standby. This class has no clock and no I/O; times are in milliseconds.</summary>
+/// <summary>How much of what the project sends is held until the standby has the writes before it.</summary>
+internal enum Coverage
+{
+    /// <summary>The project has another way out, so its flushes, closes and renames wait.</summary>
+    None,
+
+    /// <summary>For a while, a container is not behind the gate: it is starting, or a one-off has another way out. Every change waits.</summary>
+    Partial,
+    Full,
+}
+
+/// <summary>The positions that the standby must have before the project may send anything.</summary>
+internal readonly record struct Barrier(long Received, long Durable);
+
+/// <summary>Decides which calls and packets wait for the standby. This class has no clock and no I/O; times are in milliseconds.</summary>
 internal sealed class FlowControl(long stream)
 {
     public const long MaxUnreceivedBytes = SendWindow.MaxBytes;
 
+    /// <summary>A longer measurement shows a pause, not a distance.</summary>
+    public const long MaxRoundTripMs = 500;
+
     private const long MaxLagMs = 200;
 
     /// <summary>Leaves time for an election within the three seconds that a write may wait.</summary>
-    private const long StallTimeoutMs = 1_500;
+    private const long MinStallTimeoutMs = 1_500;
 
     /// <summary>A standby that makes progress counts as stalled only if a change has waited for this long.</summary>
     private const long SlowTimeoutMs = 10_000;
@@ -68,6 +85,11 @@ internal sealed class FlowControl(long stream)
 
     public bool MayContinueAlone => _agreement.MayContinueAlone;
 
+    public Coverage Coverage { get; private set; }
+
+    /// <summary>It is closed at first, because the disk may have writes of the previous sender that the standby lacks.</summary>
+    public Barrier Barrier { get; private set; } = new(0, 0);
+
     /// <summary>The position that the standby must flush.</summary>
     public long FlushPosition { get; private set; } = -1;
 
@@ -80,6 +102,52 @@ internal sealed class FlowControl(long stream)
             CountAcknowledgement();
         }
     }
+
+    /// <summary>A lost segment is sent again after a round trip, and acknowledged after another one.</summary>
+    private long StallTimeoutMs => MinStallTimeoutMs + (2 * RoundTripMs);
+
+    /// <summary>Whether the cluster relies on the standby to receive each write before anyone hears of it.</summary>
+    private bool IsGated => Coverage != Coverage.None || _agreement.MayCountAsGated;
+
+    public void SetCoverage(Coverage coverage)
+    {
+        if (Coverage == Coverage.None && coverage != Coverage.None)
+        {
+            // The project may have told of any write so far.
+            (Barrier, _confirmedAlone) = (Barrier with { Received = _end }, Math.Max(_confirmedAlone, _end));
+        }
+
+        Coverage = coverage;
+    }
+
+    /// <summary>Notes that a call has had its effect, and returns what it must wait for.</summary>
+    public (WaitFor Condition, long Position) OnCall(WaitFor condition, long position)
+    {
+        if (!IsGated)
+        {
+            return (condition, position);
+        }
+
+        // Scrubs and catch-ups also move the end, but no packet waits for them. A close is not a change.
+        Barrier = Barrier with { Received = condition == WaitFor.Receipt ? Math.Max(Barrier.Received, position) : _end };
+        return condition == WaitFor.Progress && Coverage != Coverage.Full ? (WaitFor.Receipt, _end) : (condition, position);
+    }
+
+    /// <summary>For a caller behind the gate: lets the packets wait in place of the call, and returns what the call still waits for.</summary>
+    public WaitFor Defer(WaitFor condition, long position)
+    {
+        if (Coverage != Coverage.Full)
+        {
+            return condition;
+        }
+
+        Barrier = condition == WaitFor.Flush ? Barrier with { Durable = Math.Max(Barrier.Durable, position) } : Barrier;
+        return WaitFor.Progress;
+    }
+
+    /// <summary>Returns whether the packets before a barrier may leave now. If so, the caller must let them.</summary>
+    public bool TryPass(Barrier barrier, long nowMs) =>
+        TryConfirm(WaitFor.Receipt, barrier.Received, nowMs) && TryConfirm(WaitFor.Flush, barrier.Durable, nowMs);
 
     public void OnAppended(long end, long nowMs)
     {
@@ -141,9 +209,16 @@ internal sealed class FlowControl(long stream)
     }
 
     /// <summary>Returns the change that the cluster's record needs, or null.</summary>
-    /// <param name="isCallWaiting">Whether <see cref="TryConfirm"/> holds back a call.</param>
+    /// <param name="isCallWaiting">Whether <see cref="TryConfirm"/> holds back a call or a packet.</param>
     public SyncRecord? NextRequest(long nowMs, bool isCallWaiting)
     {
+        // A standby that is gone may have lost the writes that it had only received.
+        var mayHaveLost = IsGated && Standby is null && _safe.Durable >= 0 && Math.Min(_confirmedAlone, Barrier.Received) > _safe.Durable;
+        if (mayHaveLost)
+        {
+            RequestFlush(_confirmedAlone, nowMs);
+        }
+
         var isStalled = IsStalled(nowMs);
         if (isStalled && Standby?.Phase == ReceiverPhase.Ready)
         {
@@ -166,7 +241,8 @@ internal sealed class FlowControl(long stream)
         return _agreement.NextRequest(
             hasAllFlushes: isKeepingUp && Standby?.Durable >= _confirmedAlone,
             mustLeave,
-            mustContinueAlone: IsEnding || (isCallWaiting && !isKeepingUp)
+            mustContinueAlone: IsEnding || (isCallWaiting && !isKeepingUp) || (mayHaveLost && isStalled),
+            isGated: Coverage != Coverage.None
         );
     }
 

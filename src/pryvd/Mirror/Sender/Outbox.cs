@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Pryvd.Mirror.Control;
 using Pryvd.Mirror.Files;
 using Pryvd.Mirror.Wire;
@@ -6,9 +7,12 @@ namespace Pryvd.Mirror.Sender;
 
 /// <summary>A call whose reply is held back. No thread waits with it.</summary>
 /// <param name="Thread">The id of the calling thread, or 0 for the kernel.</param>
-internal sealed record WaitingCall(WaitFor Condition, long Position, uint Thread, Action<Errno> Reply);
+internal sealed record WaitingCall(WaitFor Condition, long Position, uint Thread, Action<Errno> Reply)
+{
+    public long Since { get; } = Stopwatch.GetTimestamp();
+}
 
-/// <summary>The state that the file system and the link share: the queued changes, and the calls that wait for them.</summary>
+/// <summary>The state that the file system and the link share: the queued changes, and the calls and packets that wait for them.</summary>
 internal sealed class Outbox(long stream)
 {
     /// <summary>A standby that misses more than this needs a catch-up.</summary>
@@ -19,10 +23,17 @@ internal sealed class Outbox(long stream)
     /// <summary>So much fits into the buffers of any socket, so sending it does not block.</summary>
     private const long MaxInlineBytes = 32 << 10;
 
+    /// <summary>No ordinary round trip takes this long, and no health check allows less.</summary>
+    private static readonly TimeSpan LongHold = TimeSpan.FromMilliseconds(300);
+
     private readonly Lock _gate = new();
     private readonly ChangeQueue _queue = new();
     private readonly FlowControl _flow = new(stream);
     private readonly List<WaitingCall> _waiting = [];
+    private readonly Queue<(Barrier Barrier, long Since, Action Release)> _held = [];
+    private readonly WaitMeter _callWaits = new();
+    private readonly WaitMeter _packetWaits = new();
+    private long _longHoldBootMs;
     private bool _isQueuing;
 
     /// <summary>Why changes are not queued, unless the queue has overflowed.</summary>
@@ -35,6 +46,14 @@ internal sealed class Outbox(long stream)
     private long? _sent;
 
     private long _flushSent;
+
+    /// <summary>The last position for whose flush a call or a packet waits.</summary>
+    private long _flushAwaited;
+
+    /// <summary>The end of a message whose acknowledgement is awaited to measure the round trip, and when it was sent.</summary>
+    private (long Position, long Since)? _probe;
+
+    private double _roundTripMs = double.MaxValue;
 
     public long Stream => stream;
 
@@ -73,8 +92,23 @@ internal sealed class Outbox(long stream)
 
     public ReceiverPhase? Phase => Locked(() => _flow.Standby?.Phase);
 
-    /// <summary>Only one flush is under way at a time, so that the next one covers all calls that have arrived meanwhile.</summary>
-    private bool NeedsFlush => _flow.FlushPosition > _flushSent && _flow.Standby?.Durable >= _flushSent;
+    /// <summary>May be outdated as soon as it is read.</summary>
+    public Coverage Coverage => _flow.Coverage;
+
+    public SenderWaits Waits =>
+        Locked(() =>
+        {
+            NoteLongHold();
+            return new SenderWaits(_callWaits.Totals, _packetWaits.Totals, _longHoldBootMs);
+        });
+
+    /// <summary>A flush for which nothing waits follows the one that is under way, and covers all calls until then.</summary>
+    private bool NeedsFlush =>
+        _flow.FlushPosition > _flushSent
+        && _flow.Standby is { } standby
+        && (standby.Durable >= _flushSent || (_flushAwaited > _flushSent && standby.Phase == ReceiverPhase.Ready));
+
+    private bool IsAnythingWaiting => _waiting.Count > 0 || _held.Count > 0;
 
     private static long NowMs => Environment.TickCount64;
 
@@ -133,7 +167,7 @@ internal sealed class Outbox(long stream)
     }
 
     /// <summary>Asks the standby to flush all changes so far, and returns their position.</summary>
-    public long RequestFlush()
+    public long RequestFlush(bool isAwaited)
     {
         long position;
         bool needsFlush;
@@ -141,6 +175,7 @@ internal sealed class Outbox(long stream)
         {
             position = _queue.End;
             _flow.RequestFlush(position, NowMs);
+            _flushAwaited = isAwaited ? position : _flushAwaited;
             needsFlush = NeedsFlush;
         }
 
@@ -152,12 +187,52 @@ internal sealed class Outbox(long stream)
         return position;
     }
 
-    /// <summary>Whether a call may return at once. Otherwise it must be passed to <see cref="Wait"/>.</summary>
-    public bool TryConfirm(WaitFor condition, long position)
+    /// <summary>Whether a call may return at once. Otherwise its final condition and position must be passed to <see cref="Wait"/>.</summary>
+    public bool TryReturn(ref WaitFor condition, ref long position)
     {
         lock (_gate)
         {
+            (condition, position) = _flow.OnCall(condition, position);
             return _flow.TryConfirm(condition, position, NowMs);
+        }
+    }
+
+    /// <summary>Follows <see cref="TryReturn"/> for a caller whose packets can wait in its place.</summary>
+    public bool TryReturnEarly(ref WaitFor condition, long position)
+    {
+        lock (_gate)
+        {
+            condition = _flow.Defer(condition, position);
+            return _flow.TryConfirm(condition, position, NowMs);
+        }
+    }
+
+    /// <summary>Calls an action once the standby has what the project may have told of by now. Any thread may do that.</summary>
+    public void Hold(Action release)
+    {
+        bool passes;
+        lock (_gate)
+        {
+            passes = _flow.TryPass(_flow.Barrier, NowMs);
+        }
+
+        if (passes)
+        {
+            release();
+            return;
+        }
+
+        var isUnsent = false;
+        Update(() =>
+        {
+            var barrier = _flow.Barrier;
+            _held.Enqueue((barrier, Stopwatch.GetTimestamp(), release));
+            _flow.RequestFlush(barrier.Durable, NowMs);
+            (_flushAwaited, isUnsent) = (Math.Max(_flushAwaited, barrier.Durable), _sent < barrier.Received);
+        });
+        if (isUnsent)
+        {
+            SendNow();
         }
     }
 
@@ -167,6 +242,7 @@ internal sealed class Outbox(long stream)
         Update(() =>
         {
             _waiting.Add(call);
+            _flushAwaited = call.Condition == WaitFor.Flush ? Math.Max(_flushAwaited, call.Position) : _flushAwaited;
             isUnsent = _sent < call.Position && call.Condition != WaitFor.Flush;
         });
         if (isUnsent)
@@ -188,7 +264,7 @@ internal sealed class Outbox(long stream)
             }
         }
 
-        return Locked(() => _waiting.Count > 0 || _flow.Standby?.Received < _queue.End);
+        return Locked(() => IsAnythingWaiting || _flow.Standby?.Received < _queue.End);
     }
 
     /// <inheritdoc cref="ChangeQueue.DropSpares"/>
@@ -196,13 +272,10 @@ internal sealed class Outbox(long stream)
 
     public void SetRecord(SyncRecord record) => Update(() => _flow.Record = record);
 
-    /// <param name="isDistant">Whether the standby is too far away for calls to wait for it.</param>
-    public void SetRoundTrip(double milliseconds, bool isDistant) =>
-        Update(() =>
-        {
-            (_flow.RoundTripMs, _flow.IsDistant) = ((long)milliseconds, isDistant);
-            DistantMs = isDistant ? milliseconds : null;
-        });
+    public void SetCoverage(Coverage coverage) => Update(() => _flow.SetCoverage(coverage));
+
+    /// <inheritdoc cref="SenderStatus.DistantMs"/>
+    public void SetDistance(double? milliseconds) => Update(() => (_flow.IsDistant, DistantMs) = (milliseconds is not null, milliseconds));
 
     /// <summary>Asks for good to continue without the standby, and returns whether the cluster has recorded that.</summary>
     public bool LeaveSync()
@@ -211,7 +284,7 @@ internal sealed class Outbox(long stream)
         return Locked(() => _flow.MayContinueAlone);
     }
 
-    public SyncRecord? NextRequest() => Locked(() => _flow.NextRequest(NowMs, _waiting.Count > 0));
+    public SyncRecord? NextRequest() => Locked(() => _flow.NextRequest(NowMs, IsAnythingWaiting));
 
     /// <summary>Whether all changes after a position are still queued.</summary>
     public bool CanResume(long position) => Locked(() => _isQueuing && position >= _queue.Start && position <= _queue.End);
@@ -232,7 +305,7 @@ internal sealed class Outbox(long stream)
     {
         lock (_gate)
         {
-            (_sent, _flushSent) = (position, position);
+            (_sent, _flushSent, _probe, _roundTripMs) = (position, position, null, double.MaxValue);
         }
 
         HasWork.Set();
@@ -277,6 +350,7 @@ internal sealed class Outbox(long stream)
             var flushes = needsFlush && end >= _flow.FlushPosition;
             Link.Begin(MessageKind.Changes, message).Write(sent).Write(flushes).WriteBytes(changes);
             (_sent, _flushSent) = (end, flushes ? end : _flushSent);
+            _probe ??= changes.IsEmpty ? null : (end, Stopwatch.GetTimestamp());
             return end < _queue.End ? Outgoing.Part : Outgoing.Message;
         }
     }
@@ -287,6 +361,13 @@ internal sealed class Outbox(long stream)
             if (acknowledgement.Durable > acknowledgement.Received || acknowledgement.Received > (_sent ?? _queue.End))
             {
                 throw new InvalidDataException("the standby has acknowledged changes that were not sent");
+            }
+
+            // The kernel's own measurement ends at the first relay on the way.
+            if (_probe is { } probe && acknowledgement.Received >= probe.Position)
+            {
+                (_probe, _roundTripMs) = (null, Math.Min(_roundTripMs, Stopwatch.GetElapsedTime(probe.Since).TotalMilliseconds));
+                _flow.RoundTripMs = (long)Math.Min(_roundTripMs, FlowControl.MaxRoundTripMs);
             }
 
             _flow.OnAcknowledged(acknowledgement, NowMs);
@@ -302,10 +383,11 @@ internal sealed class Outbox(long stream)
             }
         });
 
-    /// <summary>Changes the state, and then answers the calls and wakes the threads that have waited for that change.</summary>
+    /// <summary>Changes the state, and then lets the calls and packets go and wakes the threads that have waited for that change.</summary>
     private void Update(Action change)
     {
         List<WaitingCall>? confirmed = null;
+        List<Action>? releases = null;
         bool hasRequest,
             needsFlush;
         lock (_gate)
@@ -317,11 +399,19 @@ internal sealed class Outbox(long stream)
                 if (_flow.TryConfirm(_waiting[index].Condition, _waiting[index].Position, nowMs))
                 {
                     (confirmed ??= []).Add(_waiting[index]);
+                    _callWaits.Add(_waiting[index].Since);
                     _waiting.RemoveAt(index);
                 }
             }
 
-            hasRequest = _flow.NextRequest(nowMs, _waiting.Count > 0) is not null;
+            while (_held.TryPeek(out var held) && _flow.TryPass(held.Barrier, nowMs))
+            {
+                NoteLongHold();
+                _packetWaits.Add(held.Since);
+                (releases ??= []).Add(_held.Dequeue().Release);
+            }
+
+            hasRequest = _flow.NextRequest(nowMs, IsAnythingWaiting) is not null;
             needsFlush = NeedsFlush;
         }
 
@@ -330,10 +420,19 @@ internal sealed class Outbox(long stream)
             SendNow();
         }
 
+        releases?.ForEach(release => release());
         confirmed?.ForEach(call => call.Reply(Errno.None));
         if (hasRequest)
         {
             HasRequest.Set();
+        }
+    }
+
+    private void NoteLongHold()
+    {
+        if (_held.TryPeek(out var oldest) && Stopwatch.GetElapsedTime(oldest.Since) > LongHold)
+        {
+            _longHoldBootMs = Posix.BootTimeMs;
         }
     }
 

@@ -4,6 +4,7 @@ using Pryvd.Mirror.Changes;
 using Pryvd.Mirror.Control;
 using Pryvd.Mirror.Files;
 using Pryvd.Mirror.Fuse;
+using Pryvd.Mirror.Gate;
 using Pryvd.Mirror.Wire;
 
 namespace Pryvd.Mirror.Sender;
@@ -25,6 +26,7 @@ internal sealed class SenderProcess
         (BitConverter.ToInt64(RandomNumberGenerator.GetBytes(sizeof(long))) & long.MaxValue) | 1
     );
     private readonly StandbyConnector _connector;
+    private readonly ProjectGate _gate;
     private readonly GapCheck _gaps;
     private readonly FuseServer _server;
     private readonly NodeTable _nodes;
@@ -36,24 +38,25 @@ internal sealed class SenderProcess
 
     private bool _isFinished;
 
-    private SenderProcess(string folder, ChangeLogOptions options)
+    private SenderProcess(string folder, ChangeLogOptions options, bool mayHaveDevice)
     {
         FuseMount.RemoveDead(folder);
         var root = Descriptor.OpenPath(folder, Posix.Folder);
         var log = new ChangeLog(root, _outbox, options);
         var nodes = _nodes = new NodeTable(root) { Log = log };
-        _mount = FuseMount.Over(folder, root.StatDisk());
-        _server = new FuseServer(_mount, nodes, _outbox);
+        _mount = FuseMount.Over(folder, root.StatDisk(), mayHaveDevice);
+        _gate = new ProjectGate(_outbox);
+        _server = new FuseServer(_mount, nodes, _outbox, _gate);
         _gaps = new GapCheck(root, log, _outbox);
         _connector = new StandbyConnector(nodes, _outbox, _gaps, new ScrubRepair(nodes, _outbox, _mount));
     }
 
     /// <param name="history">After a promotion, the work folder that the tree had as a standby.</param>
-    public static void Run(string folder, string socketPath, string? history, ChangeLogOptions options)
+    public static void Run(string folder, string socketPath, string? history, ChangeLogOptions options, bool mayHaveDevice)
     {
         var control = new ControlServer(socketPath);
         PrepareThreads();
-        var sender = new SenderProcess(folder, options);
+        var sender = new SenderProcess(folder, options, mayHaveDevice);
         using var termination = PosixSignalRegistration.Create(PosixSignal.SIGTERM, signal =>
         {
             // Exiting now would fail the last writes of a service that has got the same signal, and leave a dead mount.
@@ -68,6 +71,7 @@ internal sealed class SenderProcess
         Threads.Start("gaps", sender._gaps.Run);
         Threads.Start("connect", sender._connector.Run);
         Threads.Start("changes", sender._nodes.Log.Run);
+        RegularFlush.Start(sender._nodes.Root.File!, sender._outbox, sender._server.Unmounted);
         control.Start(sender.Serve);
         IdleMemory.Start(() => sender._outbox.End, sender._outbox.DropSpares);
         while (!sender._server.Unmounted.Wait(sender._outbox.Tick(Caller.IsKilled) ? BusyIntervalMs : IdleIntervalMs))
@@ -148,7 +152,7 @@ internal sealed class SenderProcess
         _isFinished = true;
         _nodes.Log.StopChanges();
         _nodes.Undo?.Stop();
-        var position = _outbox.RequestFlush();
+        var position = _outbox.RequestFlush(isAwaited: true);
         _nodes.Log.Close(position, Volatile.Read(ref _mountedUntil));
         SpinWait.SpinUntil(
             () => _outbox.Phase is null or ReceiverPhase.CatchingUp || _outbox.Confirmed >= position,
@@ -170,8 +174,17 @@ internal sealed class SenderProcess
             }
 
             Configure(request);
-            _outbox.HasRequest.Reset();
-            if (request.WaitMs > 0 && _outbox.NextRequest() is null)
+            if (request.Gate is { } order)
+            {
+                _gate.Apply(order);
+            }
+
+            if (request.PassesGate)
+            {
+                _gate.Pass();
+            }
+
+            if (request.WaitMs > 0 && _outbox.HasRequest.Reset() && _outbox.NextRequest() is null)
             {
                 _outbox.HasRequest.WaitOne(request.WaitMs);
             }
@@ -180,6 +193,8 @@ internal sealed class SenderProcess
             {
                 DistantMs = _outbox.DistantMs,
                 Progress = _outbox.Progress,
+                GateError = _gate.Error,
+                Waits = _outbox.Waits,
             };
             connection.Write(status, ControlJson.Default.SenderStatus);
         }

@@ -1,11 +1,12 @@
 using System.Collections.Concurrent;
 using Pryvd.Mirror.Changes;
+using Pryvd.Mirror.Control;
 using Pryvd.Mirror.Wire;
 
 namespace Pryvd.Mirror.Sender;
 
 /// <summary>One connection to the receiver, with a thread for each direction and one for a catch-up.</summary>
-internal sealed class SenderSession(NodeTable nodes, Outbox outbox, Link link, TimeSpan maxRoundTrip) : IDisposable
+internal sealed class SenderSession(NodeTable nodes, Outbox outbox, Link link, StandbyTarget target) : IDisposable
 {
     /// <summary>How long changes for which nothing waits are collected before they are sent.</summary>
     private const int SendDelayMs = 10;
@@ -113,8 +114,8 @@ internal sealed class SenderSession(NodeTable nodes, Outbox outbox, Link link, T
 
     private void MeasureDistance()
     {
-        var roundTrip = link.MinRoundTrip;
-        outbox.SetRoundTrip(roundTrip.TotalMilliseconds, isDistant: roundTrip > maxRoundTrip);
+        var roundTripMs = link.MinRoundTrip.TotalMilliseconds;
+        outbox.SetDistance(roundTripMs > target.MaxRoundTripMs ? roundTripMs : null);
     }
 
     private void Acknowledge(Acknowledgement acknowledgement)
@@ -160,7 +161,7 @@ internal sealed class SenderSession(NodeTable nodes, Outbox outbox, Link link, T
         else
         {
             nodes.Plan?.Dispose();
-            StartCatchUp(catchUp => catchUp.Begin(place));
+            StartCatchUp(catchUp => catchUp.Begin(place, target.MayBeAhead));
         }
 
         _threads.Add(Threads.Start("send", () => Guard(Send)));

@@ -63,7 +63,7 @@ internal sealed class StandbyConnector(NodeTable nodes, Outbox outbox, GapCheck 
         try
         {
             using var link = Link.Connect(target.Host, target.Port, new LinkKey(target.Key));
-            using var session = new SenderSession(nodes, outbox, link, TimeSpan.FromMilliseconds(target.MaxRoundTripMs))
+            using var session = new SenderSession(nodes, outbox, link, target)
             {
                 ReportRefusal = reason => Error = reason,
                 MayCatchUp = gaps.FirstPartDone,

@@ -11,6 +11,12 @@ internal sealed class SyncAgreement(long stream)
     /// <summary>The highest epoch at which this sender has asked to be in sync. Such a request may arrive at any later time.</summary>
     private long _claimedEpoch = -1;
 
+    /// <summary>The highest epoch at which this sender has asked for a gated record.</summary>
+    private long _gatedEpoch = -1;
+
+    /// <summary>Whether the cluster may take the project to be behind the gate, now or after a delayed request.</summary>
+    public bool MayCountAsGated => Record is { } record && (record.IsGated == true || record.Epoch <= _gatedEpoch);
+
     /// <summary>The cluster's record as last seen, which may be outdated.</summary>
     public SyncRecord? Record { get; set; }
 
@@ -29,7 +35,8 @@ internal sealed class SyncAgreement(long stream)
     /// <param name="hasAllFlushes">Whether the standby is connected, and has flushed everything that was confirmed without it.</param>
     /// <param name="mustLeave">Whether the standby must not stay in sync, for example because a write has waited too long.</param>
     /// <param name="mustContinueAlone">Whether a write is about to be confirmed without the standby, once that has left sync.</param>
-    public SyncRecord? NextRequest(bool hasAllFlushes, bool mustLeave, bool mustContinueAlone)
+    /// <param name="isGated">Whether the project tells nobody of a write before the standby has received it.</param>
+    public SyncRecord? NextRequest(bool hasAllFlushes, bool mustLeave, bool mustContinueAlone, bool isGated)
     {
         if (Record is not { } record)
         {
@@ -39,12 +46,19 @@ internal sealed class SyncAgreement(long stream)
         if (hasAllFlushes && !mustLeave && IsStandbyCertain)
         {
             _claimedEpoch = record.Epoch;
-            return record.InSync ? null : new SyncRecord(record.Epoch, stream, InSync: true);
+            var isRight = record.InSync && (isGated ? record.IsGated == true : !MayCountAsGated);
+            return isRight ? null : Request(record, inSync: true, isIntact: false, isGated);
         }
 
         // An absent standby stays in sync for as long as nothing is written.
         var needsRelease = record.InSync ? mustLeave : !HasLeftSync || (record.IsIntact && mustContinueAlone);
         var staysIntact = (record.InSync || record.IsIntact) && !mustContinueAlone;
-        return needsRelease ? new SyncRecord(record.Epoch, stream, InSync: false) { IsIntact = staysIntact } : null;
+        return needsRelease ? Request(record, inSync: false, staysIntact, isGated && staysIntact && record.IsGated == true) : null;
+    }
+
+    private SyncRecord Request(SyncRecord replaced, bool inSync, bool isIntact, bool isGated)
+    {
+        _gatedEpoch = isGated ? replaced.Epoch : _gatedEpoch;
+        return new SyncRecord(replaced.Epoch, stream, inSync) { IsIntact = isIntact, IsGated = isGated };
     }
 }

@@ -23,6 +23,11 @@ internal sealed class Link : IDisposable
     private readonly Lock _sending = new();
     private readonly ByteWriter _incoming = new();
 
+    /// <summary>Shows whether another small message has arrived.</summary>
+    private readonly byte[] _readAhead = new byte[16 << 10];
+
+    private Memory<byte> _unread;
+
     private Link(Socket socket)
     {
         (socket.NoDelay, socket.ReceiveTimeout, socket.SendTimeout) = (true, SilenceTimeoutMs, 0);
@@ -42,6 +47,10 @@ internal sealed class Link : IDisposable
             return TimeSpan.FromMicroseconds(BinaryPrimitives.ReadUInt32LittleEndian(info[minRttOffset..]));
         }
     }
+
+    /// <summary>True only if <see cref="Receive"/> would not wait.</summary>
+    public bool HasMessage =>
+        _unread.Length >= sizeof(int) && _unread.Length - sizeof(int) >= BinaryPrimitives.ReadInt32LittleEndian(_unread.Span);
 
     /// <summary>The peer's certificate is compared, not validated, so no roots are loaded and nothing is downloaded.</summary>
     private static X509ChainPolicy OfflinePolicy =>
@@ -129,14 +138,14 @@ internal sealed class Link : IDisposable
     /// <param name="body">Valid until the next call.</param>
     public MessageKind Receive(out ByteReader body)
     {
-        _stream.ReadExactly(_incoming.Clear().Extend(sizeof(int)));
+        Read(_incoming.Clear().Extend(sizeof(int)));
         var length = BinaryPrimitives.ReadInt32LittleEndian(_incoming.Written);
         if (length is < 1 or > MaxMessageBytes)
         {
             throw new InvalidDataException($"a message has an invalid length of {length} bytes");
         }
 
-        _stream.ReadExactly(_incoming.Clear().Extend(length));
+        Read(_incoming.Clear().Extend(length));
         body = new ByteReader(_incoming.Written);
         return body.Read<MessageKind>();
     }
@@ -155,4 +164,17 @@ internal sealed class Link : IDisposable
     }
 
     public void Dispose() => _stream.Dispose();
+
+    private void Read(Span<byte> target)
+    {
+        if (_unread.IsEmpty)
+        {
+            _unread = _readAhead.AsMemory(0, _stream.ReadAtLeast(_readAhead, 1));
+        }
+
+        var count = Math.Min(target.Length, _unread.Length);
+        _unread.Span[..count].CopyTo(target);
+        _unread = _unread[count..];
+        _stream.ReadExactly(target[count..]);
+    }
 }

@@ -36,7 +36,7 @@ internal enum MessageKind : byte
     /// <summary>From the sender: the stream continues at the position of the welcome. The number of intents follows.</summary>
     Resume = 16,
 
-    /// <summary>From the sender: the stream's id, its next position, and whether hashes will be requested.</summary>
+    /// <summary>From the sender: the stream's id, its next position, a true flag, and whether to pin the present state.</summary>
     BeginCatchUp = 18,
 
     /// <summary>From the sender: a path from the list of files, and an offset.</summary>

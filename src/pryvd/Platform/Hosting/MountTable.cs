@@ -34,7 +34,7 @@ internal sealed partial class MountTable
         _mirrors =
         [
             .. mounts
-                .Where(mount => mount.Line.Contains(" - fuse.pryvd ", StringComparison.Ordinal))
+                .Where(mount => mount.Line.Split(" - ")[^1].Split(' ')[0] is "fuse.pryvd" or "fuseblk.pryvd")
                 .Select(mount => mount.Point),
         ];
     }

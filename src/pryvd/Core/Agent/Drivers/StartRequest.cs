@@ -233,6 +233,12 @@ public sealed record DriverInstance(
 
     public bool IsContainer { get; init; }
 
+    /// <summary>The path at which a gate reads the end of a container's lease, or null.</summary>
+    internal string? LeaseCell { get; init; }
+
+    /// <summary>The last time for which the container went on behind a closed gate without a lease, or null.</summary>
+    internal (long FromBootMs, long UntilBootMs)? Lapse { get; init; }
+
     public ContainerSlot Slot { get; init; }
 
     /// <summary>The <see cref="ContainerRequest.Keep"/> of a container that the driver keeps, or empty.</summary>

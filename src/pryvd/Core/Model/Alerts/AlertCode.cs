@@ -604,6 +604,24 @@ public sealed record AlertCode(
         "pryvd component show {component}"
     );
 
+    public static readonly AlertCode LeaseLapsed = Register(
+        "lease_lapsed",
+        NoticeKind.Standby,
+        AlertSeverity.Warning,
+        "In the last 15 minutes, a project was paused or restarted because its node was silent, without a failover.",
+        "{name} did not answer meanwhile.",
+        "pryvd component show {component}"
+    );
+
+    public static readonly AlertCode UnflushedWritesLost = Register(
+        "unflushed_writes_lost",
+        NoticeKind.Standby,
+        AlertSeverity.Warning,
+        "A project has continued on a machine that had crashed, because its standby could not take over.",
+        "{name} may lack the unflushed writes of the last two seconds before the crash.",
+        "pryvd data list {name}"
+    );
+
     public static readonly AlertCode SnapshotStorageFailed = Register(
         "snapshot_storage_failed",
         NoticeKind.Standby,

@@ -143,6 +143,9 @@ public sealed record ComponentSpec : ProcessSpec
     /// <summary>How far behind the standby may be and still take over automatically, or null for no limit of its own.</summary>
     public int? StandbyMaxLossMs { get; init; }
 
+    /// <summary>Whether a continuous standby may hold the instance's packets instead of its calls (<see cref="Gates"/>).</summary>
+    public bool UsesGate { get; init; } = true;
+
     /// <summary>Whether cluster-wide backups include the component's data.</summary>
     public bool Backup { get; init; } = true;
 

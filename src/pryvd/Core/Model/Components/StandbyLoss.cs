@@ -46,7 +46,7 @@ internal static class StandbyLoss
     {
         if (assignment.History.Sync.HasAllWrites)
         {
-            return "no flushed write";
+            return assignment.History.Sync.IsGated ? "no confirmed write" : "no flushed write";
         }
 
         return copy is { IsComplete: true }

@@ -20,6 +20,9 @@ public readonly record struct StandbySync(long Epoch, long Stream, bool InSync)
     /// <summary>The node that is to replace a standby that is in sync. Any other change of this record ends that handover.</summary>
     public NodeId? Next { get; init; }
 
+    /// <summary>Whether the standby has also received each write that had returned before the instance sent anything.</summary>
+    public bool IsGated { get; init; }
+
     /// <summary>Whether a failover to the standby would lose no confirmed write.</summary>
     public bool HasAllWrites => InSync || IntactStream != 0;
 
@@ -27,5 +30,5 @@ public readonly record struct StandbySync(long Epoch, long Stream, bool InSync)
     public bool IsCompleteWith(long stream) => HasAllWrites && stream != 0 && (stream == Stream || stream == IntactStream);
 
     /// <summary>Returns the record after the data, its node or its standby has changed.</summary>
-    public StandbySync Invalidated() => IsMirrored ? this with { Epoch = Epoch + 1, InSync = false, IntactStream = 0, Next = null } : this;
+    public StandbySync Invalidated() => IsMirrored ? this with { Epoch = Epoch + 1, InSync = false, IsGated = false, IntactStream = 0, Next = null } : this;
 }

@@ -15,6 +15,7 @@ internal static class DataHistoryRow
             .OptionalNumber("sync_epoch", history.Sync.Epoch)
             .OptionalNumber("sync_stream", history.Sync.Stream)
             .OptionalNumber("standby_in_sync", history.Sync.InSync ? 1 : 0)
+            .OptionalNumber("sync_gated", history.Sync.IsGated ? 1 : 0)
             .OptionalNumber("sync_intact_stream", history.Sync.IntactStream)
             .OptionalNumber("sync_behind_ms", history.Sync.BehindMs)
             .OptionalText("next_standby", history.Sync.Next?.Value)
@@ -37,6 +38,7 @@ internal static class DataHistoryRow
                 row.Has("standby_in_sync")
             )
             {
+                IsGated = row.Has("sync_gated"),
                 IntactStream = row.OptionalNumber("sync_intact_stream"),
                 BehindMs = row.OptionalNumber("sync_behind_ms"),
                 Next = row.Has("next_standby") ? new NodeId(row.Text("next_standby")) : null,

@@ -632,6 +632,15 @@ internal static class SpecFields
                 isReleased: true
             )
             .Add(
+                "gate",
+                Codecs.Flag,
+                s => s.UsesGate,
+                (s, usesGate) => s with { UsesGate = usesGate },
+                "whether packets wait for a continuous standby in place of calls, [see standbys.md](standbys.md#what-is-safe)",
+                isHotReloadable: true,
+                scope: KeyScope.Component
+            )
+            .Add(
                 "unit",
                 new MapCodec<IReadOnlyList<string>>(
                     Codecs.Strings,

@@ -9,24 +9,26 @@ using Pryvd.Specs;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// The one way from the files of a request to the specs that the cluster stores. The result depends only on the files and the
-/// state, so a plan, an apply, a rehearsal and the simulator all get the same specs.
+/// The one way from the files of a request to the specs that the cluster stores. The result depends only on the files, the
+/// state and the nodes' reports, so a plan, an apply, a rehearsal and the simulator all get the same specs.
 /// </summary>
 internal static class SpecCompiler
 {
     /// <summary>Returns the specs from the files, or the spec of a previous version if one is requested.</summary>
+    /// <param name="view">What the nodes have reported, which only the leader knows. Without it, no new project gets a standby.</param>
     /// <exception cref="Grpc.Core.RpcException">The files are invalid, or that version is no longer retained.</exception>
     public static IReadOnlyList<ComponentSpec> Compile(
         ClusterState state,
         IEnumerable<ComponentFile> files,
         FormerVersion? previous,
-        string space = ""
+        string space = "",
+        Health.ClusterView? view = null
     )
     {
         space = RequestNames.Namespace(space);
         if (previous is null)
         {
-            return CompileFiles(state, [.. files], space);
+            return CompileFiles(state, [.. files], space, view);
         }
 
         var name = RequestNames.Component(space, previous.Component);
@@ -42,7 +44,7 @@ internal static class SpecCompiler
     /// <summary>Parses the files into specs.</summary>
     /// <exception cref="Grpc.Core.RpcException">Invalid argument, with one error per line as file:line:column:
     /// message.</exception>
-    private static IReadOnlyList<ComponentSpec> CompileFiles(ClusterState state, List<ComponentFile> files, string space)
+    private static IReadOnlyList<ComponentSpec> CompileFiles(ClusterState state, List<ComponentFile> files, string space, Health.ClusterView? view)
     {
         var programs = state
             .Running.Components.Values.Where(component => NamespaceName.OfComponent(component.Name) == space)
@@ -80,12 +82,14 @@ internal static class SpecCompiler
         var converted = compose.Count == files.Count ? specs : Read(compose).Specs;
         var projects = converted.Select(spec => RequestNames.Component(space, spec.Name)).ToList();
         var databases = new DatabaseSpecs(state, files);
+        var choice = compose.Find(file => file.HasDefaultStandby)?.DefaultStandby;
         return
         [
             .. specs
                 .Select(spec => projects.Contains(spec.Name) ? WithKept(state, WithComposeDefaults(state, spec), compose) : spec)
                 .Select(new ImageRules(state, files).Apply)
-                .Select(spec => databases.Complete(spec, projects.Contains(spec.Name))),
+                .Select(spec => databases.Complete(spec, projects.Contains(spec.Name)))
+                .Select(spec => projects.Contains(spec.Name) ? DefaultStandbys.Apply(state, view, spec, choice) : spec),
         ];
 
         (IReadOnlyList<ComponentSpec> Specs, IReadOnlyList<SpecFault> Faults) Read(IEnumerable<ComponentFile> some) =>

@@ -61,6 +61,12 @@ public static class FailoverJob
     /// </summary>
     private static readonly JobField<bool> Lost = JobField.Flag("lost");
 
+    /// <summary>Set with <see cref="Lost"/> if the node has lost only unflushed writes, in a crash.</summary>
+    private static readonly JobField<bool> Crashed = JobField.Flag("crashed");
+
+    /// <summary>Set if the standby has every write that had returned before the instance sent anything.</summary>
+    private static readonly JobField<bool> Gated = JobField.Flag("gated");
+
     /// <summary>
     /// When the instance was stopped by a clean shutdown of its machine. Not set if the machine failed instead.
     /// </summary>
@@ -176,6 +182,11 @@ public static class FailoverJob
         job = job.With(Lineage, assignment.History.Lineage)
             .With(Replaced, isReplaced)
             .With(ReportedMs, input.StandbyOf(assignment)?.SnapshotTimeMs ?? 0);
+        if (input.State.Running.StatusOf(assignment)?.Detail.Contains(Gates.HomeHasCrashed, StringComparison.Ordinal) == true)
+        {
+            job = job.With(Crashed, true);
+        }
+
         return
             (
                 FindError(job, input.State, assignment, input.StandbyOf(assignment))
@@ -317,6 +328,7 @@ public static class FailoverJob
 
         var isLossless = promoted.IsLossless(assignment.History.Sync);
         var next = (isLossless && promoted.IsUnverified ? job.With(Job.Unverified, true) : job) with { Work = null };
+        next = isLossless && promoted.HasReceipts && assignment.History.Sync.IsGated ? next.With(Gated, true) : next;
         next = next.With(Job.Lossless, isLossless)
             .With(FailedOver, assignment.Instance)
             .With(FencedMs, LeaseEndMs(input, assignment))
@@ -453,6 +465,7 @@ public static class FailoverJob
         var from = job.Get(Job.From);
         var cause = job switch
         {
+            _ when job.Get(Crashed) => $"{from} had crashed",
             _ when job.Get(Lost) => $"its data on {from} was lost",
             _ when job.Get(Force) => "an operator forced the failover",
             _ when job.Get(ShutdownMs) > 0 => $"{from} was shut down",
@@ -492,7 +505,7 @@ public static class FailoverJob
 
         if (job.Get(Job.Lossless))
         {
-            return "No flushed write is lost";
+            return job.Get(Gated) ? "No confirmed write is lost" : "No flushed write is lost";
         }
 
         var failoverMs = fromMs + job.Get(AgeMs);

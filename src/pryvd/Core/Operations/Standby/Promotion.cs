@@ -10,6 +10,10 @@ namespace Pryvd.Operations;
 internal sealed record Promotion(long TimeMs, long Stream = 0, bool IsUnverified = false)
 {
     private const string UnverifiedWord = "unverified";
+    private const string ReceiptsWord = "receipts";
+
+    /// <summary>Whether the standby has been running since it was last connected, and so has the writes that it had not flushed.</summary>
+    public bool HasReceipts { get; init; }
 
     /// <summary>The standby's position in the stream. Only its own node knows it.</summary>
     public long Position { get; init; }
@@ -32,6 +36,7 @@ internal sealed record Promotion(long TimeMs, long Stream = 0, bool IsUnverified
             fields is [_, _, UnverifiedWord]
         )
         {
+            HasReceipts = fields is [_, _, ReceiptsWord],
             SetAsideStream = fields is [_, "0", var setAside] ? Number(setAside) : 0,
         };
     }
@@ -49,7 +54,12 @@ internal sealed record Promotion(long TimeMs, long Stream = 0, bool IsUnverified
         }
 
         var text = Stream == 0 ? Text(TimeMs) : $"{Text(TimeMs)} {Text(Stream)}";
-        return IsUnverified ? $"{text} {UnverifiedWord}" : text;
+        if (IsUnverified)
+        {
+            return $"{text} {UnverifiedWord}";
+        }
+
+        return HasReceipts && Stream != 0 ? $"{text} {ReceiptsWord}" : text;
     }
 
     private static string Text(long number) => number.ToString(CultureInfo.InvariantCulture);

@@ -25,6 +25,9 @@ internal sealed record ProbeTarget(
     string? User
 )
 {
+    /// <summary>Tells whether the instance's gate has delayed its replies since a time on CLOCK_BOOTTIME.</summary>
+    public Func<long, CancellationToken, Task<bool>> WasHeldSinceAsync { get; init; } = (_, _) => Task.FromResult(false);
+
     /// <summary>Ports that a container engine publishes.</summary>
     public IReadOnlyList<PortSpec> Published { get; init; } = [];
 

@@ -162,6 +162,8 @@ internal static class GuardMessages
             IsStarting = run is { Pid: 0, End: null },
             IsContainer = run.Container.Length > 0,
             Kept = run.Kept,
+            LeaseCell = run.LeaseCell.Length > 0 ? run.LeaseCell : null,
+            Lapse = run.LapsedUntilBootMs > 0 ? (run.LapsedFromBootMs, run.LapsedUntilBootMs) : null,
             Error = run.Trouble,
             HasProcessExited = run.ProgramEnded,
             Slot = (ContainerSlot)run.Slot,

@@ -81,7 +81,10 @@ internal sealed class ExecSessions
                 return;
             }
 
-            using var session = new ExecSession(context.Driver, to);
+            var isMirrored = context.Session.Store.Read().State.Running.Assignments.Find(instance.Parent)?.History.Sync.IsMirrored == true;
+            await using var gated = isMirrored ? new Mirroring.GatedOutput(to, () => context.Gates.PassIfGatedAsync(instance.Parent, cancel)) : null;
+            var output = gated ?? to;
+            using var session = new ExecSession(context.Driver, output);
             using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(cancel);
             var watching = Task.CompletedTask;
             _running[session] = instance.Parent;
@@ -109,7 +112,7 @@ internal sealed class ExecSessions
                         && found.Node == context.Self.Node
                             ? found
                             : throw Errors.Conflict($"{instance} is not on node {context.Self.Name} any more; try again.");
-                    await new DataSession(context, project, order, from, to).RunAsync(session, cancel);
+                    await new DataSession(context, project, order, from, output).RunAsync(session, cancel);
                     return;
                 }
 

@@ -73,9 +73,9 @@ internal static class HostWarnings
             yield return need;
         }
 
-        foreach (var behind in context?.Senders.Monitor.Warnings ?? [])
+        foreach (var mirror in context?.Senders.Monitor.Warnings.Concat(context.Senders.Crashes.Warnings).Concat(context.Lapses.Warnings) ?? [])
         {
-            yield return behind;
+            yield return mirror;
         }
 
         foreach (var orphaned in context?.OrphanedData.All ?? [])

@@ -40,6 +40,11 @@ internal static class MetricMerger
                     );
                 }
 
+                if (metrics.HasCallWaitSeconds)
+                {
+                    (all.CallWaitSeconds, all.PacketWaitSeconds) = (metrics.CallWaitSeconds, metrics.PacketWaitSeconds);
+                }
+
                 if (metrics.HasSpaceBytes)
                 {
                     all.SpaceBytes = metrics.SpaceBytes;

@@ -48,6 +48,10 @@ internal sealed record AgentContext
 
     public required Mirroring.MirrorSenders Senders { get; init; }
 
+    public required Mirroring.GateKeeper Gates { get; init; }
+
+    public required Mirroring.LapsedLeases Lapses { get; init; }
+
     public required StandbyManager StandbyManager { get; init; }
 
     public required Mirroring.MirrorReadiness MirrorReadiness { get; init; }

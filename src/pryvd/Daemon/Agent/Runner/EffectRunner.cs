@@ -406,6 +406,12 @@ internal sealed class EffectRunner : IAsyncDisposable
 
     private async Task PrepareFolderAsync(Assignment assignment)
     {
+        if (await _context.Senders.Crashes.FindLossAsync(assignment.Instance.Parent, _stop) is { } loss)
+        {
+            await _post(new AgentEvent.FolderFailed(assignment.Instance, assignment.Generation, loss, true));
+            return;
+        }
+
         using var storage = await _context.Storage.UseForStartAsync(assignment.Instance, _stop);
         var result = await FinishResetAsync(assignment) ?? CreateFolder(assignment);
         if (result is AgentEvent.FolderCreated created && assignment.Parent is { Spec.Kind: MemberKind.Database } replica)
@@ -903,6 +909,7 @@ internal sealed class EffectRunner : IAsyncDisposable
         return target with
         {
             Driver = _context.Driver,
+            WasHeldSinceAsync = (bootMs, cancel) => _context.Gates.HasHeldSinceAsync(run.Instance.Parent, bootMs, cancel),
             CanQuoteOutput = isKnown,
             Withheld = WithheldOutput.For(_context.Session.Store.Read().State, assignment, _context.Self.Paths),
             Variables = configuration.Values,

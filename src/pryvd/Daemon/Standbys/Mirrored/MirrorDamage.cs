@@ -63,7 +63,9 @@ internal sealed class MirrorDamage(StandbyContext context, InstanceId instance)
             : $"The standby from before is kept for a week as 'diverged'. 'pryvd data restore {copy}' restores it, and "
                 + $"'pryvd cp --from {copy}' reads single files";
         Write(
-            $"{NameOf(diverged.Path)} differed between the live data and the standby, and no write through the mirror explains "
+            diverged.Path == DivergedPoint.AfterCrash
+                ? $"{HomeName} has crashed, and continued without the last writes that it had not flushed. {remedy}"
+                : $"{NameOf(diverged.Path)} differed between the live data and the standby, and no write through the mirror explains "
                 + $"that. Check the disks of {HomeName} and {OwnName}, and that no program writes below the mount. {remedy}"
         );
     }

@@ -4,6 +4,7 @@ using Pryvd.Agent.Core;
 using Pryvd.Agent.Data;
 using Pryvd.Agent.Drivers;
 using Pryvd.Agent.Runner;
+using Pryvd.Commands;
 using Pryvd.Guard.Native;
 using Pryvd.Hosting;
 using Pryvd.Membership;
@@ -40,6 +41,8 @@ internal sealed class MirrorSenders(
 
     public SyncMonitor Monitor { get; } = new(session);
 
+    public CrashedHomes Crashes { get; } = new(session, paths);
+
     public PeriodicTask Periodic => new("supervising mirrors", Interval, SuperviseAsync);
 
     private ClusterState State => session.Store.Read().State;
@@ -63,6 +66,11 @@ internal sealed class MirrorSenders(
         await entry.Gate.WaitAsync(cancel);
         try
         {
+            if (MustLeaveUnmounted(instance))
+            {
+                throw new IOException($"{Gates.HomeHasCrashed}, and its standby may have newer data");
+            }
+
             await ReconcileAsync(instance, entry, mayMount: true, cancel);
             await FinishPatchAsync(instance, cancel);
             return entry.BeginStart();
@@ -128,9 +136,12 @@ internal sealed class MirrorSenders(
 
     private bool IsWanted(InstanceId instance) => Find(instance) is { } assignment && Standbys.WantsMirror(assignment.Spec);
 
+    private bool MustLeaveUnmounted(InstanceId instance) => Crashes.Judge(instance) is CrashVerdict.Wait or CrashVerdict.FailOver;
+
     private async Task SuperviseAsync(CancellationToken cancel)
     {
         Monitor.Observe(State);
+        Crashes.Prune(instance => Find(instance) is not null);
         var recorded = State
             .Running.Assignments.On(new NodeId(session.NodeId))
             .Where(assignment => assignment.History.Sync.IsMirrored);
@@ -174,7 +185,8 @@ internal sealed class MirrorSenders(
             var mayMount =
                 session.Context.Trust.IsVerified
                 && Find(instance) is { History.Sync.IsMirrored: true }
-                && JobRules.OpenJobOn(State, instance) is null;
+                && JobRules.OpenJobOn(State, instance) is null
+                && !MustLeaveUnmounted(instance);
             await ReconcileAsync(instance, entry, mayMount, cancel);
             if (mayMount)
             {
@@ -284,9 +296,11 @@ internal sealed class MirrorSenders(
             }
 
             string[] history = FormerMirror.Of(home) is { } former ? [former.Work] : [];
+            string[] kind = CommandVersions.FindNodeBehind(State, FeatureVersions.Gates) is null ? [] : [MirrorProgram.WithoutDevice];
             string[] arguments =
             [
                 .. history,
+                .. kind,
                 MirrorProgram.ChangesPrefix + MirrorChangeLog.PathFor(home),
                 $"{MirrorProgram.AfterPrefix}{Find(instance)?.History.Sync.Stream}",
             ];
@@ -303,6 +317,7 @@ internal sealed class MirrorSenders(
             }
 
             entry.MountError = null;
+            Crashes.OnMounted(instance);
             return true;
         }
         catch (IOException failure)

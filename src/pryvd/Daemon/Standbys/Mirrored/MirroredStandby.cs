@@ -177,6 +177,7 @@ internal sealed class MirroredStandby(StandbyContext context, InstanceId instanc
             ? promotion with
             {
                 Position = status.Position,
+                HasReceipts = !status.IsUnverified,
             }
             : new Promotion(timeMs) { SetAsideStream = promotion.Stream };
     }
@@ -365,6 +366,7 @@ internal sealed class MirroredStandby(StandbyContext context, InstanceId instanc
             StandbyId = receiver.StandbyId,
             Port = receiver.Port,
             Key = receiver.Key,
+            HasReceipts = receiver.Status is { IsUnverified: false },
         };
         var end = await source.CallAsync(new DataCall { SetMirrorTarget = target }, timeout.Token);
         if (end.Exit is null)

@@ -16,6 +16,8 @@ internal sealed class SyncMonitor(ClusterSession session)
     /// <summary>Each change of a warning's text is written to the Raft log.</summary>
     private static readonly TimeSpan TextInterval = TimeSpan.FromMinutes(1);
 
+    private static readonly TimeSpan SampleInterval = TimeSpan.FromSeconds(10);
+
     private readonly ConcurrentDictionary<InstanceId, Entry> _entries = new();
     private readonly long _startedAt = session.Clock.GetTimestamp();
 
@@ -23,7 +25,34 @@ internal sealed class SyncMonitor(ClusterSession session)
         _entries.OrderBy(item => item.Key).Select(item => item.Value.Warning).OfType<NodeWarning>();
 
     /// <param name="status">Null when the sender has ended.</param>
-    public void Note(InstanceId instance, SenderStatus? status) => _entries.GetOrAdd(instance, _ => new Entry()).Sender = status;
+    public void Note(InstanceId instance, SenderStatus? status)
+    {
+        var entry = _entries.GetOrAdd(instance, _ => new Entry());
+        (entry.Sender, entry.Samples) = (status, status is null ? default : entry.Samples);
+        if (entry.NextSample.IsExpired)
+        {
+            (entry.Samples, entry.NextSample) = ((entry.Samples.Later, status?.Waits), Deadline.In(SampleInterval));
+        }
+    }
+
+    /// <summary>Adds the mean time for which calls and packets have waited lately.</summary>
+    public void AddWaitsTo(Pryv.V1.GetFiguresReply reply)
+    {
+        foreach (var figures in reply.Figures)
+        {
+            if (
+                InstanceId.TryParse(figures.Subject.Replace(Monitoring.MetricHistory.InstancePrefix, "", StringComparison.Ordinal), out var instance)
+                && _entries.GetValueOrDefault(instance) is { Sender.Waits: { } now } entry
+            )
+            {
+                figures.CallWaitSeconds = MeanSince(entry.Samples.Earlier?.Calls, now.Calls);
+                figures.PacketWaitSeconds = MeanSince(entry.Samples.Earlier?.Packets, now.Packets);
+            }
+        }
+
+        static float MeanSince(WaitTotals? before, WaitTotals now) =>
+            (float)((now.Seconds - (before?.Seconds ?? 0)) / Math.Max(1, now.Count - (before?.Count ?? 0)));
+    }
 
     public void Observe(ClusterState state)
     {
@@ -48,6 +77,14 @@ internal sealed class SyncMonitor(ClusterSession session)
         }
 
         session.Unprotected = [.. _entries.Select(item => (item.Key, item.Value.Time.Current, item.Value.Time.Total))];
+        session.StandbyWaits =
+        [
+            .. from item in _entries
+            let waits = item.Value.Sender?.Waits
+            where waits is not null
+            from kind in new[] { (Name: "call", Totals: waits.Calls), (Name: "packet", Totals: waits.Packets) }
+            select (item.Key, kind.Name, kind.Totals.Count, kind.Totals.Seconds),
+        ];
     }
 
     /// <summary>A missing sender or standby has an alert of its own.</summary>
@@ -103,5 +140,9 @@ internal sealed class SyncMonitor(ClusterSession session)
         public NodeWarning? Warning { get; set; }
 
         public Deadline NextText { get; set; }
+
+        public (SenderWaits? Earlier, SenderWaits? Later) Samples { get; set; }
+
+        public Deadline NextSample { get; set; } = Deadline.In(TimeSpan.Zero);
     }
 }

@@ -40,21 +40,30 @@ internal sealed class SyncRelay(ClusterSession session, LeaderCalls leader, Inst
     public static SenderRequest RequestFor(Assignment assignment)
     {
         var sync = assignment.History.Sync;
-        var record = new SyncRecord(sync.Epoch, sync.Stream, sync.InSync) { IsIntact = sync.IntactStream != 0 };
+        var record = new SyncRecord(sync.Epoch, sync.Stream, sync.InSync) { IsIntact = sync.IntactStream != 0, IsGated = sync.IsGated };
         return new SenderRequest(record, StandbyId.Format(assignment.History));
     }
 
     /// <summary>While a node runs release 0.9, any standby that is behind may lack writes.</summary>
-    public static SetStandbySync CommandFor(ClusterState state, InstanceId instance, string node, SyncRecord wanted) =>
-        new()
+    public static SetStandbySync CommandFor(ClusterState state, InstanceId instance, string node, SyncRecord wanted)
+    {
+        var isSupported = CommandVersions.FindNodeBehind(state, FeatureVersions.IntactStandbys) is null;
+        var command = new SetStandbySync
         {
             Instance = $"{instance}",
             NodeId = node,
             Epoch = wanted.Epoch,
             Stream = wanted.Stream,
             InSync = wanted.InSync,
-            Intact = wanted.IsIntact && CommandVersions.FindNodeBehind(state, FeatureVersions.IntactStandbys) is null,
+            Intact = wanted.IsIntact && isSupported,
         };
+        if (isSupported && wanted.IsGated is { } isGated)
+        {
+            command.Gated = isGated;
+        }
+
+        return command;
+    }
 
     /// <summary>Runs until the sender exits. A sender that hangs is killed, because every user of its mount hangs with it.</summary>
     public async Task RunAsync(ControlConnection sender, SyncMonitor monitor, StandbyHandover handover, CancellationToken cancel)

@@ -1,0 +1,109 @@
+using Pryvd.Mirror.Control;
+using Pryvd.Mirror.Files;
+using Pryvd.Mirror.Sender;
+
+namespace Pryvd.Mirror.Gate;
+
+/// <summary>The network namespace of one or more containers. Its rules stay when this object or its process ends.</summary>
+internal sealed class GatedNetwork : IDisposable
+{
+    private const string OwnNamespace = "/proc/thread-self/ns/net";
+
+    private readonly Lock _gate = new();
+    private readonly Dictionary<int, SharedLease> _leases = [];
+    private readonly Descriptor _rules;
+    private readonly PacketQueue _queue;
+    private uint[]? _siblings;
+
+    public GatedNetwork(Descriptor space, Outbox outbox)
+    {
+        using var own = Descriptor.OpenPath(OwnNamespace, Posix.ReadOnly);
+        if (own.Stat().Id == space.Stat().Id)
+        {
+            throw new IOException("a container has the network of the node");
+        }
+
+        Posix.Check(Posix.setns(space.Number, 0), "entering a container's network");
+        try
+        {
+            using var rules = NetlinkWriter.OpenSocket();
+            using var packets = NetlinkWriter.OpenSocket();
+            Address = ReadAddress();
+
+            // The queue's thread inherits this namespace, which it needs for nothing.
+            _queue = new PacketQueue(packets, outbox, () => HasLease);
+            _rules = rules.Share();
+        }
+        finally
+        {
+            if (Posix.setns(own.Number, 0) != 0)
+            {
+                Environment.FailFast("A thread could not leave the network of a container.");
+            }
+        }
+    }
+
+    /// <summary>The IPv4 address in the project's network, in the byte order of packets.</summary>
+    public uint? Address { get; }
+
+    public bool HasRules => _siblings is not null;
+
+    public bool HasLease
+    {
+        get
+        {
+            using var gate = _gate.EnterScope();
+            return _leases.Count == 0 || _leases.Values.Any(lease => lease.IsValid);
+        }
+    }
+
+    /// <param name="siblings">The addresses to which packets pass at once.</param>
+    public void LoadRules(uint[] siblings)
+    {
+        if (_siblings?.SequenceEqual(siblings) != true)
+        {
+            GateRules.Load(_rules, siblings);
+            _siblings = siblings;
+        }
+    }
+
+    /// <summary>Call this only after <see cref="LoadRules"/>.</summary>
+    public void EnforceLeases(List<GatedContainer> containers)
+    {
+        using var gate = _gate.EnterScope();
+        foreach (var container in containers.Where(container => !_leases.ContainsKey(container.Pid)))
+        {
+            if (container.Lease is { } path && SharedLease.TryOpen(path, container.Pid) is { } lease)
+            {
+                _leases[container.Pid] = lease;
+                lease.MarkEnforced();
+            }
+        }
+
+        foreach (var ended in _leases.Keys.Except(containers.Select(container => container.Pid)).ToList())
+        {
+            _leases.Remove(ended, out var lease);
+            lease!.Dispose();
+        }
+    }
+
+    public void Dispose()
+    {
+        _queue.Dispose();
+        _rules.Dispose();
+        EnforceLeases([]);
+    }
+
+    private static unsafe uint? ReadAddress()
+    {
+        const int internet = 2;
+        const int datagram = 2;
+        const nuint getAddress = 0x8915;
+        const int requestWords = 10;
+        const int addressWord = 5;
+        using var socket = new Descriptor((int)Posix.Check(Posix.socket(internet, datagram | Posix.CloseOnExec, 0), "socket"));
+        var request = stackalloc uint[requestWords];
+        request[0] = BitConverter.ToUInt32("eth0"u8);
+        return Posix.ioctl(socket.Number, getAddress, request) == 0 ? request[addressWord] : null;
+    }
+}

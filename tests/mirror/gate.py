@@ -1,0 +1,257 @@
+"""One test for each rule of the gate that needs no daemon. confirmations.py tests it with real containers."""
+
+import contextlib
+import mmap
+import os
+import select
+import signal
+import socket
+import struct
+import subprocess
+import sys
+import threading
+import time
+from collections.abc import Iterator
+from pathlib import Path
+
+from model import cut_standby
+from networks import NODE, Network, order_gate
+from pair import Pair, run, until
+from programs import Missing
+from rules import FLUSHES
+
+WRITES = FLUSHES | {"write": "os.write(file, b'new')", "rename": "os.rename(path, path + '.new')"}
+PORT = 9000
+# Each way of telling starts after the write, on a connection that exists before it.
+WAYS = {
+    "data": "stream.sendall(b'done')",
+    "end": "stream.close()",
+    "reset": "stream.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack('ii', 1, 0)); stream.close()",
+    "datagram": f"socket.socket(type=socket.SOCK_DGRAM).sendto(b'done', ('{NODE}', {PORT}))",
+    "connection": f"new = socket.socket(); new.setblocking(False); new.connect_ex(('{NODE}', {PORT}))",
+}
+
+
+class Teller:
+    """A program that runs each line of its input, and the outsider to whom it talks."""
+
+    def __init__(self, network: Network, path: Path) -> None:
+        self.listener, self.datagrams = socket.create_server((NODE, PORT)), socket.socket(type=socket.SOCK_DGRAM)
+        self.datagrams.bind((NODE, PORT))
+        loop = "import mmap, os, socket, struct, sys\nfor line in sys.stdin: exec(line); print()"
+        self.program = network.start(sys.executable, "-Suc", loop, stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0)
+        path.write_bytes(b"old")
+        self.do(f"path = '{path}'; file = os.open(path, os.O_RDWR); stream = socket.create_connection(('{NODE}', {PORT}))")
+        self.stream = self.listener.accept()[0]
+
+    def __enter__(self) -> "Teller":
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        for end in (self.listener, self.datagrams, self.stream):
+            end.close()
+
+    def begin(self, line: str) -> None:
+        self.program.stdin.write(line.encode() + b"\n")
+
+    def has_returned(self, seconds: float = 0) -> bool:
+        return bool(select.select([self.program.stdout], [], [], seconds)[0]) and self.program.stdout.readline() == b"\n"
+
+    def do(self, line: str) -> None:
+        self.begin(line)
+        assert self.has_returned(30), f"'{line}' has not returned"
+
+    def has_told(self, seconds: float = 0) -> bool:
+        return bool(select.select([self.listener, self.datagrams, self.stream], [], [], seconds)[0])
+
+
+@contextlib.contextmanager
+def gated(base: Path) -> Iterator[tuple[Pair, Network]]:
+    with Pair(base) as pair, Network(1) as network:
+        order_gate(pair, network)
+        pair.sync()
+        assert pair.record["IsGated"]
+        yield pair, network
+
+
+@contextlib.contextmanager
+def stalled(pair: Pair) -> Iterator[None]:
+    """The standby hangs, and no leader lets the sender continue alone."""
+    pair.sync()
+    pair.has_leader = False
+    pair.receiver.process.send_signal(signal.SIGSTOP)
+    os.waitid(os.P_PID, pair.receiver.process.pid, os.WSTOPPED)
+    yield
+    pair.receiver.process.send_signal(signal.SIGCONT)
+    pair.has_leader = True
+
+
+def await_request_to_continue_alone(pair: Pair) -> None:
+    until("the sender asks to continue alone", lambda: (request := pair.configure()["Request"]) and not request["InSync"] and not request["IsIntact"], 30)
+
+
+def test_calls_return_at_once_and_packets_wait_in_their_place(base: Path, seed: int) -> None:
+    with gated(base) as (pair, network):
+        for number, (kind, write) in enumerate(WRITES.items()):
+            way = list(WAYS)[(seed + number) % len(WAYS)]
+            with Teller(network, pair.home / kind) as teller:
+                with stalled(pair):
+                    teller.do(f"{write}; {WAYS[way]}")
+                    await_request_to_continue_alone(pair)
+                    assert not teller.has_told(), f"{way} has told of {kind}, which the standby lacks"
+                assert teller.has_told(30), way
+        assert pair.configure()["Waits"]["Packets"]["Seconds"] > len(WRITES)
+
+
+def test_what_was_told_survives_the_standbys_power_cut_if_it_was_flushed(base: Path, _: int) -> None:
+    with gated(base) as (pair, network), Teller(network, pair.home / "file") as teller:
+        pair.sync()
+        pair.has_leader = False
+        teller.do(f"{WRITES['fsync']}; {WAYS['data']}")
+        assert teller.has_told(30)
+        cut_standby(pair)
+        assert pair.promote()["IsComplete"] and (pair.tree / "file").read_bytes() == b"new"
+
+
+def test_only_siblings_behind_the_gate_and_the_kernels_acknowledgements_pass(base: Path, _: int) -> None:
+    with gated(base) as (pair, network), Network(2) as sibling, Network(3) as stranger, Teller(network, pair.home / "file") as teller:
+        order_gate(pair, network, sibling)
+        receive = f"import socket; port = socket.socket(type=socket.SOCK_DGRAM); port.bind(('', {PORT})); print(); port.recv(9)"
+        readers = [other.start(sys.executable, "-Suc", receive, stdout=subprocess.PIPE) for other in (sibling, stranger)]
+        assert all(reader.stdout.readline() for reader in readers)
+        teller.do(f"server = socket.create_server(('', {PORT})); stream.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 16)")
+        with stalled(pair):
+            teller.do(WRITES["write"] + "".join(f"; {WAYS['datagram'].replace(NODE, other.address)}" for other in (sibling, stranger)))
+            assert readers[0].wait(30) == 0
+            socket.create_connection((network.address, PORT), timeout=30).close()
+            teller.begin("assert len(stream.makefile('rb').read(1 << 20)) == 1 << 20")
+            teller.stream.sendall(bytes(1 << 20))
+            assert teller.has_returned(30) and readers[1].poll() is None
+        assert readers[1].wait(30) == 0
+
+
+def test_calls_wait_for_outsiders_and_while_a_container_starts(base: Path, _: int) -> None:
+    with gated(base) as (pair, network), Network(2) as other:
+        with Teller(other, pair.home / "outside") as outsider:
+            with stalled(pair):
+                outsider.begin(WRITES["fsync"])
+                await_request_to_continue_alone(pair)
+                assert not outsider.has_returned()
+            assert outsider.has_returned(30)
+        # The cluster's record still says that the project is gated, so every write waits also when the gate is about to end.
+        for order in ({"is_starting": True}, {"is_wanted": False}):
+            with Teller(network, pair.home / "inside") as teller:
+                with stalled(pair):
+                    order_gate(pair, network, **order)
+                    teller.begin(WRITES["write"])
+                    await_request_to_continue_alone(pair)
+                    assert not teller.has_returned(), order
+                assert teller.has_returned(30)
+        until("the record says that the project has no gate", lambda: pair.record["InSync"] and not pair.record["IsGated"])
+
+
+def test_the_daemon_passes_the_gate_like_a_packet(base: Path, _: int) -> None:
+    with gated(base) as (pair, network), Teller(network, pair.home / "file") as teller:
+        with stalled(pair):
+            pair.sender.call(PassesGate=True)
+            teller.do(WRITES["write"])
+            (passing := threading.Thread(target=lambda: pair.sender.call(PassesGate=True))).start()
+            await_request_to_continue_alone(pair)
+            assert passing.is_alive()
+        passing.join(30)
+        assert not passing.is_alive()
+
+
+def test_the_gate_outlasts_a_firewall_reload_and_its_sender_and_a_new_one_starts_closed(base: Path, _: int) -> None:
+    with gated(base) as (pair, network), Teller(network, pair.home / "file") as teller:
+        with stalled(pair):
+            teller.do(f"{WRITES['fsync']}; {WAYS['data']}")
+            run("nft", "flush", "ruleset")
+            pair.sender.kill()
+            teller.do(WAYS["datagram"])
+            pair.sender.start()
+            order_gate(pair, network)
+            teller.do(WAYS["datagram"])
+            await_request_to_continue_alone(pair)
+            assert not teller.has_told(), "the project has told of a write that the standby lacks"
+        assert teller.has_told(30)
+        pair.assert_mirrored()
+
+
+def test_a_standby_that_vanishes_with_unflushed_receipts_leaves_sync(base: Path, _: int) -> None:
+    with gated(base) as (pair, network), Teller(network, pair.home / "file") as teller:
+        # The regular flush may come first, which leaves nothing to lose.
+        def lose_receipt() -> bool:
+            pair.sync()
+            teller.do(f"{WRITES['write']}; {WAYS['data']}")
+            teller.stream.recv(9)
+            pair.receiver.process.send_signal(signal.SIGSTOP)
+            pair.receiver.kill()
+            deadline = time.monotonic() + 10
+            until("the record changes", lambda: not (pair.record["InSync"] or pair.record["IsIntact"]) or time.monotonic() > deadline)
+            has_left = not pair.record["InSync"] and not pair.record["IsIntact"]
+            pair.receiver.start()
+            return has_left
+
+        until("the standby counts as incomplete", lose_receipt, 60)
+
+
+def test_nothing_leaves_between_the_end_of_a_lease_and_its_renewal(base: Path, _: int) -> None:
+    def set_lease(seconds: float) -> None:
+        lease[:8] = struct.pack("q", int(1000 * (time.clock_gettime(time.CLOCK_BOOTTIME) + seconds)))
+
+    with gated(base) as (pair, network), Teller(network, pair.home / "file") as teller, open(os.memfd_create("lease"), "wb", 0) as file:
+        file.write(struct.pack("3q", 0, network.holder.pid, 0))
+        lease, network.lease = mmap.mmap(file.fileno(), 0), f"/proc/{os.getpid()}/fd/{file.fileno()}"
+        order_gate(pair, network)
+        assert struct.unpack("3q", lease)[2], "the guard would kill the container"
+        teller.do(WAYS["data"])
+        (passing := threading.Thread(target=lambda: pair.sender.call(PassesGate=True))).start()
+        assert not teller.has_told(1) and passing.is_alive()
+        set_lease(600)
+        passing.join(30)
+        assert teller.has_told(30) and not passing.is_alive()
+
+
+def test_the_nodes_own_network_gets_no_rules(base: Path, _: int) -> None:
+    with Pair(base) as pair:
+        status = pair.sender.call(Gate={"IsWanted": True, "IsStarting": False, "Containers": [{"Pid": os.getpid(), "IsCovered": True}]})
+        pair.sync()
+        assert "network of the node" in status["GateError"] and not pair.record["IsGated"] and "pryvd_gate" not in run("nft", "list", "tables")
+
+
+def test_a_standby_that_may_be_ahead_of_a_crashed_home_is_pinned(base: Path, _: int) -> None:
+    with Pair(base) as pair:
+        (pair.home / "told").touch()
+        pair.sync()
+        pair.sender.kill()
+        pair.remove_mount()
+        (pair.home / "told").unlink()
+        pair.sender.start()
+        pair.connect(MayBeAhead=True)
+        until("the standby is in sync", pair.is_in_sync)
+        assert "told" in pair.read_point(pair.open()["Diverged"]["Point"])
+
+
+def test_syncfs_waits_for_the_standby(base: Path, _: int) -> None:
+    with Pair(base) as pair, Network(1) as network, Teller(network, pair.home / "file") as teller:
+        if run("findmnt", "-no", "FSTYPE", pair.home).strip() != "fuseblk.pryvd":
+            assert tuple(map(int, os.uname().release.split(".")[:2])) < (6, 18), pair.sender.log.read_text()
+            raise Missing("FUSE passes syncfs on from Linux 6.18 on")
+        with stalled(pair):
+            teller.begin(f"{WRITES['write']}; import ctypes; assert not ctypes.CDLL(None).syncfs(file)")
+            await_request_to_continue_alone(pair)
+            assert not teller.has_returned()
+        assert teller.has_returned(30)
+
+
+def test_both_disks_flush_every_write_by_themselves(base: Path, _: int) -> None:
+    def disk_has_it() -> bool:
+        """The kernel would need half a minute."""
+        return all(mark in disk.image.read_bytes() for disk in (pair.home_disk, pair.standby_disk))
+
+    with Pair(base, size="100M") as pair:
+        pair.sync()
+        with open(pair.home / "file", "wb", 0) as file:
+            file.write(mark := os.urandom(64))
+            until("both disks have the write", disk_has_it, 10)
