@@ -35,7 +35,8 @@ internal sealed class NodeServices : IAsyncDisposable
         var driver = new LazyDriver(_driver, GuardFolder.In(options.DataDir).Path);
         Agent = new NodeAgent(Host, Leader, Artifacts, driver, new NodeImages(options.ContainerEngine))
         {
-            Operations = (context, local, stop) => NodeOperations.RunAsync(context, local, new ImageUpdateWork(Host, Leader, Artifacts).Kinds, stop),
+            Operations = (context, local, stop) =>
+                NodeOperations.RunAsync(context, local, new ImageUpdateWork(Host, Leader, Artifacts).Kinds, stop),
             CreateStandbyKinds = StandbyScheduler.CreateKinds,
             BackupRepositoryCheck = RepositoryProbe.RunAsync,
             IsService = isService,

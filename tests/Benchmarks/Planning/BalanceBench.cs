@@ -38,7 +38,10 @@ internal static class BalanceBench
                 times.Add(clock.Elapsed.TotalMilliseconds);
             }
 
-            var (median, copies) = (times.Order().ElementAt(Rounds / 2), plan.Moves.Count(move => move.Action == BalanceAction.Copy));
+            var (median, copies) = (
+                times.Order().ElementAt(Rounds / 2),
+                plan.Moves.Count(move => move.Action == BalanceAction.Copy)
+            );
             slowestMs = Math.Max(slowestMs, median);
             output.WriteLine(
                 $"{name, -46} {plan.Moves.Count - copies, 6} {copies, 7} {MostAfter(input.State, plan), 5} {median, 7:F0} ms {times.Max(), 7:F0} ms"
@@ -76,7 +79,13 @@ internal static class BalanceBench
                 running = running with
                 {
                     Assignments = running.Assignments.Put(placed),
-                    Statuses = running.Statuses.SetItem(placed.Instance, running.Statuses[placed.Instance] with { Node = placed.Node }),
+                    Statuses = running.Statuses.SetItem(
+                        placed.Instance,
+                        running.Statuses[placed.Instance] with
+                        {
+                            Node = placed.Node,
+                        }
+                    ),
                 };
             }
         }

@@ -46,7 +46,10 @@ public sealed class CancelledRestoreTests(ITestOutputHelper output) : ClusterTes
     private async Task<string> FindFollowerHomeAsync()
     {
         var component = (await Nodes[0].CliJson("component", "show", "store")).Ok().Json.GetProperty("component");
-        var follower = component.GetProperty("instances").EnumerateArray().Single(item => $"{item.GetProperty("role")}" == "follower");
+        var follower = component
+            .GetProperty("instances")
+            .EnumerateArray()
+            .Single(item => $"{item.GetProperty("role")}" == "follower");
         var node = Nodes.Nodes.Single(item => item.Name == $"{follower.GetProperty("node")}");
         return $"{node.DataDir}/homes/{follower.GetProperty("id")}";
     }

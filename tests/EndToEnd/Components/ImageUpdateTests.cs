@@ -99,19 +99,27 @@ public sealed class ImageUpdateTests(ITestOutputHelper output) : ClusterTest(out
         (await Nodes[0].Cli("component", "apply", Nodes[0].PathOf($"{project}/compose.yaml"), "--yes")).Ok();
 
     private async Task<CommandResult> SetWindowAsync(DateTime opening) =>
-        (await Nodes[0].Cli(["maintenance", "set", .. opening.ToString("ddd HH:mm", CultureInfo.InvariantCulture).Split(' ')])).Ok();
+        (
+            await Nodes[0].Cli(["maintenance", "set", .. opening.ToString("ddd HH:mm", CultureInfo.InvariantCulture).Split(' ')])
+        ).Ok();
 
     private async Task<string> RunWindowAsync(DateTime opening)
     {
         var before = $"{await LastRunAsync()}";
         await SetWindowAsync(opening);
-        await Until.Holds("the run has ended", async () => $"{await LastRunAsync()}" != before, TimeSpan.FromMinutes(3), TimeSpan.FromSeconds(2));
+        await Until.Holds(
+            "the run has ended",
+            async () => $"{await LastRunAsync()}" != before,
+            TimeSpan.FromMinutes(3),
+            TimeSpan.FromSeconds(2)
+        );
         var last = await LastRunAsync();
         Assert.True(last.GetProperty("result").ValueEquals("done"), $"{last}");
         return string.Join(' ', last.GetProperty("report").EnumerateArray());
     }
 
-    private async Task<JsonElement> LastRunAsync() => (await Nodes[0].CliJson("maintenance", "show")).Ok().Json.GetProperty("last");
+    private async Task<JsonElement> LastRunAsync() =>
+        (await Nodes[0].CliJson("maintenance", "show")).Ok().Json.GetProperty("last");
 
     private async Task<int> CountAsync(string code)
     {

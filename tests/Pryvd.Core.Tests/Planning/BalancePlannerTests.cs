@@ -50,7 +50,10 @@ public sealed class BalancePlannerTests
 
         Assert.Equal(10, moves);
         Assert.All(MachineLoads.Score(_world.State).Values, load => Assert.Equal(10, load.Copies));
-        Assert.Equal(["Swap n1>n2 6", "Swap n3>n2 4"], Steps().Split(", ").CountBy(step => step).Select(same => $"{same.Key} {same.Value}"));
+        Assert.Equal(
+            ["Swap n1>n2 6", "Swap n3>n2 4"],
+            Steps().Split(", ").CountBy(step => step).Select(same => $"{same.Key} {same.Value}")
+        );
     }
 
     [Theory]
@@ -63,16 +66,14 @@ public sealed class BalancePlannerTests
     [InlineData("unhealthy")]
     public void A_project_stays_if_it_must(string cause)
     {
-        Deploy("n1>n2 n1>n3 n1>n3", spec =>
-            cause switch
+        Deploy("n1>n2 n1>n3 n1>n3", spec => cause switch
             {
                 "wait" => spec with { Home = HomePolicy.Wait },
                 "constraint" => spec with { Constraints = [new TagConstraint("node", ["n1"], Not: false)] },
                 "stays_in" => spec with { StaysIn = "node" },
                 "room" => spec with { Resources = new Resources(0, 2_000) },
                 _ => spec,
-            }
-        );
+            });
         foreach (var assignment in _world.State.Running.Assignments.All)
         {
             _world.Change(assignment.Instance, item => item with { ChosenNode = cause == "moved" ? item.Node : null });
@@ -175,14 +176,8 @@ public sealed class BalancePlannerTests
             var (instance, nodes) = (new InstanceId(spec.Name, 0), place.Split('>').Select(_world.Node).ToList());
             _world.PutComponent(change?.Invoke(spec) ?? spec);
             _world.Apply(new Plan([.. Planner.Plan(_world.Input).Decisions.Where(item => item.Instance == instance)], [], false));
-            _world.Change(instance, assignment =>
-                assignment with
-                {
-                    Node = nodes[0].Id,
-                    Standby = nodes[1].Id,
-                    History = new DataHistory { Sync = new StandbySync(1, 1, InSync: true) },
-                }
-            );
+            _world.Change(instance, assignment => assignment with { Node = nodes[0].Id, Standby = nodes[1].Id, History =
+                        new DataHistory { Sync = new StandbySync(1, 1, InSync: true) } });
             _world.SetStatus(instance, InstanceState.Healthy);
             _world.Standbys[instance] = new StandbyCopy(1, 0, "");
         }
@@ -195,5 +190,8 @@ public sealed class BalancePlannerTests
     private static string Describe(BalanceMove move) => $"{move.Action} {move.From}>{move.To}";
 
     private CopyMove? Spread(string unstable = "") =>
-        CopySpreading.Choose(_world.Input, _world.State.Nodes.Active.Where(node => node.Name != unstable).Select(node => node.Id).ToHashSet());
+        CopySpreading.Choose(
+            _world.Input,
+            _world.State.Nodes.Active.Where(node => node.Name != unstable).Select(node => node.Id).ToHashSet()
+        );
 }

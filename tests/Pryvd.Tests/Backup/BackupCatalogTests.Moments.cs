@@ -121,7 +121,10 @@ public sealed partial class BackupCatalogTests
         await SaveWithAsync(RunningTask, new PausingHooks());
         await SaveWithAsync(RunningTask, new PausingHooks());
 
-        Assert.Equal([false, false, true], (await new BackupCatalog(Open()).ListAsync(default)).Select(backup => backup.IsSalvage));
+        Assert.Equal(
+            [false, false, true],
+            (await new BackupCatalog(Open()).ListAsync(default)).Select(backup => backup.IsSalvage)
+        );
     }
 
     [ResticFact(mounts: true)]

@@ -26,9 +26,15 @@ public sealed partial class ManualWordsTests
     public async Task The_help_of_the_commands_for_projects_does_too()
     {
         var lines = new List<string>();
-        foreach (var verb in ProjectVerbs.All.Select(verb => verb.Name).Concat(["take-over", "up", "ps", "logs", "exec", "cp", "port-forward"]))
+        foreach (
+            var verb in ProjectVerbs
+                .All.Select(verb => verb.Name)
+                .Concat(["take-over", "up", "ps", "logs", "exec", "cp", "port-forward"])
+        )
         {
-            lines.AddRange((await CliRun.RunAsync(null, verb, "--help")).Out.ToString().Split('\n').Select(line => $"{verb}: {line}"));
+            lines.AddRange(
+                (await CliRun.RunAsync(null, verb, "--help")).Out.ToString().Split('\n').Select(line => $"{verb}: {line}")
+            );
         }
 
         // The name of the option --part is released.
@@ -40,7 +46,8 @@ public sealed partial class ManualWordsTests
     [Fact]
     public void The_table_on_compose_has_every_command_and_refuses_no_existing_one()
     {
-        var rows = File.ReadLines($"{Docs}/reference/compose.md").Where(line => line.StartsWith("| `compose ", StringComparison.Ordinal));
+        var rows = File.ReadLines($"{Docs}/reference/compose.md")
+            .Where(line => line.StartsWith("| `compose ", StringComparison.Ordinal));
         var listed =
             from row in rows
             let cells = row.Split('|')

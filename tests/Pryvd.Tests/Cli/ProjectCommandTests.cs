@@ -33,7 +33,9 @@ public sealed class ProjectCommandTests
     {
         await using var daemon = await StartAsync([Copy("new", "shop/0", "history", 1), Copy("old", "shop/0", "history", 9)]);
 
-        await new CliRun(daemon) { CanPrompt = true }.WithInput("2\ny\n").ExecuteAsync(["restore", "shop", "--detach"]);
+        await new CliRun(daemon) { CanPrompt = true }
+            .WithInput("2\ny\n")
+            .ExecuteAsync(["restore", "shop", "--detach"]);
 
         Assert.Equal("old", Assert.Single(daemon.RequestsOf<RestoreCopyRequest>()).Id);
     }
@@ -45,7 +47,9 @@ public sealed class ProjectCommandTests
         files.LatestTimeMs = files.TimeMs + 200;
         await using var daemon = await StartAsync([files, Copy("rows", "shop.db/0", "backup", 9)]);
 
-        await new CliRun(daemon) { CanPrompt = true }.WithInput("1\n").ExecuteAsync(["restore", "shop", "--detach"]);
+        await new CliRun(daemon) { CanPrompt = true }
+            .WithInput("1\n")
+            .ExecuteAsync(["restore", "shop", "--detach"]);
 
         var request = Assert.Single(daemon.RequestsOf<RestoreDataRequest>());
         Assert.Equal(("shop", files.LatestTimeMs), (request.Target, request.AtMs));

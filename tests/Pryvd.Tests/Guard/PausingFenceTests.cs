@@ -16,7 +16,8 @@ public sealed class PausingFenceTests
     {
         using var kills = new BlockingCollection<(long Run, FenceCause Cause)>();
         using var fence = new Fence((run, cause) => kills.Add((run.Run, cause)));
-        using Process gated = StartGroup(), other = StartGroup();
+        using Process gated = StartGroup(),
+            other = StartGroup();
         var (key, cell) = (new RunKey("shop", 0, 1), LeaseCell.TryCreate(gated.Id)!);
         Assert.Null(SharedLease.TryOpen(cell.Path, other.Id));
         using var shared = SharedLease.TryOpen(cell.Path, gated.Id)!;
@@ -41,7 +42,9 @@ public sealed class PausingFenceTests
 
     private static Process StartGroup()
     {
-        var process = Process.Start(new ProcessStartInfo("setsid", ["sh", "-c", "echo; exec sleep 600"]) { RedirectStandardOutput = true })!;
+        var process = Process.Start(
+            new ProcessStartInfo("setsid", ["sh", "-c", "echo; exec sleep 600"]) { RedirectStandardOutput = true }
+        )!;
         process.StandardOutput.ReadLine();
         return process;
     }

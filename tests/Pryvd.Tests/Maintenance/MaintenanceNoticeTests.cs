@@ -44,7 +44,10 @@ public sealed class MaintenanceNoticeTests
     {
         var waiting = WaitingUpdates.None.With(["libc6", "openssl"], DayMs).With(["openssl", "zlib1g"], 9 * DayMs);
         var warning = WaitingUpdates.Parse(waiting.Format()).ToWarning()!;
-        var state = _world.State with { Nodes = _world.State.Nodes.Put(_world.Node("n1") with { Warnings = NodeWarnings.From([warning]) }) };
+        var state = _world.State with
+        {
+            Nodes = _world.State.Nodes.Put(_world.Node("n1") with { Warnings = NodeWarnings.From([warning]) }),
+        };
 
         Assert.Equal([AlertCode.SecurityUpdates], CodesAt(state, (15 * DayMs) - 1));
         Assert.Equal([AlertCode.SecurityUpdatesOverdue], CodesAt(state, 15 * DayMs));
@@ -60,7 +63,10 @@ public sealed class MaintenanceNoticeTests
         var run = MaintenanceJob.FindDue(_world.State, secondMs)! with { Id = 1, StartedMs = secondMs };
 
         Assert.Empty(CodesAt(_world.State, secondMs));
-        Assert.Equal([AlertCode.MaintenanceSkipped], CodesAt(AlertSituations.WithJob(_world.State, run with { State = JobState.Failed }), secondMs + DayMs));
+        Assert.Equal(
+            [AlertCode.MaintenanceSkipped],
+            CodesAt(AlertSituations.WithJob(_world.State, run with { State = JobState.Failed }), secondMs + DayMs)
+        );
         Assert.Empty(CodesAt(AlertSituations.WithJob(_world.State, run with { State = JobState.Done }), secondMs + (8 * DayMs)));
     }
 
@@ -78,7 +84,9 @@ public sealed class MaintenanceNoticeTests
             StartedMs = Make.StartMs,
             ChangedMs = Make.StartMs,
         };
-        var rig = new AlertRig(AlertSituations.WithJob(AlertSituations.StateOf(null), MaintenanceReport.Fail(run, "no space").Job!));
+        var rig = new AlertRig(
+            AlertSituations.WithJob(AlertSituations.StateOf(null), MaintenanceReport.Fail(run, "no space").Job!)
+        );
 
         rig.Run(TimeSpan.FromMinutes(3));
         rig.ChangeLeader();

@@ -37,13 +37,23 @@ public sealed class NewerImageTests : IDisposable
 
     [Theory]
     [InlineData("PG_MAJOR=17", "/var/lib/postgresql/data", null)]
-    [InlineData("PG_MAJOR=18", "/var/lib/postgresql/data", "it has PostgreSQL 18, and only minor versions are deployed automatically")]
+    [InlineData(
+        "PG_MAJOR=18",
+        "/var/lib/postgresql/data",
+        "it has PostgreSQL 18, and only minor versions are deployed automatically"
+    )]
     [InlineData("PG_MAJOR=17", "/var/lib/postgresql", "it declares the new volume /var/lib/postgresql")]
     [InlineData("PGDATA=/elsewhere", "/var/lib/postgresql/data", "it keeps the database in another folder")]
     public void A_database_takes_only_a_minor_version_that_finds_its_data(string variable, string volume, string? change)
     {
-        var old = new ArtifactContent { Config = new() { Environment = { "PG_MAJOR=17" }, Volumes = { "/var/lib/postgresql/data" } } };
-        var next = new ArtifactContent { Config = new() { Environment = { variable }, Volumes = { volume } } };
+        var old = new ArtifactContent
+        {
+            Config = new() { Environment = { "PG_MAJOR=17" }, Volumes = { "/var/lib/postgresql/data" } },
+        };
+        var next = new ArtifactContent
+        {
+            Config = new() { Environment = { variable }, Volumes = { volume } },
+        };
 
         Assert.Equal(change, ImageCompatibility.FindChange(Database, isDatabase: true, old, next));
     }
@@ -52,10 +62,14 @@ public sealed class NewerImageTests : IDisposable
     public void The_collation_is_that_of_the_top_layer_without_the_revisions_of_the_distribution()
     {
         const string Lower = "Package: libc6\nVersion: 2.31-13\n";
-        const string Upper = "Package: libc6\nVersion: 2.36-9+deb12u4\n\nPackage: libc6-dev\nVersion: 1\n\nPackage: libicu72\nVersion: 72.1-3\n";
+        const string Upper =
+            "Package: libc6\nVersion: 2.36-9+deb12u4\n\nPackage: libc6-dev\nVersion: 1\n\nPackage: libicu72\nVersion: 72.1-3\n";
 
         Assert.Equal("libc6 2.36, libicu72 72.1", CollationOf((Dpkg, Lower), (Dpkg, Upper), ("etc/hosts", "")));
-        Assert.Equal("icu-libs 74.2, musl 1.2.5", CollationOf(("./lib/apk/db/installed", "P:musl\nV:1.2.5-r0\n\nP:icu-libs\nV:74.2-r1\n")));
+        Assert.Equal(
+            "icu-libs 74.2, musl 1.2.5",
+            CollationOf(("./lib/apk/db/installed", "P:musl\nV:1.2.5-r0\n\nP:icu-libs\nV:74.2-r1\n"))
+        );
     }
 
     [Fact]
@@ -89,7 +103,10 @@ public sealed class NewerImageTests : IDisposable
         string Listed(string prefix) => string.Join(',', layers.Select(layer => $"\"{prefix}{layer.Name}\""));
         var config = $$$"""{"rootfs":{"diff_ids":[{{{Listed("sha256:")}}}]}}""";
         var manifest = $$"""[{"Config":"config","Layers":[{{Listed("")}}]}]""";
-        File.WriteAllBytes(_archive, Tar([.. layers, ("config", Encoding.UTF8.GetBytes(config)), ("manifest.json", Encoding.UTF8.GetBytes(manifest))]));
+        File.WriteAllBytes(
+            _archive,
+            Tar([.. layers, ("config", Encoding.UTF8.GetBytes(config)), ("manifest.json", Encoding.UTF8.GetBytes(manifest))])
+        );
         return ImageCollation.Read(_archive);
     }
 }

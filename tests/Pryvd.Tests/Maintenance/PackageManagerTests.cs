@@ -28,7 +28,10 @@ public sealed class PackageManagerTests : IDisposable
 
         Assert.Equal("", Install());
         Assert.Equal("fixed=2 held=1 other=1 pryvd=1 replaced=3", _system.Versions());
-        Assert.Equal(("mine\n", "fixed"), (File.ReadAllText($"{_system.Root}/etc/fixed.conf"), _system.Shell("apt-mark showauto")));
+        Assert.Equal(
+            ("mine\n", "fixed"),
+            (File.ReadAllText($"{_system.Root}/etc/fixed.conf"), _system.Shell("apt-mark showauto"))
+        );
         Assert.Empty(Refresh().Updates);
     }
 
@@ -45,7 +48,8 @@ public sealed class PackageManagerTests : IDisposable
     }
 
     [AptFact]
-    public void An_update_that_needs_another_release_is_refused() => RequireRefusal("Depends: other (>= 9)\n", "not part of alpha");
+    public void An_update_that_needs_another_release_is_refused() =>
+        RequireRefusal("Depends: other (>= 9)\n", "not part of alpha");
 
     [AptFact]
     public void An_update_that_needs_a_newer_pryvd_is_refused() => RequireRefusal("Depends: pryvd (>= 2)\n", "version of pryvd");
@@ -138,7 +142,9 @@ public sealed class PackageManagerTests : IDisposable
             esac
             """
         );
-        _system.Shell($"cd {_system.Root}/bin; chmod 755 dnf; for name in awk grep sort tail tee; do ln -s $(command -v $name); done");
+        _system.Shell(
+            $"cd {_system.Root}/bin; chmod 755 dnf; for name in awk grep sort tail tee; do ln -s $(command -v $name); done"
+        );
         _system.SearchPath = $"{_system.Root}/bin";
 
         var found = Refresh();

@@ -19,7 +19,10 @@ public sealed class DefaultStandbyTests
     [InlineData("container: { shares: [':/films /films nfs addr=10.0.0.9,ro'] }", null)]
     [InlineData("container: { shares: [':/films /films nfs addr=10.0.0.9'] }", "web can write to a share")]
     [InlineData("container: { machine: ['/srv/films:/films'] }", "web mounts /srv/films of the node")]
-    [InlineData("container: { machine: ['/var/run/docker.sock:/docker.sock:ro'] }", "web mounts /var/run/docker.sock of the node")]
+    [InlineData(
+        "container: { machine: ['/var/run/docker.sock:/docker.sock:ro'] }",
+        "web mounts /var/run/docker.sock of the node"
+    )]
     [InlineData("container: { machine: ['/:/host:ro'] }", "web mounts / of the node")]
     [InlineData("container: { cap_add: [cap_net_admin] }", "web has the capability cap_net_admin")]
     [InlineData("container: { privileged: true }", "web sets 'privileged'")]
@@ -52,7 +55,11 @@ public sealed class DefaultStandbyTests
         _cluster.ViewForDefaults = NothingReported.Observe(Pryvd.Leader.ReportReader.Read(report), TimeSpan.Zero);
 
         Assert.Null(_cluster.Read(With("")).StandbyMs);
-        Assert.Null(new ShopCluster(nodes: 2) { ViewForDefaults = NothingReported }.Read(With("")).StandbyMs);
+        Assert.Null(
+            new ShopCluster(nodes: 2) { ViewForDefaults = NothingReported }
+                .Read(With(""))
+                .StandbyMs
+        );
     }
 
     [Theory]
@@ -70,5 +77,6 @@ public sealed class DefaultStandbyTests
         Assert.Equal(!isMirrored, Standbys.IsContinuous(DefaultStandbys.Apply(_cluster.State, view: null, silent, !isMirrored)));
     }
 
-    private static string With(string settings) => File.Replace(" MORE", settings.Length > 0 ? $", {settings}" : "", StringComparison.Ordinal);
+    private static string With(string settings) =>
+        File.Replace(" MORE", settings.Length > 0 ? $", {settings}" : "", StringComparison.Ordinal);
 }

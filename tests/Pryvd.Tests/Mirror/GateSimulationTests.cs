@@ -170,7 +170,10 @@ public sealed class GateSimulationTests
             foreach (var call in _calls.Where(call => _sender.TryConfirm(call.Condition, call.Position, _nowMs)).ToList())
             {
                 _calls.Remove(call);
-                _returned = (Math.Max(_returned.Write, call.Position), Math.Max(_returned.Flush, call.IsFlush ? call.Position : 0));
+                _returned = (
+                    Math.Max(_returned.Write, call.Position),
+                    Math.Max(_returned.Flush, call.IsFlush ? call.Position : 0)
+                );
             }
 
             while (_held.TryPeek(out var first) && _sender.TryPass(first.Barrier, _nowMs))

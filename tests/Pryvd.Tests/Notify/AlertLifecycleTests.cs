@@ -35,7 +35,10 @@ public sealed class AlertLifecycleTests
     /// <summary>The test notification is not an alert of the cluster; <see cref="ReceiverTests"/> sends it. See also <see cref="FailoverReportTests"/>.</summary>
     [Fact]
     public void Every_alert_code_has_a_situation() =>
-        Assert.Equal([AlertCode.FailedOver, AlertCode.MaintenanceReport, AlertCode.Test], AlertCode.All.Except(AlertSituations.Names.Select(CodeOf)));
+        Assert.Equal(
+            [AlertCode.FailedOver, AlertCode.MaintenanceReport, AlertCode.Test],
+            AlertCode.All.Except(AlertSituations.Names.Select(CodeOf))
+        );
 
     [Theory]
     [MemberData(nameof(InfoSituations))]

@@ -150,12 +150,18 @@ internal static class AlertSituations
         ["reboot_required"] = Warn(NodeWarningKind.RebootRequired, ""),
         ["security_updates"] = Warn(NodeWarningKind.SecurityUpdates, "2"),
         ["security_updates_overdue"] = Change(node =>
-            node with { Warnings = NodeWarnings.From([new NodeWarning(NodeWarningKind.SecurityUpdates, "2", Make.StartMs)]) }
+            node with
+            {
+                Warnings = NodeWarnings.From([new NodeWarning(NodeWarningKind.SecurityUpdates, "2", Make.StartMs)]),
+            }
         ),
         ["newer_image"] = With(world =>
         {
             world.PutComponent(TestSpec.Create("web", 0) with { Image = new ImageSpec("nginx:1", "sha256:1", []) });
-            world.Set(ImageTags.Variable.Key, ImageTags.ToJson(new Dictionary<string, TagState> { ["nginx:1"] = new(["sha256:2"], ["sha256:1"]) }));
+            world.Set(
+                ImageTags.Variable.Key,
+                ImageTags.ToJson(new Dictionary<string, TagState> { ["nginx:1"] = new(["sha256:2"], ["sha256:1"]) })
+            );
         }),
         ["maintenance_skipped"] = With(world => world.Set(MaintenanceWindow.Key, "\"sun 03:00 2h Mars/Olympus\"")),
         ["guard_outdated"] = Warn(NodeWarningKind.GuardOutdated, "0.4.0"),

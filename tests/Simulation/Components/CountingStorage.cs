@@ -101,12 +101,7 @@ internal sealed class CountingStorage(ComponentRun run, SimNode node) : INodeSto
                 && known.Standby == node.Id
             )
             {
-                node.Disk.Standbys[assignment.Instance] = (
-                    home.Written,
-                    run.NowMs,
-                    0,
-                    assignment.History.StandbyTerm
-                );
+                node.Disk.Standbys[assignment.Instance] = (home.Written, run.NowMs, 0, assignment.History.StandbyTerm);
                 var component = node.State.Running.Components[assignment.Instance.Component];
                 if (DataRollbacks.AwaitsCopy(component, assignment) && !run.Running(assignment.Instance).Any())
                 {

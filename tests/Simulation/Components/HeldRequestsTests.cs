@@ -77,7 +77,11 @@ public sealed class HeldRequestsTests
 
     private void StartSwitchover()
     {
-        var job = SwitchoverJob.Create(Primary.Instance, AutomaticSwitchovers.OtherReplicas(_run.State.Newest, Primary), to: null);
+        var job = SwitchoverJob.Create(
+            Primary.Instance,
+            AutomaticSwitchovers.OtherReplicas(_run.State.Newest, Primary),
+            to: null
+        );
         _run.Commit(new CommandEnvelope { PutJob = JobRecords.ToProto(new JobChange(job, [])) });
     }
 }

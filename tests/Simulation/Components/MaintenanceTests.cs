@@ -74,7 +74,8 @@ public sealed class MaintenanceTests
         Updates.SkipToWindow();
         Until(() => Roll is not null);
         Updates.Waiting[node] = SimPatch.Engine;
-        _run.Committed = () => wasDrained |= State.Nodes.Find(node.Id)!.State == NodeState.Draining && Updates.Installed.Count == 0;
+        _run.Committed = () =>
+            wasDrained |= State.Nodes.Find(node.Id)!.State == NodeState.Draining && Updates.Installed.Count == 0;
 
         Assert.Equal((JobState.Done, true, 1), (Finish().State, wasDrained, Updates.Installed.Count));
     }
@@ -119,7 +120,10 @@ public sealed class MaintenanceTests
         _run.Advance(10_000);
         Updates.Skip(WindowMs);
         var skipped = Finish();
-        Assert.Equal((JobState.Failed, true, 0), (skipped.State, skipped.Get(MaintenanceRuns.IsSkipped), Updates.Installed.Count));
+        Assert.Equal(
+            (JobState.Failed, true, 0),
+            (skipped.State, skipped.Get(MaintenanceRuns.IsSkipped), Updates.Installed.Count)
+        );
         Assert.Contains($"n{down.Number} is ready", skipped.Message, StringComparison.Ordinal);
 
         Updates.SkipToWindow();
@@ -176,7 +180,11 @@ public sealed class MaintenanceTests
         var job = RunWindow();
 
         Assert.Equal((JobState.Done, blog, shop, wiki), (job.State, ImageOf("blog"), ImageOf("shop"), ImageOf("wiki")));
-        Assert.Contains("The images of shop were updated. The newer image of blog was rolled back", job.Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "The images of shop were updated. The newer image of blog was rolled back",
+            job.Message,
+            StringComparison.Ordinal
+        );
         ForgetHistory("blog");
         var version = State.Running.Components["blog"].Version;
         RunWindow();
@@ -220,8 +228,14 @@ public sealed class MaintenanceTests
         var job = Finish();
 
         Assert.Equal((files, lone), (State.Running.Components["files"].SpecJson, ImageOf("lone")));
-        Assert.Contains(State.Jobs.Values, other => other is { State: JobState.Done } && other.Values.ContainsValue(RestoreJob.PreUpdate));
-        Assert.Contains("lone did not get the newer lone:1: it has data", MaintenanceReport.SentencesOf(job)[^1], StringComparison.Ordinal);
+        Assert.Contains(State.Jobs.Values, other =>
+            other is { State: JobState.Done } && other.Values.ContainsValue(RestoreJob.PreUpdate)
+        );
+        Assert.Contains(
+            "lone did not get the newer lone:1: it has data",
+            MaintenanceReport.SentencesOf(job)[^1],
+            StringComparison.Ordinal
+        );
     }
 
     [Theory]
@@ -298,7 +312,9 @@ public sealed class MaintenanceTests
         {
             if (waitedMs > 600_000)
             {
-                Assert.Fail(string.Join('\n', State.Jobs.Values.Select(job => $"{job.Kind} {job.State} {job.Step}: {job.Message}")));
+                Assert.Fail(
+                    string.Join('\n', State.Jobs.Values.Select(job => $"{job.Kind} {job.State} {job.Step}: {job.Message}"))
+                );
             }
 
             _run.Advance(50);

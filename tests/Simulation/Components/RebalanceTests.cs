@@ -61,7 +61,9 @@ public sealed class RebalanceTests
         _run.SkipTime(TimeSpan.FromMinutes(2));
         Until(() => Loads(load => load.Copies) == "2 2 2");
         _run.Advance(10_000);
-        Assert.All(BalancePlanner.Plan(_run.Leader!.LeaderLoop.Input!).Moves, move => Assert.Equal(BalanceAction.Swap, move.Action));
+        Assert.All(BalancePlanner.Plan(_run.Leader!.LeaderLoop.Input!).Moves, move =>
+            Assert.Equal(BalanceAction.Swap, move.Action)
+        );
 
         Assert.Equal((JobState.Done, "2 2 2"), (Finish(Start()).State, Projects));
         Assert.Equal("nothing had to move", Finish(Start()).Message);
@@ -73,7 +75,11 @@ public sealed class RebalanceTests
         _run.Database = new SimDatabase(_run, Database.Component);
         ProjectDatabaseTests.Deploy(_run, Shop);
         _run.Advance(30_000);
-        var switchover = SwitchoverJob.Create(Find(Database).Instance, AutomaticSwitchovers.OtherReplicas(State, Find(Database)), null);
+        var switchover = SwitchoverJob.Create(
+            Find(Database).Instance,
+            AutomaticSwitchovers.OtherReplicas(State, Find(Database)),
+            null
+        );
         Finish(Put(switchover.With(NodeChoices.Begins, true)));
         var chosen = Find(Database).Node;
         Assert.NotEqual(chosen, Find(Main).Node);
@@ -164,7 +170,9 @@ public sealed class RebalanceTests
 
     private long Put(Job job)
     {
-        var reply = _run.Commit(new CommandEnvelope { Cause = "test", PutJob = JobRecords.ToProto(new JobChange(job, [])) }).Reply;
+        var reply = _run.Commit(
+            new CommandEnvelope { Cause = "test", PutJob = JobRecords.ToProto(new JobChange(job, [])) }
+        ).Reply;
         Assert.Equal(("ok", ""), (reply.Code, reply.Message));
         return reply.Versions[0];
     }
@@ -181,7 +189,12 @@ public sealed class RebalanceTests
         {
             if (waitedMs > 600_000)
             {
-                Assert.Fail(string.Join('\n', State.Jobs.Values.Select(job => $"{job.Id} {job.Kind} {job.State} {job.Step}: {job.Message}")));
+                Assert.Fail(
+                    string.Join(
+                        '\n',
+                        State.Jobs.Values.Select(job => $"{job.Id} {job.Kind} {job.State} {job.Step}: {job.Message}")
+                    )
+                );
             }
 
             _run.Advance(_run.StepMs);

@@ -205,7 +205,11 @@ internal sealed class DataChecker(DataRun run)
                 CheckFailover(after.Jobs[assignment.HomeJob], previous, data);
             }
 
-            if (previous?.History.Sync.Next is { } next && assignment is { History.Sync.InSync: true } && assignment.Standby == next)
+            if (
+                previous?.History.Sync.Next is { } next
+                && assignment is { History.Sync.InSync: true }
+                && assignment.Standby == next
+            )
             {
                 RequireProtected(assignment, "after its handover");
             }
@@ -272,7 +276,8 @@ internal sealed class DataChecker(DataRun run)
         var model = this[assignment.Instance];
         var tree = new StandbyFolder(run.MachineOf(assignment.Standby!.Value).Paths.Standby(assignment.Instance)).Mirrored;
         Require(
-            model.HasLostDisk || (Directory.Exists(tree) && model.History.Contains(DataFile.Read(tree).Write, model.LastAcknowledged)),
+            model.HasLostDisk
+                || (Directory.Exists(tree) && model.History.Contains(DataFile.Read(tree).Write, model.LastAcknowledged)),
             35,
             $"the standby of {assignment.Instance} lacks the acknowledged write #{model.LastAcknowledged} {when}"
         );

@@ -75,7 +75,10 @@ public sealed class SpreadingTests
     /// <summary>Returns when the first handover has begun.</summary>
     private static DataRun Begin(ulong seed, int sizeMb, out Assignment moving)
     {
-        var run = new DataRun(seed, new DataOptions(HomePolicy.Standby, false, false, Count: 8) { IsContinuous = true, SizeMb = sizeMb });
+        var run = new DataRun(
+            seed,
+            new DataOptions(HomePolicy.Standby, false, false, Count: 8) { IsContinuous = true, SizeMb = sizeMb }
+        );
         Await(run, () => run.State.Running.Assignments.Count == 8 && IsInSync(run));
         var lost = run.Machines[0];
         run.Faults.CutPower(lost, 60_000);

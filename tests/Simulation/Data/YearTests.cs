@@ -36,8 +36,16 @@ public sealed class YearTests(ITestOutputHelper output) : IDisposable
     ];
 
     private readonly DataRun _run = new(
-        ulong.Parse(Environment.GetEnvironmentVariable("SIM_DATA_SEED") ?? "1", System.Globalization.CultureInfo.InvariantCulture),
-        new DataOptions(HomePolicy.Standby, false, false, Count: 3) { IsContinuous = true, SizeMb = 20, WriteIntervalMs = 2_000 }
+        ulong.Parse(
+            Environment.GetEnvironmentVariable("SIM_DATA_SEED") ?? "1",
+            System.Globalization.CultureInfo.InvariantCulture
+        ),
+        new DataOptions(HomePolicy.Standby, false, false, Count: 3)
+        {
+            IsContinuous = true,
+            SizeMb = 20,
+            WriteIntervalMs = 2_000,
+        }
     );
 
     [Flags]
@@ -187,7 +195,8 @@ public sealed class YearTests(ITestOutputHelper output) : IDisposable
         Await(() =>
         {
             Require(IsProtected, "a project is less protected while standbys spread");
-            return !CopySpreading.MustWait(State, all) && CopySpreading.Choose(_run.Cluster.Leader!.LeaderLoop.Input!, all) is null;
+            return !CopySpreading.MustWait(State, all)
+                && CopySpreading.Choose(_run.Cluster.Leader!.LeaderLoop.Input!, all) is null;
         });
     }
 

@@ -84,7 +84,7 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
             FolderSync.NoteLiveData(call, imported.Record, imported.Folders.Select(folder => folder.Home));
         }
 
-                var created = reply
+        var created = reply
             .Components.Where(diff => diff.Change == "new" && Start is not { StartsNothing: true })
             .Select(diff => diff.Name)
             .ToHashSet(StringComparer.Ordinal);
@@ -94,7 +94,8 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
         {
             found = isDetached ? [] : await WaitAsync(wait, reply);
         }
-        catch (CliException failure) when (plan.AddsDefaultStandby && files.Files.Count == 1 && failure.ExitCode == ExitCode.Failed)
+        catch (CliException failure)
+            when (plan.AddsDefaultStandby && files.Files.Count == 1 && failure.ExitCode == ExitCode.Failed)
         {
             var fallback = new PlainFolderFallback(call, reply.Components[0].Name, ApplyAgainAsync);
             found = await fallback.TryAsync(() => WaitAsync(wait = CreateWait(), reply)) ?? throw failure;

@@ -13,10 +13,7 @@ internal sealed class CloneFlow(Call call, bool yes)
     private const string Danger = "can send mail, and can reach production with the original's passwords";
 
     public static Option<bool> NoIsolation() =>
-        new("--no-isolation")
-        {
-            Description = "Let the clone open connections and write outside its folders, like the original",
-        };
+        new("--no-isolation") { Description = "Let the clone open connections and write outside its folders, like the original" };
 
     /// <summary>
     /// Validates the request to create a clone. If the clone cannot be isolated, asks the user whether it may run without

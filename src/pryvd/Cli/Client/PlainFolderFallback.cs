@@ -15,7 +15,9 @@ internal sealed class PlainFolderFallback(Call call, string name, Func<bool, Tas
     /// <summary>Returns null unless the project runs on its plain folder.</summary>
     public async Task<IReadOnlyList<Component>?> TryAsync(Func<Task<IReadOnlyList<Component>>> waitUntilHealthy)
     {
-        var reply = await call.Read(options => call.Daemon.Components.GetComponentAsync(new GetComponentRequest { Name = name, Parts = true }, options));
+        var reply = await call.Read(options =>
+            call.Daemon.Components.GetComponentAsync(new GetComponentRequest { Name = name, Parts = true }, options)
+        );
         if (!HasCrashingWriter(reply.Component))
         {
             return null;
@@ -26,7 +28,10 @@ internal sealed class PlainFolderFallback(Call call, string name, Func<bool, Tas
         try
         {
             var found = await waitUntilHealthy();
-            Report.Note(call.Terminal, $"{name} does not start on the mirror, so it has no standby. 'x-pryvd: {{ standby: 1m }}' copies its data without one.");
+            Report.Note(
+                call.Terminal,
+                $"{name} does not start on the mirror, so it has no standby. 'x-pryvd: {{ standby: 1m }}' copies its data without one."
+            );
             return found;
         }
         catch (CliException failure) when (failure.ExitCode == ExitCode.Failed)
@@ -41,6 +46,9 @@ internal sealed class PlainFolderFallback(Call call, string name, Func<bool, Tas
         var writers = SpecJson.Read(component.SpecJson).Parts.Where(StandIns.WritesData).Select(part => $"/{part.Name}").ToList();
         return component
             .Instances.SelectMany(instance => instance.PartStates)
-            .Any(part => part.State is "crash_loop" or ComponentFormatter.GaveUp && writers.Exists(writer => part.Id.EndsWith(writer, StringComparison.Ordinal)));
+            .Any(part =>
+                part.State is "crash_loop" or ComponentFormatter.GaveUp
+                && writers.Exists(writer => part.Id.EndsWith(writer, StringComparison.Ordinal))
+            );
     }
 }

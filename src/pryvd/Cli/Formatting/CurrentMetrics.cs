@@ -68,8 +68,17 @@ internal sealed class CurrentMetrics(GetFiguresReply reply)
     public string ForStandbyWaits(IEnumerable<Instance> instances)
     {
         var known = FiguresOf(instances);
-        (string Kind, float? Seconds)[] waits = [("calls", known.Max(one => (float?)one.CallWaitSeconds)), ("packets", known.Max(one => (float?)one.PacketWaitSeconds))];
-        return string.Join(", ", waits.Where(wait => wait.Seconds > 0).Select(wait => string.Create(CultureInfo.InvariantCulture, $"{wait.Kind} {wait.Seconds * Kilo:0.0} ms")));
+        (string Kind, float? Seconds)[] waits =
+        [
+            ("calls", known.Max(one => (float?)one.CallWaitSeconds)),
+            ("packets", known.Max(one => (float?)one.PacketWaitSeconds)),
+        ];
+        return string.Join(
+            ", ",
+            waits
+                .Where(wait => wait.Seconds > 0)
+                .Select(wait => string.Create(CultureInfo.InvariantCulture, $"{wait.Kind} {wait.Seconds * Kilo:0.0} ms"))
+        );
     }
 
     /// <summary>Returns the cores and the memory that a node uses for anything but the given instances.</summary>

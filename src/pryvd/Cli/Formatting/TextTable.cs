@@ -100,7 +100,9 @@ internal sealed class TextTable(params string[] headings)
         var translated = new TextTable(headings);
         foreach (var row in _rows)
         {
-            translated._rows.Add([.. row.Zip(headings, (cell, heading) => heading == OutputColumn ? cell : wording.Translate(cell))]);
+            translated._rows.Add([
+                .. row.Zip(headings, (cell, heading) => heading == OutputColumn ? cell : wording.Translate(cell)),
+            ]);
         }
 
         return translated;

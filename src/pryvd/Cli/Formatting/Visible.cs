@@ -8,7 +8,8 @@ namespace Pryvd.Cli.Formatting;
 /// </summary>
 internal static partial class Visible
 {
-    public static string Sanitize(string text) => text.AsSpan().ContainsAnyExceptInRange(' ', '~') ? TextEscaping.OneLine(text) : text;
+    public static string Sanitize(string text) =>
+        text.AsSpan().ContainsAnyExceptInRange(' ', '~') ? TextEscaping.OneLine(text) : text;
 
     /// <summary>Escapes control characters in a line of a file, but keeps tabs.</summary>
     public static string InFile(string text) => string.Join('\t', text.Split('\t').Select(Sanitize));

@@ -141,10 +141,7 @@ internal static class Synonyms
             "set 'image:' or 'artifact:' in the component file; 'pryvd component apply FILE' uploads it to the cluster"
         ),
         ("stack|convert", "'pryvd component import compose.yaml' converts a compose file to component files"),
-        (
-            "down",
-            "'pryvd compose down' or 'pryvd component stop shop' stops a project, and 'pryvd delete shop' removes it"
-        ),
+        ("down", "'pryvd compose down' or 'pryvd component stop shop' stops a project, and 'pryvd delete shop' removes it"),
         ("operator", "'pryvd raft peers' lists the voters, 'pryvd snapshot save' saves a snapshot of the cluster's state"),
         (
             "snapshots",

@@ -214,7 +214,9 @@ internal static class ComponentShow
             return "The gate is on: a failover keeps every write that had returned before anything was sent.";
         }
 
-        return standby.WithoutGate.Length > 0 ? $"The gate is off, because {standby.WithoutGate}. Flushes wait for the standby, and a failover keeps those." : null;
+        return standby.WithoutGate.Length > 0
+            ? $"The gate is off, because {standby.WithoutGate}. Flushes wait for the standby, and a failover keeps those."
+            : null;
     }
 
     /// <summary>Prints the next start time and the past executions of scheduled instances.</summary>

@@ -14,12 +14,13 @@ internal static class LogsVerb
 
     public static Verb Create(GlobalOptions globals)
     {
-        var target = new Argument<string?>("INSTANCE") { HelpName = "PROJECT", Description = TargetHelp, Arity = ArgumentArity.ZeroOrOne };
-        var part = new Option<string?>("--part")
+        var target = new Argument<string?>("INSTANCE")
         {
-            Description = "Only this service",
-            HelpName = "SERVICE",
+            HelpName = "PROJECT",
+            Description = TargetHelp,
+            Arity = ArgumentArity.ZeroOrOne,
         };
+        var part = new Option<string?>("--part") { Description = "Only this service", HelpName = "SERVICE" };
         var follow = new Option<bool>("--follow", "-f") { Description = "Keep printing new output until Ctrl-C (exit 130)" };
         var tail = new Option<int?>("--tail", "-n")
         {

@@ -16,7 +16,11 @@ internal static class MaintenanceSet
     {
         var day = new Argument<string>("DAY") { Description = "The weekday, such as sun" };
         var time = new Argument<string>("TIME") { Description = "When the window opens, such as 03:00" };
-        var zone = new Option<string>("--zone") { Description = "The time zone, such as Europe/Zurich [default: UTC]", HelpName = "ZONE" };
+        var zone = new Option<string>("--zone")
+        {
+            Description = "The time zone, such as Europe/Zurich [default: UTC]",
+            HelpName = "ZONE",
+        };
         var length = Flags.Duration("--for", "How long the window is open; no further node starts afterwards [default: 2h]");
         var yes = Flags.Yes();
         return new Verb(
@@ -34,7 +38,13 @@ internal static class MaintenanceSet
         }.WithAction(globals, async call =>
         {
             var nowMs = call.Terminal.Clock.GetUtcNow().ToUnixTimeMilliseconds();
-            var window = Parse(call.Value(day), call.Value(time), call.Value(length) ?? DefaultLength, call.Value(zone) ?? "UTC", nowMs);
+            var window = Parse(
+                call.Value(day),
+                call.Value(time),
+                call.Value(length) ?? DefaultLength,
+                call.Value(zone) ?? "UTC",
+                nowMs
+            );
             var status = await MaintenanceShow.ReadAsync(call);
             var isOpen = window.OpenSince(nowMs) is not null;
             await ComponentChange.Announce(
@@ -43,7 +53,11 @@ internal static class MaintenanceSet
                 $"The machines will be updated and, where needed, rebooted on {window.Describe()}{(isOpen ? ", beginning now" : "")}. "
                     + MaintenanceText.DescribeOutages(status)
             );
-            var assignment = new VarAssignment { Key = MaintenanceWindow.Key, Json = JsonValue.Create(window.Format()).ToJsonString() };
+            var assignment = new VarAssignment
+            {
+                Key = MaintenanceWindow.Key,
+                Json = JsonValue.Create(window.Format()).ToJsonString(),
+            };
             await VarSet.Send(call, new SetVarsRequest { Scope = ScopeText.Default, Vars = { assignment } });
             (status.Window, status.NextMs) = (window.Format(), window.NextOpening(nowMs) ?? 0);
             call.Output.Print(
@@ -57,7 +71,10 @@ internal static class MaintenanceSet
     {
         if (MaintenanceWindow.ParseDay(day) is null || MaintenanceWindow.ParseTime(time) is null)
         {
-            throw CliException.Usage($"'{Visible.Sanitize($"{day} {time}")}' is not a weekday with a time.", "write it as in: sun 03:00");
+            throw CliException.Usage(
+                $"'{Visible.Sanitize($"{day} {time}")}' is not a weekday with a time.",
+                "write it as in: sun 03:00"
+            );
         }
 
         if (length < TimeSpan.FromMinutes(1) || length > TimeSpan.FromDays(1))
@@ -68,6 +85,9 @@ internal static class MaintenanceSet
         var window = MaintenanceWindow.Parse($"{day} {time} {Quantities.Time((int)length.TotalMilliseconds)} {zone}");
         return window?.NextOpening(nowMs) is not null
             ? window
-            : throw CliException.Usage($"'{Visible.Sanitize(zone)}' is not a known time zone.", "use a name such as Europe/Zurich");
+            : throw CliException.Usage(
+                $"'{Visible.Sanitize(zone)}' is not a known time zone.",
+                "use a name such as Europe/Zurich"
+            );
     }
 }

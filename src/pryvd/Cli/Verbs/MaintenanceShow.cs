@@ -24,7 +24,9 @@ internal static class MaintenanceShow
     {
         // The status is the node's own view. A normal read first brings that node up to date.
         await Pages.All(call, new ListVarsRequest { Scope = ScopeText.Default, Prefix = Model.MaintenanceWindow.Key });
-        var status = await call.Read(options => call.Daemon.Cluster.GetStatusAsync(new StatusRequest { RebootOutages = true }, options));
+        var status = await call.Read(options =>
+            call.Daemon.Cluster.GetStatusAsync(new StatusRequest { RebootOutages = true }, options)
+        );
         return status.Maintenance
             ?? throw CliException.Failed(
                 "The node does not show its maintenance window.",

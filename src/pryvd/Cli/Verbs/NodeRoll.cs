@@ -19,7 +19,10 @@ internal static class NodeRoll
             Description = "Run this shell command on each node, as root",
             HelpName = "COMMAND",
         };
-        var reboot = new Option<bool>("--reboot") { Description = "Drain each node first, and reboot it after the command; rebalance at the end" };
+        var reboot = new Option<bool>("--reboot")
+        {
+            Description = "Drain each node first, and reboot it after the command; rebalance at the end",
+        };
         var approve = new Option<bool>("--approve") { Description = "Wait for 'pryvd job approve' before each node" };
         var ignore = new Option<string[]>("--ignore")
         {

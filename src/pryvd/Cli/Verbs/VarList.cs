@@ -31,11 +31,8 @@ internal static class VarList
                 Mode = call.Mode(stale),
             };
             var reply = await Pages.All(call, request);
-            JsonObject Json() => new()
-            {
-                ["vars"] = JsonText.Array(reply.Vars, JsonViews.Var),
-                ["info"] = JsonViews.Info(reply.Info),
-            };
+            JsonObject Json() =>
+                new() { ["vars"] = JsonText.Array(reply.Vars, JsonViews.Var), ["info"] = JsonViews.Info(reply.Info) };
             call.Output.Print(Json, Table(call, reply.Vars), "there are no variables here.");
             call.Output.Age(reply.Info);
         });

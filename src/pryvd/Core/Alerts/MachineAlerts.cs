@@ -122,7 +122,10 @@ internal static class MachineAlerts
     private static IEnumerable<Notice> Needs(ClusterState state, long nowMs) =>
         state
             .Nodes.Active.Where(node => !node.IsUnresponsive)
-            .SelectMany(node => node.Warnings.Where(warning => warning.Kind != NodeWarningKind.RebootRequired || !RollJob.WillReboot(state, node)).Select(warning => ToAlert(node.Name, warning, nowMs)))
+            .SelectMany(node =>
+                node.Warnings.Where(warning => warning.Kind != NodeWarningKind.RebootRequired || !RollJob.WillReboot(state, node))
+                    .Select(warning => ToAlert(node.Name, warning, nowMs))
+            )
             .OfType<Notice>();
 
     /// <summary>

@@ -79,7 +79,11 @@ internal static class MaintenanceAlerts
         }
 
         var name = new ImageGroup(project.Name, IsDatabases: false).NameOf(service);
-        return new Notice(AlertCode.NewerImage, $"component/{project.Name}", $"The registry has a newer {service.Image!.Name} than {name} runs.{next}");
+        return new Notice(
+            AlertCode.NewerImage,
+            $"component/{project.Name}",
+            $"The registry has a newer {service.Image!.Name} than {name} runs.{next}"
+        );
     }
 
     /// <summary>Counts the windows by the calendar, because a cluster without a leader records none.</summary>
@@ -101,7 +105,9 @@ internal static class MaintenanceAlerts
         }
         else if (window.NextOpening(firstMs) + window.LengthMs < nowMs)
         {
-            var last = MaintenanceRuns.LastEnded(state) is { State: not JobState.Done } run ? MaintenanceReport.SentencesOf(run)[0] : "";
+            var last = MaintenanceRuns.LastEnded(state) is { State: not JobState.Done } run
+                ? MaintenanceReport.SentencesOf(run)[0]
+                : "";
             yield return new Notice(
                 AlertCode.MaintenanceSkipped,
                 Subject,

@@ -254,7 +254,11 @@ public sealed record StoredBackup(
             var backup = item.Backup;
             var tag = DiscardTagOf(backup.Time.ToUnixTimeMilliseconds() + backup.Millisecond);
             return !backup.IsIncomplete && discarded.Contains((backup.Cluster, backup.Subject, tag))
-                ? backup with { IsDiscarded = true, IsPointInTime = false }
+                ? backup with
+                {
+                    IsDiscarded = true,
+                    IsPointInTime = false,
+                }
                 : backup;
         });
     }

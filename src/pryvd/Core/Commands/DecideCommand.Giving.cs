@@ -196,7 +196,8 @@ internal static partial class DecideCommand
     private static string? SpreadStandby(StateTransaction transaction, Decision decision, Assignment old)
     {
         var (node, sync) = (new NodeId(decision.NodeId), old.History.Sync);
-        var isSettled = old is { Standby: not null, History.PreviousStandby: null } && sync.Next is null && sync.InSync == sync.IsMirrored;
+        var isSettled =
+            old is { Standby: not null, History.PreviousStandby: null } && sync.Next is null && sync.InSync == sync.IsMirrored;
         if (!isSettled || node == old.Node || node == old.Standby)
         {
             return $"the standby of {old.Instance} has changed in the meantime";

@@ -50,7 +50,10 @@ internal static class StandbySyncCommand
         var old = Find(transaction.State, command)!;
         var next = command.EndsHandover
             ? AfterHandover(old, command.NextIsComplete)
-            : old with { History = old.History with { Sync = NextRecord(transaction, old.History.Sync, command) } };
+            : old with
+            {
+                History = old.History with { Sync = NextRecord(transaction, old.History.Sync, command) },
+            };
         transaction.Put(next);
         if (command.EndsHandover || command.InSync != old.History.Sync.InSync)
         {

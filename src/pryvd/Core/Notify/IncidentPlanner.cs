@@ -73,7 +73,10 @@ internal static class IncidentPlanner
         }
 
         command.Put.AddRange(
-            (failovers ?? []).Concat(MaintenanceAlerts.FindUnrecordedReport(state, nowMs)).Take(Incident.MaxCount - count).Select(report => IncidentCommand.ToRecord(report))
+            (failovers ?? [])
+                .Concat(MaintenanceAlerts.FindUnrecordedReport(state, nowMs))
+                .Take(Incident.MaxCount - count)
+                .Select(report => IncidentCommand.ToRecord(report))
         );
         return command.Put.Count + command.Remove.Count > 0 ? command : null;
     }

@@ -84,7 +84,12 @@ internal static class StandbyPlanner
             && node != assignment.Standby
             && input.View.Find(node) is { LacksStandbySpace: false } view
             && !(view.LacksFuse && assignment.History.Sync.IsMirrored)
-            && Tags.IsAtLeastAsFar(assignment.Spec, builder.Pool.Find(assignment.Node)!, builder.Pool.Find(assignment.Standby!.Value)!, slot)
+            && Tags.IsAtLeastAsFar(
+                assignment.Spec,
+                builder.Pool.Find(assignment.Node)!,
+                builder.Pool.Find(assignment.Standby!.Value)!,
+                slot
+            )
             && Obstacle.FindInTags(slot, DataResidency.SpecOf(input.State, assignment.Instance, assignment.Spec)) is null
             && WhyUnsuitable(input, assignment, node) is null
             && FindFailoverObstacle(input, assignment, slot) is null
@@ -210,7 +215,11 @@ internal static class StandbyPlanner
         var isLate = history.IsSpreading && input.TimeMs - input.State.PastMs(history.Spread.TimeMs) > intervalMs / 2;
         if (isLate && previous is { Node.IsUnresponsive: false } && !CopyPolicy.IsHomeUnavailable(input.State, assignment))
         {
-            builder.AssignStandby(item, previous, $"node {previous.Node.Name} keeps the standby, because the new copy takes too long");
+            builder.AssignStandby(
+                item,
+                previous,
+                $"node {previous.Node.Name} keeps the standby, because the new copy takes too long"
+            );
             return;
         }
 

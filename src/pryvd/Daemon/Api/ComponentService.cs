@@ -71,7 +71,9 @@ internal sealed class ComponentService(
         (plan.RefreshesFiles, plan.SingleServices) = (true, true);
         if (request.Former is null)
         {
-            plan.Notes.Add(await new NewImagePoints(host.RequireSession(), leader, _failedPoints, specs).PlanAsync(context.CancellationToken));
+            plan.Notes.Add(
+                await new NewImagePoints(host.RequireSession(), leader, _failedPoints, specs).PlanAsync(context.CancellationToken)
+            );
         }
 
         IEnumerable<string> paths = Caller.GrantOf(context) is { IsRestricted: true } ? [] : request.NodePaths;
@@ -100,7 +102,12 @@ internal sealed class ComponentService(
         }
         else
         {
-            notes = notes.Concat(await new NewImagePoints(host.RequireSession(), leader, _failedPoints, specs).TakeAsync(context));
+            notes = notes.Concat(
+                await new NewImagePoints(host.RequireSession(), leader, _failedPoints, specs).TakeAsync(
+                    context.Deadline,
+                    context.CancellationToken
+                )
+            );
         }
 
         var reply = await writes.SendAsync<ApplyComponentsReply>(
@@ -378,7 +385,13 @@ internal sealed class ComponentService(
     )
     {
         var view = host.ReadView() ?? Health.ClusterView.Create(TimeSpan.Zero);
-        var specs = SpecCompiler.Compile(host.RequireStore().Read().State, request.Files, request.Former, request.Namespace, view);
+        var specs = SpecCompiler.Compile(
+            host.RequireStore().Read().State,
+            request.Files,
+            request.Former,
+            request.Namespace,
+            view
+        );
         DeployLimits.Require(actor.Grant, host.RequireStore().Read().State, specs);
         var cause = request.Former is { } previous
             ? $"{RestorePoints.RollbackCause} to version {previous.Version}"

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Grpc.Core;
 using Pryv.V1;
 using Pryvd.Agent.Artifacts;
 using Pryvd.Agent.Images;
@@ -28,7 +29,11 @@ internal sealed class ImageUpdateWork(NodeHost host, LeaderCalls leader, Artifac
         try
         {
             var pull = new TakeImageRequest { Name = name, Pull = true };
-            var content = await new ImageExport(host, leader, store).ResolveAsync(pull, RegistryLogins.GrantOf(group.Project), cancel);
+            var content = await new ImageExport(host, leader, store).ResolveAsync(
+                pull,
+                RegistryLogins.GrantOf(group.Project),
+                cancel
+            );
             if (content.Kept.Length > 0)
             {
                 throw new WorkException(content.Kept);
@@ -54,7 +59,12 @@ internal sealed class ImageUpdateWork(NodeHost host, LeaderCalls leader, Artifac
         }
     }
 
-    private async Task<string?> FindChangeAsync(ImageGroup group, ProcessSpec service, ArtifactContent next, CancellationToken cancel)
+    private async Task<string?> FindChangeAsync(
+        ImageGroup group,
+        ProcessSpec service,
+        ArtifactContent next,
+        CancellationToken cancel
+    )
     {
         var images = new DeployedImages(host, store);
         if (await images.ReadAsync(service, cancel) is not var (old, created))
@@ -74,7 +84,10 @@ internal sealed class ImageUpdateWork(NodeHost host, LeaderCalls leader, Artifac
             return change;
         }
 
-        var (before, now) = await Task.Run(() => (ImageCollation.Read(store.Find(old.Sha256)!), ImageCollation.Read(archive)), cancel);
+        var (before, now) = await Task.Run(
+            () => (ImageCollation.Read(store.Find(old.Sha256)!), ImageCollation.Read(archive)),
+            cancel
+        );
         return before.Length > 0 && before == now ? null : "it may sort text differently";
     }
 
@@ -85,14 +98,19 @@ internal sealed class ImageUpdateWork(NodeHost host, LeaderCalls leader, Artifac
             return "";
         }
 
-        var (session, deadline) = (host.RequireSession(), DateTime.UtcNow + CallTimeout);
-        List<string> warnings =
-        [
-            .. await new NewImagePoints(session, leader, [deploy.Spec]).TakeAsync(null!),
-            .. await RestorePointRequests.RunAsync(session, [deploy.Spec], null!),
-        ];
+        // Nobody reads a plan here, so an earlier failure must not excuse this one.
+        var points = new NewImagePoints(host.RequireSession(), leader, new FailedRestorePoints(), [deploy.Spec]);
+        string failure;
+        try
+        {
+            failure = (await points.TakeAsync(DateTime.UtcNow + CallTimeout, cancel)).FirstOrDefault() ?? "";
+        }
+        catch (RpcException) when (!cancel.IsCancellationRequested)
+        {
+            failure = "its data has no restore point";
+        }
 
         // With a rollback of the data, the update makes a copy of its own.
-        return deploy.RollsBackData ? "" : warnings.FirstOrDefault() ?? "";
+        return deploy.RollsBackData ? "" : failure;
     }
 }

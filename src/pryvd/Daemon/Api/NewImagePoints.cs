@@ -65,21 +65,21 @@ internal sealed class NewImagePoints(
 
     /// <returns>A warning for each instance whose data was not copied.</returns>
     /// <exception cref="RpcException">A restore point has failed, or has not finished in time.</exception>
-    public async Task<IEnumerable<string>> TakeAsync(ServerCallContext context)
+    public async Task<IEnumerable<string>> TakeAsync(DateTime deadline, CancellationToken cancel)
     {
         // The commit needs the other half of the caller's time.
-        var available = (context.Deadline - DateTime.UtcNow) / 2;
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
+        var available = (deadline - DateTime.UtcNow) / 2;
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         limit.CancelAfter(TimeSpan.FromTicks(Math.Clamp(available.Ticks, 0, MaxWait.Ticks)));
         var affected = FindAffected();
         var unprotected = affected.FindAll(assignment => !HasHistoryOrArchive(assignment));
         var missing = new List<MissingPoint?>();
         foreach (var assignment in unprotected)
         {
-            missing.Add(await TakeCopyAsync(assignment, historyError: null, context, limit.Token));
+            missing.Add(await TakeCopyAsync(assignment, historyError: null, limit.Token));
         }
 
-        foreach (var (assignment, error) in await RestorePointRequests.RunAsync(session, specs, context))
+        foreach (var (assignment, error) in await RestorePointRequests.RunAsync(session, specs, deadline, cancel))
         {
             if (!affected.Exists(item => item.Instance == assignment.Instance))
             {
@@ -87,7 +87,7 @@ internal sealed class NewImagePoints(
             }
             else if (!unprotected.Exists(item => item.Instance == assignment.Instance))
             {
-                missing.Add(await TakeCopyAsync(assignment, error, context, limit.Token));
+                missing.Add(await TakeCopyAsync(assignment, error, limit.Token));
             }
         }
 
@@ -106,20 +106,14 @@ internal sealed class NewImagePoints(
     /// <summary>Takes a snapshot, or else a backup.</summary>
     /// <param name="historyError">Why the mirror or the archive has taken no point. Null if there is neither.</param>
     /// <returns>Null if the data was copied.</returns>
-    private async Task<MissingPoint?> TakeCopyAsync(
-        Assignment assignment,
-        string? historyError,
-        ServerCallContext context,
-        CancellationToken cancel
-    )
+    private async Task<MissingPoint?> TakeCopyAsync(Assignment assignment, string? historyError, CancellationToken cancel)
     {
         if (await RequestSnapshotAsync(new DataCall { TakeDeploySnapshot = new() }, assignment, cancel) is not { } error)
         {
             return null;
         }
 
-        using var checkLimit = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
-        checkLimit.CancelAfter(CheckTimeout);
+        using var checkLimit = new CancellationTokenSource(CheckTimeout);
         var isPromised =
             FindEarlierFailure(assignment) is null
             && (historyError is not null || await CheckSnapshotAsync(assignment, checkLimit.Token) is null);
@@ -249,9 +243,7 @@ internal sealed class NewImagePoints(
             return null;
         }
 
-        return isDown
-            ? "the instance is down, and its backup did not finish"
-            : throw Refusal(assignment, error);
+        return isDown ? "the instance is down, and its backup did not finish" : throw Refusal(assignment, error);
     }
 
     /// <param name="id">The job to wait for, or null to start one.</param>

@@ -20,7 +20,8 @@ internal static class RestorePointRequests
     public static async Task<List<(Assignment Assignment, string Error)>> RunAsync(
         ClusterSession session,
         IEnumerable<ComponentSpec> specs,
-        ServerCallContext context
+        DateTime deadline,
+        CancellationToken cancel
     )
     {
         var state = session.Store.Read().State;
@@ -33,16 +34,20 @@ internal static class RestorePointRequests
             select (Assignment: assignment, Node: node);
 
         // The commit needs the other half of the caller's time.
-        var available = (context.Deadline - DateTime.UtcNow) / 2;
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
+        var available = (deadline - DateTime.UtcNow) / 2;
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         limit.CancelAfter(TimeSpan.FromTicks(Math.Clamp(available.Ticks, 0, RestorePointCopier.Timeout.Ticks)));
         var failures = new List<(Assignment Assignment, string Error)>();
         foreach (var some in requests.Chunk(MaxParallel))
         {
             var errors = await Task.WhenAll(
-                some.Select(item => RequestAsync(session, new DataCall { TakeRestorePoint = new() }, item.Assignment, item.Node, limit.Token))
+                some.Select(item =>
+                    RequestAsync(session, new DataCall { TakeRestorePoint = new() }, item.Assignment, item.Node, limit.Token)
+                )
             );
-            failures.AddRange(some.Zip(errors).Where(pair => pair.Second is not null).Select(pair => (pair.First.Assignment, pair.Second!)));
+            failures.AddRange(
+                some.Zip(errors).Where(pair => pair.Second is not null).Select(pair => (pair.First.Assignment, pair.Second!))
+            );
         }
 
         return [.. failures.DistinctBy(failure => failure.Assignment.Instance)];

@@ -132,11 +132,8 @@ internal static class MetricDefinitions
             ["instance", "kind"],
             s => (s.Session?.StandbyWaits ?? []).Select(item => new MetricSample(item.Count, $"{item.Instance}", item.Kind))
         ),
-        Counter(
-            "pryvd_standby_wait_seconds_total",
-            "Time for which they have waited.",
-            ["instance", "kind"],
-            s => (s.Session?.StandbyWaits ?? []).Select(item => new MetricSample(item.Seconds, $"{item.Instance}", item.Kind))
+        Counter("pryvd_standby_wait_seconds_total", "Time for which they have waited.", ["instance", "kind"], s =>
+            (s.Session?.StandbyWaits ?? []).Select(item => new MetricSample(item.Seconds, $"{item.Instance}", item.Kind))
         ),
         Gauge(
             "pryvd_replica_replay_lag_seconds",

@@ -30,7 +30,10 @@ internal sealed class WitnessedPositions(string file, ILogger log)
         {
             lock (_gate)
             {
-                return new StandbyPositions { Positions = { Known.Where(item => item.Key.Node == node).Select(item => item.Value) } };
+                return new StandbyPositions
+                {
+                    Positions = { Known.Where(item => item.Key.Node == node).Select(item => item.Value) },
+                };
             }
         }
 
@@ -78,7 +81,9 @@ internal sealed class WitnessedPositions(string file, ILogger log)
         (_hasChanged, _isWriting, _nextWrite) = (false, true, Deadline.In(MinWriteInterval));
         return string.Concat(
             Known.Select(item =>
-                FormattableString.Invariant($"{item.Key.Node.Value} {item.Key.Instance} {item.Value.Stream} {item.Value.Position}\n")
+                FormattableString.Invariant(
+                    $"{item.Key.Node.Value} {item.Key.Instance} {item.Value.Stream} {item.Value.Position}\n"
+                )
             )
         );
     }

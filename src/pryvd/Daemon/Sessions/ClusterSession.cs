@@ -77,7 +77,12 @@ public abstract class ClusterSession : IAsyncDisposable
     [];
 
     /// <summary>How often and how long the calls and the packets of this node's instances have waited for their standbys.</summary>
-    internal IReadOnlyList<(Model.Components.InstanceId Instance, string Kind, long Count, double Seconds)> StandbyWaits { get; set; } = [];
+    internal IReadOnlyList<(
+        Model.Components.InstanceId Instance,
+        string Kind,
+        long Count,
+        double Seconds
+    )> StandbyWaits { get; set; } = [];
 
     /// <summary>Until when this node's idle databases have committed nothing, in Unix milliseconds, by the end of their archive.</summary>
     public IReadOnlyList<KeyValuePair<string, long>> IdleLogs { get; set; } = [];

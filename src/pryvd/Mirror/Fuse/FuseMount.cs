@@ -26,10 +26,7 @@ internal sealed unsafe class FuseMount
         var options = Posix.Text(
             $"fd={_device.Number},rootmode=40000,user_id={Posix.geteuid()},group_id={Posix.getegid()},{access},max_read={MaxTransferBytes}"
         );
-        if (
-            Posix.mount(Posix.Text(source), Posix.Text(folder), Posix.Text(type), (nuint)(flags | noAccessTimes), options)
-            != 0
-        )
+        if (Posix.mount(Posix.Text(source), Posix.Text(folder), Posix.Text(type), (nuint)(flags | noAccessTimes), options) != 0)
         {
             var failure = new PosixException(Posix.LastError, "mount");
             CloseDevice();

@@ -23,7 +23,9 @@ internal sealed unsafe record LoopDevice(string Path, Descriptor File) : IDispos
         try
         {
             using var control = Descriptor.OpenPath("/dev/loop-control", Posix.ReadWrite);
-            using var content = new Descriptor((int)Posix.Check(Posix.memfd_create(Posix.Text("pryvd"), flags: 1), "memfd_create"));
+            using var content = new Descriptor(
+                (int)Posix.Check(Posix.memfd_create(Posix.Text("pryvd"), flags: 1), "memfd_create")
+            );
             var configuration = stackalloc int[configurationWords];
             (configuration[0], configuration[flagsWord]) = (content.Number, clearsItself);
             for (var attempt = 1; ; attempt++)

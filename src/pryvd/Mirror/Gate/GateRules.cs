@@ -56,7 +56,11 @@ internal sealed class GateRules
         const uint afterTranslations = 1_000;
         Command(newTable, Create, () => _batch.Text(1, Table));
         Command(newChain, Create, () =>
-            _batch.Text(1, Table).Text(3, Chain).Text(7, "filter").Nest(4, () => _batch.Numbers(1, postrouting).Numbers(2, afterTranslations))
+            _batch
+                .Text(1, Table)
+                .Text(3, Chain)
+                .Text(7, "filter")
+                .Nest(4, () => _batch.Numbers(1, postrouting).Numbers(2, afterTranslations))
         );
         Command(deleteRules, 0, () => _batch.Text(1, Table).Text(2, Chain));
     }
@@ -105,15 +109,22 @@ internal sealed class GateRules
     }
 
     /// <summary>More kernels have the target of iptables than the statement 'queue'.</summary>
-    private void QueueRest() => Rule(() => Expression("target", () =>
-        _batch.Text(1, "NFQUEUE").Numbers(2, 0).Bytes(3, BitConverter.GetBytes((ulong)PacketQueue.Number))));
+    private void QueueRest() =>
+        Rule(() =>
+            Expression("target", () =>
+                _batch.Text(1, "NFQUEUE").Numbers(2, 0).Bytes(3, BitConverter.GetBytes((ulong)PacketQueue.Number))
+            )
+        );
 
-    private void Accept(Action writeMatches) => Rule(() =>
+    private void Accept(Action writeMatches) =>
+        Rule(() =>
         {
             const uint verdictRegister = 0;
             const uint accept = 1;
             writeMatches();
-            Expression("immediate", () => _batch.Numbers(1, verdictRegister).Nest(2, () => _batch.Nest(2, () => _batch.Numbers(1, accept))));
+            Expression("immediate", () =>
+                _batch.Numbers(1, verdictRegister).Nest(2, () => _batch.Nest(2, () => _batch.Numbers(1, accept)))
+            );
         });
 
     private void Match(Meta key, byte[] value)
@@ -124,7 +135,9 @@ internal sealed class GateRules
 
     private void Match(Header header, uint offset, byte[] value)
     {
-        Expression("payload", () => _batch.Numbers(1, Register).Numbers(2, (uint)header).Numbers(3, offset).Numbers(4, (uint)value.Length));
+        Expression("payload", () =>
+            _batch.Numbers(1, Register).Numbers(2, (uint)header).Numbers(3, offset).Numbers(4, (uint)value.Length)
+        );
         Compare(value);
     }
 

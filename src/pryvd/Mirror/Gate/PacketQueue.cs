@@ -90,7 +90,10 @@ internal sealed unsafe class PacketQueue : IDisposable
             for (var index = 0; index < count; index++)
             {
                 var message = buffers + (index * MessageBytes);
-                last = ((ushort*)message)[2] == PacketMessage ? BinaryPrimitives.ReverseEndianness(*(uint*)(message + idOffset)) : last;
+                last =
+                    ((ushort*)message)[2] == PacketMessage
+                        ? BinaryPrimitives.ReverseEndianness(*(uint*)(message + idOffset))
+                        : last;
             }
 
             if (last != before)

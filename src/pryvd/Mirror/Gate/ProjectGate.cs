@@ -24,7 +24,8 @@ internal sealed class ProjectGate(Outbox outbox)
 
     /// <summary>Whether a thread belongs to a container behind the gate.</summary>
     public bool Contains(uint thread) =>
-        Descriptor.FindCachedId($"/proc/{thread}/ns/net") is { } space && _networks.GetValueOrDefault(space.Inode)?.HasRules == true;
+        Descriptor.FindCachedId($"/proc/{thread}/ns/net") is { } space
+        && _networks.GetValueOrDefault(space.Inode)?.HasRules == true;
 
     public void Apply(GateOrder order)
     {

@@ -213,7 +213,8 @@ internal sealed class FlowControl(long stream)
     public SyncRecord? NextRequest(long nowMs, bool isCallWaiting)
     {
         // A standby that is gone may have lost the writes that it had only received.
-        var mayHaveLost = IsGated && Standby is null && _safe.Durable >= 0 && Math.Min(_confirmedAlone, Barrier.Received) > _safe.Durable;
+        var mayHaveLost =
+            IsGated && Standby is null && _safe.Durable >= 0 && Math.Min(_confirmedAlone, Barrier.Received) > _safe.Durable;
         if (mayHaveLost)
         {
             RequestFlush(_confirmedAlone, nowMs);

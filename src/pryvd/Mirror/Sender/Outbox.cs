@@ -275,7 +275,8 @@ internal sealed class Outbox(long stream)
     public void SetCoverage(Coverage coverage) => Update(() => _flow.SetCoverage(coverage));
 
     /// <inheritdoc cref="SenderStatus.DistantMs"/>
-    public void SetDistance(double? milliseconds) => Update(() => (_flow.IsDistant, DistantMs) = (milliseconds is not null, milliseconds));
+    public void SetDistance(double? milliseconds) =>
+        Update(() => (_flow.IsDistant, DistantMs) = (milliseconds is not null, milliseconds));
 
     /// <summary>Asks for good to continue without the standby, and returns whether the cluster has recorded that.</summary>
     public bool LeaveSync()

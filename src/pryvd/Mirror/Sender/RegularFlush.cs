@@ -29,5 +29,6 @@ internal static class RegularFlush
     }
 
     /// <summary>A disk that needs longer than the interval gets a pause, so that other programs can use it.</summary>
-    private static int DelayAfter(long startedMs) => (int)Math.Max(IntervalMs / 3, IntervalMs - (Environment.TickCount64 - startedMs));
+    private static int DelayAfter(long startedMs) =>
+        (int)Math.Max(IntervalMs / 3, IntervalMs - (Environment.TickCount64 - startedMs));
 }

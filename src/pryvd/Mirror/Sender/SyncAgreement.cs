@@ -53,7 +53,9 @@ internal sealed class SyncAgreement(long stream)
         // An absent standby stays in sync for as long as nothing is written.
         var needsRelease = record.InSync ? mustLeave : !HasLeftSync || (record.IsIntact && mustContinueAlone);
         var staysIntact = (record.InSync || record.IsIntact) && !mustContinueAlone;
-        return needsRelease ? Request(record, inSync: false, staysIntact, isGated && staysIntact && record.IsGated == true) : null;
+        return needsRelease
+            ? Request(record, inSync: false, staysIntact, isGated && staysIntact && record.IsGated == true)
+            : null;
     }
 
     private SyncRecord Request(SyncRecord replaced, bool inSync, bool isIntact, bool isGated)

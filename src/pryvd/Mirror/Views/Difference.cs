@@ -183,7 +183,10 @@ internal sealed class Difference
     private void WriteExpectations(Patch patch, PointReader later)
     {
         var buffer = new byte[BlockHashes.RangeBytes];
-        var files = _commonBytes <= MaxSmallBytes ? _common.Select(file => (file, (ExtentMap?)null)) : _updated.Select(item => (item.File, (ExtentMap?)item.Ranges));
+        var files =
+            _commonBytes <= MaxSmallBytes
+                ? _common.Select(file => (file, (ExtentMap?)null))
+                : _updated.Select(item => (item.File, (ExtentMap?)item.Ranges));
         foreach (var (file, ranges) in files)
         {
             if (later.Stat(file) is not { Type: FileType.Regular, Size: var size })

@@ -85,8 +85,7 @@ internal sealed partial class MountTable
         }
 
         var onDisk = FolderIn(own[RootField]) + real[FolderIn(own[MountPointField]).Length..];
-        return
-            from line in _lines
+        return from line in _lines
             let fields = line.Split(' ')
             let root = FolderIn(fields[RootField])
             where fields[DeviceField] == own[DeviceField] && onDisk.StartsWith(root, StringComparison.Ordinal)

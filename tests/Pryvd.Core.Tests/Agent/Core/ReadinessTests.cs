@@ -197,7 +197,9 @@ public sealed class ReadinessTests
             {
                 SpecVersion = old.SpecVersion + 1,
                 RunVersion = old.RunVersion + 1,
-                Unchanged = Project.Parts.Where(other => other.Name != part).ToDictionary(other => other.Name, _ => old.RunVersion),
+                Unchanged = Project
+                    .Parts.Where(other => other.Name != part)
+                    .ToDictionary(other => other.Name, _ => old.RunVersion),
             }
         );
     }

@@ -132,7 +132,8 @@ public sealed class ComposeKeyTests
         var same = keys.FindAll(key =>
             !HasOwnKeys(key.Path) && !different.Exists(name => $"{key.Name}.".StartsWith($"{name}.", StringComparison.Ordinal))
         );
-        var row = $"| {string.Join(", ", same.Select(key => key.Name).Order(StringComparer.Ordinal).Select(name => $"`{name}`"))} | the same | |";
+        var row =
+            $"| {string.Join(", ", same.Select(key => key.Name).Order(StringComparer.Ordinal).Select(name => $"`{name}`"))} | the same | |";
         var index = Array.FindLastIndex(lines, line => line.EndsWith("| the same | |", StringComparison.Ordinal));
         if (Environment.GetEnvironmentVariable("PRYVD_WRITE_COMPOSE") == "1")
         {
@@ -265,7 +266,10 @@ public sealed class ComposeKeyTests
             .Parse(Values)!
             .AsArray()
             .Select(FileWith)
-            .Any(file => Outcome(file) != plain && (!withoutNote || (Import(file) is { Fault: null } project && project.Notes.Count <= notes)));
+            .Any(file =>
+                Outcome(file) != plain
+                && (!withoutNote || (Import(file) is { Fault: null } project && project.Notes.Count <= notes))
+            );
     }
 
     private static ImportedProject Import(string text, params OtherProject[] others) =>

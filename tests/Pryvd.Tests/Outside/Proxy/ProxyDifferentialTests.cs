@@ -194,7 +194,9 @@ public sealed class ProxyDifferentialTests
 
         // A path that leads above the root is invalid.
         target = Uri.UnescapeDataString(target).Contains("..", StringComparison.Ordinal) ? $"/a/b/c/d/e{target}" : target;
-        var contentBytes = method is "GET" or "HEAD" or "OPTIONS" ? null : Pick<int?>(null, 0, 10, 10, 99_999, 100_000, 1_000_000);
+        var contentBytes = method is "GET" or "HEAD" or "OPTIONS"
+            ? null
+            : Pick<int?>(null, 0, 10, 10, 99_999, 100_000, 1_000_000);
         var isPage = _random.Next(3) == 0;
         return new Visit(Pick("shop.example", "shop.example:8443", "Shop.Example", "moved.example"), method, target)
         {

@@ -146,6 +146,9 @@ public sealed record ComponentSpec : ProcessSpec
     /// <summary>Whether a continuous standby may hold the instance's packets instead of its calls (<see cref="Gates"/>).</summary>
     public bool UsesGate { get; init; } = true;
 
+    /// <summary>The name of the node on which the project starts and to which it returns, or empty.</summary>
+    public string PreferredNode { get; init; } = "";
+
     /// <summary>Whether cluster-wide backups include the component's data.</summary>
     public bool Backup { get; init; } = true;
 

@@ -30,7 +30,9 @@ internal static class Gates
             { Parts.Count: 0 } => "it uses the node's network",
             { HasDatabases: true } or { Kind: MemberKind.Database } =>
                 "its database runs apart, and each query would wait for the standby",
-            _ => spec.Parts.Select(part => FindObstacle(part) is { } cause ? $"{part.Name} {cause}" : null).FirstOrDefault(cause => cause is not null),
+            _ => spec
+                .Parts.Select(part => FindObstacle(part) is { } cause ? $"{part.Name} {cause}" : null)
+                .FirstOrDefault(cause => cause is not null),
         };
 
     /// <summary>Returns why a mirrored instance has no gate, or null if it has one or that is not known yet.</summary>
@@ -73,7 +75,10 @@ internal static class Gates
         part is { Image: null } or { Network: PartNetwork.Node } ? "uses the node's network" : FindWayOut(part.Container);
 
     private static bool CanRemoveRules(string capability) =>
-        OpenCapabilities.Contains(capability.Replace("CAP_", "", StringComparison.OrdinalIgnoreCase), StringComparer.OrdinalIgnoreCase);
+        OpenCapabilities.Contains(
+            capability.Replace("CAP_", "", StringComparison.OrdinalIgnoreCase),
+            StringComparer.OrdinalIgnoreCase
+        );
 
     private static bool LeadsOut(string mount)
     {
@@ -81,11 +86,14 @@ internal static class Gates
         var folder = $"{fields[0].TrimEnd('/')}/";
         var mayHaveSocket =
             fields[0].EndsWith(".sock", StringComparison.Ordinal)
-            || SocketFolders.Any(other => folder.StartsWith(other, StringComparison.Ordinal) || other.StartsWith(folder, StringComparison.Ordinal));
+            || SocketFolders.Any(other =>
+                folder.StartsWith(other, StringComparison.Ordinal) || other.StartsWith(folder, StringComparison.Ordinal)
+            );
         return !ClockFiles.Contains(fields[0]) && (mayHaveSocket || fields is not [_, _, var options] || !IsReadOnly(options));
     }
 
-    private static bool IsWritable(string share) => FstabEntry.ParseFields(share) is not [_, _, _, var options] || !IsReadOnly(options);
+    private static bool IsWritable(string share) =>
+        FstabEntry.ParseFields(share) is not [_, _, _, var options] || !IsReadOnly(options);
 
     private static bool IsReadOnly(string options) => options.Split(',').Contains("ro");
 }

@@ -388,7 +388,10 @@ public static partial class CopyPolicy
     {
         var assignment = AssignmentOfCopy(context.State, standby);
         var isRetained =
-            assignment is null || assignment.Standby == standby.Node || assignment.History.PreviousStandby == standby.Node || assignment.History.Sync.Next == standby.Node;
+            assignment is null
+            || assignment.Standby == standby.Node
+            || assignment.History.PreviousStandby == standby.Node
+            || assignment.History.Sync.Next == standby.Node;
         if (assignment?.Node == standby.Node)
         {
             var home = context.LocalHome;

@@ -30,5 +30,6 @@ public readonly record struct StandbySync(long Epoch, long Stream, bool InSync)
     public bool IsCompleteWith(long stream) => HasAllWrites && stream != 0 && (stream == Stream || stream == IntactStream);
 
     /// <summary>Returns the record after the data, its node or its standby has changed.</summary>
-    public StandbySync Invalidated() => IsMirrored ? this with { Epoch = Epoch + 1, InSync = false, IsGated = false, IntactStream = 0, Next = null } : this;
+    public StandbySync Invalidated() =>
+        IsMirrored ? this with { Epoch = Epoch + 1, InSync = false, IsGated = false, IntactStream = 0, Next = null } : this;
 }

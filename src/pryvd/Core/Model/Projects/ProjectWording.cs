@@ -46,8 +46,13 @@ public sealed partial class ProjectWording(Func<string, string?> nameOf)
             ["pryvd", "component", "list"] => "pryvd ps",
             ["pryvd", "data", "restore", var copy] => $"pryvd restore --from {copy}",
             ["pryvd", "backup", "restore", var target] => $"pryvd restore {WithoutNumber(target)}",
-            ["pryvd", ("show" or "explain" or "move" or "failover" or "logs" or "trigger") and var verb, var target, .. var rest] =>
-                string.Join(' ', ["pryvd", verb, WithoutNumber(target), .. rest]),
+            [
+                "pryvd",
+                ("show" or "explain" or "move" or "failover" or "logs" or "trigger")
+                and var verb,
+                var target,
+                .. var rest,
+            ] => string.Join(' ', ["pryvd", verb, WithoutNumber(target), .. rest]),
             ["pryvd", "data", ("list" or "lost") and var verb, var target, .. var rest] => string.Join(
                 ' ',
                 ["pryvd", "data", verb, WithoutNumber(target), .. rest]
@@ -108,9 +113,10 @@ public sealed partial class ProjectWording(Func<string, string?> nameOf)
     }
 
     private string WithoutNumber(string target) =>
-        Id().Replace(target, id =>
-            nameOf(id.Groups["component"].Value) == id.Groups["component"].Value ? TranslateId(id, []) : id.Value
-        );
+        Id()
+            .Replace(target, id =>
+                nameOf(id.Groups["component"].Value) == id.Groups["component"].Value ? TranslateId(id, []) : id.Value
+            );
 
     /// <summary>Matches a name or an id, but none inside a path, a URL or a host name.</summary>
     [GeneratedRegex(

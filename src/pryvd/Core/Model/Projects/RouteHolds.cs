@@ -21,7 +21,10 @@ internal sealed class RouteHolds
     private RouteHolds(ImmutableList<Outage> outages, long nowMs)
     {
         _outages = outages;
-        _projects = [.. outages.Where(outage => outage.IsPassing && nowMs < outage.SinceMs + TimeoutMs).Select(outage => outage.Project)];
+        _projects =
+        [
+            .. outages.Where(outage => outage.IsPassing && nowMs < outage.SinceMs + TimeoutMs).Select(outage => outage.Project),
+        ];
     }
 
     public bool IsActive => _projects.Count > 0;

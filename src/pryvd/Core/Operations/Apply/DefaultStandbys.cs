@@ -23,7 +23,8 @@ internal static class DefaultStandbys
         }
 
         var deployed = state.Running.Components.GetValueOrDefault(spec.Name) is { Deleting: false } found ? found.Spec : null;
-        var isMirrored = choice ?? (deployed is null ? view is not null && Suits(state, view, spec) : Standbys.IsContinuous(deployed));
+        var isMirrored = choice
+            ?? (deployed is null ? view is not null && Suits(state, view, spec) : Standbys.IsContinuous(deployed));
         return isMirrored ? spec with { StandbyMs = Standbys.Continuous, Home = HomePolicy.Standby } : spec;
     }
 
@@ -43,6 +44,7 @@ internal static class DefaultStandbys
             && CommandVersions.FindNodeBehind(state, FeatureVersions.Gates) is null
             && state.Nodes.Active.Count(node => node.Role != NodeRole.Observer) >= MinVoters
             && candidates.Count > 1
-            && new MirrorFitness(state, view, leader: default, _ => TimeSpan.Zero).FindObstacle(spec, home: null, candidates) is null;
+            && new MirrorFitness(state, view, leader: default, _ => TimeSpan.Zero).FindObstacle(spec, home: null, candidates)
+                is null;
     }
 }

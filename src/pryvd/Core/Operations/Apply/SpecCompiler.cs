@@ -44,7 +44,12 @@ internal static class SpecCompiler
     /// <summary>Parses the files into specs.</summary>
     /// <exception cref="Grpc.Core.RpcException">Invalid argument, with one error per line as file:line:column:
     /// message.</exception>
-    private static IReadOnlyList<ComponentSpec> CompileFiles(ClusterState state, List<ComponentFile> files, string space, Health.ClusterView? view)
+    private static IReadOnlyList<ComponentSpec> CompileFiles(
+        ClusterState state,
+        List<ComponentFile> files,
+        string space,
+        Health.ClusterView? view
+    )
     {
         var programs = state
             .Running.Components.Values.Where(component => NamespaceName.OfComponent(component.Name) == space)

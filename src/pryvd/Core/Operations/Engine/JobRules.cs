@@ -71,7 +71,11 @@ public static class JobRules
             return new JobChange(cancelled, []);
         }
 
-        if (job.State == JobState.Running && (DrillHandovers.Interrupt(input.State, job) ?? BalanceJobs.Interrupt(input.State, job, input.NowMs)) is { } interrupted)
+        if (
+            job.State == JobState.Running
+            && (DrillHandovers.Interrupt(input.State, job) ?? BalanceJobs.Interrupt(input.State, job, input.NowMs))
+                is { } interrupted
+        )
         {
             return new JobChange(interrupted, []);
         }

@@ -39,7 +39,9 @@ internal static class ImageCompatibility
 
         if (isDatabase)
         {
-            return before.Entrypoint.Equals(now.Entrypoint) && before.Command.Equals(now.Command) ? null : "it starts differently";
+            return before.Entrypoint.Equals(now.Entrypoint) && before.Command.Equals(now.Command)
+                ? null
+                : "it starts differently";
         }
 
         if (service.Checks is [{ Name: InheritedCheck }, ..] && old.HealthCheck != next.HealthCheck)
@@ -50,7 +52,8 @@ internal static class ImageCompatibility
         return service.Stop.Signal == SignalOf(old) && SignalOf(old) != SignalOf(next) ? "it has another stop signal" : null;
     }
 
-    private static string SignalOf(ArtifactContent image) => image.StopSignal.Length > 0 ? image.StopSignal : StopPolicy.Default.Signal;
+    private static string SignalOf(ArtifactContent image) =>
+        image.StopSignal.Length > 0 ? image.StopSignal : StopPolicy.Default.Signal;
 
     private static string? DataFolderOf(ImageConfig config) =>
         config.Environment.LastOrDefault(line => line.StartsWith("PGDATA=", StringComparison.Ordinal));

@@ -47,6 +47,9 @@ internal static class ImageTags
             from entry in text.Split(' ')
             let fields = entry.Split('=')
             where fields.Length == 3
-            select KeyValuePair.Create(fields[0], new TagState(fields[1].Split(','), fields[2].Split(',', StringSplitOptions.RemoveEmptyEntries)))
+            select KeyValuePair.Create(
+                fields[0],
+                new TagState(fields[1].Split(','), fields[2].Split(',', StringSplitOptions.RemoveEmptyEntries))
+            )
         );
 }

@@ -83,7 +83,9 @@ internal static class MaintenanceJob
 
     /// <summary>Returns null if the window is closed. A run follows the current setting, so turning it off closes the window.</summary>
     public static long? FindClosingMs(ClusterState state, long nowMs) =>
-        MaintenanceWindow.Find(state.Vars) is { } window ? (window.OpenSince(nowMs) ?? window.OpenSince(nowMs + ClockToleranceMs)) + window.LengthMs : null;
+        MaintenanceWindow.Find(state.Vars) is { } window
+            ? (window.OpenSince(nowMs) ?? window.OpenSince(nowMs + ClockToleranceMs)) + window.LengthMs
+            : null;
 
     public static bool IsClosed(StepInput input) => FindClosingMs(input.State, input.NowMs) is null;
 

@@ -16,7 +16,10 @@ internal sealed record WaitingUpdates(long CheckedMs, ImmutableSortedDictionary<
     public static WaitingUpdates Parse(string text)
     {
         var lines = text.Split('\n');
-        var packages = lines.Skip(1).Select(line => line.Split(' ')).Select(words => KeyValuePair.Create(words[0], Number(words[^1])));
+        var packages = lines
+            .Skip(1)
+            .Select(line => line.Split(' '))
+            .Select(words => KeyValuePair.Create(words[0], Number(words[^1])));
         return new WaitingUpdates(Number(lines[0]), None.SinceMs.SetItems(packages));
     }
 

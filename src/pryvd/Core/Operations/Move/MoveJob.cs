@@ -382,11 +382,13 @@ public static class MoveJob
                 Job = job with { Work = null },
                 Instances =
                 [
-                    input.Decide(
-                        assignment,
-                        JobDecision.Move,
-                        $"moved here{(assignment.Spec.KeepsData ? " with its data" : "")} by job {job.Id}: {job.Cause}"
-                    ).WithChoiceOf(job, input.State) with
+                    input
+                        .Decide(
+                            assignment,
+                            JobDecision.Move,
+                            $"moved here{(assignment.Spec.KeepsData ? " with its data" : "")} by job {job.Id}: {job.Cause}"
+                        )
+                        .WithChoiceOf(job, input.State) with
                     {
                         Node = target.Id,
                         Ports = destination.Ports,
@@ -447,7 +449,9 @@ public static class MoveJob
         }
 
         var hasFailed =
-            status?.State is InstanceState.CrashLoop or InstanceState.DataLost || DrillHandovers.HasFailedChecks(job, status) || BalanceJobs.HasFailedChecks(job, status);
+            status?.State is InstanceState.CrashLoop or InstanceState.DataLost
+            || DrillHandovers.HasFailedChecks(job, status)
+            || BalanceJobs.HasFailedChecks(job, status);
         return hasFailed || input.Waited > StartTimeout
             ? Fail(
                 $"{instance} is on {job.Get(To)}{(assignment.Spec.KeepsData ? " with its data" : "")}, but is not "

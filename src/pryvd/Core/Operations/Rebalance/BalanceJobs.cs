@@ -132,9 +132,12 @@ internal static class BalanceJobs
             .With(NodeChoices.Ends, rebalance.Get(RebalanceJob.IncludesMoved));
     }
 
-    private static Job? RebalanceOf(ClusterState state, Job roll) => state.Jobs.Values.LastOrDefault(job => job.Get(Roll) == roll.Id);
+    private static Job? RebalanceOf(ClusterState state, Job roll) =>
+        state.Jobs.Values.LastOrDefault(job => job.Get(Roll) == roll.Id);
 
     private static bool HasOtherFollower(ClusterState state, InstanceId follower) =>
         state.Running.Assignments.Find(follower) is { Role: InstanceRole.Follower }
-        && state.Running.Assignments.CopiesOf(follower).Any(copy => copy.Instance != follower && DrillPlan.IsReadyFollower(state, copy));
+        && state
+            .Running.Assignments.CopiesOf(follower)
+            .Any(copy => copy.Instance != follower && DrillPlan.IsReadyFollower(state, copy));
 }

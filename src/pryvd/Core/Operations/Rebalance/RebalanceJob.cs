@@ -129,7 +129,9 @@ internal static class RebalanceJob
                     .Any(copy => copy.Node == target.Id && DrillPlan.IsReadyFollower(input.State, copy)),
                 _ => true,
             };
-        return isReady ? null : $"waiting until {move.Project} is healthy, in sync and free of other jobs, and {move.To} is ready";
+        return isReady
+            ? null
+            : $"waiting until {move.Project} is healthy, in sync and free of other jobs, and {move.To} is ready";
     }
 
     private static StepResult AfterStep(Job job, StepInput input, Job step)
@@ -137,7 +139,10 @@ internal static class RebalanceJob
         var move = job.Get(Steps)[0];
         if (job.Get(Error).Length > 0)
         {
-            var back = step.State == JobState.Done ? $"It is back on {move.To}" : $"It could not return to {move.To}: job {step.Id} shows why";
+            var back =
+                step.State == JobState.Done
+                    ? $"It is back on {move.To}"
+                    : $"It could not return to {move.To}: job {step.Id} shows why";
             return End(job.With(Error, $"{Sentence.WithPeriod(job.Get(Error))} {back}"));
         }
 

@@ -36,7 +36,9 @@ public static partial class RollJob
     /// <summary>Whether a maintenance window has installed the node's updates, and is about to reboot it.</summary>
     internal static bool WillReboot(ClusterState state, Node node) =>
         state.Jobs.Values.Any(job =>
-            job is { Kind: Name, State: JobState.Running } && job.Get(Patches) && (job.Get(Node) == node.Name || job.Get(Repeated) == node.Name)
+            job is { Kind: Name, State: JobState.Running }
+            && job.Get(Patches)
+            && (job.Get(Node) == node.Name || job.Get(Repeated) == node.Name)
         );
 
     private static bool Drains(Job job, string node) => job.Get(Reboot) || job.Get(Drained).Contains(node);

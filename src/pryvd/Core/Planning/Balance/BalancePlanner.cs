@@ -135,7 +135,9 @@ internal sealed class BalancePlanner
         {
             hasMoved =
                 Relieve(source => TrySwap(source) || TryEmptiest(source, mayCopy: false, MinDifference) || TryTwoSwaps(source))
-                || Relieve(source => TryEmptiest(source, mayCopy: true, source.Load > fairShare + 1 ? MinDifference : MinDifferenceForCopy));
+                || Relieve(source =>
+                    TryEmptiest(source, mayCopy: true, source.Load > fairShare + 1 ? MinDifference : MinDifferenceForCopy)
+                );
         }
     }
 

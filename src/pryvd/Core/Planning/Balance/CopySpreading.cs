@@ -45,7 +45,11 @@ internal sealed class CopySpreading
     public static bool MustWait(ClusterState state, IReadOnlySet<NodeId> stable) =>
         state.Jobs.Values.Any(job =>
             job.State is JobState.Running or JobState.Cancelling
-            && (job.Get(BalanceJobs.Spreads) || job.Kind is RebalanceJob.Name or Drills.Kind or MaintenanceRuns.Kind || job.Kind == RollJob.Kind.Name)
+            && (
+                job.Get(BalanceJobs.Spreads)
+                || job.Kind is RebalanceJob.Name or Drills.Kind or MaintenanceRuns.Kind
+                || job.Kind == RollJob.Kind.Name
+            )
         )
         || state.Running.Assignments.All.Any(assignment =>
             (assignment.History.Sync.Next is not null || assignment.History.IsSpreading) && stable.Contains(assignment.Node)
@@ -153,8 +157,13 @@ internal sealed class CopySpreading
             && follower.ChosenNode != follower.Node
             && !follower.IsChosenPrimary
             && replicas.Count(copy => DrillPlan.IsReadyFollower(State, copy)) > 1
-            && replicas.TrueForAll(copy => _stable.Contains(copy.Node) && (copy.Role == InstanceRole.Primary || DrillPlan.IsReadyFollower(State, copy)))
-            && (lastMove is null or { State: JobState.Done } || _input.TimeMs - State.PastMs(lastMove.ChangedMs) >= FollowerRetryMs);
+            && replicas.TrueForAll(copy =>
+                _stable.Contains(copy.Node) && (copy.Role == InstanceRole.Primary || DrillPlan.IsReadyFollower(State, copy))
+            )
+            && (
+                lastMove is null or { State: JobState.Done }
+                || _input.TimeMs - State.PastMs(lastMove.ChangedMs) >= FollowerRetryMs
+            );
     }
 
     /// <summary>Whether the move takes a copy away from the data of the project's other members, so that they could not swap together.</summary>

@@ -75,7 +75,8 @@ internal sealed class MoveRules(PlanBuilder builder)
 
     /// <summary>Whether the instance may run on the node, and its component is then spread at least as well as now.</summary>
     public bool Fits(Assignment assignment, NodeSlot target) =>
-        Obstacle.Find(target, DataResidency.SpecOf(State, assignment.Instance, assignment.Spec), assignment.Instance, null) is null
+        Obstacle.Find(target, DataResidency.SpecOf(State, assignment.Instance, assignment.Spec), assignment.Instance, null)
+            is null
         && TallyOf(assignment).Allows(builder.Pool.Find(assignment.Node)!, target)
         && builder.Space.FindShortageForMove(target.Node.Id, assignment) is null
         && StartErrors.Find(State, assignment, target.Node) is null
@@ -140,7 +141,9 @@ internal sealed class MoveRules(PlanBuilder builder)
     }
 
     private IEnumerable<Assignment> Arriving(List<BalanceMove> steps) =>
-        steps.Where(step => step.Action != BalanceAction.Switchover).Select(step => State.Running.Assignments.Find(step.Instance)!);
+        steps
+            .Where(step => step.Action != BalanceAction.Switchover)
+            .Select(step => State.Running.Assignments.Find(step.Instance)!);
 
     private List<Assignment> CopiesOf(Assignment assignment) => [.. State.Running.Assignments.CopiesOf(assignment.Instance)];
 

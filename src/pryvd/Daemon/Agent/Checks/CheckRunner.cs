@@ -135,7 +135,10 @@ internal sealed class CheckRunner(
             {
                 var startedAt = runner.BootMs();
                 var error = await Probes.ProbeAsync(checks[number], target, _stop.Token) ?? await FindPortConflictAsync(number);
-                if (error is not null && (await WasFrozenSinceAsync(startedAt) || await target.WasHeldSinceAsync(startedAt, _stop.Token)))
+                if (
+                    error is not null
+                    && (await WasFrozenSinceAsync(startedAt) || await target.WasHeldSinceAsync(startedAt, _stop.Token))
+                )
                 {
                     return;
                 }

@@ -81,8 +81,11 @@ internal sealed class ExecSessions
                 return;
             }
 
-            var isMirrored = context.Session.Store.Read().State.Running.Assignments.Find(instance.Parent)?.History.Sync.IsMirrored == true;
-            await using var gated = isMirrored ? new Mirroring.GatedOutput(to, () => context.Gates.PassIfGatedAsync(instance.Parent, cancel)) : null;
+            var isMirrored =
+                context.Session.Store.Read().State.Running.Assignments.Find(instance.Parent)?.History.Sync.IsMirrored == true;
+            await using var gated = isMirrored
+                ? new Mirroring.GatedOutput(to, () => context.Gates.PassIfGatedAsync(instance.Parent, cancel))
+                : null;
             var output = gated ?? to;
             using var session = new ExecSession(context.Driver, output);
             using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(cancel);

@@ -116,9 +116,10 @@ internal sealed class ConfigurationWatcher(
     {
         using var woken = CancellationTokenSource.CreateLinkedTokenSource(stop);
         var assigned = _assignmentSignal.Reader.ReadAsync(woken.Token).AsTask();
-        var retry = last.Holds.IsActive || _loaders.Values.Any(loader => loader.MayRetry)
-            ? Task.Delay(RetryInterval, TimeProvider.System, woken.Token)
-            : Task.Delay(Timeout.InfiniteTimeSpan, TimeProvider.System, woken.Token);
+        var retry =
+            last.Holds.IsActive || _loaders.Values.Any(loader => loader.MayRetry)
+                ? Task.Delay(RetryInterval, TimeProvider.System, woken.Token)
+                : Task.Delay(Timeout.InfiniteTimeSpan, TimeProvider.System, woken.Token);
         var changed = _assignments.IsEmpty
             ? Task.Delay(Timeout.InfiniteTimeSpan, TimeProvider.System, woken.Token)
             : ChangedAsync(last, woken.Token);

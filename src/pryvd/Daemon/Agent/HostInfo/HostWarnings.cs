@@ -73,7 +73,12 @@ internal static class HostWarnings
             yield return need;
         }
 
-        foreach (var mirror in context?.Senders.Monitor.Warnings.Concat(context.Senders.Crashes.Warnings).Concat(context.Lapses.Warnings) ?? [])
+        foreach (
+            var mirror in context
+                ?.Senders.Monitor.Warnings.Concat(context.Senders.Crashes.Warnings)
+                .Concat(context.Lapses.Warnings)
+                ?? []
+        )
         {
             yield return mirror;
         }

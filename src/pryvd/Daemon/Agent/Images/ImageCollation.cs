@@ -25,7 +25,10 @@ internal static partial class ImageCollation
             while (files.GetNextEntry() is { } entry)
             {
                 var path = entry.Name.TrimStart('.', '/');
-                if (path is "var/lib/dpkg/status" or "lib/apk/db/installed" && entry is { DataStream: not null, Length: <= MaxDatabaseBytes })
+                if (
+                    path is "var/lib/dpkg/status" or "lib/apk/db/installed"
+                    && entry is { DataStream: not null, Length: <= MaxDatabaseBytes }
+                )
                 {
                     using var reader = new StreamReader(entry.DataStream, leaveOpen: true);
                     packages = ReleasesIn(reader.ReadToEnd());
@@ -51,7 +54,10 @@ internal static partial class ImageCollation
                 .Order(StringComparer.Ordinal)
         );
 
-    [GeneratedRegex(@"^(?:Package: |P:)(libc6|libicu[0-9]+|musl|icu-libs)$", RegexOptions.Multiline | RegexOptions.CultureInvariant)]
+    [GeneratedRegex(
+        @"^(?:Package: |P:)(libc6|libicu[0-9]+|musl|icu-libs)$",
+        RegexOptions.Multiline | RegexOptions.CultureInvariant
+    )]
     private static partial Regex Name();
 
     [GeneratedRegex(@"^(?:Version: |V:)([^-\n]*)", RegexOptions.Multiline | RegexOptions.CultureInvariant)]

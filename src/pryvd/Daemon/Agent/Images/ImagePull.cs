@@ -80,11 +80,7 @@ internal static class ImagePull
     {
         await Task.Delay(StallTimeout, TimeProvider.System, cancel).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         using var registry = new RegistryClient(image, login);
-        if (
-            !cancel.IsCancellationRequested
-            && await registry.IsLimitReachedAsync(cancel)
-            && !cancel.IsCancellationRequested
-        )
+        if (!cancel.IsCancellationRequested && await registry.IsLimitReachedAsync(cancel) && !cancel.IsCancellationRequested)
         {
             pull.Abort();
         }

@@ -60,7 +60,10 @@ internal sealed partial class RegistryClient(string image, string login) : IDisp
         try
         {
             using var head = await RequestManifestAsync(HttpMethod.Head, Reference, cancel);
-            if (head.EnsureSuccessStatusCode().Headers.TryGetValues("Docker-Content-Digest", out var current) && current.SequenceEqual(known.Take(1)))
+            if (
+                head.EnsureSuccessStatusCode().Headers.TryGetValues("Docker-Content-Digest", out var current)
+                && current.SequenceEqual(known.Take(1))
+            )
             {
                 return known;
             }
@@ -120,7 +123,10 @@ internal sealed partial class RegistryClient(string image, string login) : IDisp
         var scheme = new Uri($"https://{host}").IsLoopback ? "http" : "https";
         var manifest = new Uri($"{scheme}://{host}/v2/{Path.Split(':', '@')[0]}/manifests/{reference}");
         var first = await SendAsync(method, manifest, _authorization, cancel);
-        if (first.StatusCode != HttpStatusCode.Unauthorized || first.Headers.WwwAuthenticate.FirstOrDefault() is not { } challenge)
+        if (
+            first.StatusCode != HttpStatusCode.Unauthorized
+            || first.Headers.WwwAuthenticate.FirstOrDefault() is not { } challenge
+        )
         {
             return first;
         }
@@ -130,7 +136,10 @@ internal sealed partial class RegistryClient(string image, string login) : IDisp
         return await SendAsync(method, manifest, _authorization, cancel);
     }
 
-    private async Task<AuthenticationHeaderValue?> RequestTokenAsync(AuthenticationHeaderValue challenge, CancellationToken cancel)
+    private async Task<AuthenticationHeaderValue?> RequestTokenAsync(
+        AuthenticationHeaderValue challenge,
+        CancellationToken cancel
+    )
     {
         var fields = Field()
             .Matches(challenge.Parameter ?? "")

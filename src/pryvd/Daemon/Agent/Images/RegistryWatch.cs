@@ -53,7 +53,11 @@ internal sealed class RegistryWatch(NodeHost host, MemberSession session, Leader
     private async Task<Dictionary<string, TagState>> CheckAsync(ClusterState state, CancellationToken cancel)
     {
         var (known, found) = (ImageTags.Read(state), new Dictionary<string, TagState>(StringComparer.Ordinal));
-        var architectures = state.Nodes.Active.Select(Architectures.ValueOf).OfType<string>().Append(Processor.Architecture).ToHashSet();
+        var architectures = state
+            .Nodes.Active.Select(Architectures.ValueOf)
+            .OfType<string>()
+            .Append(Processor.Architecture)
+            .ToHashSet();
         var images = ImageTags.Deployed(state).GroupBy(item => ImageName.WithTag(item.Service.Image!.Name));
         foreach (var users in images.Take(ImageTags.MaxCount))
         {

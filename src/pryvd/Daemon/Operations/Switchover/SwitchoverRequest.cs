@@ -47,7 +47,8 @@ internal static class SwitchoverRequest
                     to?.Name,
                     request.AcceptLoss
                 )
-                .With(Job.Force, request.Force).With(NodeChoices.Begins, !request.AcceptLoss);
+                .With(Job.Force, request.Force)
+                .With(NodeChoices.Begins, !request.AcceptLoss);
     }
 
     /// <summary>The instance of a project stands for its database, if it has exactly one with replicas.</summary>

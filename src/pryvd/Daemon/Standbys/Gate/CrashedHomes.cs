@@ -22,7 +22,11 @@ internal sealed class CrashedHomes(ClusterSession session, AgentPaths paths)
     private readonly ConcurrentDictionary<InstanceId, Deadline> _behind = new();
 
     public IEnumerable<NodeWarning> Warnings =>
-        _behind.Where(item => !item.Value.IsExpired).Select(item => item.Key).Order().Select(instance => new NodeWarning(NodeWarningKind.UnflushedWritesLost, $"{instance}"));
+        _behind
+            .Where(item => !item.Value.IsExpired)
+            .Select(item => item.Key)
+            .Order()
+            .Select(instance => new NodeWarning(NodeWarningKind.UnflushedWritesLost, $"{instance}"));
 
     public CrashVerdict Judge(InstanceId instance)
     {
@@ -34,7 +38,12 @@ internal sealed class CrashedHomes(ClusterSession session, AgentPaths paths)
 
         lock (home)
         {
-            return home.Judge(state, assignment, session.Context.Trust.IsVerified, session.Clock.GetElapsedTime(startingTimestamp: 0));
+            return home.Judge(
+                state,
+                assignment,
+                session.Context.Trust.IsVerified,
+                session.Clock.GetElapsedTime(startingTimestamp: 0)
+            );
         }
     }
 

@@ -31,14 +31,19 @@ internal sealed class GateKeeper(ClusterSession session, AgentPaths paths, IDriv
     /// <summary>Whether the instance's calls may return before the standby has their changes.</summary>
     public bool HasGate(InstanceId instance) =>
         Find(instance) is { } assignment
-        && (IsWanted(assignment) || assignment.History.Sync.IsGated || _entries.GetValueOrDefault(instance)?.HasContainers == true);
+        && (
+            IsWanted(assignment) || assignment.History.Sync.IsGated || _entries.GetValueOrDefault(instance)?.HasContainers == true
+        );
 
     /// <summary>Makes every change wait until the new process is behind the gate, and starts it once the standby has the earlier ones.</summary>
     /// <exception cref="DriverException">The process was not started.</exception>
     public async Task<DriverInstance> StartAsync(StartRequest request, CancellationToken cancel)
     {
         var instance = request.Instance.Parent;
-        if (Find(instance) is not { } assignment || !(assignment.History.Sync.IsMirrored || Standbys.WantsMirror(assignment.Spec)))
+        if (
+            Find(instance) is not { } assignment
+            || !(assignment.History.Sync.IsMirrored || Standbys.WantsMirror(assignment.Spec))
+        )
         {
             return await driver.StartAsync(request, cancel);
         }
@@ -143,7 +148,8 @@ internal sealed class GateKeeper(ClusterSession session, AgentPaths paths, IDriv
         return Task.CompletedTask;
     }
 
-    private Basis BasisOf(Assignment assignment) => new(assignment.History.Sync.Stream, assignment.SpecVersion, IsWanted(assignment));
+    private Basis BasisOf(Assignment assignment) =>
+        new(assignment.History.Sync.Stream, assignment.SpecVersion, IsWanted(assignment));
 
     private async Task TryOrderAsync(InstanceId instance, Entry entry, CancellationToken cancel)
     {
@@ -174,7 +180,9 @@ internal sealed class GateKeeper(ClusterSession session, AgentPaths paths, IDriv
             // A start that counts as listed must be in the list, so the starts are read first.
             var (assignment, starts) = (Find(instance), new Dictionary<(InstanceId, long), Start>(entry.Starts));
             var basis = assignment is null ? null : BasisOf(assignment);
-            var runs = (await driver.ListAsync(cancel)).Where(run => run.Instance.Parent == instance && run is { End: null, HasProcessExited: false }).ToList();
+            var runs = (await driver.ListAsync(cancel))
+                .Where(run => run.Instance.Parent == instance && run is { End: null, HasProcessExited: false })
+                .ToList();
             var isWanted = basis is { IsWanted: true };
             var order = new GateOrder(
                 isWanted,
@@ -182,7 +190,11 @@ internal sealed class GateKeeper(ClusterSession session, AgentPaths paths, IDriv
                 [.. runs.Where(run => !run.IsStarting).Select(run => new GatedContainer(run.Pid, IsCovered(run), run.LeaseCell))]
             );
             var status = await sender.CallAsync(new SenderRequest(Gate: order), cancel);
-            foreach (var ended in starts.Where(start => start.Value.IsListed && !runs.Exists(run => (run.Instance, run.Run) == start.Key)))
+            foreach (
+                var ended in starts.Where(start =>
+                    start.Value.IsListed && !runs.Exists(run => (run.Instance, run.Run) == start.Key)
+                )
+            )
             {
                 entry.Starts.TryRemove(ended);
             }
@@ -197,7 +209,9 @@ internal sealed class GateKeeper(ClusterSession session, AgentPaths paths, IDriv
                 isWanted
                 && (
                     starts.GetValueOrDefault((run.Instance, run.Run))?.IsCovered
-                    ?? PartAssignments.For(assignment!).Any(part => (part.Instance, part.RunVersion) == (run.Instance, run.SpecVersion))
+                    ?? PartAssignments
+                        .For(assignment!)
+                        .Any(part => (part.Instance, part.RunVersion) == (run.Instance, run.SpecVersion))
                 );
         }
         finally
@@ -206,7 +220,8 @@ internal sealed class GateKeeper(ClusterSession session, AgentPaths paths, IDriv
         }
     }
 
-    private ControlConnection? Connect(InstanceId instance) => ControlConnection.TryOpen(MirrorMount.SocketIn(paths.MirrorSender(instance)));
+    private ControlConnection? Connect(InstanceId instance) =>
+        ControlConnection.TryOpen(MirrorMount.SocketIn(paths.MirrorSender(instance)));
 
     private async Task<SenderStatus?> TryCallAsync(InstanceId instance, SenderRequest request, CancellationToken cancel)
     {

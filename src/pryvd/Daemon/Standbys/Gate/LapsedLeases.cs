@@ -41,7 +41,11 @@ internal sealed class LapsedLeases(Func<ClusterState> state, NodeId node)
         }
         else if (run.Lapse is var (fromMs, untilMs))
         {
-            Note(instance, string.Create(CultureInfo.InvariantCulture, $"could send nothing for {(untilMs - fromMs) / 1e3:0.0} s"), untilMs);
+            Note(
+                instance,
+                string.Create(CultureInfo.InvariantCulture, $"could send nothing for {(untilMs - fromMs) / 1e3:0.0} s"),
+                untilMs
+            );
         }
     }
 
@@ -50,5 +54,7 @@ internal sealed class LapsedLeases(Func<ClusterState> state, NodeId node)
         _lapses.AddOrUpdate(instance, (effect, bootMs), (_, known) => bootMs - known.BootMs > 1_000 ? (effect, bootMs) : known);
 
     private bool IsMirroredHere(InstanceId instance) =>
-        state().Running.Assignments.Find(instance) is { } assignment && assignment.Node == node && Standbys.WantsMirror(assignment.Spec);
+        state().Running.Assignments.Find(instance) is { } assignment
+        && assignment.Node == node
+        && Standbys.WantsMirror(assignment.Spec);
 }

@@ -66,7 +66,7 @@ internal sealed class MirrorDamage(StandbyContext context, InstanceId instance)
             diverged.Path == DivergedPoint.AfterCrash
                 ? $"{HomeName} has crashed, and continued without the last writes that it had not flushed. {remedy}"
                 : $"{NameOf(diverged.Path)} differed between the live data and the standby, and no write through the mirror explains "
-                + $"that. Check the disks of {HomeName} and {OwnName}, and that no program writes below the mount. {remedy}"
+                    + $"that. Check the disks of {HomeName} and {OwnName}, and that no program writes below the mount. {remedy}"
         );
     }
 

@@ -296,7 +296,9 @@ internal sealed class MirrorSenders(
             }
 
             string[] history = FormerMirror.Of(home) is { } former ? [former.Work] : [];
-            string[] kind = CommandVersions.FindNodeBehind(State, FeatureVersions.Gates) is null ? [] : [MirrorProgram.WithoutDevice];
+            string[] kind = CommandVersions.FindNodeBehind(State, FeatureVersions.Gates) is null
+                ? []
+                : [MirrorProgram.WithoutDevice];
             string[] arguments =
             [
                 .. history,
@@ -336,7 +338,12 @@ internal sealed class MirrorSenders(
         }
     }
 
-    private async Task RelayAsync(InstanceId instance, ControlConnection sender, StandbyHandover handover, CancellationToken cancel)
+    private async Task RelayAsync(
+        InstanceId instance,
+        ControlConnection sender,
+        StandbyHandover handover,
+        CancellationToken cancel
+    )
     {
         var task = $"renewing the mirror of {instance}";
         var isOutdated = MirrorExecutable.IsOutdated(sender.Pid);

@@ -41,8 +41,10 @@ internal sealed class SyncMonitor(ClusterSession session)
         foreach (var figures in reply.Figures)
         {
             if (
-                InstanceId.TryParse(figures.Subject.Replace(Monitoring.MetricHistory.InstancePrefix, "", StringComparison.Ordinal), out var instance)
-                && _entries.GetValueOrDefault(instance) is { Sender.Waits: { } now } entry
+                InstanceId.TryParse(
+                    figures.Subject.Replace(Monitoring.MetricHistory.InstancePrefix, "", StringComparison.Ordinal),
+                    out var instance
+                ) && _entries.GetValueOrDefault(instance) is { Sender.Waits: { } now } entry
             )
             {
                 figures.CallWaitSeconds = MeanSince(entry.Samples.Earlier?.Calls, now.Calls);

@@ -40,7 +40,11 @@ internal sealed class SyncRelay(ClusterSession session, LeaderCalls leader, Inst
     public static SenderRequest RequestFor(Assignment assignment)
     {
         var sync = assignment.History.Sync;
-        var record = new SyncRecord(sync.Epoch, sync.Stream, sync.InSync) { IsIntact = sync.IntactStream != 0, IsGated = sync.IsGated };
+        var record = new SyncRecord(sync.Epoch, sync.Stream, sync.InSync)
+        {
+            IsIntact = sync.IntactStream != 0,
+            IsGated = sync.IsGated,
+        };
         return new SenderRequest(record, StandbyId.Format(assignment.History));
     }
 
@@ -132,7 +136,12 @@ internal sealed class SyncRelay(ClusterSession session, LeaderCalls leader, Inst
     }
 
     /// <returns>False if the sender has a request of its own, which then ends the handover.</returns>
-    private async Task<bool> TryAdvanceAsync(StandbyHandover handover, Assignment assignment, SenderStatus status, CancellationToken cancel)
+    private async Task<bool> TryAdvanceAsync(
+        StandbyHandover handover,
+        Assignment assignment,
+        SenderStatus status,
+        CancellationToken cancel
+    )
     {
         if (!handover.IsHolding && status.Request is not null)
         {

@@ -177,7 +177,8 @@ internal sealed class BackupWork(AgentContext context, BackupProcessRunner runne
             IsWritten = hooks.Before is null,
             IsStopped = hooks.Before is null && !runs.Any(run => run.Instance.Parent == assignment.Instance && run.End is null),
             MayLeaveToStandby =
-                BackupJob.MayLeaveToStandby(context.Session.Store.Read().State, job, assignment) && MountTable.Read().IsMirror(home),
+                BackupJob.MayLeaveToStandby(context.Session.Store.Read().State, job, assignment)
+                && MountTable.Read().IsMirror(home),
         };
         return new PreparedBackup(home, backupRequest) { Hooks = hooks with { AllowsLongPause = true } };
     }

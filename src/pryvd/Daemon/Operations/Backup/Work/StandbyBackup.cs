@@ -51,7 +51,8 @@ internal sealed class StandbyBackup(AgentContext context, BackupProcessRunner ru
         try
         {
             await standby.ReadAsync(
-                async unchanged => summary = await runner.RunAttachedAsync(new PreparedBackup(standby.Folder, request), unchanged),
+                async unchanged =>
+                    summary = await runner.RunAttachedAsync(new PreparedBackup(standby.Folder, request), unchanged),
                 cancel
             );
             return summary!;

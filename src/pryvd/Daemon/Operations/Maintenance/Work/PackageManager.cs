@@ -60,7 +60,11 @@ internal static class PackageManager
         return outcome.ExitCode switch
         {
             0 => new PackageFindings(
-                [.. lines.Where(line => line.StartsWith(UpdatePrefix, StringComparison.Ordinal)).Select(line => line[UpdatePrefix.Length..])],
+                [
+                    .. lines
+                        .Where(line => line.StartsWith(UpdatePrefix, StringComparison.Ordinal))
+                        .Select(line => line[UpdatePrefix.Length..]),
+                ],
                 lines.Contains("drain")
             ),
             IsUnmanaged => new PackageFindings([], NeedsDrain: false, outcome.LastLine),

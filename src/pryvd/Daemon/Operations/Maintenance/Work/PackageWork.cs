@@ -34,7 +34,8 @@ internal sealed class PackageWork(AgentContext context, LocalStore local, JobPro
 
     private WaitingUpdates Waiting
     {
-        get => field ??= local.Get(Key) is { } stored ? WaitingUpdates.Parse(Encoding.UTF8.GetString(stored)) : WaitingUpdates.None;
+        get =>
+            field ??= local.Get(Key) is { } stored ? WaitingUpdates.Parse(Encoding.UTF8.GetString(stored)) : WaitingUpdates.None;
         set
         {
             local.Put(Key, Encoding.UTF8.GetBytes(value.Format()));
@@ -100,7 +101,11 @@ internal sealed class PackageWork(AgentContext context, LocalStore local, JobPro
         using var held = await _lock.AcquireAsync();
         var command = PackageManager.CommandOf(request.Work.Command == RollJob.OnDrainedNode ? "install-drained" : "install");
         var reasonFile = Path.Combine(context.Self.Paths.LogsOf(JobWork.RunOf(request.Job.Id)), "failure");
-        var end = await processes.RunAsync(request, start => Task.FromResult(start with { Command = [.. command, reasonFile] }), cancel);
+        var end = await processes.RunAsync(
+            request,
+            start => Task.FromResult(start with { Command = [.. command, reasonFile] }),
+            cancel
+        );
         if (PackageManager.ReadInstallation(end.ExitCode) is { } code)
         {
             request.ResultCode = code;

@@ -65,7 +65,11 @@ internal sealed class RestorePointCopier(AgentContext context, InstanceId instan
             context.Backups.Request(instance, sinceMs);
             await UntilAsync(() => !context.Backups.IsRequested(instance));
         }
-        else if (BackupNodeOf(state, assignment) is null && Standbys.IsContinuous(assignment.Spec) && CopyPolicy.HistoryMs(state) > 0)
+        else if (
+            BackupNodeOf(state, assignment) is null
+            && Standbys.IsContinuous(assignment.Spec)
+            && CopyPolicy.HistoryMs(state) > 0
+        )
         {
             throw Errors.Conflict("the standby has no history");
         }
