@@ -161,7 +161,7 @@ def hung(arguments: str, *machines: Machine) -> Iterator[None]:
 def machine_dies(notes: Notes) -> None:
     notes.home.cut_power()
     notes.wait_for_writes()
-    until("the failover reports no loss", lambda: "No flushed write is lost" in json.dumps(notes.any.api("Jobs/ListJobs")))
+    until("the failover reports no loss", lambda: "No confirmed write is lost" in json.dumps(notes.any.api("Jobs/ListJobs")))
     notes.home.power_on()
 
 
@@ -175,7 +175,7 @@ def failover_is_reported(notes: Notes) -> None:
     oldest, route = until("there is a history", history_ms), f"notes/0 failed over from {notes.home.name} to {notes.standby.name}"
     notes.home.cut_power()
     [report] = until("the failover is reported", lambda: [item for item in status()["ended_alerts"] if item["code"] == "failed_over" and route in item["text"]][:1])
-    assert "It was down for" in report["text"] and "No flushed write is lost" in report["text"], report
+    assert "It was down for" in report["text"] and "No confirmed write is lost" in report["text"], report
     until("the protection is reported", lambda: f"in sync on {notes.third.name}" in notes.standby.pryvd("status"))
     assert any("notes/0, which failed over" in alert["text"] for alert in status()["alerts"]), status()["alerts"]
     until("the history from before the failover counts", lambda: history_ms() == oldest)

@@ -26,6 +26,7 @@ from lab import Machine, attempt, create_cluster, enter, run, say, until
 SEED = int(os.environ.get("SEED") or 1)
 # The longest time between the cut of the link and that of the power, in seconds.
 MAX_GAP = 0.3
+LEASE_SECONDS, FLUSH_SECONDS = 4, 2
 chance = random.Random(SEED)
 
 
@@ -73,6 +74,9 @@ class Ledger:
         while silent := [kind for kind in kinds if self.clients.counts()[kind] <= before[kind]]:
             assert time.monotonic() < deadline, f"these clients get no confirmation: {silent}"
             time.sleep(0.05)
+
+    def await_alert(self, code: str) -> None:
+        until(f"the alert {code} is raised", lambda: code in json.dumps(self.third.api("Cluster/GetStatus")), seconds=120)
 
     @contextlib.contextmanager
     def in_use(self) -> Iterator[None]:
@@ -198,6 +202,18 @@ def container_has_the_nodes_network(ledger: Ledger) -> None:
     power(ledger)
 
 
+def standby_is_lost_too(ledger: Ledger) -> None:
+    """Nobody asks for a flush, so only the mirror's own saves the writes."""
+    ledger.ended.set()
+    time.sleep(2 * FLUSH_SECONDS)
+    with stopped(ledger.third.find("^[^ ]*pryvd run ")):
+        ledger.standby.cut_power()
+        ledger.home.cut_power()
+        ledger.home.power_on()
+    ledger.await_alert("unflushed_writes_lost")
+    ledger.standby.power_on()
+
+
 def silences(ledger: Ledger) -> None:
     """A container may start again only on another machine."""
 
@@ -217,10 +233,12 @@ def silences(ledger: Ledger) -> None:
     ledger.settle()
     say(f"  {what} was silent for {seconds:.1f} s, and the project {'stayed' if ledger.home is home else 'failed over'}")
     assert ledger.home is not home or processes() == before, "the project has restarted without a failover"
+    if ledger.home is home and what == "the network" and seconds > LEASE_SECONDS:
+        ledger.await_alert("lease_lapsed")
 
 
 FAULTS = [power, home_returns_first, standby_reboots_first, firewall_is_reloaded, engine_restarts, sender_is_killed, daemon_is_killed, container_has_the_nodes_network]
-STEPS = {step.__name__: step for step in [*FAULTS, silences]}
+STEPS = {step.__name__: step for step in [*FAULTS, standby_is_lost_too, silences]}
 
 
 def main() -> None:

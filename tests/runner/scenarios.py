@@ -44,7 +44,7 @@ SCENARIOS = [
     Scenario("protection-Speed", PROTECTION, checks_time_limits=True),
     Scenario("mirror-cluster", MIRROR, f"{MIRROR} standby_dies roles_are_swapped sender_crashes backup all_machines_reboot"),
     Scenario("mirror-balance", "tests/mirror/balance.py", "PROJECTS=6 SPREAD_AFTER=10s tests/mirror/balance.py"),
-    Scenario("confirmations", "ROUNDS=300 tests/mirror/confirmations.py", "tests/mirror/confirmations.py power home_returns_first"),
+    Scenario("confirmations", "ROUNDS=300 tests/mirror/confirmations.py", "tests/mirror/confirmations.py power home_returns_first standby_is_lost_too"),
     Scenario("confirmations-docker", f"{ON_DOCKER} ROUNDS=24 tests/mirror/confirmations.py"),
     Scenario("silences", "ROUNDS=50 tests/mirror/confirmations.py silences", "ROUNDS=4 tests/mirror/confirmations.py silences"),
     Scenario("mirror-contract", "tests/mirror/contract.py", "tests/mirror/contract.py keeps_points_that_can_be_opened_and_restored takes_over"),

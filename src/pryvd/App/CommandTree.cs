@@ -39,10 +39,13 @@ internal static class CommandTree
         ("up", ComponentApply.Up),
         ("compose", Compose),
         ("ps", PsVerb.Create),
+        .. ProjectVerbs.All,
+        ("take-over", TakeOver),
         ("status", StatusVerb.Create),
         ("top", TopVerb.Create),
         ("ui", UiVerb.Create),
         ("node", Nodes),
+        ("maintenance", Maintenance),
         ("job", Jobs),
         ("var", Vars),
         ("component", Components),
@@ -176,6 +179,24 @@ internal static class CommandTree
         };
         return new ComposeNoun(globals, (line, stop) => CommandLine.Run(line, terminal, globals.EntryPoints, stop)).Create();
     }
+
+    private static Verb TakeOver(GlobalOptions globals) =>
+        globals.HasDaemon
+            ? ProjectVerbs.Describe(
+                ComponentTakeOver.Create(globals),
+                "Move a running compose project of this machine into the cluster, with its data",
+                "pryvd take-over compose.yaml"
+            )
+            : Verb.LinuxOnly("take-over");
+
+    private static Verb Maintenance(GlobalOptions globals) =>
+        Noun(
+            "maintenance",
+            "The weekly window for security updates, newer images and balance",
+            MaintenanceSet.Create(globals),
+            MaintenanceShow.Create(globals),
+            MaintenanceOff.Create(globals)
+        );
 
     private static Verb Access(GlobalOptions globals) =>
         Noun(

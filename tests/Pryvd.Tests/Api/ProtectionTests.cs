@@ -33,7 +33,7 @@ public sealed class ProtectionTests
         Require("no restart until you act, because the standby is not in sync", "standby 40 s; the standby is not in sync");
 
         _blog = _blog with { History = _blog.History with { Sync = new(2, 1, InSync: true) } };
-        Require("after 5 s, and no flushed write is lost", "standby in sync");
+        Require("after 5 s, and no confirmed write is lost", "standby in sync");
 
         _cluster.Apply(Make.State(NameOf(_blog.Standby!.Value), "ready", "unreachable"));
         Require("all data is lost", "NO COPY; no failover, because no voter is spare; the standby's node does not answer");
@@ -62,10 +62,10 @@ public sealed class ProtectionTests
     }
 
     [Theory]
-    [InlineData(false, false, 10, "no flushed write is lost")]
+    [InlineData(false, false, 10, "no confirmed write is lost")]
     [InlineData(true, false, 10, "has no /dev/fuse, and the writes since the last sync are lost")]
     [InlineData(false, true, 10, "is too full for a standby, and the writes since the last sync are lost")]
-    [InlineData(false, false, 12, "no flushed write is lost. Each flush of new waits for a round trip of 12 ms")]
+    [InlineData(false, false, 12, "no confirmed write is lost. After a write, each reply of new waits for a round trip of 12 ms")]
     [InlineData(false, false, 12, "not certain, because the round trip between the nodes is 12 ms", 30_000)]
     public void A_plan_promises_no_mirror_that_the_nodes_cannot_keep(
         bool lacksFuse,

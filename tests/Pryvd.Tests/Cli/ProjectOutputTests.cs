@@ -193,8 +193,8 @@ public sealed class ProjectOutputTests
     }
 
     [Theory]
-    [InlineData("standby: continuous", "after 5 s, and no flushed write is lost")]
-    [InlineData("standby: continuous\nstandby_after: 30s", "after 30 s, and no flushed write is lost")]
+    [InlineData("standby: continuous", "after 5 s, and no confirmed write is lost")]
+    [InlineData("standby: continuous\nstandby_after: 30s", "after 30 s, and no confirmed write is lost")]
     [InlineData("home: standby\nstandby: 10s", "after 120 s, and the writes of about the last 10 s are lost")]
     public void The_cost_of_a_lost_machine_follows_the_kind_of_standby(string keys, string expected)
     {

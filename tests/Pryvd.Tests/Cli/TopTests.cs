@@ -36,7 +36,7 @@ public sealed class TopTests
             n2     dead    a            0/1
 
             COMPONENTS
-            NAME   STATE      HEALTHY   VERSION   CORES   MEMORY   DATA     DISK TRAFFIC
+            NAME   STATE      HEALTHY   VERSION   CORES   MEMORY   DATA     DISK TRAFFIC   STANDBY WAIT
             core   degraded   1/2       3         0.25    123 MB   7.0 GB   45 MB/s
 
             """.ReplaceLineEndings("\n"),

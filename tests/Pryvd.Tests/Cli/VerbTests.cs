@@ -51,7 +51,7 @@ public sealed class VerbTests
         """{ "requestId": "id-1", "scope": "node/n1", "key": "a", "version": "2", "ifVersion": "0" }"""
     )]
     [InlineData("var resolve --node n1 --component core", """{ "node": "n1", "component": "core", "mode": { } }""")]
-    [InlineData("var export --scope cluster", """{ "scope": "cluster", "mode": { } }""")]
+    [InlineData("var export --scope cluster", """{ "scope": "cluster", "mode": { }, "pageSize": 10000 }""")]
     [InlineData(
         "event list --since 1:2:0 --subject node/n1 --limit 5",
         """{ "since": "1:2:0", "subject": "node/n1", "limit": 5, "mode": { }, "describe": true }"""

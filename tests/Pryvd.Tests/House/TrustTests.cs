@@ -30,6 +30,8 @@ public sealed partial class TrustTests
             "25",
             "28",
             "29",
+            "35",
+            "36",
             .. Numbered("M", 14),
             .. Numbered("O", 7),
             .. Numbered("R", 14),

@@ -72,9 +72,7 @@ public sealed class DefaultStandbyTests
         Assert.Equal(isMirrored, Standbys.IsContinuous(_cluster.Read(With(""))));
         Assert.Equal(isMirrored, Standbys.IsContinuous(_cluster.Read(With("container: { privileged: true }"))));
         Assert.Equal(0, _cluster.Read(With("") + "standby: none").StandbyMs);
-
-        var silent = new ShopCluster().Read(With(""));
-        Assert.Equal(!isMirrored, Standbys.IsContinuous(DefaultStandbys.Apply(_cluster.State, view: null, silent, !isMirrored)));
+        Assert.Equal(!isMirrored, Standbys.IsContinuous(_cluster.Read(With(""), defaultStandby: !isMirrored)));
     }
 
     private static string With(string settings) =>

@@ -65,7 +65,7 @@ internal sealed class ShopCluster
     /// <summary>Null leaves out the standby that a new project gets by default.</summary>
     public ClusterView? ViewForDefaults { get; set; }
 
-    public ComponentSpec Read(string yaml, string space = "")
+    public ComponentSpec Read(string yaml, string space = "", bool? defaultStandby = null)
     {
         var file = new Pryv.V1.ComponentFile
         {
@@ -73,6 +73,11 @@ internal sealed class ShopCluster
             Yaml = yaml,
             FromCompose = true,
         };
+        if (defaultStandby is { } choice)
+        {
+            file.DefaultStandby = choice;
+        }
+
         foreach (var image in SpecFiles.Contents(yaml).Select(content => content.Name))
         {
             var hash = ReplacedSecrets.HashOf(image);
@@ -86,7 +91,7 @@ internal sealed class ShopCluster
             };
         }
 
-        return SpecCompiler.Compile(State, [file], previous: null, space, ViewForDefaults)[0];
+        return SpecCompiler.Compile(State, [file], previous: null, space, spec => ViewForDefaults is { } view && Pryvd.Planning.DefaultStandbys.Suits(State, view, spec))[0];
     }
 
     /// <param name="voters">How many of the nodes vote.</param>

@@ -65,6 +65,7 @@ public sealed class ProjectOperationTests
         SwitchoverJob.Kind,
         DrillJob.Kind,
         RebalanceJob.Kind,
+        MaintenanceJob.Kind,
         UserMoveJob.Kind,
         UserRestoreJob.Kind,
         UserRestoreJob.Verification,

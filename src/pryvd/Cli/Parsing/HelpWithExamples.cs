@@ -39,9 +39,16 @@ internal sealed class HelpWithExamples(HelpAction standard) : SynchronousCommand
         standard.Invoke(parseResult);
         streams.Output = output;
         var lines = help.ToString().Split(output.NewLine);
-        if (parseResult.CommandResult.Command is Verb { Usage: { } usage })
+        var (command, index) = (parseResult.CommandResult.Command, Array.IndexOf(lines, "Usage:") + 1);
+        if (command is Verb { Usage: { } usage })
         {
-            lines[Array.IndexOf(lines, "Usage:") + 1] = "  " + usage;
+            lines[index] = "  " + usage;
+        }
+
+        // The parser uses the help name of an argument only in the list below the usage.
+        foreach (var argument in command.Arguments.Where(argument => argument.HelpName is not null))
+        {
+            lines[index] = lines[index].Replace($"<{argument.Name}>", $"<{argument.HelpName}>", StringComparison.Ordinal);
         }
 
         return string.Join(output.NewLine, lines);

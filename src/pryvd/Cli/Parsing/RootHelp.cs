@@ -14,7 +14,7 @@ internal static class RootHelp
         ("Projects", ["history", "rollback", "restore", "failover", "move", "explain", "clone", "take-over", "delete"]),
         ("Look", ["status", "alert", "top", "ui", "node", "event", "audit", "job"]),
         ("Workloads", ["component", "namespace", "route", "https", "dns", "network", "traffic", "user"]),
-        ("Set", ["var", "notify"]),
+        ("Set", ["var", "notify", "maintenance"]),
         ("Back up and repair", ["data", "backup", "snapshot", "raft"]),
         ("Daemon and CLI", ["context", "run", "guard", "check-config", "completion", "version"]),
     ];

@@ -47,7 +47,6 @@ internal static class Synonyms
         ("cordon", "node cordon", null),
         ("uncordon", "node restore", null),
         ("drain", "node drain", null),
-        ("maintenance", "node maintenance", null),
         ("roll", "node roll", null),
         ("tag|label", "node tag", null),
         ("commission", "node commission", null),

@@ -23,7 +23,7 @@ internal static class JobShow
             var table = new TextTable("JOB", $"{job.Id}")
                 .Row("kind", job.Kind)
                 .Row("of", string.Join(", ", job.Subjects))
-                .Row("state", JobFormatter.Status(job))
+                .Row("state", job is { State: "running", Message: "" } ? job.Step : JobFormatter.Status(job))
                 .Row("steps", string.Join(", ", job.Steps))
                 .Row("works on", job.Node.Length == 0 ? "-" : job.Node)
                 .Row("started", $"{call.Output.Time(job.StartedMs)} by {Lines.ActorName(job.Actor)}")

@@ -103,7 +103,7 @@ public sealed class MachineLoss(ClusterState state, IReadOnlyList<NodeId> voters
             && Fitness?.FindLongRoundTripMs(CandidatesFor(spec)) is { } ms
         )
         {
-            yield return $"Each {(Gates.FindObstacle(spec) is null ? "reply after a write" : "flush")} of {spec.Name} waits for a round trip of {ms:0} ms to its standby. "
+            yield return $"{(Gates.FindObstacle(spec) is null ? "After a write, each reply" : "Each flush")} of {spec.Name} waits for a round trip of {ms:0} ms to its standby. "
                 + "With 'standby_max_loss', it does not wait, and a failover can lose writes.";
         }
 

@@ -31,8 +31,8 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop, NodeHost host
         leader.Register<PlanInstanceMovesRequest, PlanInstanceMovesReply>("/pryv.v1.Components/PlanInstanceMoves", (_, _, _) =>
             Task.FromResult(InstanceMoves(leaderLoop.InputNow))
         );
-        leader.Register<PlanRebalanceRequest, PlanRebalanceReply>(RebalanceRequests.PlanMethod, (request, _, _) =>
-            Task.FromResult(RebalanceRequests.Plan(leaderLoop.InputNow, request))
+        leader.Register<PlanRebalanceRequest, PlanRebalanceReply>(RebalancePlans.Method, (request, _, _) =>
+            Task.FromResult(RebalancePlans.Create(leaderLoop.InputNow, request))
         );
         leader.Register<ExplainInstanceRequest, ExplainInstanceReply>("/pryv.v1.Components/ExplainInstance", (request, _, _) =>
             Task.FromResult(Explain(request, leaderLoop.InputNow))
@@ -137,7 +137,7 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop, NodeHost host
     private PlanComponentsReply Plan(PlanComponentsRequest request, PlanInput input, Model.Grant? grant)
     {
         var space = RequestNames.Namespace(request.Namespace);
-        var specs = SpecCompiler.Compile(input.State, request.Files, request.Former, space, input.View);
+        var specs = SpecCompiler.Compile(input.State, request.Files, request.Former, space, spec => DefaultStandbys.Suits(input.State, input.View, spec));
         DeployLimits.Require(grant, input.State, specs);
         var raised = CommandVersions.AsRaised(input.State);
         if (

@@ -2,6 +2,7 @@ using Pryv.V1;
 using Pryvd.Model;
 using Pryvd.Model.Jobs;
 using Pryvd.Operations;
+using Pryvd.Planning;
 
 namespace Pryvd.Api;
 

@@ -121,7 +121,7 @@ internal static class ServiceReader
                     name.At,
                     "depends_on",
                     $"'restart: true' has no effect: the service keeps running when '{name.Value}' is updated or "
-                        + "restarted. Use 'pryvd component restart' if it does not reconnect"
+                        + "restarted. Use 'pryvd restart' if it does not reconnect"
                 );
             }
         }

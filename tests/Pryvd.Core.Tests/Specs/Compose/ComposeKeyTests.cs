@@ -50,13 +50,15 @@ public sealed class ComposeKeyTests
         "services.*.develop",
     ];
 
-    /// <summary>Keys whose values here name nothing that exists, or skip a service, and get a note for that reason.</summary>
+    /// <summary>Keys whose values here name nothing that exists, skip a service or are out of range, and get a note for that reason.</summary>
     private static readonly string[] NeedingMore =
     [
         "include",
         "services.*.extends",
         "services.*.profiles",
         "services.*.configs.source",
+        "services.*.cpu_period",
+        "services.*.volumes_from",
     ];
 
     /// <summary>Keys that count only together with another setting of the same map.</summary>

@@ -15,20 +15,20 @@ namespace Pryvd.Operations;
 internal static class SpecCompiler
 {
     /// <summary>Returns the specs from the files, or the spec of a previous version if one is requested.</summary>
-    /// <param name="view">What the nodes have reported, which only the leader knows. Without it, no new project gets a standby.</param>
+    /// <param name="suitsStandby">Whether a new project gets a standby by default, which only the leader knows. Null means no.</param>
     /// <exception cref="Grpc.Core.RpcException">The files are invalid, or that version is no longer retained.</exception>
     public static IReadOnlyList<ComponentSpec> Compile(
         ClusterState state,
         IEnumerable<ComponentFile> files,
         FormerVersion? previous,
         string space = "",
-        Health.ClusterView? view = null
+        Func<ComponentSpec, bool>? suitsStandby = null
     )
     {
         space = RequestNames.Namespace(space);
         if (previous is null)
         {
-            return CompileFiles(state, [.. files], space, view);
+            return CompileFiles(state, [.. files], space, suitsStandby);
         }
 
         var name = RequestNames.Component(space, previous.Component);
@@ -48,7 +48,7 @@ internal static class SpecCompiler
         ClusterState state,
         List<ComponentFile> files,
         string space,
-        Health.ClusterView? view
+        Func<ComponentSpec, bool>? suitsStandby
     )
     {
         var programs = state
@@ -94,7 +94,7 @@ internal static class SpecCompiler
                 .Select(spec => projects.Contains(spec.Name) ? WithKept(state, WithComposeDefaults(state, spec), compose) : spec)
                 .Select(new ImageRules(state, files).Apply)
                 .Select(spec => databases.Complete(spec, projects.Contains(spec.Name)))
-                .Select(spec => projects.Contains(spec.Name) ? DefaultStandbys.Apply(state, view, spec, choice) : spec),
+                .Select(spec => projects.Contains(spec.Name) ? WithDefaultStandby(state, spec, choice, suitsStandby) : spec),
         ];
 
         (IReadOnlyList<ComponentSpec> Specs, IReadOnlyList<SpecFault> Faults) Read(IEnumerable<ComponentFile> some) =>
@@ -160,4 +160,19 @@ internal static class SpecCompiler
             Templates = file.Templates,
             InheritsImageChecks = file.FromCompose,
         };
+
+    /// <summary>Completes a compose project whose file names no standby. A deployed project keeps what it has.</summary>
+    /// <param name="choice">What the client has chosen instead, or null.</param>
+    private static ComponentSpec WithDefaultStandby(ClusterState state, ComponentSpec spec, bool? choice, Func<ComponentSpec, bool>? suits)
+    {
+        // The import writes 'home: move' unless the file has something else.
+        if (spec is not { StandbyMs: null, Home: HomePolicy.Move } || !Standbys.AreSupported(spec))
+        {
+            return spec;
+        }
+
+        var deployed = state.Running.Components.GetValueOrDefault(spec.Name) is { Deleting: false } found ? found.Spec : null;
+        var isMirrored = choice ?? (deployed is null ? suits?.Invoke(spec) == true : Standbys.IsContinuous(deployed));
+        return isMirrored ? spec with { StandbyMs = Standbys.Continuous, Home = HomePolicy.Standby } : spec;
+    }
 }

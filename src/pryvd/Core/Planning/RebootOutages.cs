@@ -1,8 +1,8 @@
 using Pryvd.Model;
 using Pryvd.Model.Components;
-using Pryvd.Planning;
+using Pryvd.Operations;
 
-namespace Pryvd.Operations;
+namespace Pryvd.Planning;
 
 /// <summary>Finds the projects that are down while a machine reboots, although it was drained first.</summary>
 internal static class RebootOutages

@@ -3,36 +3,19 @@ using Pryvd.Health;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Namespaces;
-using Pryvd.Planning;
 
-namespace Pryvd.Operations;
+namespace Pryvd.Planning;
 
-/// <summary>Chooses the standby of a compose project whose file names none. A deployed project keeps what it has.</summary>
+/// <summary>Decides whether a new compose project gets a continuous standby, if its file names none.</summary>
 internal static class DefaultStandbys
 {
     private const int MinVoters = 3;
-
-    /// <param name="view">Null gives no new project a standby.</param>
-    /// <param name="choice">What the client has chosen instead, or null.</param>
-    public static ComponentSpec Apply(ClusterState state, ClusterView? view, ComponentSpec spec, bool? choice)
-    {
-        // The import writes 'home: move' unless the file has something else.
-        if (spec is not { StandbyMs: null, Home: HomePolicy.Move } || !Standbys.AreSupported(spec))
-        {
-            return spec;
-        }
-
-        var deployed = state.Running.Components.GetValueOrDefault(spec.Name) is { Deleting: false } found ? found.Spec : null;
-        var isMirrored = choice
-            ?? (deployed is null ? view is not null && Suits(state, view, spec) : Standbys.IsContinuous(deployed));
-        return isMirrored ? spec with { StandbyMs = Standbys.Continuous, Home = HomePolicy.Standby } : spec;
-    }
 
     public static string Describe(ComponentSpec spec) =>
         $"{NamespaceName.Local(spec.Name)} gets a continuous standby. Its writes are slower, and it stops while the cluster has no majority. "
         + "'x-pryvd: { standby: none }' keeps its data on one machine.";
 
-    private static bool Suits(ClusterState state, ClusterView view, ComponentSpec spec)
+    public static bool Suits(ClusterState state, ClusterView view, ComponentSpec spec)
     {
         var isPreview = state.Settings.Namespaces.GetValueOrDefault(NamespaceName.OfComponent(spec.Name)) is { ExpiresMs: > 0 };
         var candidates = new MachineLoss(state, voters: []).CandidatesFor(spec);
