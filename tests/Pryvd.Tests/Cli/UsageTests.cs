@@ -217,6 +217,7 @@ public sealed class UsageTests
             "job show",
             "job watch",
             "logs",
+            "maintenance show",
             "namespace list",
             "namespace show",
             "network status",

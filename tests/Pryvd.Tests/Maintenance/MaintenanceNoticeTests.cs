@@ -115,7 +115,7 @@ public sealed class MaintenanceNoticeTests
         _world.PutComponent(TestSpec.Create("pinned", 1) with { Constraints = [new TagConstraint("node", ["n2"], Not: false)] });
         _world.Settle();
 
-        Assert.Equal(["db", "pinned"], RebootOutages.Find(_world.State));
+        Assert.Equal(["db", "pinned"], Pryvd.Planning.RebootOutages.Find(_world.State));
     }
 
     private static long TimeOf(string text) => DateTimeOffset.Parse(text, CultureInfo.InvariantCulture).ToUnixTimeMilliseconds();

@@ -1,6 +1,5 @@
 using Pryvd.Health;
 using Pryvd.Model.Components;
-using Pryvd.Operations;
 using Pryvd.Tests.Postgres;
 
 namespace Pryvd.Tests.Mirror;

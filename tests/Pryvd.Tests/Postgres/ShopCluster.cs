@@ -91,7 +91,9 @@ internal sealed class ShopCluster
             };
         }
 
-        return SpecCompiler.Compile(State, [file], previous: null, space, spec => ViewForDefaults is { } view && Pryvd.Planning.DefaultStandbys.Suits(State, view, spec))[0];
+        return SpecCompiler.Compile(State, [file], previous: null, space, spec =>
+            ViewForDefaults is { } view && Pryvd.Planning.DefaultStandbys.Suits(State, view, spec)
+        )[0];
     }
 
     /// <param name="voters">How many of the nodes vote.</param>

@@ -98,7 +98,12 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
             when (plan.AddsDefaultStandby && files.Files.Count == 1 && failure.ExitCode == ExitCode.Failed)
         {
             var fallback = new PlainFolderFallback(call, reply.Components[0].Name, ApplyAgainAsync);
-            found = await fallback.TryAsync(() => WaitAsync(wait = CreateWait(), reply)) ?? throw failure;
+            if (await fallback.TryAsync(() => WaitAsync(wait = CreateWait(), reply)) is not { } onPlainFolder)
+            {
+                throw;
+            }
+
+            found = onPlainFolder;
         }
 
         var isRunning = found.Any(component => !component.Stopped);

@@ -137,7 +137,9 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop, NodeHost host
     private PlanComponentsReply Plan(PlanComponentsRequest request, PlanInput input, Model.Grant? grant)
     {
         var space = RequestNames.Namespace(request.Namespace);
-        var specs = SpecCompiler.Compile(input.State, request.Files, request.Former, space, spec => DefaultStandbys.Suits(input.State, input.View, spec));
+        var specs = SpecCompiler.Compile(input.State, request.Files, request.Former, space, spec =>
+            DefaultStandbys.Suits(input.State, input.View, spec)
+        );
         DeployLimits.Require(grant, input.State, specs);
         var raised = CommandVersions.AsRaised(input.State);
         if (

@@ -386,7 +386,9 @@ internal sealed class ComponentService(
     {
         var view = host.ReadView() ?? Health.ClusterView.Create(TimeSpan.Zero);
         var state = host.RequireStore().Read().State;
-        var specs = SpecCompiler.Compile(state, request.Files, request.Former, request.Namespace, spec => Planning.DefaultStandbys.Suits(state, view, spec));
+        var specs = SpecCompiler.Compile(state, request.Files, request.Former, request.Namespace, spec =>
+            Planning.DefaultStandbys.Suits(state, view, spec)
+        );
         DeployLimits.Require(actor.Grant, state, specs);
         var cause = request.Former is { } previous
             ? $"{RestorePoints.RollbackCause} to version {previous.Version}"

@@ -163,7 +163,12 @@ internal static class SpecCompiler
 
     /// <summary>Completes a compose project whose file names no standby. A deployed project keeps what it has.</summary>
     /// <param name="choice">What the client has chosen instead, or null.</param>
-    private static ComponentSpec WithDefaultStandby(ClusterState state, ComponentSpec spec, bool? choice, Func<ComponentSpec, bool>? suits)
+    private static ComponentSpec WithDefaultStandby(
+        ClusterState state,
+        ComponentSpec spec,
+        bool? choice,
+        Func<ComponentSpec, bool>? suits
+    )
     {
         // The import writes 'home: move' unless the file has something else.
         if (spec is not { StandbyMs: null, Home: HomePolicy.Move } || !Standbys.AreSupported(spec))
