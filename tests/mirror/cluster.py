@@ -665,6 +665,22 @@ def without_fuse(notes: Notes) -> None:
     notes.pryvd("component", "start", "notes")
 
 
+def standby_is_the_default(notes: Notes) -> None:
+    """One project refuses a FUSE file system, and another one refuses it only at its first start."""
+    for name, (check, is_mirrored) in {"plain": ("true", True), "picky": ("! grep -q fuse /proc/mounts", False), "once": ("test -e /data/ready || ! grep -q fuse /proc/mounts", True)}.items():
+        command = ["sh", "-c", f"{check} && touch /data/ready && exec sleep 99999".replace("fuse", "'/data fuse'")]
+        service = {"image": "localhost/notes:1", "command": command, "restart": "always", "stop_signal": "SIGKILL", "volumes": ["data:/data"]}
+        Path("other.yaml").write_text(json.dumps({"name": name, "services": {"app": service}, "volumes": {"data": {}}}))
+        up = ["env", f"PRYVD_CONTAINER_ENGINE={notes.any.folder}/engine.sock", *notes.any.command("up", "other.yaml", "--yes")]
+        assert f"{name} gets a continuous standby" in run(*up)
+        run(*up)
+        if is_mirrored:
+            until("it is behind the gate", lambda: notes.any.api("Components/GetComponent", name=name)["component"]["instances"][0].get("standby", {}).get("gated"))
+        else:
+            until("an alert names the missing copy", lambda: name in json.dumps(notes.alerts("no_second_copy")))
+        notes.pryvd("delete", name, "--purge", "--yes")
+
+
 def half_dead_step(fault: half_dead.Fault) -> Callable[[Notes], None]:
     def step(notes: Notes) -> None:
         def await_failover() -> None:
@@ -808,7 +824,7 @@ FAULTS += [random_reboots, standby_disk_is_reset_while_both_are_off, standby_dis
            standby_that_has_missed_nothing_takes_over, distant_standby, mirror_is_unmounted]
 FAULTS += [failover_is_reported, machine_reboots, all_machines_reboot, standby_returns_with_old_disk, home_returns_with_old_disk, failover_in_namespace]
 OPERATIONS = [roles_are_swapped, machines_are_awaited, line_is_added_during_a_sync, replace_daemons, history, history_after_failover, history_after_move, backup, backup_job, backup_during_failover, scrub, rollback_with_data]
-OPERATIONS += [new_image_without_standby]
+OPERATIONS += [new_image_without_standby, standby_is_the_default]
 HALF_DEAD = [*map(half_dead_step, half_dead.FAULTS), standby_disk_hangs, forced_failover, busy_machine, network_outage, cut_off_proxy, outdated_proxy]
 STEPS = {step.__name__: step for step in [upgrade, upgrade_mirror, *FAULTS, port_is_closed, standby_is_full, *OPERATIONS, without_fuse, *HALF_DEAD]}
 

@@ -203,12 +203,13 @@ def container_has_the_nodes_network(ledger: Ledger) -> None:
 
 
 def standby_is_lost_too(ledger: Ledger) -> None:
-    """Nobody asks for a flush, so only the mirror's own saves the writes."""
+    """Nobody asks for a flush, so only the mirror's own saves the writes. The project's calls continue to the end, and may be lost."""
     ledger.ended.set()
     time.sleep(2 * FLUSH_SECONDS)
     with stopped(ledger.third.find("^[^ ]*pryvd run ")):
         ledger.standby.cut_power()
         ledger.home.cut_power()
+        ledger.clients.told["call"].clear()
         ledger.home.power_on()
     ledger.await_alert("unflushed_writes_lost")
     ledger.standby.power_on()

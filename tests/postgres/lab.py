@@ -218,7 +218,7 @@ class Machine:
         return json.loads(attempt("curl", *options, f"http://localhost/v1/{method}").stdout or "{}")
 
     def import_image(self, name: str, archive: str, *changes: str) -> None:
-        options = [f"--change={change}" for change in (*changes, "ENV PATH=/usr/local/bin:/usr/bin:/bin")]
+        options = [f"--change={change}" for change in (*changes, "ENV PATH=/usr/local/bin:/usr/sbin:/usr/bin:/bin")]
         run(*self.inside, *self.engine, "import", *options, Path(archive).resolve(), name)
 
     def import_postgres(self, programs: str) -> tuple[str, str]:

@@ -7,6 +7,7 @@ from .suites import SUITES
 POSTGRES = "tests/postgres/run.py"
 MIRROR = "tests/mirror/cluster.py"
 PROTECTION = "tests/protection/run.py"
+SITES = "tests/machines/prepare.sh out/machines apps; tests/mirror/sites.py"
 ON_DOCKER = 'PATH="$PWD/out/docker:$PATH" ENGINE=docker'
 UPGRADED_PROJECT = f'export RELEASED="$PWD/out/machines/released/pryvd" ARGS=upgraded\n{SUITES["compose"].script()}'
 RELEASED_HISTORY = """tests/releases.sh out/releases 0.8
@@ -42,10 +43,11 @@ SCENARIOS = [
     suite("crowd", "PROJECTS=40"),
     Scenario("protection", PROTECTION, f"{PROTECTION} daemon_hangs machine_is_lost"),
     Scenario("protection-Speed", PROTECTION, checks_time_limits=True),
-    Scenario("mirror-cluster", MIRROR, f"{MIRROR} standby_dies roles_are_swapped sender_crashes backup all_machines_reboot"),
+    Scenario("mirror-cluster", MIRROR, f"{MIRROR} standby_dies roles_are_swapped sender_crashes backup all_machines_reboot standby_is_the_default"),
     Scenario("mirror-balance", "tests/mirror/balance.py", "PROJECTS=6 SPREAD_AFTER=10s tests/mirror/balance.py"),
     Scenario("confirmations", "ROUNDS=300 tests/mirror/confirmations.py", "tests/mirror/confirmations.py power home_returns_first standby_is_lost_too"),
     Scenario("confirmations-docker", f"{ON_DOCKER} ROUNDS=24 tests/mirror/confirmations.py"),
+    Scenario("sites", f"{SITES} 25; {SITES} 80 3600", f"{SITES} 25", checks_time_limits=True, needs_micromamba=True),
     Scenario("silences", "ROUNDS=50 tests/mirror/confirmations.py silences", "ROUNDS=4 tests/mirror/confirmations.py silences"),
     Scenario("mirror-contract", "tests/mirror/contract.py", "tests/mirror/contract.py keeps_points_that_can_be_opened_and_restored takes_over"),
     Scenario("mirror-restores", "tests/mirror/restores.py", "tests/mirror/restores.py undoes_a_restore_that_does_not_start fails_over_to_the_old_data"),

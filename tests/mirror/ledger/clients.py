@@ -4,6 +4,7 @@ import contextlib
 import http.client
 import itertools
 import json
+import select
 import socket
 import ssl
 import subprocess
@@ -14,7 +15,7 @@ from collections.abc import Callable, Iterator
 from lab import Machine, attempt
 
 HTTP_PORT, UDP_PORT, COLLECTOR_PORT, REDIS_PORT, PROXY_PORT = 8000, 8001, 8002, 6379, 443
-TIMEOUT, PAUSE = 3, 0.02
+TIMEOUT, SESSION_TIMEOUT, PAUSE = 3, 10, 0.02
 Client = Callable[[Machine, Iterator[str]], Iterator[str]]
 
 
@@ -68,7 +69,7 @@ def talking_to(*command: object) -> Iterator[subprocess.Popen[str]]:
 def echoed(program: subprocess.Popen[str], line: str, names: Iterator[str]) -> Iterator[str]:
     for name in names:
         print(line.format(name), file=program.stdin)
-        if program.stdout.readline().strip() != name:
+        if not select.select([program.stdout], [], [], SESSION_TIMEOUT)[0] or program.stdout.readline().strip() != name:
             return
         yield name
 

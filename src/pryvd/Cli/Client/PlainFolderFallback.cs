@@ -7,12 +7,12 @@ namespace Pryvd.Cli.Client;
 
 /// <summary>
 /// Tries a new project without the standby that it got by default, because a few programs refuse a FUSE file system. If that does not
-/// help, the project gets its standby back, so that a corrected file is protected.
+/// help, or only the first start needed it, the project gets its standby back.
 /// </summary>
 /// <param name="apply">Applies the same file with or without the standby.</param>
 internal sealed class PlainFolderFallback(Call call, string name, Func<bool, Task> apply)
 {
-    /// <summary>Returns null unless the project runs on its plain folder.</summary>
+    /// <summary>Returns null unless the project runs in the end.</summary>
     public async Task<IReadOnlyList<Component>?> TryAsync(Func<Task<IReadOnlyList<Component>>> waitUntilHealthy)
     {
         var reply = await call.Read(options =>
@@ -24,20 +24,35 @@ internal sealed class PlainFolderFallback(Call call, string name, Func<bool, Tas
         }
 
         Report.Note(call.Terminal, "a service with data keeps crashing. Trying once without the mirror of the standby.");
-        await apply(false);
-        try
-        {
-            var found = await waitUntilHealthy();
-            Report.Note(
-                call.Terminal,
-                $"{name} does not start on the mirror, so it has no standby. 'x-pryvd: {{ standby: 1m }}' copies its data without one."
-            );
-            return found;
-        }
-        catch (CliException failure) when (failure.ExitCode == ExitCode.Failed)
+        if (await TryStartAsync(withStandby: false) is null)
         {
             await apply(true);
             return null;
+        }
+
+        Report.Note(call.Terminal, "it starts without the mirror. Trying the mirror again.");
+        if (await TryStartAsync(withStandby: true) is { } mirrored)
+        {
+            return mirrored;
+        }
+
+        Report.Note(
+            call.Terminal,
+            $"{name} does not start on the mirror, so it has no standby. 'x-pryvd: {{ standby: 1m }}' copies its data without one."
+        );
+        return await TryStartAsync(withStandby: false);
+
+        async Task<IReadOnlyList<Component>?> TryStartAsync(bool withStandby)
+        {
+            await apply(withStandby);
+            try
+            {
+                return await waitUntilHealthy();
+            }
+            catch (CliException failure) when (failure.ExitCode == ExitCode.Failed)
+            {
+                return null;
+            }
         }
     }
 
