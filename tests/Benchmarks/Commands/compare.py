@@ -85,13 +85,13 @@ def start_ssh(node: lab.Machine) -> None:
 
 
 class Project:
-    """One service with a mounted folder, and a plain copy of that folder on the node's disk."""
+    """One service with a mounted folder, and a plain copy of that folder."""
 
     def __init__(self, node: lab.Machine, scale: int, rounds: int) -> None:
         self.node, self.rounds, self.name = node, rounds, f"shop{scale}"
         self.folder = Path.cwd() / self.name
         self.data = self.folder / "data"
-        self.plain = Path(f"/proc/{node.pid}/root{node.data}/{self.name}")
+        self.plain = Path.cwd() / f"plain-{self.name}"
         self.live = Path(f"/proc/{node.pid}/root{node.data}/pryvd/homes/{self.name}/0/data")
         self.is_remote = False
         self.missed: list[str] = []

@@ -2,7 +2,7 @@
 """Measures a project behind the gate beside the previous release and the plain disk, at several round trips. Requires root.
 
 The mirror's processes are real, and the services run in network namespaces that have the rules of containers. Their clients are
-outside. RELEASED names the previous release's program. Exits with 1 if a required result is missed.
+outside. RELEASED names the previous release's native pryvd-mirror. Exits with 1 if a required result is missed.
 """
 
 import argparse
@@ -78,7 +78,7 @@ def request_row(name: str) -> Row:
 
 def gitea(site: Site) -> Iterator[tuple[Row, float]]:
     settings = {"database__DB_TYPE": "sqlite3", "security__INSTALL_LOCK": "true", "server__OFFLINE_MODE": "true", "repository__ENABLE_PUSH_CREATE_USER": "true",
-                "cron_0X2E_update_checker__ENABLED": "false"}
+                "cron_0X2E_update_checker__ENABLED": "false", "server__LOCAL_ROOT_URL": "http://127.0.0.1:3000/"}
     environment = os.environ | {f"GITEA__{key}": value for key, value in settings.items()} | {"GITEA_CUSTOM": "/data/gitea", "USER": "git"}
     site.network.serve(3000, *site.in_image("gitea", "/data", "entry"), env=environment)
     user = "gosu git gitea admin user create --username ana --password correct-horse1 --email ana@example.com --must-change-password=false --access-token"

@@ -98,6 +98,28 @@ public sealed class TreeCopyTests : IDisposable
         return folder.Stat(name)!.Inode;
     }
 
+    [Theory]
+    [InlineData(true, 1, true)]
+    [InlineData(true, -1, false)]
+    [InlineData(false, 1, false)]
+    public void A_young_file_is_linked_only_if_it_is_unchanged_since_it_was_read(bool links, int readAfterMinutes, bool isLinked)
+    {
+        var (source, copy) = (
+            Directory.CreateDirectory(_folder.In("source")).FullName,
+            Directory.CreateDirectory(_folder.In("copy")).FullName
+        );
+        File.WriteAllText($"{source}/young", "content");
+        var written = DateTimeOffset.UtcNow;
+        var tree = new TreeCopy(source, copy, written.AddHours(1), written.AddMinutes(readAfterMinutes))
+        {
+            LinksUnchangedFiles = links,
+        };
+
+        tree.Update(isFrozen: false, CancellationToken.None);
+
+        Assert.Equal(isLinked, InodeOf(source, "young") == InodeOf(copy, "young"));
+    }
+
     private async Task<string> FindDifferencesAsync(int seed)
     {
         var (source, copy) = (_folder.In($"source-{seed}"), _folder.In($"copy-{seed}"));

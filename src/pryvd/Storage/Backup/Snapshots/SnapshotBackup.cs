@@ -12,7 +12,7 @@ namespace Pryvd.Backup.Snapshots;
 /// <param name="home">The instance's data folder.</param>
 internal sealed class SnapshotBackup(BackupWriter writer, BackupTaskSpec task, string home, IBackupHooks hooks)
 {
-    private const int MaxAttempts = 3;
+    private const int MaxAttempts = 4;
     private const long MaxSpareBytes = 2L << 30;
 
     /// <summary>The duration of the last pause, if it followed one that was too short.</summary>
@@ -26,7 +26,7 @@ internal sealed class SnapshotBackup(BackupWriter writer, BackupTaskSpec task, s
         {
             try
             {
-                if ((await TrySubvolumeAsync(cancel) ?? await TryOnceAsync(cancel)) is { } outcome)
+                if ((await TrySubvolumeAsync(cancel) ?? await TryOnceAsync(isFirst: attempt == 1, cancel)) is { } outcome)
                 {
                     return outcome;
                 }
@@ -121,7 +121,7 @@ internal sealed class SnapshotBackup(BackupWriter writer, BackupTaskSpec task, s
     /// <summary>Makes one attempt to create and back up a snapshot.</summary>
     /// <returns>Null if the instance modified a file that was hard-linked into the snapshot. The next attempt copies the file
     /// instead.</returns>
-    private async Task<(string? Saved, string Why)?> TryOnceAsync(CancellationToken cancel)
+    private async Task<(string? Saved, string Why)?> TryOnceAsync(bool isFirst, CancellationToken cancel)
     {
         var disk = new DataDisk(home);
         var minFreeBytes = MinFreeBytes(disk);
@@ -138,6 +138,7 @@ internal sealed class SnapshotBackup(BackupWriter writer, BackupTaskSpec task, s
             {
                 SavedIdentities = before?.Files ?? new HashSet<ulong>(),
                 MinFreeBytes = minFreeBytes,
+                LinksUnchangedFiles = isFirst,
             };
             if (await tree.TakeAsync(hooks.PauseLimits, FreezeAsync, freeSpace.Token) is { } why)
             {

@@ -22,6 +22,9 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
     /// </summary>
     private static readonly TimeSpan ColdAge = TimeSpan.FromDays(7);
 
+    /// <summary>A second write within one tick of the file system's clock leaves the times as they are.</summary>
+    private static readonly TimeSpan MinColdAge = TimeSpan.FromSeconds(1);
+
     /// <summary>Disk space for the node's log and state.</summary>
     public const long SpareBytes = 256L << 20;
 
@@ -37,7 +40,6 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
     /// </summary>
     private static readonly TimeSpan TargetPassDuration = TimeSpan.FromMilliseconds(200);
 
-    private readonly long _coldBefore = (now - ColdAge).ToUnixTimeMilliseconds() * NanosPerMilli;
     private readonly long _readAt = readAt?.ToUnixTimeMilliseconds() * NanosPerMilli ?? long.MaxValue;
     private readonly bool _hasReflinks = Reflinks.AreSupported(copy);
 
@@ -61,6 +63,9 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
     /// <summary>False for a copy that outlasts the backup. It would otherwise change with the source.</summary>
     public bool UsesHardLinks { get; init; } = true;
 
+    /// <summary>Whether files are also hard-linked if they have only been unchanged since they were last read.</summary>
+    public bool LinksUnchangedFiles { get; init; }
+
     /// <summary>The disk space that the copy leaves to the instances. By default, that is a tenth of the disk.</summary>
     public long MinFreeBytes { get; init; } = Math.Max(SpareBytes, new DriveInfo(copy).TotalSize / 10);
 
@@ -83,6 +88,11 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
         get => Map(_manifest, file => file.IsShared ? file with { Hashes = new ulong[]?[BlockSet.ChunksIn(file.Length)] } : file);
         init => _manifest = Map(value, file => file with { IsShared = Array.TrueForAll(file.Hashes, chunk => chunk is null) });
     }
+
+    private long ColdBefore =>
+        LinksUnchangedFiles && readAt is not null
+            ? Math.Min(_readAt, (now - MinColdAge).ToUnixTimeMilliseconds() * NanosPerMilli)
+            : (now - ColdAge).ToUnixTimeMilliseconds() * NanosPerMilli;
 
     /// <summary>Brings the copy up to date. The last changes are copied while the instance is frozen.</summary>
     /// <param name="pauseLimits">The time limit of each attempt.</param>
@@ -222,7 +232,7 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
     {
         var key = (stat.Device, stat.Inode);
         var isUntouched = _linked.TryGetValue(key, out var before) ? before.Changed == stat.Changed : stat.Changed < _readAt;
-        if (!UsesHardLinks || stat.Written >= _coldBefore || !isUntouched)
+        if (!UsesHardLinks || stat.Written >= ColdBefore || !isUntouched)
         {
             return null;
         }
