@@ -145,7 +145,7 @@ class Apps(Scenario):
         authority = [word.replace("--", "--https-", 1) for word in self.site.authority_options]
         protections = ["--https", "ops@example.com", *authority, "--backups", REPOSITORY, "--notify", self.site.start_receiver()]
         created = self.laptop.pryvd(*manual.CREATE, *protections, "--yes")
-        self.assertEqual(["dns", "up"], re.findall(r"^  pryvd (\w+)", created.partition("Next steps:")[2], re.M), created)
+        self.assertEqual(["dns", "maintenance", "up"], re.findall(r"^  pryvd (\w+)", created.partition("Next steps:")[2], re.M), created)
         self.site.delegate(manual.ENABLE_DNS[-1], self.laptop.json(*manual.ENABLE_DNS, "--yes")["records"])
         for app in APPS:
             self.apply(app, manual.FIRST_DEPLOY)
