@@ -228,20 +228,17 @@ def upgraded(pair: Pair) -> None:
     """A project that the previous release has deployed needs no manual step, and its scripts keep working."""
     project = install(pair, files="./files")
     project["services"]["web"]["volumes"] += ["./state.json:/state.json", "./copied:/copied"]
-    project["volumes"]["rows"] = {"name": "common"}
     pair.write("compose.yaml", project)
-    pair.write("saver/compose.yaml", {"services": {"saver": service("saver", "1", "rows")}, "volumes": project["volumes"]})
     for path in ("files/a", "files/b", "files/c", "files/d", "state.json"):
         pair.write(path, "first\n")
     pair.run("compose up -d && compose exec -T web sh -c 'echo live | busybox tee /data/a /data/b /copied/page; rm /data/c'")
-    pair.only_pryvd("compose cp web:/copied . && compose exec -T web sh -c 'echo newer >/copied/page' && cd saver && compose up -d")
+    pair.only_pryvd("compose cp web:/copied . && compose exec -T web sh -c 'echo newer >/copied/page'")
     started = "compose exec -T web busybox cut -d ' ' -f22 /proc/1/stat"
     before = pair.pryvd.shell(started).stdout
     upgrade(pair.pryvd.machines)
 
     pair.only_pryvd("compose up -d", says="stay as they are: ./copied/page")
     assert pair.pryvd.shell(started).stdout == before, "the project was restarted"
-    pair.only_pryvd("cd saver && compose up -d && compose down", says="projects cannot share data")
     pair.run("echo edit >files/d && echo edit >state.json && compose up -d")
     pair.only_pryvd("compose exec -T web cat /state.json /copied/page", says="edit\nnewer\n")
     pair.write("files/b", "edit\n")

@@ -62,7 +62,7 @@ public sealed partial class EverydayCommandTests(ITestOutputHelper output) : Clu
         await PrintedAsync("deploying", "up", "--yes");
         await PrintedAsync("deploying", "history");
         Assert.Contains(
-            "-> [sleep, \"1000\"]",
+            "-> [sleep, 1000]",
             (await PrintedAsync("deploying", "rollback", "--yes")).Out,
             StringComparison.Ordinal
         );

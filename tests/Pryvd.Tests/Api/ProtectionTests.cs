@@ -40,6 +40,18 @@ public sealed class ProtectionTests
     }
 
     [Fact]
+    public void A_mirror_that_is_in_sync_outweighs_an_older_warning()
+    {
+        var warned = _cluster.State.Nodes.Find(_blog.Standby!.Value)! with
+        {
+            Warnings = NodeWarnings.From([new(NodeWarningKind.StandbyOutdated, "blog/0")]),
+        };
+        _blog = _blog with { History = _blog.History with { Sync = new(2, 1, InSync: true) } };
+
+        Require("no confirmed write is lost", "standby in sync", warned);
+    }
+
+    [Fact]
     public void A_standby_counts_only_if_it_has_the_current_data()
     {
         _reported.Standbys["blog/0"].Replaced = true;
@@ -105,10 +117,11 @@ public sealed class ProtectionTests
 
     private string NameOf(NodeId node) => _cluster.State.Nodes.Find(node)!.Name;
 
-    private void Require(string inPlan, string status)
+    private void Require(string inPlan, string status, Node? changed = null)
     {
         var running = _cluster.State.Running;
         var state = _cluster.State with { Running = running with { Assignments = running.Assignments.Put(_blog) } };
+        state = changed is null ? state : state with { Nodes = state.Nodes.Put(changed) };
         var loss = new MachineLoss(state, [.. state.Nodes.Active.Select(node => node.Id)]) { Reported = _reported };
         var safety = DataSafetyMessages.Create(state, "blog", loss);
 

@@ -64,9 +64,10 @@ internal static class ProjectTerms
                 return;
             }
 
-            var request = new GetComponentRequest { Name = name, Mode = mode };
-            var reply = await call.Read(options => call.Daemon.Components.GetComponentAsync(request, options));
-            if (ServiceSummaries.SpecOf(reply.Component) is { Count: 1 } spec)
+            // The history also knows a deleted project.
+            var history = await Versions.Read(call, name, mode);
+            var latest = new Component { SpecJson = history.Versions.FirstOrDefault()?.SpecJson ?? "" };
+            if (ServiceSummaries.SpecOf(latest) is { Count: 1 } spec)
             {
                 call.UseWording(ProjectWording.Create(name, spec.WithAllParts().Parts.Select(part => part.Name)));
             }

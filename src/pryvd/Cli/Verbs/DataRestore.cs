@@ -46,16 +46,19 @@ internal static class DataRestore
         });
     }
 
-    public static async Task<int> RunAsync(Call call, string id, Options options)
+    /// <param name="onOwner">Gets the instance that the copy belongs to, before anything is printed.</param>
+    public static async Task<int> RunAsync(Call call, string id, Options options, Func<string, Task>? onOwner = null)
     {
         var listing = new CopyListing(call);
         var reply = await listing.OnNodesAsync("", measure: !options.Yes);
         if (reply.Copies.FirstOrDefault(item => item.Id == id) is { } onNode)
         {
+            await (onOwner?.Invoke(onNode.Instance) ?? Task.CompletedTask);
             return await RestoreFromNodeAsync(call, onNode, listing.Describe(onNode), options);
         }
 
         var backup = listing.RequireBackup(reply, await listing.BackupsAsync(reply), id);
+        await (onOwner?.Invoke(backup.Subject) ?? Task.CompletedTask);
         var request = new RestoreDataRequest
         {
             Target = backup.Subject,

@@ -86,7 +86,7 @@ internal static class RestoreVerb
         // The id of a copy says whose data it is, so it works in any folder.
         if (typed is null && choice.Copy is not null)
         {
-            return await DataRestore.RunAsync(call, choice.Copy, options);
+            return await DataRestore.RunAsync(call, choice.Copy, options, owner => ProjectTerms.UseAsync(call, owner));
         }
 
         var name = await ProjectTerms.ResolveAsync(call, typed);

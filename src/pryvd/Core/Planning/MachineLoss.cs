@@ -171,7 +171,9 @@ public sealed class MachineLoss(ClusterState state, IReadOnlyList<NodeId> voters
             return "the standby's node cannot run it";
         }
 
-        if (HasWarning(assignment, NodeWarningKind.StandbyMissing) || HasWarning(assignment, NodeWarningKind.StandbyOutdated))
+        // A node withdraws its warning some seconds after the mirror has come into sync.
+        var isOutdated = assignment.History.Sync is not { InSync: true } && HasWarning(assignment, NodeWarningKind.StandbyOutdated);
+        if (isOutdated || HasWarning(assignment, NodeWarningKind.StandbyMissing))
         {
             return "the standby is not being synced";
         }

@@ -130,7 +130,7 @@ public sealed partial class ProjectWording(Func<string, string?> nameOf)
 
     /// <summary>The article keeps most quoted output of programs from matching.</summary>
     [GeneratedRegex(
-        @"(?<![\w./-])(?<article>[Tt]he|[Aa]n?|[Aa]ll|[Nn]o|[Ii]ts|[Tt]his|[Tt]hese|[Ee]ach|other|fewer|moved|~|(?<count>[0-9]+)(?! instances of)|[0-9]+) "
+        @"(?<![\w./-])(?<article>[Tt]he|[Aa]n?|[Aa]ll|[Nn]o|[Ii]ts|[Tt]his|[Tt]hese|[Ee]ach|other|fewer|moved|[~+]|(?<count>[0-9]+)(?! instances of)|[0-9]+) "
             + @"(?<noun>component file|components?|instances?|parts?(?!s? of))(?![\w/-]|\.\w)"
     )]
     private static partial Regex Noun();
