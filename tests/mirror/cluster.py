@@ -172,12 +172,12 @@ def failover_is_reported(notes: Notes) -> None:
     def history_ms() -> int:
         return int(notes.standby.api("Components/GetComponent", name="notes")["component"]["safety"].get("historyMs", 0))
 
-    oldest, route = until("there is a history", history_ms), f"notes/0 failed over from {notes.home.name} to {notes.standby.name}"
+    oldest, route = until("there is a history", history_ms), f"notes failed over from {notes.home.name} to {notes.standby.name}"
     notes.home.cut_power()
     [report] = until("the failover is reported", lambda: [item for item in status()["ended_alerts"] if item["code"] == "failed_over" and route in item["text"]][:1])
     assert "It was down for" in report["text"] and "No confirmed write is lost" in report["text"], report
     until("the protection is reported", lambda: f"in sync on {notes.third.name}" in notes.standby.pryvd("status"))
-    assert any("notes/0, which failed over" in alert["text"] for alert in status()["alerts"]), status()["alerts"]
+    assert any("notes, which failed over" in alert["text"] for alert in status()["alerts"]), status()["alerts"]
     until("the history from before the failover counts", lambda: history_ms() == oldest)
     notes.home.power_on()
 
@@ -258,7 +258,7 @@ def await_decision(notes: Notes) -> None:
     def alerts() -> str:
         return json.dumps(find_alerts(lambda *words: attempt(*notes.third.command(*words, seconds=5)), "node_dead_with_instances"))
 
-    until("an alert names the command", lambda: "'pryvd component failover notes/0' continues with the standby, and loses" in alerts())
+    until("an alert names the command", lambda: "'pryvd failover notes' continues with the standby, and loses" in alerts())
     overdue = time.monotonic() + 15
     until("the failover delay has passed", lambda: time.monotonic() > overdue)
     assert notes.instance(notes.third)["node"] == notes.home.name
@@ -547,7 +547,7 @@ def upgrade_mirror(notes: Notes) -> None:
     replace_daemons(notes)
     assert outdated("send") and not outdated("receive")
     until("the old sender is reported", lambda: notes.alerts("mirror_outdated"))
-    assert "'pryvd component restart notes'" in notes.pryvd("status")
+    assert "'pryvd restart notes'" in notes.pryvd("status")
     notes.pryvd("component", "restart", "notes", "--yes")
     notes.settle()
     assert not outdated("send") and not outdated("receive")

@@ -173,7 +173,7 @@ class PostgresLedger(Ledger):
 def create_ledgers() -> dict[str, Ledger]:
     """The keys are the headings of the columns."""
     return {
-        "backups only": FileLedger("plain", 8081),
+        "backups only": FileLedger("plain", 8081, standby="none"),
         "standby: 1m": FileLedger("synced", 8082, standby="1m", home="standby"),
         "standby: continuous": FileLedger("mirrored", 8083, standby="continuous"),
         "replicated PostgreSQL": PostgresLedger("replicated"),
