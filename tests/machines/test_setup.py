@@ -34,7 +34,7 @@ class FromLaptop(OnMachines):
         created = laptop.pryvd("cluster", "create", "prod", "root@n1", "root@n2", "root@n3", "--yes")
         self.measured("cluster create", f"{seconds_since(start):.0f} s")
         self.assertEqual(["n1", "n3"], re.findall(r"(\w+): warning: /dev/fuse is missing", created))
-        self.assertEqual(["https", "backup", "notify", "dns", "up"], re.findall(r"^  pryvd (\w+)", created.partition("Next steps:")[2], re.M))
+        self.assertEqual(["https", "backup", "notify", "dns", "maintenance", "up"], re.findall(r"^  pryvd (\w+)", created.partition("Next steps:")[2], re.M))
         self.assertEqual("", site[0].run("dpkg-query", "--show", "linux-image-*", check=False).stdout, "a kernel was installed")
         self.deploy(site, laptop)
         self.measured("from bare machines to an answer over HTTPS", f"{seconds_since(start):.0f} s")

@@ -50,7 +50,7 @@ public sealed class ImageUpdateTests(ITestOutputHelper output) : ClusterTest(out
     {
         _registry = Own(Load("/bin", archive => new TinyRegistry(archive, "ana:secret")));
         var habitats = Enumerable
-            .Range(0, 2)
+            .Range(0, 3)
             .Select(_ => Own(ContainerEngine.New(registry: _registry.Address)))
             .Select(engine => new Habitat
             {

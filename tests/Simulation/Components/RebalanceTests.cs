@@ -92,7 +92,7 @@ public sealed class RebalanceTests
         Assert.NotEqual(Find(Database).Node, Find(Main).Node);
 
         _run.Advance(10_000);
-        Finish(Put(RebalanceJob.Create(untilMs: null).With(RebalanceJob.IncludesMoved, true)));
+        Finish(Put(RebalanceJob.Create().With(RebalanceJob.IncludesMoved, true)));
         Assert.Equal(Find(Database).Node, Find(Main).Node);
     }
 
@@ -112,13 +112,14 @@ public sealed class RebalanceTests
     }
 
     [Theory]
-    [InlineData(JobState.Done)]
-    [InlineData(JobState.Cancelled)]
-    public void No_project_is_stopped_after_the_end_of_the_window_or_a_cancellation(JobState outcome)
+    [InlineData(true)]
+    [InlineData(false)]
+    public void No_project_is_stopped_after_the_end_of_the_window_or_a_cancellation(bool windowCloses)
     {
-        var id = Put(RebalanceJob.Create(_run.NowMs + 3_600_000));
-        Until(() => State.Jobs.GetValueOrDefault(id + 1) is { Step: "copy" });
-        if (outcome == JobState.Done)
+        _run.Updates.OpenWindow("1h");
+        Until(() => State.Jobs.Values.Any(job => job is { Kind: "move", Step: "copy" }));
+        var id = State.Jobs.Values.Single(job => job.Kind == RebalanceJob.Name).Id;
+        if (windowCloses)
         {
             _run.SkipTime(TimeSpan.FromHours(1));
         }
@@ -127,8 +128,19 @@ public sealed class RebalanceTests
             Put(JobRules.Cancel(State, State.Jobs[id], stopNow: false)!);
         }
 
-        Assert.Equal((outcome, "3 3 0"), (Finish(id).State, Projects));
+        Assert.Equal((JobState.Cancelled, "3 3 0"), (Finish(id).State, Projects));
         Assert.StartsWith("not moved yet: p", State.Jobs[id].Message, StringComparison.Ordinal);
+        Assert.Equal(windowCloses ? JobState.Done : JobState.Failed, Finish(MaintenanceRuns.Last(State)!.Id).State);
+    }
+
+    [Fact]
+    public void A_maintenance_window_ends_balanced()
+    {
+        _run.Updates.OpenWindow("1h");
+        Until(() => MaintenanceRuns.Last(State) is { IsOpen: false });
+
+        Assert.Contains("finished. Rebalance: moved p", MaintenanceRuns.Last(State)!.Message, StringComparison.Ordinal);
+        Assert.All(MachineLoads.Score(State).Values, load => Assert.InRange(load.Projects, 1, 3));
     }
 
     [Fact]
@@ -166,7 +178,7 @@ public sealed class RebalanceTests
 
     private Assignment Find(InstanceId instance) => State.Running.Assignments.ServingOf(instance)!;
 
-    private long Start() => Put(RebalanceJob.Create(untilMs: null));
+    private long Start() => Put(RebalanceJob.Create());
 
     private long Put(Job job)
     {

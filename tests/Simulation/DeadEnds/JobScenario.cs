@@ -48,7 +48,7 @@ internal sealed record JobScenario(string Name, InstanceId Instance, Action<JobC
         new("failover", Core, DeployAndKillHome, cluster => cluster.Put(FailoverJob.Create(Core, machineOff: true))),
         new("drain", Core, DeployWithStandby, Drain),
         new("drill", Core, DeployBehindProxy, cluster => cluster.Put(DrillJob.Create(Core.Component, Core.Component))),
-        new("rebalance", Core, DeployAwayFromChosenNode, cluster => cluster.Put(RebalanceJob.Create(untilMs: null))),
+        new("rebalance", Core, DeployAwayFromChosenNode, cluster => cluster.Put(RebalanceJob.Create())),
         new("clone", Core, DeployCore, cluster => cluster.Put(CreateClone(cluster))),
         new("rehearsal", Core, DeployCore, Rehearse),
         new("restore test", Core, DeployCore, cluster =>
@@ -59,6 +59,7 @@ internal sealed record JobScenario(string Name, InstanceId Instance, Action<JobC
         ),
         new("roll", Core, DeployCore, Roll),
         new("maintenance", Core, DeployOutdated, OpenWindow),
+        new("rebalance in a window", Core, DeployAwayFromChosenNode, OpenWindow),
         new("switchover", Database, DeployShop, cluster =>
             cluster.Put(SwitchoverJob.Create(Primary(cluster), Followers(cluster), to: null))
         ),

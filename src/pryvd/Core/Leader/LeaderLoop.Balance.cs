@@ -23,7 +23,7 @@ public sealed partial class LeaderLoop
     {
         TryDo("starting the moves of a rebalance", () =>
         {
-            foreach (var (job, cause) in BalanceJobs.Due(_state, TimeMs).ToList())
+            foreach (var (job, cause) in BalanceJobs.Due(_state).ToList())
             {
                 StartJob(job, cause);
             }

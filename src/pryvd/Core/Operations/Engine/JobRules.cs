@@ -73,7 +73,7 @@ public static class JobRules
 
         if (
             job.State == JobState.Running
-            && (DrillHandovers.Interrupt(input.State, job) ?? BalanceJobs.Interrupt(input.State, job, input.NowMs))
+            && (DrillHandovers.Interrupt(input.State, job) ?? BalanceJobs.Interrupt(input.State, job))
                 is { } interrupted
         )
         {

@@ -23,6 +23,7 @@ internal static class MaintenanceChildren
         var child = run.Step switch
         {
             MaintenanceJob.PatchStep => RollJob.CreatePatching(run.Get(MaintenanceJob.Outdated), run.Get(MaintenanceJob.Drained)),
+            MaintenanceJob.RebalanceStep => RebalanceJob.Create(),
             _ => null,
         };
         var isDue =
@@ -38,7 +39,7 @@ internal static class MaintenanceChildren
         state.Jobs.Values.FirstOrDefault(job => job.Kind == kind.Name && job.Get(MaintenanceRuns.Parent) == run.Id);
 
     /// <summary>
-    /// Cancels a run's job that has halted, has lost its run, or would start on a node after the window has closed. The rollback
+    /// Cancels a run's job that has halted, has lost its run, or would go on to a node or a project after the window has closed. The rollback
     /// returns the node to service. Returns null for any other job.
     /// </summary>
     public static Job? Interrupt(Job job, StepInput input)
@@ -54,8 +55,7 @@ internal static class MaintenanceChildren
         }
 
         var isOrphaned = input.State.Jobs.GetValueOrDefault(id) is not { State: JobState.Running };
-        return isOrphaned || (RollJob.IsBeforeNode(job) && MaintenanceJob.IsClosed(input))
-            ? JobRules.Cancel(job, stopNow: false)
-            : null;
+        var isLate = (RollJob.IsBeforeNode(job) || job.Kind == RebalanceJob.Name) && MaintenanceJob.IsClosed(input);
+        return isOrphaned || isLate ? JobRules.Cancel(job, stopNow: false) : null;
     }
 }

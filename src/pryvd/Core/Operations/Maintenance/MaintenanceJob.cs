@@ -217,8 +217,22 @@ internal static class MaintenanceJob
             : job;
     }
 
-    private static StepResult Rebalance(Job job, StepInput input) =>
-        MaintenanceReport.End(job, StepOutcome.End, "The maintenance has finished");
+    private static StepResult Rebalance(Job job, StepInput input)
+    {
+        const string Finished = "The maintenance has finished";
+        var rebalance = MaintenanceChildren.Find(input.State, job, RebalanceJob.Kind);
+        return rebalance switch
+        {
+            null when input.PlanBalance(false).Count == 0 => MaintenanceReport.End(job, StepOutcome.End, Finished),
+            null => IsClosed(input) ? EndEarly(job, "the rebalance") : StepResult.Wait("waiting for another rebalance"),
+            { IsOpen: true } => StepResult.Wait($"job {rebalance.Id} evens out the projects"),
+            { State: JobState.Done } => MaintenanceReport.End(WithRebalance(), StepOutcome.End, Finished),
+            { State: JobState.Cancelled } when IsClosed(input) => EndEarly(WithRebalance(), "the end of the rebalance"),
+            _ => MaintenanceReport.Fail(job, $"job {rebalance.Id}: {rebalance.Message}"),
+        };
+
+        Job WithRebalance() => MaintenanceReport.Add(job, $"Rebalance: {rebalance.Message}");
+    }
 
     private static StepResult Cancel(Job job, StepInput input)
     {

@@ -22,15 +22,15 @@ internal static class BalanceJobs
     private static readonly JobField<long?> Rebalance = JobField.OptionalInteger("rebalance");
 
     /// <summary>Returns the jobs that the leader must start now, each with its cause.</summary>
-    public static IEnumerable<(Job Job, string Cause)> Due(ClusterState state, long nowMs)
+    public static IEnumerable<(Job Job, string Cause)> Due(ClusterState state)
     {
         foreach (var job in state.Jobs.Values.Where(job => job.IsOpen))
         {
             if (IsAwaitingRebalance(job) && RebalanceOf(state, job) is null && !RebalanceJob.IsRunning(state))
             {
-                yield return (RebalanceJob.Create(untilMs: null).With(Roll, job.Id), $"the roll in job {job.Id}");
+                yield return (RebalanceJob.Create().With(Roll, job.Id), $"the roll in job {job.Id}");
             }
-            else if (job.Get(RebalanceJob.IsStepDue) && RebalanceJob.MayStop(job, nowMs) && CreateStep(state, job) is { } step)
+            else if (job.Get(RebalanceJob.IsStepDue) && RebalanceJob.MayStop(job) && CreateStep(state, job) is { } step)
             {
                 yield return (step, $"the rebalance in job {job.Id}");
             }
@@ -63,14 +63,14 @@ internal static class BalanceJobs
     public static bool IsAwaitingRebalance(Job roll) => roll.State == JobState.Running && roll.Get(AwaitsRebalance);
 
     /// <summary>Cancels a job whose reason is gone, if it has not stopped anything yet. Returns null for any other job.</summary>
-    public static Job? Interrupt(ClusterState state, Job job, long nowMs)
+    public static Job? Interrupt(ClusterState state, Job job)
     {
         var hasLostReason = job switch
         {
             _ when job.Get(Roll) is { } roll => state.Jobs.GetValueOrDefault(roll) is not { State: JobState.Running },
             { Step: not ("check" or "copy" or "choose") } => false,
             _ when job.Get(Rebalance) is { } id => state.Jobs.GetValueOrDefault(id) is not { } parent
-                || !RebalanceJob.MayStop(parent, nowMs),
+                || !RebalanceJob.MayStop(parent),
             _ => job.Get(Spreads) && !HasOtherFollower(state, MoveJob.InstanceOf(job)),
         };
         return hasLostReason ? JobRules.Cancel(job, stopNow: true) : null;

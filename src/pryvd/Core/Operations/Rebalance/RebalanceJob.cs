@@ -35,21 +35,19 @@ internal static class RebalanceJob
 
     private const int MaxErrorLength = 250;
 
-    private static readonly JobField<long?> UntilMs = JobField.OptionalInteger("until_ms");
     private static readonly JobField<IReadOnlyList<string>> Skipped = JobField.List("skipped");
     private static readonly TimeSpan ReadyTimeout = TimeSpan.FromMinutes(2);
 
     public static readonly JobKind Kind = new(Name, [new("plan", Plan, AfterCancel), new("move", Move)]);
 
-    /// <param name="untilMs">The cluster time from which no further project is stopped, or null for no limit.</param>
-    public static Job Create(long? untilMs) =>
-        new Job
+    public static Job Create() =>
+        new()
         {
             Kind = Name,
             Subjects = [Name],
             Values = ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal),
             Step = Kind.Steps[0].Name,
-        }.With(UntilMs, untilMs);
+        };
 
     public static bool IsRunning(ClusterState state) => state.Jobs.Values.Any(job => job is { Kind: Name, IsOpen: true });
 
@@ -57,8 +55,7 @@ internal static class RebalanceJob
     public static bool HadSteps(Job job) => job.Get(StepNumber) > 0 || job.Get(Steps).Count > 0;
 
     /// <summary>Whether the job may still stop an instance. It always may to take one back.</summary>
-    internal static bool MayStop(Job job, long nowMs) =>
-        job.IsOpen && (job.Get(Error).Length > 0 || (job.State == JobState.Running && !(nowMs >= job.Get(UntilMs))));
+    internal static bool MayStop(Job job) => job.IsOpen && (job.Get(Error).Length > 0 || job.State == JobState.Running);
 
     /// <summary>A standby that is still catching up would turn a swap into a copy.</summary>
     private static StepResult Plan(Job job, StepInput input)
@@ -69,7 +66,7 @@ internal static class RebalanceJob
         }
 
         var isCatchingUp = input.State.Running.Assignments.All.Any(assignment => IsCatchingUp(input.State, assignment));
-        if (isCatchingUp && input.Waited < ReadyTimeout && MayStop(job, input.NowMs))
+        if (isCatchingUp && input.Waited < ReadyTimeout && MayStop(job))
         {
             return StepResult.Wait("waiting until standbys and followers are in sync");
         }
@@ -94,7 +91,7 @@ internal static class RebalanceJob
             return step.IsOpen ? StepResult.Wait(Describe(job.Get(Steps)[0], step)) : AfterStep(job, input, step);
         }
 
-        if (job.Get(Steps) is not [var move, ..] || !MayStop(job, input.NowMs))
+        if (job.Get(Steps) is not [var move, ..] || !MayStop(job))
         {
             return End(job);
         }
@@ -148,25 +145,51 @@ internal static class RebalanceJob
 
         if (step.State == JobState.Done)
         {
-            var rest = job.Get(Steps).Skip(1).ToList();
-            var isComplete = rest.FirstOrDefault()?.Project != move.Project;
-            return Continue(isComplete ? job.With(Moved, [.. job.Get(Moved), move.Project]) : job, rest);
+            return Watch(job, input, step);
         }
 
         if (step.State == JobState.Cancelled)
         {
-            return MayStop(job, input.NowMs) ? Skip(job, move) : End(job);
+            return MayStop(job) ? Skip(job, move) : End(job);
         }
 
         var failed = job.With(Error, Clip.AtWord($"job {step.Id} failed: {step.Message.Split(". 'pryvd")[0]}", MaxErrorLength));
-        var reverse = move with { From = move.To, To = move.From };
-        var isDown =
-            move.Action != BalanceAction.Switchover
-            && BalanceJobs.AssignmentOf(input.State, reverse) is { } arrived
-            && input.IsResponsive(arrived.Node)
-            && !input.State.Running.IsServing(arrived);
-        return isDown ? Continue(failed.With(FreezeSteps.Frozen, step.Get(FreezeSteps.Frozen)), [reverse]) : End(failed);
+        return FindArrived(input, move) is { } arrived && !input.State.Running.IsServing(arrived)
+            ? Continue(failed.With(FreezeSteps.Frozen, step.Get(FreezeSteps.Frozen)), [Reverse(move)])
+            : End(failed);
     }
+
+    /// <summary>A move is done when its instance serves, but a program may well crash just after its start.</summary>
+    private static StepResult Watch(Job job, StepInput input, Job step)
+    {
+        var (state, move) = (input.State, job.Get(Steps)[0]);
+        if (FindArrived(input, move) is { Wanted: true } arrived && state.Running.StatusOf(arrived) is { } status)
+        {
+            var requiredMs = arrived.Spec.EffectiveUpdatePolicy.HealthyForMs;
+            if (!state.Running.IsServing(arrived) || input.NowMs - state.PastMs(status.SinceMs) < requiredMs)
+            {
+                var isLate = input.NowMs - state.PastMs(step.ChangedMs) > requiredMs + ReadyTimeout.TotalMilliseconds;
+                var error = Clip.AtWord($"{move.Project} does not stay healthy on {move.To}: {status.Detail}", MaxErrorLength);
+                return isLate || status.State == InstanceState.CrashLoop
+                    ? Continue(job.With(Error, error), [Reverse(move)])
+                    : StepResult.Wait($"waiting until {move.Project} has stayed healthy on {move.To}");
+            }
+        }
+
+        var rest = job.Get(Steps).Skip(1).ToList();
+        var isComplete = rest.FirstOrDefault()?.Project != move.Project;
+        return Continue(isComplete ? job.With(Moved, [.. job.Get(Moved), move.Project]) : job, rest);
+    }
+
+    /// <summary>Returns the instance on the step's target, if a move can take it back from there.</summary>
+    private static Assignment? FindArrived(StepInput input, BalanceMove move) =>
+        move.Action != BalanceAction.Switchover
+        && BalanceJobs.AssignmentOf(input.State, Reverse(move)) is { } arrived
+        && input.IsResponsive(arrived.Node)
+            ? arrived
+            : null;
+
+    private static BalanceMove Reverse(BalanceMove move) => move with { From = move.To, To = move.From };
 
     private static StepResult Skip(Job job, BalanceMove move) =>
         Continue(

@@ -20,7 +20,7 @@ internal static class RebalanceRequests
     private static Job CreateJob(ClusterState state, StartRebalanceRequest request) =>
         request.Steps.Count <= RebalanceJob.MaxSteps
             ? RebalanceJob
-                .Create(untilMs: null)
+                .Create()
                 .With(RebalanceJob.IncludesMoved, request.IncludeMoved)
                 .With(RebalanceJob.Steps, [.. request.Steps.Select(step => Parse(state, step))])
             : throw Errors.Invalid($"A rebalance has at most {RebalanceJob.MaxSteps} steps, not {request.Steps.Count}.");
