@@ -88,7 +88,7 @@ public sealed class BadInputTests(ITestOutputHelper output) : ClusterTest(output
         await Nodes.FormOneAsync();
         var node = Nodes[0];
         await TestCluster.StartRecordedAsync(node);
-        var before = await node.DigestAsync();
+        var before = await StateAsync(node);
         (await node.Cli("init")).Refused(5, "already", "leave");
         (await node.Cli("leave", "--yes")).Refused(5, "only voter");
 
@@ -104,7 +104,7 @@ public sealed class BadInputTests(ITestOutputHelper output) : ClusterTest(output
         );
         await AssertExitsAsync(["run", "--data-dir", node.PathOf("d4"), "--listen", "nowhere"], "listen", exitCode: 2);
 
-        Assert.Equal(before, await node.DigestAsync());
+        Assert.Equal(before, await StateAsync(node));
         var events = await EventsAsync(node);
         node.Kill();
         (await node.Cli("status")).Refused(1, "nothing is listening", "hint: ");

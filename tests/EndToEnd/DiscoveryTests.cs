@@ -36,7 +36,8 @@ public sealed class DiscoveryTests(ITestOutputHelper output) : ClusterTest(outpu
                 .Ok()
                 .Out.Split('\n')
                 .Any(line =>
-                    line.Split(' ', StringSplitOptions.RemoveEmptyEntries) is ["n2", "ready", _, _, "db", _, "disk=ssd", ..]
+                    line.Split(' ', StringSplitOptions.RemoveEmptyEntries) is ["n2", "ready", _, _, "db", _, var tags, ..]
+                    && tags.Split(',').Contains("disk=ssd")
                 )
         );
 

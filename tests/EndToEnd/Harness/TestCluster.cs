@@ -1,4 +1,5 @@
 using EndToEnd.Components;
+using EndToEnd.Faults.Lab;
 using Pryv.V1;
 using Xunit.Abstractions;
 
@@ -173,6 +174,7 @@ public sealed class TestCluster : IDisposable
         }
 
         KillUsersOfFolder();
+        UnmountMirrors();
         Directory.Delete(_folder, recursive: true);
         Assert.True(crashed.Count == 0, $"exited unexpectedly: {string.Join(", ", crashed)}");
     }
@@ -194,6 +196,18 @@ public sealed class TestCluster : IDisposable
             Until.DefaultTimeout
         );
         Assert.True(isUnused, $"processes that use {_folder} do not exit");
+    }
+
+    /// <summary>A killed sender leaves its mount behind.</summary>
+    private void UnmountMirrors()
+    {
+        foreach (var fields in File.ReadAllLines("/proc/self/mounts").Select(line => line.Split(' ')))
+        {
+            if (fields is [_, var point, "fuse.pryvd" or "fuseblk.pryvd", ..] && point.StartsWith($"{_folder}/", StringComparison.Ordinal))
+            {
+                Shell.Run("umount", "--lazy", point);
+            }
+        }
     }
 
     private void StopNodes()
