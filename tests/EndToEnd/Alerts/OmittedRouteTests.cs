@@ -20,7 +20,7 @@ public sealed class OmittedRouteTests(ITestOutputHelper output) : AlertClusterTe
 
     private static string WithRoutes(string name)
     {
-        var routes = Enumerable.Range(0, 400).Select(number => $"{name}{number}.example: http");
+        var routes = Enumerable.Range(0, 500).Select(number => $"{name}{number}.example: http");
         return $"component: {name}\n{Idle}\ncount: 0\nports: {{ http: auto }}\nroutes: {{ {string.Join(", ", routes)} }}";
     }
 }
