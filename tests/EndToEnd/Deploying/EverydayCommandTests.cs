@@ -61,11 +61,7 @@ public sealed partial class EverydayCommandTests(ITestOutputHelper output) : Clu
         await WriteAsync("sleep, '2000'");
         await PrintedAsync("deploying", "up", "--yes");
         await PrintedAsync("deploying", "history");
-        Assert.Contains(
-            "-> [sleep, 1000]",
-            (await PrintedAsync("deploying", "rollback", "--yes")).Out,
-            StringComparison.Ordinal
-        );
+        Assert.Contains("-> [sleep, 1000]", (await PrintedAsync("deploying", "rollback", "--yes")).Out, StringComparison.Ordinal);
     }
 
     private async Task RestoreAsync()

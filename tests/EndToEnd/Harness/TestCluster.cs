@@ -203,7 +203,10 @@ public sealed class TestCluster : IDisposable
     {
         foreach (var fields in File.ReadAllLines("/proc/self/mounts").Select(line => line.Split(' ')))
         {
-            if (fields is [_, var point, "fuse.pryvd" or "fuseblk.pryvd", ..] && point.StartsWith($"{_folder}/", StringComparison.Ordinal))
+            if (
+                fields is [_, var point, "fuse.pryvd" or "fuseblk.pryvd", ..]
+                && point.StartsWith($"{_folder}/", StringComparison.Ordinal)
+            )
             {
                 Shell.Run("umount", "--lazy", point);
             }

@@ -172,7 +172,8 @@ public sealed class MachineLoss(ClusterState state, IReadOnlyList<NodeId> voters
         }
 
         // A node withdraws its warning some seconds after the mirror has come into sync.
-        var isOutdated = assignment.History.Sync is not { InSync: true } && HasWarning(assignment, NodeWarningKind.StandbyOutdated);
+        var isOutdated =
+            assignment.History.Sync is not { InSync: true } && HasWarning(assignment, NodeWarningKind.StandbyOutdated);
         if (isOutdated || HasWarning(assignment, NodeWarningKind.StandbyMissing))
         {
             return "the standby is not being synced";

@@ -73,8 +73,7 @@ public static class JobRules
 
         if (
             job.State == JobState.Running
-            && (DrillHandovers.Interrupt(input.State, job) ?? BalanceJobs.Interrupt(input.State, job))
-                is { } interrupted
+            && (DrillHandovers.Interrupt(input.State, job) ?? BalanceJobs.Interrupt(input.State, job)) is { } interrupted
         )
         {
             return new JobChange(interrupted, []);
