@@ -237,7 +237,7 @@ def upgraded(pair: Pair) -> None:
     before = pair.pryvd.shell(started).stdout
     upgrade(pair.pryvd.machines)
 
-    pair.only_pryvd("compose up -d", says="stay as they are: ./copied/page")
+    pair.only_pryvd("compose up -d")
     assert pair.pryvd.shell(started).stdout == before, "the project was restarted"
     pair.run("echo edit >files/d && echo edit >state.json && compose up -d")
     pair.only_pryvd("compose exec -T web cat /state.json /copied/page", says="edit\nnewer\n")

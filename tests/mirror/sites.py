@@ -81,8 +81,9 @@ class Gitea:
         print(plan := deployed.stdout + deployed.stderr)
         assert deployed.returncode == 0 and "no confirmed write is lost" in plan and re.search(r"a round trip of \d+ ms", plan)
         user = "gitea admin user create --username ana --password correct-horse1 --email ana@example.com --must-change-password=false --access-token"
-        created = until("Gitea has its tables", lambda: attempt(*first.command("exec", "-T", "-u", "git", "gitea/server", "--", *user.split())).stdout)
-        self.token = re.findall(r"\b[0-9a-f]{40}\b", created)[0]
+        until("Gitea has its tables", lambda: "Starting new Web server" in first.pryvd("logs", "gitea"))
+        say("Gitea has started")
+        [self.token] = re.findall(r"\b[0-9a-f]{40}\b", run(*first.command("exec", "-T", "-u", "git", "gitea/server", "--", *user.split())))
         run("git", "init", "-q", "work")
 
     def instance(self) -> dict[str, Any]:

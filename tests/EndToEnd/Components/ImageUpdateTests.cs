@@ -17,7 +17,7 @@ public sealed class ImageUpdateTests(ITestOutputHelper output) : ClusterTest(out
     public async Task A_window_deploys_a_newer_image_and_rolls_a_broken_one_back_with_its_data()
     {
         await StartAsync();
-        await DeployAsync("blog", "standby: 5s", "volumes: ['data:/data']", "pwd >>/data/starts");
+        await DeployAsync("blog", "home: wait, standby: 5s", "volumes: ['data:/data']", "pwd >>/data/starts");
         await DeployAsync("shop", "home: anywhere", "", "pwd");
         Publish("blog", Broken);
         Publish("shop", "/etc");
@@ -33,8 +33,8 @@ public sealed class ImageUpdateTests(ITestOutputHelper output) : ClusterTest(out
         Assert.Contains("The images of shop/app were updated.", report, StringComparison.Ordinal);
         Assert.Contains("The newer image of blog/app was rolled back", report, StringComparison.Ordinal);
         Assert.Contains("n1 gets no security updates: its daemon is not a systemd service", report, StringComparison.Ordinal);
-        Assert.Equal("/bin\n/bin\n", (await Nodes[0].Cli("exec", "-T", "blog/app", "--", "cat", "/data/starts")).Ok().Out);
-        Assert.Equal("/etc\n", (await Nodes[0].Cli("exec", "-T", "shop/app", "--", "sh", "-c", "pwd")).Ok().Out);
+        Assert.Equal("/bin\n/bin\n", await ExecAsync("blog/app", "cat /data/starts"));
+        Assert.Equal("/etc\n", await ExecAsync("shop/app", "pwd"));
         Assert.Equal(1, await CountAsync("newer_image"));
         await Until.Holds("the run is reported", async () => await CountAsync("maintenance_report") == 1);
 
@@ -97,6 +97,9 @@ public sealed class ImageUpdateTests(ITestOutputHelper output) : ClusterTest(out
 
     private async Task<CommandResult> ApplyAsync(string project) =>
         (await Nodes[0].Cli("component", "apply", Nodes[0].PathOf($"{project}/compose.yaml"), "--yes")).Ok();
+
+    private async Task<string> ExecAsync(string service, string script) =>
+        (await PryvdProgram.RunAsync(["exec", "--socket", Nodes[0].Socket, "-T", service, "--", "sh", "-c", script])).Ok().Out;
 
     private async Task<CommandResult> SetWindowAsync(DateTime opening) =>
         (

@@ -54,7 +54,7 @@ internal static class MaintenanceAlerts
     private static IEnumerable<Notice> NewerImages(ClusterState state)
     {
         var tags = ImageTags.Read(state);
-        if (tags.IsEmpty || MaintenanceWindow.CheckImages.Read(state.Vars) == 0)
+        if (tags.IsEmpty || SettingRule.CheckImages.Read(state.Vars) == 0)
         {
             return [];
         }

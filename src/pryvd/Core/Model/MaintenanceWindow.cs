@@ -8,12 +8,6 @@ internal sealed record MaintenanceWindow(DayOfWeek Day, TimeOnly Time, int Lengt
 {
     public const string Key = Settings.Prefix + "maintenance.window";
 
-    /// <summary>Whether each node downloads its package lists once a day, to report waiting security updates.</summary>
-    public static readonly SettingRule CheckPackages = new("pryvd.updates.check_packages", 1, 0, 1);
-
-    /// <summary>Whether the leader asks the registries once a day for newer images.</summary>
-    public static readonly SettingRule CheckImages = new("pryvd.updates.check_images", 1, 0, 1);
-
     private const int MinLengthMs = 60_000;
     private const int MaxZoneLength = 64;
 

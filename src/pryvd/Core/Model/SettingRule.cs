@@ -123,6 +123,12 @@ public sealed record SettingRule(string Key, long Default, long Minimum, long Ma
     /// <summary>How long an alert must last before receivers are notified.</summary>
     public static readonly SettingRule AlertsAfter = new("pryvd.alerts.after", 60_000, 1_000, 600_000) { IsTime = true };
 
+    /// <summary>Whether each node downloads its package lists once a day, to report waiting security updates.</summary>
+    public static readonly SettingRule CheckPackages = new("pryvd.updates.check_packages", 1, 0, 1);
+
+    /// <summary>Whether the leader asks the registries once a day for newer images.</summary>
+    public static readonly SettingRule CheckImages = new("pryvd.updates.check_images", 1, 0, 1);
+
     public static readonly IReadOnlyList<SettingRule> All =
     [
         EventsMaxCount,
@@ -157,6 +163,8 @@ public sealed record SettingRule(string Key, long Default, long Minimum, long Ma
         AppendOnly,
         StandbyMaxRoundTrip,
         SpreadAfter,
+        CheckPackages,
+        CheckImages,
     ];
 
     /// <summary>True if the value is a duration written with a unit, such as 5m. It is represented in milliseconds.</summary>

@@ -51,9 +51,6 @@ internal static class RebalanceJob
 
     public static bool IsRunning(ClusterState state) => state.Jobs.Values.Any(job => job is { Kind: Name, IsOpen: true });
 
-    /// <summary>Whether the plan of a job that has ended had anything to move.</summary>
-    public static bool HadSteps(Job job) => job.Get(StepNumber) > 0 || job.Get(Steps).Count > 0;
-
     /// <summary>Whether the job may still stop an instance. It always may to take one back.</summary>
     internal static bool MayStop(Job job) => job.IsOpen && (job.Get(Error).Length > 0 || job.State == JobState.Running);
 

@@ -28,7 +28,7 @@ internal sealed class RegistryWatch(NodeHost host, MemberSession session, Leader
         var uptime = isService ? host.Clock.GetElapsedTime(_started) : TimeSpan.Zero;
         if (
             !session.Leads
-            || !UpdateChecks.IsOn(state, MaintenanceWindow.CheckImages)
+            || !UpdateChecks.IsOn(state, SettingRule.CheckImages)
             || !UpdateChecks.IsDue(state, uptime, state.Vars.Find(ImageTags.Variable)?.TimeMs ?? 0, session.Time.NowMs)
             || !ImageTags.Deployed(state).Any()
         )

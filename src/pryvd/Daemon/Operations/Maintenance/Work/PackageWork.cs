@@ -47,7 +47,7 @@ internal sealed class PackageWork(AgentContext context, LocalStore local, JobPro
 
     private async Task WatchAsync(CancellationToken cancel)
     {
-        if (!context.IsService || !UpdateChecks.IsOn(State, MaintenanceWindow.CheckPackages))
+        if (!context.IsService || !UpdateChecks.IsOn(State, SettingRule.CheckPackages))
         {
             Publish(null);
             return;
