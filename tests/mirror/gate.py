@@ -11,7 +11,7 @@ import subprocess
 import sys
 import threading
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from pathlib import Path
 
 from model import cut_standby
@@ -196,21 +196,43 @@ def test_a_standby_that_vanishes_with_unflushed_receipts_leaves_sync(base: Path,
         until("the standby counts as incomplete", lose_receipt, 60)
 
 
-def test_nothing_leaves_between_the_end_of_a_lease_and_its_renewal(base: Path, _: int) -> None:
+@contextlib.contextmanager
+def leased(pair: Pair, network: Network, seconds: float) -> Iterator[Callable[[float], None]]:
     def set_lease(seconds: float) -> None:
         lease[:8] = struct.pack("q", int(1000 * (time.clock_gettime(time.CLOCK_BOOTTIME) + seconds)))
 
-    with gated(base) as (pair, network), Teller(network, pair.home / "file") as teller, open(os.memfd_create("lease"), "wb", 0) as file:
+    with open(os.memfd_create("lease"), "wb", 0) as file:
         file.write(struct.pack("3q", 0, network.holder.pid, 0))
         lease, network.lease = mmap.mmap(file.fileno(), 0), f"/proc/{os.getpid()}/fd/{file.fileno()}"
+        set_lease(seconds)
         order_gate(pair, network)
         assert struct.unpack("3q", lease)[2], "the guard would kill the container"
+        yield set_lease
+
+
+def test_nothing_leaves_between_the_end_of_a_lease_and_its_renewal(base: Path, _: int) -> None:
+    with gated(base) as (pair, network), Teller(network, pair.home / "file") as teller, leased(pair, network, 0) as set_lease:
         teller.do(WAYS["data"])
         (passing := threading.Thread(target=lambda: pair.sender.call(PassesGate=True))).start()
         assert not teller.has_told(1) and passing.is_alive()
         set_lease(600)
         passing.join(30)
         assert teller.has_told(30) and not passing.is_alive()
+
+
+def test_no_connection_is_accepted_after_the_end_of_a_lease(base: Path, _: int) -> None:
+    def connects() -> bool:
+        with contextlib.suppress(TimeoutError), socket.create_connection((network.address, PORT), 1):
+            return True
+        return False
+
+    with gated(base) as (pair, network), Teller(network, pair.home / "file") as teller, leased(pair, network, 600) as set_lease:
+        teller.do(f"listener = socket.create_server(('', {PORT}), backlog=4096)")
+        assert connects()
+        set_lease(0)
+        until("it accepts no connection", lambda: not connects(), 10)
+        set_lease(600)
+        until("it accepts connections again", connects)
 
 
 def test_the_nodes_own_network_gets_no_rules(base: Path, _: int) -> None:

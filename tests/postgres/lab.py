@@ -73,7 +73,8 @@ def enter(folder: Path) -> None:
     os.environ.pop("PRYVD", None)
     Path("containers.conf").write_text(CONTAINERS_CONF)
     os.environ.update(CONTAINERS_CONF=f"{folder}/containers.conf", XDG_CACHE_HOME=f"{folder}/cache")
-    run("ip", "-batch", "-", text="link set lo up\nlink add switch up type bridge\naddress add 10.77.0.254/24 dev switch\n")
+    # A bridge without an address of its own takes that of a port, and changes it when that machine is switched off.
+    run("ip", "-batch", "-", text="link set lo up\nlink add switch address 02:00:00:00:00:fe up type bridge\naddress add 10.77.0.254/24 dev switch\n")
 
 
 class Machine:
@@ -89,6 +90,7 @@ class Machine:
         for image in self.disks.values():
             run("mkfs.ext4", "-q", "-m0", image, f"{disk_gb}G")
         self.pid, self.program = 0, PRYVD
+        self.spawned: list[subprocess.Popen[bytes]] = []
         self.boot()
 
     @property
@@ -143,7 +145,8 @@ class Machine:
 
     def spawn(self, log: str, *command: str) -> None:
         with open(self.folder / f"{log}.log", "ab") as output:
-            subprocess.Popen([*self.inside, *command], stdin=subprocess.DEVNULL, stdout=output, stderr=output, start_new_session=True)
+            child = subprocess.Popen([*self.inside, *command], stdin=subprocess.DEVNULL, stdout=output, stderr=output, start_new_session=True)
+        self.spawned.append(child)
 
     def shell(self, script: str) -> str:
         return run(*self.inside, "sh", "-ec", script)
@@ -172,6 +175,9 @@ class Machine:
             self.break_disk(mount)
         pid, self.pid = self.pid, 0
         os.kill(pid, signal.SIGKILL)
+        # nsenter stops together with its child, and can miss the signal to continue. Its unreaped child would keep the machine alive.
+        while self.spawned:
+            self.spawned.pop().send_signal(signal.SIGCONT)
         self.init.wait()
         attempt("ip", "link", "delete", self.name)
 

@@ -34,7 +34,8 @@ internal sealed class GateRules
 
     /// <summary>Replaces the rules in one step. The chain stays, because removing it would drop the packets that wait.</summary>
     /// <param name="siblings">The IPv4 addresses of the project's containers that have these rules too.</param>
-    public static void Load(Descriptor socket, IEnumerable<uint> siblings)
+    /// <param name="acceptsConnections">Whether the answer to a new connection passes at once.</param>
+    public static void Load(Descriptor socket, IEnumerable<uint> siblings, bool acceptsConnections)
     {
         const int beginBatch = 16;
         const int endBatch = 17;
@@ -42,7 +43,7 @@ internal sealed class GateRules
         rules._batch.Message(beginBatch, 0, family: 0, Tables);
         rules.EmptyChain();
         rules.AcceptInternal(siblings);
-        rules.AcceptAcknowledgements();
+        rules.AcceptAcknowledgements(acceptsConnections);
         rules.QueueRest();
         rules._batch.Message(endBatch, 0, family: 0, Tables).Run(socket, "loading the rule for NFQUEUE");
     }
@@ -82,7 +83,7 @@ internal sealed class GateRules
     }
 
     /// <summary>The kernel sends these segments by itself. Only an empty segment is as short as both of its headers.</summary>
-    private void AcceptAcknowledgements()
+    private void AcceptAcknowledgements(bool acceptsConnections)
     {
         const byte tcp = 6;
         const uint wordsOffset = 12;
@@ -101,11 +102,14 @@ internal sealed class GateRules
             });
         }
 
-        Accept(() =>
+        if (acceptsConnections)
         {
-            Match(Meta.Protocol, [tcp]);
-            Match(Header.Transport, wordsOffset + 1, [synchronizes | acknowledges]);
-        });
+            Accept(() =>
+            {
+                Match(Meta.Protocol, [tcp]);
+                Match(Header.Transport, wordsOffset + 1, [synchronizes | acknowledges]);
+            });
+        }
     }
 
     /// <summary>More kernels have the target of iptables than the statement 'queue'.</summary>

@@ -13,7 +13,8 @@ internal sealed class GatedNetwork : IDisposable
     private readonly Dictionary<int, SharedLease> _leases = [];
     private readonly Descriptor _rules;
     private readonly PacketQueue _queue;
-    private uint[]? _siblings;
+    private volatile uint[]? _siblings;
+    private bool _acceptsConnections;
 
     public GatedNetwork(Descriptor space, Outbox outbox)
     {
@@ -31,7 +32,7 @@ internal sealed class GatedNetwork : IDisposable
             Address = ReadAddress();
 
             // The queue's thread inherits this namespace, which it needs for nothing.
-            _queue = new PacketQueue(packets, outbox, () => HasLease);
+            _queue = new PacketQueue(packets, outbox, () => HasLease, FollowLease);
             _rules = rules.Share();
         }
         finally
@@ -60,10 +61,12 @@ internal sealed class GatedNetwork : IDisposable
     /// <param name="siblings">The addresses to which packets pass at once.</param>
     public void LoadRules(uint[] siblings)
     {
-        if (_siblings?.SequenceEqual(siblings) != true)
+        using var gate = _gate.EnterScope();
+        var hasLease = HasLease;
+        if (hasLease != _acceptsConnections || _siblings?.SequenceEqual(siblings) != true)
         {
-            GateRules.Load(_rules, siblings);
-            _siblings = siblings;
+            GateRules.Load(_rules, siblings, acceptsConnections: hasLease);
+            (_siblings, _acceptsConnections) = (siblings, hasLease);
         }
     }
 
@@ -90,8 +93,27 @@ internal sealed class GatedNetwork : IDisposable
     public void Dispose()
     {
         _queue.Dispose();
+        using var gate = _gate.EnterScope();
+        _siblings = null;
         _rules.Dispose();
         EnforceLeases([]);
+    }
+
+    /// <summary>Without a lease, a connect must fail. A proxy can then still send the request to the project's new node.</summary>
+    private void FollowLease()
+    {
+        using var gate = _gate.EnterScope();
+        try
+        {
+            if (_siblings is { } siblings)
+            {
+                LoadRules(siblings);
+            }
+        }
+        catch (IOException)
+        {
+            // The previous rules stay, and hold the same data. The next call tries again.
+        }
     }
 
     private static unsafe uint? ReadAddress()

@@ -18,6 +18,9 @@ internal sealed unsafe class PacketQueue : IDisposable
     /// <summary>Nothing announces that a lease was renewed.</summary>
     private const int RetryIntervalMs = 20;
 
+    /// <summary>Nor does anything announce its end. The standby takes over a second later at the earliest.</summary>
+    private const int IdleIntervalMs = 500;
+
     private const int MessagesPerRead = 64;
 
     /// <summary>The rest of each message is cut off.</summary>
@@ -27,6 +30,7 @@ internal sealed unsafe class PacketQueue : IDisposable
     private readonly Descriptor _socket;
     private readonly Outbox _outbox;
     private readonly Func<bool> _hasLease;
+    private readonly Action _followLease;
 
     /// <summary>The ids of the last packet that has passed its barrier, and of the last one that has left. Ids wrap around.</summary>
     private uint _cleared,
@@ -35,7 +39,8 @@ internal sealed unsafe class PacketQueue : IDisposable
     private bool _isDisposed;
 
     /// <param name="socket">Belongs to the namespace. The queue shares it.</param>
-    public PacketQueue(Descriptor socket, Outbox outbox, Func<bool> hasLease)
+    /// <param name="followLease">Is called on the queue's thread, also while no packets arrive.</param>
+    public PacketQueue(Descriptor socket, Outbox outbox, Func<bool> hasLease, Action followLease)
     {
         const byte bind = 1;
         const byte withoutPayload = 1;
@@ -43,6 +48,7 @@ internal sealed unsafe class PacketQueue : IDisposable
         const uint keepsLargeSegments = 4;
         const int socketLevel = 1;
         const int forceReceiveBuffer = 33;
+        const int receiveTimeout = 20;
         var (request, bufferBytes) = (new NetlinkWriter(), 16 << 20);
         _ = Posix.setsockopt(socket.Number, socketLevel, forceReceiveBuffer, &bufferBytes, sizeof(int));
         request.Message(ConfigureMessage, 0, family: 0, Number, () =>
@@ -51,7 +57,9 @@ internal sealed unsafe class PacketQueue : IDisposable
             request.Numbers(4, keepsLargeSegments).Numbers(5, keepsLargeSegments);
         });
         request.Run(socket, "opening a netfilter queue");
-        (_socket, _outbox, _hasLease) = (socket.Share(), outbox, hasLease);
+        var timeout = stackalloc long[] { 0, IdleIntervalMs * 1_000 };
+        _ = Posix.setsockopt(socket.Number, socketLevel, receiveTimeout, timeout, 2 * sizeof(long));
+        (_socket, _outbox, _hasLease, _followLease) = (socket.Share(), outbox, hasLease, followLease);
         Threads.Start("gate", Run);
     }
 
@@ -61,7 +69,7 @@ internal sealed unsafe class PacketQueue : IDisposable
         using var gate = _gate.EnterScope();
         _isDisposed = true;
 
-        // Only a message ends the reader's wait.
+        // A message ends the reader's wait.
         _ = new NetlinkWriter().Message(noOperation, NetlinkWriter.Acknowledge, family: 0, resource: 0).TrySend(_socket);
     }
 
@@ -80,12 +88,13 @@ internal sealed unsafe class PacketQueue : IDisposable
 
         for (uint last = 0; TryRelease(_cleared, out var released); )
         {
+            _followLease();
             if (released != last && !Posix.WaitUntilReadable(_socket, RetryIntervalMs))
             {
                 continue;
             }
 
-            // A failure means that the kernel has dropped packets, as any network may.
+            // A failure is a timeout, or means that the kernel has dropped packets, as any network may.
             var (count, before) = (Posix.recvmmsg(_socket.Number, headers, MessagesPerRead, waitForOne, timeout: null), last);
             for (var index = 0; index < count; index++)
             {
