@@ -79,7 +79,7 @@ SCENARIOS = [
              "keep_logical_slot own_access_rules"),
     Scenario("postgres-old-disks", f"REPLICAS=2 {POSTGRES} create stop_and_start old_primary_with_late_follower "
              "intact_primary_with_late_follower accept_intact_primary accept_old_primary old_follower_with_late_primary "
-             "rewind_waiting_commits"),
+             "accept_old_follower intact_follower_with_late_primary rewind_waiting_commits"),
     Scenario("postgres-unlogged", f"{POSTGRES} create keep_unlogged_tables keep_large_unlogged_table"),
     Scenario("postgres-collations", f"{POSTGRES} create_with_old_library change_library add_line fail_to_rebuild"),
     Scenario("postgres-images", f"{POSTGRES} create_with_wrapper upgrade"),
