@@ -19,6 +19,10 @@ internal sealed class Fence : IDisposable
     /// <summary>How long a container whose gate has closed may wait for a new lease.</summary>
     private const long MaxPauseMs = 60_000;
 
+    /// <summary>Nothing announces that a new container is behind its gate, and until the next look the backstop would kill it.</summary>
+    private const long GatePollMs = 20;
+    private const long MaxGateDelayMs = 5_000;
+
     private readonly Lock _lock = new();
     private readonly Dictionary<RunKey, Entry> _entries = [];
     private readonly Action<RunKey, FenceCause> _killed;
@@ -161,10 +165,11 @@ internal sealed class Fence : IDisposable
 
     private void Arm()
     {
-        var next = long.MaxValue;
+        var (now, next) = (BootClock.NowMs(), long.MaxValue);
         foreach (var entry in _entries.Values)
         {
-            next = Math.Min(next, entry.NextBootMs);
+            var awaitsGate = entry.Cell is { IsEnforced: false } && now < entry.AddedAt + MaxGateDelayMs;
+            next = Math.Min(next, Math.Min(entry.NextBootMs, awaitsGate ? now + GatePollMs : long.MaxValue));
         }
 
         SetTimer(next);
@@ -194,6 +199,8 @@ internal sealed class Fence : IDisposable
     private sealed class Entry(int group, LeaseCell? cell)
     {
         public int Group { get; } = group;
+
+        public long AddedAt { get; } = BootClock.NowMs();
 
         public LeaseCell? Cell => cell;
 

@@ -17,6 +17,8 @@ HTTP_PORT, UDP_PORT, COLLECTOR_PORT, ROUTED_PORT = 8000, 8001, 8002, 8003
 lock, database = threading.Lock(), sqlite3.connect("/data/rows.db", isolation_level=None, check_same_thread=False)
 database.executescript("pragma journal_mode=wal; pragma synchronous=NORMAL; create table if not exists t (name)")
 os.makedirs("/data/files", exist_ok=True)
+# Reading all uploads can take longer than a client waits, so each process reads them once.
+complete_files: set[str] = set()
 
 
 def query(text: str, *values: str) -> list[str]:
@@ -49,7 +51,9 @@ class Requests(http.server.BaseHTTPRequestHandler):
         if self.path == "/last":
             self.answer(query("select name from t order by rowid desc limit 1"))
             return
-        files = [name for name in os.listdir("/data/files") if open(f"/data/files/{name}").read() == name * 100]
+        names = os.listdir("/data/files")
+        complete_files.update(name for name in names if name not in complete_files and open(f"/data/files/{name}").read() == name * 100)
+        files = [name for name in names if name in complete_files]
         lines = open("/data/lines").read().split() if os.path.exists("/data/lines") else []
         self.answer(query("select name from t") + files + lines)
 
