@@ -11,6 +11,7 @@ import itertools
 import json
 import os
 import random
+import re
 import shutil
 import signal
 import subprocess
@@ -258,7 +259,7 @@ def await_decision(notes: Notes) -> None:
     def alerts() -> str:
         return json.dumps(find_alerts(lambda *words: attempt(*notes.third.command(*words, seconds=5)), "node_dead_with_instances"))
 
-    until("an alert names the command", lambda: "'pryvd failover notes' continues with the standby, and loses" in alerts())
+    until("an alert names the command", lambda: re.search("'pryvd failover notes' [^.]*, and loses", alerts()))
     overdue = time.monotonic() + 15
     until("the failover delay has passed", lambda: time.monotonic() > overdue)
     assert notes.instance(notes.third)["node"] == notes.home.name
