@@ -39,6 +39,14 @@ internal sealed class BackupChoice
     public StoredBackup Choose(Call call, BackupListing backups, string subject)
     {
         var candidates = backups.All.Where(backup => backup.Subject == subject);
+        if (backups.Direct is not null && AtMs(call) is null)
+        {
+            // Without the cluster's state, the newest backup shows which project has the name now.
+            candidates = candidates
+                .GroupBy(backup => backup.Cluster)
+                .SelectMany(own => ProjectLives.Mark([.. own], own.Key, _ => own.MaxBy(backup => backup.Time)!.Life));
+        }
+
         var query = new RestoreQuery(call.Terminal.Clock.GetUtcNow().ToUnixTimeMilliseconds(), AtMs(call), call.Value(From) ?? "")
         {
             ReplaysLog = false,
