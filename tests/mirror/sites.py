@@ -158,7 +158,8 @@ def main(round_trip_ms: int, quiet_seconds: int = 0) -> None:
     finally:
         for site in sites:
             site.keep_logs()
-    shutil.rmtree(folder)
+    # The client still commits.
+    shutil.rmtree(folder, ignore_errors=True)
     print("1 passed, 0 failed, 0 skipped")
 
 

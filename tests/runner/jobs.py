@@ -197,7 +197,7 @@ def ci_jobs() -> Iterator[Job]:
     # The native compiler needs all the time that is left at first. Later tests leave enough for the simulations.
     for job in slow_jobs(dict.fromkeys(SLOW_PROJECTS, schedule.select_changed)):
         yield dataclasses.replace(job, after=(PACKAGES.name,)) if job.mode is Mode.BACKGROUND else job
-        seed = schedule.commit_seed()
+    seed = schedule.commit_seed()
     mirror_tests = schedule.turn_of(CI_MIRROR_TESTS, seed)
     yield Job("mirror", f"{PACKAGED_FOR_SCRIPTS}; CUTS=6 RETURNS=4 tests/mirror/run.py gate. {mirror_tests}", after=(PACKAGES.name,))
     yield Job("confirmations", f"{PACKAGED_FOR_SCRIPTS}; SEED={seed} ROUNDS=1 tests/mirror/confirmations.py", Mode.TIMED, (PACKAGES.name,))
