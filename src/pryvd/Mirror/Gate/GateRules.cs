@@ -16,6 +16,12 @@ internal sealed class GateRules
     private const byte BothVersions = 1;
     private const uint Register = 1;
 
+    /// <summary>
+    /// Some kernels have only the target of iptables. It cannot be the first choice, because the kernel does not load its module
+    /// for a table of both IP versions.
+    /// </summary>
+    private static volatile bool _lacksQueueStatement;
+
     private readonly NetlinkWriter _batch = new();
 
     private enum Meta : uint
@@ -35,7 +41,20 @@ internal sealed class GateRules
     /// <summary>Replaces the rules in one step. The chain stays, because removing it would drop the packets that wait.</summary>
     /// <param name="siblings">The IPv4 addresses of the project's containers that have these rules too.</param>
     /// <param name="acceptsConnections">Whether the answer to a new connection passes at once.</param>
-    public static void Load(Descriptor socket, IEnumerable<uint> siblings, bool acceptsConnections)
+    public static void Load(Descriptor socket, uint[] siblings, bool acceptsConnections)
+    {
+        try
+        {
+            Load(socket, siblings, acceptsConnections, usesTarget: _lacksQueueStatement);
+        }
+        catch (PosixException failure) when (failure.Error == Errno.NoEntry && !_lacksQueueStatement)
+        {
+            Load(socket, siblings, acceptsConnections, usesTarget: true);
+            _lacksQueueStatement = true;
+        }
+    }
+
+    private static void Load(Descriptor socket, uint[] siblings, bool acceptsConnections, bool usesTarget)
     {
         const int beginBatch = 16;
         const int endBatch = 17;
@@ -44,7 +63,7 @@ internal sealed class GateRules
         rules.EmptyChain();
         rules.AcceptInternal(siblings);
         rules.AcceptAcknowledgements(acceptsConnections);
-        rules.QueueRest();
+        rules.Rule(usesTarget ? rules.QueueWithTarget : rules.QueueWithStatement);
         rules._batch.Message(endBatch, 0, family: 0, Tables).Run(socket, "loading the rule for NFQUEUE");
     }
 
@@ -66,7 +85,7 @@ internal sealed class GateRules
         Command(deleteRules, 0, () => _batch.Text(1, Table).Text(2, Chain));
     }
 
-    private void AcceptInternal(IEnumerable<uint> siblings)
+    private void AcceptInternal(uint[] siblings)
     {
         const int loopback = 1;
         const byte ipv4 = 2;
@@ -112,12 +131,12 @@ internal sealed class GateRules
         }
     }
 
-    /// <summary>More kernels have the target of iptables than the statement 'queue'.</summary>
-    private void QueueRest() =>
-        Rule(() =>
-            Expression("target", () =>
-                _batch.Text(1, "NFQUEUE").Numbers(2, 0).Bytes(3, BitConverter.GetBytes((ulong)PacketQueue.Number))
-            )
+    private void QueueWithStatement() =>
+        Expression("queue", () => _batch.Bytes(1, [PacketQueue.Number >> 8, PacketQueue.Number & 0xff]));
+
+    private void QueueWithTarget() =>
+        Expression("target", () =>
+            _batch.Text(1, "NFQUEUE").Numbers(2, 0).Bytes(3, BitConverter.GetBytes((ulong)PacketQueue.Number))
         );
 
     private void Accept(Action writeMatches) =>
