@@ -99,9 +99,13 @@ apt_simulate() {
 
 apt_wait() { when_free apt-get -q check || fail $has_failed "apt needs a repair: $(last_error)"; }
 
+# apt marks the packages that a command names as installed by hand, which would keep autoremove from removing them.
 apt_install() {
+    automatic=$(apt-mark showauto | grep -Fx "$(echo "$updates" | cut -d = -f 1)")
     # shellcheck disable=SC2086 # one word for each package
-    when_free apt-get -qy --only-upgrade --no-remove -o Dpkg::Options::=--force-confold install $updates
+    when_free apt-get -qy --only-upgrade --no-remove -o Dpkg::Options::=--force-confold install $updates || return
+    # shellcheck disable=SC2086 # one word for each package
+    [ -z "$automatic" ] || apt-mark auto $automatic >/dev/null || :
 }
 
 dnf_refresh() { output=$(dnf -qy --refresh makecache 2>&1) || fail $has_failed "the package lists could not be downloaded: $(last_error)"; }
