@@ -26,11 +26,13 @@ from typing import Any
 import bank
 
 sys.path.append(str(Path(__file__).resolve().parents[1] / "postgres"))
+import slow_disk
 from lab import Machine, attempt, enter, run, say, until
 from remote import on_laptop, start_sshd
 
 NAMES = ("shop", "blog")
-BALLAST_MEGABYTES = (2_000, 4_000, 8_000)
+# Reading this database from that disk takes twice as long as the default pause.
+BALLAST_MEGABYTES, SLOW_DISK_MEGABYTES_PER_SECOND = 160, 100
 DISK_GB, SERVER_PORT = 24, 8000
 # No scheduled backup falls into a run.
 SCHEDULE = f"0 {(time.gmtime().tm_hour + 12) % 24} * * *"
@@ -327,15 +329,13 @@ def fill_disk(world: World, _: Project) -> None:
 
 
 def exceed_short_pause(world: World, _: Project) -> None:
-    """The database grows until this machine cannot read it within the default pause."""
-    for ballast in BALLAST_MEGABYTES:
-        with busy_database(world, megabytes=40, ballast=ballast):
+    """The database does not fit into the memory, so the disk's speed decides the pause on every machine."""
+    with busy_database(world, megabytes=40, ballast=BALLAST_MEGABYTES) as database:
+        with slow_disk.limit_reads(world.machine, SLOW_DISK_MEGABYTES_PER_SECOND), slow_disk.uncached(world.home(database) / bank.FILE):
             result = world.attempt("backup", "create", "bank")
-            assert result.returncode == 0 and world.backups("bank")[0]["one_moment"], result
-        if long_pause := re.search("after a long pause.*", result.stdout + result.stderr):
-            say(f"  {ballast} MB were saved {long_pause[0]}")
-            return
-    raise AssertionError("no database needed the long pause")
+        assert result.returncode == 0 and world.backups("bank")[0]["one_moment"], result
+        assert (long_pause := re.search("after a long pause.*", result.stdout + result.stderr)), result
+        say(f"  saved {long_pause[0]}")
 
 
 def mount_repository(world: World, project: Project) -> None:

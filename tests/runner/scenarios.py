@@ -67,7 +67,7 @@ SCENARIOS = [
     Scenario("postgres-bad-backup", f"{POSTGRES} --nodes 1 create_plain add_archive make_bad_backup restore_cluster"),
     Scenario("postgres-major", "tests/postgres/major.sh", needs_micromamba=True),
     Scenario("postgres-mounts", f"{POSTGRES} create_plain mount_into_data switchover halt_copies checkpoint_without_follower"),
-    Scenario("backups-random", "tests/backups/run.py --more 20", "tests/backups/run.py --seed 7 restore_older reuse_name lose_cluster fill_disk fill_disk"),
+    Scenario("backups-random", "tests/backups/run.py --more 20", "tests/backups/run.py --seed 7 restore_older reuse_name lose_cluster fill_disk fill_disk exceed_short_pause"),
     Scenario("postgres-providers", "tests/postgres/providers.sh", "tests/postgres/providers.sh use_s3 restore_cluster", needs_micromamba=True),
     Scenario("postgres-administration", f"{POSTGRES} create subscribe report_unreplicated drop_role override_settings block_replay "
              "expire_role raise_limit stall_replication_client set_up_backups switch_without_repository restore_dropped_database"),
