@@ -18,18 +18,22 @@ internal static class BalanceBench
     {
         var full = PlannerBench.Full(Nodes);
         output.WriteLine($"{"case", -46} {"swaps", 6} {"copies", 7} {"most", 5} {"median", 10} {"slowest", 10}");
-        (string Name, int Homes, int Standbys, bool IsStuck)[] cases =
+        var elsewhere = new TagConstraint("group", ["empty"], Not: true);
+        (string Name, int Homes, int Standbys, Func<ComponentSpec, ComponentSpec> Restrict)[] cases =
         [
-            ("scattered at random", Nodes, Nodes, false),
-            ("a tenth of the nodes is empty", 900, 900, false),
-            ("the same, and their standbys have spread", 900, Nodes, false),
-            ("half of the nodes is empty", 500, 500, false),
-            ("constraints keep all off the empty half", 500, 500, true),
+            ("scattered at random", Nodes, Nodes, spec => spec),
+            ("a tenth of the nodes is empty", 900, 900, spec => spec),
+            ("the same, and their standbys have spread", 900, Nodes, spec => spec),
+            ("half of the nodes is empty", 500, 500, spec => spec),
+            ("constraints keep all off the empty half", 500, 500, spec => spec with { Constraints = [elsewhere] }),
+            ("stays_in keeps all off the empty half", 500, 500, spec => spec with { StaysIn = "group" }),
+            ("no other node has enough memory", 500, 500, spec => spec with { Resources = new Resources(0, 100_000) }),
+            ("no project may leave its node", 500, 500, spec => spec with { Home = HomePolicy.Wait }),
         ];
         var slowestMs = 0.0;
-        foreach (var (name, homes, standbys, isStuck) in cases)
+        foreach (var (name, homes, standbys, restrict) in cases)
         {
-            var input = PlannerBench.Input(Scatter(full, homes, standbys, isStuck));
+            var input = PlannerBench.Input(Scatter(full, homes, standbys, restrict));
             var (plan, times) = (BalancePlanner.Plan(input), new List<double>());
             for (var round = 0; round < Rounds; round++)
             {
@@ -52,18 +56,12 @@ internal static class BalanceBench
     }
 
     /// <summary>Gives each instance data, a random one of the first nodes, and a standby that is in sync.</summary>
-    private static ClusterState Scatter(ClusterState state, int homes, int standbys, bool isStuck)
+    private static ClusterState Scatter(ClusterState state, int homes, int standbys, Func<ComponentSpec, ComponentSpec> restrict)
     {
         var (random, nodes, running) = (new Random(1), state.Nodes.Active.ToList(), state.Running);
         foreach (var component in state.Running.Components.Values)
         {
-            var spec = component.Spec with
-            {
-                Home = HomePolicy.Standby,
-                StandbyMs = Standbys.Continuous,
-                Spread = [],
-                Constraints = isStuck ? [new TagConstraint("group", ["empty"], Not: true)] : [],
-            };
+            var spec = restrict(component.Spec with { Home = HomePolicy.Standby, StandbyMs = Standbys.Continuous, Spread = [] });
             running = running with { Components = running.Components.SetItem(spec.Name, component with { Spec = spec }) };
             foreach (var assignment in state.Running.Assignments.ForComponent(spec.Name))
             {

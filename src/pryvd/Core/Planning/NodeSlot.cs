@@ -99,15 +99,15 @@ internal sealed class NodeSlot(Node node, NodeView? view, TagSet tags, string? i
     /// <param name="current">The resources that the instance already has on this node.</param>
     public string? FindShortage(Resources wanted, Resources current)
     {
-        if (wanted.CpuMillis > 0 && wanted.CpuMillis > Capacity.CpuMillis - _cpuMillis + current.CpuMillis)
+        if (LacksCpu(wanted, current))
         {
             return $"not enough CPU is left ({wanted.CpuMillis} millicores are needed)";
         }
 
-        return wanted.MemoryMb > 0 && wanted.MemoryMb > Capacity.MemoryMb - _memoryMb + current.MemoryMb
-            ? $"not enough memory is free ({wanted.MemoryMb} MiB are needed)"
-            : null;
+        return LacksMemory(wanted, current) ? $"not enough memory is free ({wanted.MemoryMb} MiB are needed)" : null;
     }
+
+    public bool HasRoomFor(Resources wanted) => !LacksCpu(wanted, Resources.None) && !LacksMemory(wanted, Resources.None);
 
     /// <summary>Whether the node has another replica of the same instance.</summary>
     public bool HasOtherCopyOf(InstanceId instance) => _copies.TryGetValue(instance.First, out var copy) && copy != instance;
@@ -124,6 +124,12 @@ internal sealed class NodeSlot(Node node, NodeView? view, TagSet tags, string? i
 
     private static int Share(int capacity, int used) =>
         capacity <= 0 ? FullShare : (int)Math.Max(0, (capacity - (long)used) * FullShare / capacity);
+
+    private bool LacksCpu(Resources wanted, Resources current) =>
+        wanted.CpuMillis > 0 && wanted.CpuMillis > Capacity.CpuMillis - _cpuMillis + current.CpuMillis;
+
+    private bool LacksMemory(Resources wanted, Resources current) =>
+        wanted.MemoryMb > 0 && wanted.MemoryMb > Capacity.MemoryMb - _memoryMb + current.MemoryMb;
 
     private void Count(Resources resources, int sign)
     {

@@ -21,6 +21,10 @@ internal sealed class BalancePlanner
     /// <summary>Unless the node has more than one project above its fair share, a smaller gain is not worth a copy.</summary>
     private const int MinDifferenceForCopy = 3;
 
+    private static readonly Comparer<Host> ByLoad = Comparer<Host>.Create((x, y) =>
+        x.Load != y.Load ? x.Load - y.Load : string.CompareOrdinal(x.Name, y.Name)
+    );
+
     private readonly PlanInput _input;
     private readonly PlanBuilder _builder;
     private readonly MoveRules _rules;
@@ -30,9 +34,8 @@ internal sealed class BalancePlanner
     /// <summary>The nodes that take instances. Any other node keeps what it has.</summary>
     private readonly Dictionary<NodeId, Host> _hosts;
 
-    private readonly SortedSet<Host> _emptiestFirst = new(
-        Comparer<Host>.Create((x, y) => x.Load != y.Load ? x.Load - y.Load : string.CompareOrdinal(x.Name, y.Name))
-    );
+    /// <summary>A sorted list, because it is read far more often than it changes.</summary>
+    private readonly List<Host> _emptiestFirst;
 
     /// <summary>The groups for which no emptier node was found, with the load of their node at that time.</summary>
     private readonly Dictionary<ServingGroup, int> _stuckAt = [];
@@ -45,7 +48,7 @@ internal sealed class BalancePlanner
         _hosts = _builder
             .Pool.All.Where(slot => slot.Ineligibility is null)
             .ToDictionary(slot => slot.Node.Id, slot => new Host(slot) { Load = loads[slot.Node.Id].Projects });
-        _emptiestFirst.UnionWith(_hosts.Values);
+        _emptiestFirst = [.. _hosts.Values.Order(ByLoad)];
     }
 
     /// <param name="includesMoved">Whether projects may leave the nodes to which an operator has moved them.</param>
@@ -148,7 +151,7 @@ internal sealed class BalancePlanner
         var fullest = new PriorityQueue<Host, int>(_emptiestFirst.Select(host => (host, -host.Load)));
         while (fullest.TryDequeue(out var source, out _))
         {
-            if (IsGain(source, _emptiestFirst.Min!) && tryMove(source))
+            if (IsGain(source, _emptiestFirst[0]) && tryMove(source))
             {
                 fullest.Enqueue(source, -source.Load);
             }
@@ -188,11 +191,7 @@ internal sealed class BalancePlanner
                 continue;
             }
 
-            var route = _emptiestFirst
-                .TakeWhile(target => source.Load - target.Load >= minDifference)
-                .Select(target => FindRoute(group, target))
-                .FirstOrDefault(found => found is not null);
-            if (route is not null)
+            if (FindEmptiest(group, source.Load - minDifference) is { } route)
             {
                 return TryTake(route, source);
             }
@@ -201,6 +200,25 @@ internal sealed class BalancePlanner
         }
 
         return false;
+    }
+
+    private Route? FindEmptiest(ServingGroup group, int maxLoad)
+    {
+        var filters = group.Members.ConvertAll(_rules.CreateFilter);
+        foreach (var target in _emptiestFirst)
+        {
+            if (target.Load > maxLoad)
+            {
+                break;
+            }
+
+            if (TargetFilter.AllAllow(filters, target.Slot) && FindRoute(group, target) is { } route)
+            {
+                return route;
+            }
+        }
+
+        return null;
     }
 
     private Route? FindSwap(Host source, Func<Host, bool> isWanted) =>
@@ -247,9 +265,9 @@ internal sealed class BalancePlanner
     {
         foreach (var host in nodes.Select(node => _hosts.GetValueOrDefault(node)).OfType<Host>())
         {
-            _emptiestFirst.Remove(host);
+            _emptiestFirst.RemoveAt(_emptiestFirst.BinarySearch(host, ByLoad));
             host.Load += change;
-            _emptiestFirst.Add(host);
+            _emptiestFirst.Insert(~_emptiestFirst.BinarySearch(host, ByLoad), host);
         }
     }
 

@@ -34,6 +34,13 @@ internal sealed class MoveRules(PlanBuilder builder)
             ? new[] { serving.Node, serving.Standby }.OfType<NodeId>()
             : CopiesOf(serving).Select(copy => copy.Node);
 
+    public TargetFilter CreateFilter(Assignment member) =>
+        new(
+            [.. NodesWithData(member).Select(builder.Pool.Find).OfType<NodeSlot>()],
+            member.Role != InstanceRole.Alone || MayMove(member),
+            DataResidency.SpecOf(State, member.Instance, member.Spec)
+        );
+
     /// <summary>Returns the steps after which all members serve on the node, or null if one of them cannot.</summary>
     public List<BalanceMove>? FindSteps(ServingGroup group, NodeSlot target)
     {
@@ -82,6 +89,8 @@ internal sealed class MoveRules(PlanBuilder builder)
         && StartErrors.Find(State, assignment, target.Node) is null
         && !(assignment.History.Sync.IsMirrored && builder.Input.View.Find(target.Node.Id)!.LacksFuse);
 
+    private static bool MayMove(Assignment member) => member.Spec.MayRunElsewhere || MayCopy(member);
+
     private bool TryAddSteps(ServingGroup group, Assignment member, NodeSlot target, List<BalanceMove> steps)
     {
         if (member.Role == InstanceRole.Alone)
@@ -120,7 +129,7 @@ internal sealed class MoveRules(PlanBuilder builder)
 
     private BalanceAction? FindAction(Assignment member, NodeSlot target)
     {
-        if (!(member.Spec.MayRunElsewhere || MayCopy(member)) || !Fits(member, target))
+        if (!MayMove(member) || !Fits(member, target))
         {
             return null;
         }
