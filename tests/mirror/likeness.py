@@ -5,6 +5,7 @@ import ctypes
 import mmap
 import os
 import re
+import struct
 import subprocess
 import sys
 import threading
@@ -51,6 +52,19 @@ def test_a_user_has_the_rights_that_the_disk_gives(base: Path, _: int) -> None:
         pair.sync()
         differing = [both for both in zip(results(plain_folder(pair)), results(pair.home)) if both[0] != both[1]]
         assert not differing, differing
+        pair.assert_mirrored()
+
+
+def test_setting_the_present_owner_removes_a_programs_privileges(base: Path, _: int) -> None:
+    binds_low_ports = struct.pack("<5I", 0x02000001, 1 << 10, 0, 0, 0)
+    with Pair(base) as pair:
+        pair.sync()
+        for folder in (plain_folder(pair), pair.home):
+            (capable := folder / "capable").touch()
+            os.setxattr(capable, "security.capability", binds_low_ports)
+            (folder / "setuid").touch(0o4755)
+            run("chown", "0:0", "capable", "setuid", cwd=folder)
+            assert not os.listxattr(capable) and not (folder / "setuid").stat().st_mode & 0o4000
         pair.assert_mirrored()
 
 

@@ -322,6 +322,22 @@ def test_the_history_survives_power_cuts_while_programs_change_the_promoted_tree
         assert_equal("the point differs in the next standby", expected, pair.read_point(point))
 
 
+def test_setting_the_present_owner_or_mode_flushes_nothing_after_a_failover(base: Path, _: int) -> None:
+    """The entry scripts of many images do that with all files, and the service is down meanwhile."""
+    with Pair(base) as pair:
+        run("sh", "-ec", "for n in $(seq 50); do mkdir -p data/$n; echo >data/$n/file; done; chown -R 999:999 data; chmod -R 750 data", cwd=pair.home)
+        pair.sync()
+        point, before = pair.add_point()
+        fail_over(pair)
+        log = Path(f"{pair.former}.mirror/history/{point}/log")
+        size = log.stat().st_size
+        run("sh", "-ec", "chown -R 999 data; chgrp -R 999 data; chown -R 999:999 data; chmod -R 750 data", cwd=pair.home)
+        assert log.stat().st_size == size
+        run("sh", "-ec", "chown -R 999:998 data/1; chown -R 998:999 data/2; chmod -R 700 data/3", cwd=pair.home)
+        assert run("stat", "-c", "%u:%g:%a", "1/file", "2/file", "3/file", cwd=pair.home / "data").split() == ["999:998:750", "998:999:750", "999:999:700"]
+        assert_equal("the point", before, pair.read_point(point))
+
+
 def test_a_history_whose_log_may_lack_changes_is_never_read(base: Path, _: int) -> None:
     """A sender of release 0.9 leaves such a log when it crashes."""
     with Pair(base) as pair:

@@ -285,6 +285,12 @@ internal sealed class RequestHandler
     private void SetAttributes(SetAttrIn request)
     {
         const uint unchanged = uint.MaxValue;
+        if (FindUnchanged(request) is { } status)
+        {
+            _reply.WriteAttributes(Node.WithoutTrash(status));
+            return;
+        }
+
         if (Has(SetAttrFlags.Size))
         {
             _content.Resize(Node, request.Size);
@@ -326,6 +332,30 @@ internal sealed class RequestHandler
                 );
             }
         }
+    }
+
+    /// <summary>
+    /// Returns the file's status if the request only sets its present owner or mode. The entry scripts of many images do that with
+    /// all files, and a change would cost a flush for each folder, and after a failover for each file.
+    /// </summary>
+    private FileStatus? FindUnchanged(SetAttrIn request)
+    {
+        const SetAttrFlags others = SetAttrFlags.Size | SetAttrFlags.Accessed | SetAttrFlags.Modified;
+        if (request.Valid == 0 || Has(others))
+        {
+            return null;
+        }
+
+        using var file = _nodes.Open(Node);
+        var status = file.Stat();
+        var changes =
+            (Has(SetAttrFlags.User) && request.User != status.User)
+            || (Has(SetAttrFlags.Group) && request.Group != status.Group)
+            || (Has(SetAttrFlags.Mode) && (request.Mode & FileStatus.PermissionMask) != status.Permissions)
+            || SetIdBits.ClearedBy(Caller, status) != 0;
+        return changes ? null : status;
+
+        bool Has(SetAttrFlags flags) => (request.Valid & flags) != 0;
     }
 
     private void SetExtendedAttribute(ByteReader body)
