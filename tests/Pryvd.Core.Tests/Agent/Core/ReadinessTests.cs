@@ -182,6 +182,27 @@ public sealed class ReadinessTests
         Assert.Empty(_world.Alive);
     }
 
+    [Theory]
+    [InlineData("db:3306", 2_000, 2_000, 2_600)]
+    [InlineData("db:3306", DatabaseStartMs, 5_000, 5_100)]
+    [InlineData("", 2_000, 0, 100)]
+    public void A_service_starts_after_the_database_that_it_depends_on_has_had_a_moment_to_listen(
+        string knownPorts,
+        int listensAfterMs,
+        int minDelayMs,
+        int maxDelayMs
+    )
+    {
+        _world.OtherPortsOf = run => run.Instance.Part == "db" && _world.Now >= run.StartedBootMs + listensAfterMs ? [3306] : [];
+        var after = new Dictionary<string, PartStage> { ["db"] = PartStage.Running };
+
+        Deploy(Project with { Parts = [Web with { After = after }, Database] }, new KnownPorts(knownPorts));
+
+        var (web, database) = (_world.Run(Make.Core0 with { Part = "web" })!, _world.Run(Make.Core0 with { Part = "db" })!);
+        Assert.InRange(web.StartedBootMs - database.StartedBootMs, minDelayMs, maxDelayMs);
+        Assert.True(IsRouted);
+    }
+
     private long? RunOf(string part) => _world.Run(Make.Core0 with { Part = part })?.Run;
 
     private void Replace(string part, bool isUpdate)

@@ -164,7 +164,7 @@ public sealed partial class AgentCore
         }
 
         return awaited.Count == 0
-            ? null
+            ? WaitForServers(runtime)
             : LocalStep.Status(
                 InstanceState.Starting,
                 $"waits until {string.Join(" and ", awaited.Select(item => $"{item.Name} is {item.Stage.Word()}"))}"

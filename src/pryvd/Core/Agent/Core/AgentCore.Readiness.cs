@@ -11,6 +11,9 @@ public sealed partial class AgentCore
     /// <summary>After this time from its start, a part that is not ready holds nothing back.</summary>
     private const int ReadinessTimeoutMs = 60_000;
 
+    /// <summary>A server may wait for its clients in turn, so it delays their start only for this time from its own.</summary>
+    private const int ServerHeadStartMs = 5_000;
+
     /// <summary>A slow first start may open its port this late. A port that opens later is not needed for a start.</summary>
     private const int ObservePortsMs = 600_000;
 
@@ -53,6 +56,25 @@ public sealed partial class AgentCore
         return step.State == InstanceState.Healthy
             ? LocalStep.Status(InstanceState.Starting, $"does not listen on port {missing[0]} yet", endMs)
             : step;
+    }
+
+    /// <summary>
+    /// Delays a start while a database on which it depends is starting. A program that finds its database closed exits or pauses
+    /// for seconds, which makes the outage longer than the wait does.
+    /// </summary>
+    private LocalStep? WaitForServers(InstanceRuntime runtime)
+    {
+        foreach (var name in runtime.Assignment!.Spec.After.Keys)
+        {
+            var server = RuntimeOf(runtime.Instance with { Part = name });
+            var endMs = server.Current?.StartedBootMs + ServerHeadStartMs;
+            if (_nowMs < endMs && IsStarting(server) && StopsLast(server))
+            {
+                return LocalStep.Status(InstanceState.Starting, $"waits until {name} is ready", endMs.Value);
+            }
+        }
+
+        return null;
     }
 
     /// <summary>Neither a restart of the daemon nor the promotion of a stand-in changes the verdict on a running container.</summary>
