@@ -22,7 +22,7 @@ ADDRESS = "192.0.2.1"
 SITE = "shop.example"
 PORTS = {"built-in": 443, "tuned": 8443}
 GOAL = 0.9
-SLICE_SECONDS = 2
+SLICE_SECONDS = 1
 
 # The script of wrk for each kind of request.
 SCRIPTS = {

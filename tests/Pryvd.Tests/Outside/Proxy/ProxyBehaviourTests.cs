@@ -68,6 +68,26 @@ public sealed class ProxyBehaviourTests
         Assert.True(await LoadAsync(hints: 1));
     }
 
+    [ProgramFact("nginx")]
+    public async Task The_first_page_with_Early_Hints_loads_on_a_busy_site_after_a_deploy()
+    {
+        await using var site = new ProxySite();
+        await StartAsync(site);
+        var page = Shop with { Protocol = Protocol.Http2, Headers = [("Accept", "text/html")] };
+        await Within.UntilAsync(
+            async () =>
+            {
+                await Task.WhenAll(Enumerable.Repeat(page, 60).Select(site.SendAsync));
+                return CountDirectRequests(site) > 60;
+            },
+            TimeSpan.FromMinutes(2)
+        );
+
+        await site.Proxy.ReloadAsync();
+
+        Assert.Equal(200, (await site.SendAsync(page with { Hints = 1 })).Status);
+    }
+
     /// <summary>Before version 1.29, nginx would leave the response to a HEAD with Early Hints to the connection's next request.</summary>
     [ProgramFact("nginx")]
     public async Task No_request_follows_a_HEAD_on_its_connection()

@@ -23,6 +23,8 @@ internal sealed class RunningProxy : IAsyncDisposable
 
     private string Data { get; set; } = "";
 
+    private string Files { get; set; } = "";
+
     /// <param name="adapt">Moves the addresses in a rendered file to those of the test.</param>
     public async Task StartAsync(NetworkWorld world, int ordinal, Func<string, string> adapt, string address, int port)
     {
@@ -30,14 +32,14 @@ internal sealed class RunningProxy : IAsyncDisposable
         var paths = new AgentPaths(_folder.In("data"));
         var self = new AgentSelf(proxy.Node, "run", $"n{ordinal + 1}", "", address, _folder.In("socket"), paths);
         var loader = new ConfigurationLoader(proxy, new TemplateData(world.State, self, previous: null), SecretCache.Masked);
-        var files = paths.FilesOf(proxy.Instance);
+        Files = paths.FilesOf(proxy.Instance);
         Data = Directory.CreateDirectory(paths.DataOf(proxy)).FullName;
         File.SetUnixFileMode(Data, (UnixFileMode)0b111_000_000);
         File.SetUnixFileMode(_folder.Path, (UnixFileMode)0b111_101_101);
         var temporary = "client_body proxy fastcgi uwsgi scgi".Split(' ').Select(kind => $"{kind}_temp_path {Data}/{kind};");
         foreach (var file in proxy.Spec.Files)
         {
-            var path = Path.Combine(files, file.Path);
+            var path = Path.Combine(Files, file.Path);
             var text = adapt(await loader.RenderAsync(file, CancellationToken.None))
                 .Replace("worker_processes auto", "worker_processes 2", StringComparison.Ordinal)
                 .Replace("\nhttp {", $"\nhttp {{ {string.Concat(temporary)}", StringComparison.Ordinal);
@@ -45,13 +47,7 @@ internal sealed class RunningProxy : IAsyncDisposable
             await File.WriteAllTextAsync(path, text);
         }
 
-        _nginx = Process.Start(
-            new ProcessStartInfo("sh", ["-eu", $"{files}/start.sh"])
-            {
-                Environment = { ["PRYVD_DATA"] = Data, ["PRYVD_FILES"] = files },
-                RedirectStandardError = true,
-            }
-        )!;
+        _nginx = RunScript();
         _nginx.ErrorDataReceived += (_, line) => _output.Enqueue(line.Data ?? "");
         _nginx.BeginErrorReadLine();
         await Within.UntilAsync(async () => _nginx.HasExited || await ListensAsync(address, port), TimeSpan.FromMinutes(1));
@@ -60,6 +56,16 @@ internal sealed class RunningProxy : IAsyncDisposable
             await _nginx.WaitForExitAsync();
             Assert.Fail(Output);
         }
+    }
+
+    /// <summary>Returns when the new workers have taken over.</summary>
+    public async Task ReloadAsync()
+    {
+        var old = Workers();
+        using var script = RunScript("reload");
+        await script.WaitForExitAsync();
+        Assert.True(script.ExitCode == 0, await script.StandardError.ReadToEndAsync());
+        await Within.UntilAsync(() => !Workers().Intersect(old).Any(), TimeSpan.FromMinutes(1));
     }
 
     public async ValueTask DisposeAsync()
@@ -73,6 +79,18 @@ internal sealed class RunningProxy : IAsyncDisposable
 
         _folder.Dispose();
     }
+
+    private Process RunScript(params string[] arguments) =>
+        Process.Start(
+            new ProcessStartInfo("sh", ["-eu", $"{Files}/start.sh", .. arguments])
+            {
+                Environment = { ["PRYVD_DATA"] = Data, ["PRYVD_FILES"] = Files },
+                RedirectStandardError = true,
+            }
+        )!;
+
+    private string[] Workers() =>
+        File.ReadAllText($"/proc/{_nginx!.Id}/task/{_nginx.Id}/children").Split(' ', StringSplitOptions.RemoveEmptyEntries);
 
     private static async Task<bool> ListensAsync(string address, int port)
     {
