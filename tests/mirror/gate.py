@@ -150,6 +150,23 @@ def test_calls_wait_for_outsiders_and_while_a_container_starts(base: Path, _: in
         until("the record says that the project has no gate", lambda: pair.record["InSync"] and not pair.record["IsGated"])
 
 
+def test_packets_wait_for_a_flush_that_waits_while_a_container_starts(base: Path, _: int) -> None:
+    """Redis confirms writes without making them for as long as its background flush runs."""
+    with gated(base) as (pair, network), Teller(network, pair.home / "file") as teller:
+        order_gate(pair, network, is_starting=True)
+        pair.sync()
+        pair.has_leader = False
+        teller.do(f"import threading; {WRITES['write']}")
+        pair.receiver.process.send_signal(signal.SIGSTOP)
+        os.waitid(os.P_PID, pair.receiver.process.pid, os.WSTOPPED)
+        teller.do("threading.Thread(target=os.fsync, args=[file]).start()")
+        await_request_to_continue_alone(pair)
+        teller.do(WAYS["data"])
+        assert not teller.has_told(1)
+        pair.receiver.process.send_signal(signal.SIGCONT)
+        assert teller.has_told(30)
+
+
 def test_the_daemon_passes_the_gate_like_a_packet(base: Path, _: int) -> None:
     with gated(base) as (pair, network), Teller(network, pair.home / "file") as teller:
         with stalled(pair):

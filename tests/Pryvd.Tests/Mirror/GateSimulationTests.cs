@@ -137,7 +137,7 @@ public sealed class GateSimulationTests
             }
 
             var (condition, position) = _sender.OnCall(isFlush ? WaitFor.Flush : WaitFor.Progress, _written);
-            _calls.Add((condition == WaitFor.Progress ? condition : _sender.Defer(condition, position), position, isFlush));
+            _calls.Add((condition == WaitFor.Progress ? condition : _sender.Defer(condition), position, isFlush));
         }
 
         private void Hold(bool isStart)

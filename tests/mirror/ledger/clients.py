@@ -41,12 +41,14 @@ def over_udp(home: Machine, names: Iterator[str]) -> Iterator[str]:
 
 
 def to_redis(home: Machine, names: Iterator[str]) -> Iterator[str]:
-    with socket.create_connection((home.address, REDIS_PORT), TIMEOUT) as connection:
+    """While its background flush runs, Redis answers first and writes later, so no disk has such a name when it is told."""
+    with socket.create_connection((home.address, REDIS_PORT), TIMEOUT) as connection, connection.makefile("rb") as answers:
         for name in names:
-            connection.sendall(f"RPUSH names {name}\r\n".encode())
-            if not connection.recv(100).startswith(b":"):
+            connection.sendall(f"RPUSH names {name}\r\nINFO persistence\r\n".encode())
+            if not answers.readline().startswith(b":"):
                 return
-            yield name
+            if b"aof_pending_bio_fsync:0\r" in answers.read(int(answers.readline()[1:]) + 2):
+                yield name
 
 
 def mariadb_of(home: Machine) -> list[str]:

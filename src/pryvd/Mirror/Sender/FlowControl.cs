@@ -129,21 +129,15 @@ internal sealed class FlowControl(long stream)
         }
 
         // Scrubs and catch-ups also move the end, but no packet waits for them. A close is not a change.
-        Barrier = Barrier with { Received = condition == WaitFor.Receipt ? Math.Max(Barrier.Received, position) : _end };
+        var received = condition == WaitFor.Receipt ? Math.Max(Barrier.Received, position) : _end;
+
+        // Packets also wait for a flush that has not returned, because Redis answers without writing until it has.
+        Barrier = new Barrier(received, condition == WaitFor.Flush ? Math.Max(Barrier.Durable, position) : Barrier.Durable);
         return condition == WaitFor.Progress && Coverage != Coverage.Full ? (WaitFor.Receipt, _end) : (condition, position);
     }
 
-    /// <summary>For a caller behind the gate: lets the packets wait in place of the call, and returns what the call still waits for.</summary>
-    public WaitFor Defer(WaitFor condition, long position)
-    {
-        if (Coverage != Coverage.Full)
-        {
-            return condition;
-        }
-
-        Barrier = condition == WaitFor.Flush ? Barrier with { Durable = Math.Max(Barrier.Durable, position) } : Barrier;
-        return WaitFor.Progress;
-    }
+    /// <summary>Returns what the call of a process behind the gate still waits for, if its packets wait in its place.</summary>
+    public WaitFor Defer(WaitFor condition) => Coverage == Coverage.Full ? WaitFor.Progress : condition;
 
     /// <summary>Returns whether the packets before a barrier may leave now. If so, the caller must let them.</summary>
     public bool TryPass(Barrier barrier, long nowMs) =>

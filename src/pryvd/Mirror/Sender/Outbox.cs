@@ -202,7 +202,7 @@ internal sealed class Outbox(long stream)
     {
         lock (_gate)
         {
-            condition = _flow.Defer(condition, position);
+            condition = _flow.Defer(condition);
             return _flow.TryConfirm(condition, position, NowMs);
         }
     }
