@@ -12,7 +12,8 @@ from components import Component
 from on_machines import OnMachines, seconds_since
 from virtual import VirtualMachine
 
-STEPS = ["wireguard", "limits", "pause", "reboot", "clone_isolation"]
+# The last step cuts the power of the virtual machine.
+STEPS = ["wireguard", "limits", "pause", "reboot", "clone_isolation", "gate"]
 HOMES = "/var/lib/pryvd/homes"
 
 LIMITED = f"""component: limited
@@ -30,6 +31,25 @@ standby_after: 40s
 ports: { sql: auto }
 routes: { leased.example: sql }
 """
+
+# The service confirms each line after a plain write, which only the gate makes safe.
+NOTES = f"""x-pryvd: {{ preferred_node: n3, standby: continuous }}
+services:
+  app:
+    image: {engine.IMAGE}
+    command: [sh, -c, "nc -ll -p 8000 -e sh -c 'while read -r line; do echo $$line >>/data/lines; echo $$line; done'"]
+    stop_signal: SIGKILL
+    ports: ["8000:8000"]
+    volumes: ["./data:/data"]
+"""
+WRITER = """import itertools, socket, sys
+with socket.create_connection((sys.argv[1], 8000)) as connection, connection.makefile() as answers:
+    for number in itertools.count():
+        connection.sendall(b"%d\\n" % number)
+        print(int(answers.readline()), flush=True)
+"""
+# An open gate would confirm many writes in this time.
+SECONDS_WITHOUT_LINK = 1
 
 until = functools.partial(lab.until, patience=180, pace=1)
 
@@ -64,6 +84,9 @@ class Kernel(OnMachines):
         site = self.machines(3, tree="kernel", cgroups="v2")
         site.install()
         site[2].power_off()
+        self.others = [site[0], site[1]]
+        for machine in self.others:
+            machine.sh("mknod /dev/fuse c 10 229; systemctl restart pryvd")
         self.console, self.vm = site[0], VirtualMachine(site, site[2])
         self.addCleanup(self.vm.destroy)
         self.vm.boot()
@@ -80,7 +103,8 @@ class Kernel(OnMachines):
         shutdown.deploy(self.vm)
 
     def save_journal(self) -> None:
-        (lab.OUT / "kernel-journal.log").write_text(self.vm.run("journalctl", "--no-pager", check=False).stdout)
+        if self.vm.is_on:
+            (lab.OUT / "kernel-journal.log").write_text(self.vm.run("journalctl", "--no-pager", check=False).stdout)
 
     def encrypt_homes(self) -> None:
         self.vm.sh("""umask 077; head -c 32 /dev/urandom >/etc/homes.key; umask 022
@@ -140,6 +164,33 @@ class Kernel(OnMachines):
             self.assertLess(seconds_since(resumed), 15, "the old copy must not run for the rest of its lease")
         self.measured("from the end of the pause until the old copy has stopped", f"{seconds_since(resumed):.1f} s")
         self.assertEqual(successor, routed())
+
+    def gate(self) -> None:
+        def instance() -> dict:
+            return self.console.json("component", "show", "notes")["component"]["instances"][0]
+
+        def confirmed() -> list[str]:
+            return record.read_text().split()
+
+        self.vm.write("/root/notes/compose.yaml", NOTES)
+        self.vm.sh("cd /root/notes; pryvd up --yes --timeout 4m")
+        until("the standby is in sync behind the gate", lambda: all((instance()["standby"] or {}).get(key) for key in ("in_sync", "gated")))
+        self.assertEqual(self.vm.name, instance()["node"])
+        record = lab.OUT / "kernel-confirmed.log"
+        with record.open("w") as output:
+            writer = self.vm.start_beside("/usr/bin/python3", "-c", WRITER, self.vm.address, stdout=output)
+        self.addCleanup(writer.wait)
+        self.addCleanup(writer.kill)
+        until("writes are confirmed", lambda: len(confirmed()) > 100)
+        self.save_journal()
+        for machine in self.others:
+            machine.run("nft", f"table inet cut {{ chain input {{ type filter hook input priority -300; ip saddr {self.vm.address} drop; }}; }}")
+        time.sleep(SECONDS_WITHOUT_LINK)
+        self.vm.destroy()
+        successor, = until("the standby has taken over", lambda: [machine for machine in self.others if machine.name == instance()["node"]])
+        stored = until("its data is in place", lambda: successor.run("cat", f"{HOMES}/notes/0/data/lines").stdout.split())
+        self.assertEqual(confirmed(), stored[: len(confirmed())])
+        self.measured("confirmed writes that the standby has", len(confirmed()))
 
     def apply(self, component: str) -> None:
         self.vm.write("/root/component.yaml", component)

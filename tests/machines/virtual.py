@@ -4,6 +4,7 @@ import pathlib
 import shlex
 import socket
 import subprocess
+from typing import IO
 
 import lab
 
@@ -49,6 +50,10 @@ class VirtualMachine(lab.Machine):
             self._qemu.kill()
             self._qemu.wait()
         self._ssh("-O", "exit", self.address, timeout=30)
+
+    def start_beside(self, *command: str, stdout: IO[str]) -> subprocess.Popen:
+        """Starts a program in the network of the switch, which is no node."""
+        return subprocess.Popen([*self._switch, *command], stdout=stdout)
 
     def monitor(self, command: str) -> None:
         """'stop' pauses the machine and its clock, and 'cont' resumes them."""
