@@ -306,10 +306,11 @@ else ifeq ($(firstword $(ARGS)),mirror)
 	$(PREPARE) apps
 	PRYVD=$(OUT)/publish/pryvd tests/Benchmarks/Mirror/compare.py $(wordlist 2,$(words $(ARGS)),$(ARGS))
 else ifeq ($(firstword $(ARGS)),distances)
-	$(PREPARE) apps
+	$(PREPARE) apps images released
 	rm -rf $(OUT)/released-mirror; mkdir $(OUT)/released-mirror; git archive d1602542 | tar -x -C $(OUT)/released-mirror
 	cd $(OUT)/released-mirror; $(COMPILER) publish src/pryvd/MirrorProgram --nologo -v quiet -c Release -r $(RUNTIME) -o out -p:CppCompilerAndLinker=gcc
-	PRYVD=$(OUT)/publish/pryvd RELEASED=$(abspath $(OUT))/released-mirror/out/pryvd-mirror tests/Benchmarks/Mirror/distances.py $(wordlist 2,$(words $(ARGS)),$(ARGS))
+	cp $(MACHINES)/released/pryvd $(OUT)/released-mirror/out/
+	PRYVD=$(OUT)/publish/pryvd RELEASED=$(OUT)/released-mirror/out/pryvd tests/Benchmarks/Mirror/distances.py $(wordlist 2,$(words $(ARGS)),$(ARGS))
 else ifeq ($(firstword $(ARGS)),mariadb)
 	tests/releases.sh $(OUT)/releases 0.8
 	PRYVD=$(OUT)/publish/pryvd tests/Benchmarks/Mirror/mariadb.py $(OUT)/releases/0.8/pryvd $(wordlist 2,$(words $(ARGS)),$(ARGS))

@@ -247,7 +247,7 @@ class Machine:
         shutil.rmtree(self.folder / "engine", ignore_errors=True)
 
 
-def create_cluster(machines: list[Machine]) -> None:
+def create_cluster(machines: list[Machine], has_private_network: bool = True) -> None:
     first = machines[0]
     for machine in machines:
         machine.start()
@@ -255,4 +255,5 @@ def create_cluster(machines: list[Machine]) -> None:
     first.pryvd("init", "--cluster", "lab")
     for machine in machines[1:]:
         machine.join(first)
-    first.pryvd("network", "enable", "--yes")
+    if has_private_network:
+        first.pryvd("network", "enable", "--yes")

@@ -3,26 +3,21 @@
 
 import argparse
 import contextlib
-import io
-import mmap
 import os
-import random
 import re
-import sqlite3
 import statistics
 import subprocess
 import sys
-import tarfile
 import threading
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "mirror"))
 from pair import HERE, PORT, Pair, enter, run, until
+from workloads import file_steps
 
 HISTORY_INTERVAL, HISTORY_POINTS = 10, 6
-MAPPED_BYTES, MAPPED_SECONDS = 200 << 20, 5
 
 
 def cpu_seconds(pair: Pair) -> float:
@@ -73,75 +68,8 @@ def distance(pair: Pair, round_trip_ms: int) -> Iterator[None]:
             relay.kill()
 
 
-def create_archive(path: Path) -> None:
-    """Sizes and folders are like those of an application's source."""
-    dice = random.Random(0)
-    with tarfile.open(path, "w") as archive:
-        for number in range(2000):
-            member = tarfile.TarInfo(f"app/{number // 200}/{number // 10}/{number}")
-            member.size = dice.randrange(dice.choice([2_000, 10_000, 50_000]))
-            archive.addfile(member, io.BytesIO(dice.randbytes(member.size)))
-
-
-def timed(step: Callable[[Path], object]) -> Callable[[Path], float]:
-    def measure(folder: Path) -> float:
-        started = time.monotonic()
-        step(folder)
-        return time.monotonic() - started
-
-    return measure
-
-
-def cached(step: Callable[[Path], object]) -> Callable[[Path], float]:
-    def measure(folder: Path) -> float:
-        step(folder)
-        return timed(step)(folder)
-
-    return measure
-
-
-def update_mapping(folder: Path) -> float:
-    """Returns the seconds for a million updates. A fixed number of updates could end before the first writeback."""
-    with open(folder / "index", "w+b") as file:
-        file.truncate(MAPPED_BYTES)
-        with mmap.mmap(file.fileno(), 0) as index:
-            assert not any(index[:: mmap.PAGESIZE])
-            started, count = time.monotonic(), 0
-            while time.monotonic() - started < MAPPED_SECONDS:
-                index[random.randrange(MAPPED_BYTES)] = count % 255 + 1
-                count += 1
-    return MAPPED_SECONDS * 1e6 / count
-
-
 def measure_files(pair: Pair, names: list[str]) -> None:
-    def commit(folder: Path) -> None:
-        with contextlib.closing(sqlite3.connect(folder / "small.db", isolation_level=None)) as db:
-            db.executescript("pragma journal_mode=wal; create table t (body);" + "insert into t values (randomblob(200));" * 2000)
-
-    def append(folder: Path) -> None:
-        with open(folder / "log", "ab", buffering=0) as log:
-            for number in range(20_000):
-                log.write(noise[100 * number :][:100])
-
-    def write_large(folder: Path) -> None:
-        with open(folder / "large", "wb", buffering=0) as file:
-            for number in range(500):
-                file.write(noise[number % 50 << 20 :][: 1 << 20])
-            os.fsync(file.fileno())
-
-    noise = memoryview(os.urandom(50 << 20))
-    create_archive(archive := pair.base / "app.tar")
-    steps: dict[str, Callable[[Path], float]] = {
-        "2,000 SQLite commits": timed(commit),
-        "20,000 appends of 100 bytes": timed(append),
-        "creating 5,000 files of 4 kB": timed(lambda folder: [(folder / f"f{n}").write_bytes(noise[4096 * n :][:4096]) for n in range(5000)]),
-        "reading those files from the cache": cached(lambda folder: [(folder / f"f{n}").read_bytes() for n in range(5000)]),
-        "unpacking an archive of 2,000 files": timed(lambda folder: run("tar", "-xf", archive, cwd=folder)),
-        "writing a large file of 500 MB": timed(write_large),
-        "reading the large file from the cache": cached(lambda folder: run("dd", f"if={folder}/large", "of=/dev/null", "bs=1M")),
-        "a million random writes to a mapped file": update_mapping,
-    }
-    for name, step in steps.items():
+    for name, step in file_steps(pair.base).items():
         if not any(part in name for part in names):
             continue
         seconds = []

@@ -1,59 +1,94 @@
 #!/usr/bin/env python3
-"""Measures a project behind the gate beside the previous release and the plain disk, at several round trips. Requires root.
+"""Measures compose projects with a standby beside the previous release and the plain disk, at several round trips. Requires root.
 
-The mirror's processes are real, and the services run in network namespaces that have the rules of containers. Their clients are
-outside. RELEASED names the previous release's native pryvd-mirror. Exits with 1 if a required result is missed.
+Each release has a cluster of three daemons with a container engine, and the clients are outside. RELEASED names the previous
+release's pryvd, which needs its native pryvd-mirror beside it. Exits with 1 if a required result is missed.
 """
 
 import argparse
-import dataclasses
 import os
 import re
+import shutil
 import statistics
 import sys
 import time
+import urllib.parse
+import urllib.request
 from collections.abc import Callable, Iterator
+from dataclasses import dataclass
 from pathlib import Path
+from typing import Any
 
-from compare import create_archive, distance, history
-import pair as ends
-from networks import Network, order_gate
-from pair import HERE, Pair, enter, run, until
+TESTS = Path(__file__).resolve().parents[2]
+sys.path.append(str(TESTS / "postgres"))
+import lab
+from clusters import Cluster, Image, Project
+from lab import Machine, attempt, run, until
 
-PROGRAMS = {"plain": ends.MIRROR, "released": os.environ["RELEASED"], "gated": ends.MIRROR}
-# Uploads as PHP stores them: a temporary file, a rename, and no flush.
-UPLOADER = "import os, sys, time\nwhile True: open(f'{sys.argv[1]}/part', 'wb').write(os.urandom(30_000)); os.rename(f'{sys.argv[1]}/part', f'{sys.argv[1]}/upload'); time.sleep(0.005)"
+IMAGES = Path(os.environ.get("PRYVD_MACHINES", TESTS / "../out/machines")).resolve()
+RELEASED = os.path.abspath(os.environ["RELEASED"])
+ENTRY = 'ENTRYPOINT ["entry"]'
+PYTHON = Image("localhost/python:1", IMAGES / "images/python.tar")
+NGINX = Image("localhost/nginx:1", Path("nginx.tar"))
+GITEA = Image("localhost/gitea:1", IMAGES / "apps/gitea.tar", (ENTRY, "ENV GITEA_CUSTOM=/data/gitea", "ENV USER=git"))
+MARIADB = Image("localhost/mariadb:1", IMAGES / "apps/mariadb.tar", (ENTRY,))
+WORDPRESS = Image("localhost/wordpress:1", IMAGES / "apps/wordpress.tar", (ENTRY, 'CMD ["serve"]', "WORKDIR /var/www/html"))
+POSTGRES_DATA = "/var/lib/postgresql/data"
+POSTGRES = Image("localhost/postgres:15", IMAGES / "images/postgres.tar", ('ENTRYPOINT ["docker-entrypoint.sh"]', 'CMD ["postgres"]', f"ENV PGDATA={POSTGRES_DATA}"))
+
+SCRIPTS = ["./service.py:/service.py:ro", "./workloads.py:/workloads.py:ro"]
+START_SERVICE = "ln -sf busybox /bin/tar; ln -sf busybox /bin/dd; exec python3 /service.py"
+SERVICE = {"app": {"image": PYTHON, "command": ["sh", "-ec", START_SERVICE], "ports": ["8000:8000"], "volumes": ["data:/data", *SCRIPTS]}}
+DATABASE = {"db": {"image": MARIADB, "ports": ["3306:3306"], "volumes": ["db:/var/lib/mysql"],
+                   "environment": {f"MYSQL_{key}": "blog" for key in ("DATABASE", "USER", "PASSWORD")}}}
+BLOG_SETTINGS = {f"WORDPRESS_DB_{key}": "blog" for key in ("USER", "NAME", "PASSWORD")} | {
+    "WORDPRESS_DB_HOST": "db", "WORDPRESS_CONFIG_EXTRA": "define('WP_HTTP_BLOCK_EXTERNAL', true); define('DISABLE_WP_CRON', true);"}
+BLOG = DATABASE | {"web": {"image": WORDPRESS, "ports": ["8080:80"], "environment": BLOG_SETTINGS,
+                           "volumes": ["html:/var/www/html", "./php.ini:/etc/php/8.2/apache2/conf.d/site.ini:ro"]}}
+GITEA_SETTINGS = {"database__DB_TYPE": "sqlite3", "security__INSTALL_LOCK": "true", "server__OFFLINE_MODE": "true",
+                  "repository__ENABLE_PUSH_CREATE_USER": "true", "cron_0X2E_update_checker__ENABLED": "false"}
+FORGE = {"server": {"image": GITEA, "ports": ["3000:3000"], "volumes": ["data:/data"],
+                    "environment": {f"GITEA__{key}": value for key, value in GITEA_SETTINGS.items()}}}
+REPLICATED = {"db": {"image": POSTGRES, "volumes": [f"db:{POSTGRES_DATA}"], "environment": {"POSTGRES_PASSWORD": "bench"}, "x-pryvd": {"replicas": 3}}}
+START_NGINX = "head -c 2000 /dev/zero >/data/page; head -c 20971520 /dev/urandom >/data/film; exec nginx -e stderr -c /nginx.conf"
+STATIC = {"web": {"image": NGINX, "command": ["sh", "-ec", START_NGINX], "ports": ["8080:80"], "volumes": ["data:/data", "./nginx.conf:/nginx.conf:ro"]}}
+FILES = {
+    "php.ini": "zend_extension=opcache\ndate.timezone=UTC\n",
+    "notes.txt": "Notes\n" * 5000,
+    "nginx.conf": "daemon off; master_process off; user root; pid /pid; events {} http { access_log off; open_file_cache max=9; server { listen 80; root /data; } }",
+}
+
+# A limit in seconds, given the times of the plain disk and of the previous release, and the round trip.
+Limit = Callable[[float, float, float], float]
 
 
-@dataclasses.dataclass(frozen=True)
-class Site:
-    pair: Pair
-    folder: Path
-    network: Network
-    other: Network
-
-    def job(self, *command: object) -> float:
-        """Returns the seconds until a program has ended, and its exit code could be reported."""
-        return timed(lambda: (run(*self.network.inside, *command, cwd=self.folder), self.pair.sender.call(PassesGate=True)))
-
-    def python(self, code: str) -> float:
-        return self.job(sys.executable, "-Sc", code)
-
-    def in_image(self, name: str, volume: str, command: str) -> list[str]:
-        root = BASE / name
-        if not root.exists():
-            run("tar", "-xf", OPTIONS.images / f"{name}.tar", f"--one-top-level={root}")
-        mounts = f"mkdir -p {self.folder}/{name} {root}/dev {root}/proc; mount --bind {self.folder}/{name} {root}{volume}; mount --rbind /dev {root}/dev"
-        return ["unshare", "-mpf", "--kill-child", "sh", "-ec", f"{mounts}; mount -t proc proc {root}/proc; chroot {root} sh -c 'cd {volume}; {command}'; exit"]
-
-
-@dataclasses.dataclass(frozen=True)
+@dataclass(frozen=True)
 class Row:
-    """Each result is a time in seconds. The limits take those of the plain disk and of the previous release, and the round trip."""
-
     name: str
-    required: Callable[[float, float, float], float]
-    target: Callable[[float, float, float], float]
+    required: Limit
+    target: Limit
+
+
+Results = Iterator[tuple[Row, float]]
+
+
+@dataclass(frozen=True)
+class Work:
+    measure: Callable[[Project], Results]
+    services: dict[str, Any]
+    round_trip_ms: int
+
+
+def of_released(factor: float) -> Limit:
+    return lambda _, released, __: released / factor
+
+
+def request_row(name: str) -> Row:
+    return Row(name, lambda plain, released, _: plain + (released - plain) / 3, lambda plain, _, trip: plain + 2 * trip)
+
+
+def page_row(name: str) -> Row:
+    return Row(name, lambda _, released, trip: 1.15 * released + 2 * trip, of_released(1))
 
 
 def timed(work: Callable[[], object]) -> float:
@@ -62,135 +97,171 @@ def timed(work: Callable[[], object]) -> float:
     return time.monotonic() - started
 
 
-def files(site: Site) -> Iterator[tuple[Row, float]]:
-    def faster(name: str, factor: int, share: float) -> Row:
-        return Row(name, lambda _, released, __: released / factor, lambda plain, *_: plain / share)
-
-    yield faster("5,000 small files", 7, 0.25), site.python("import os\nfor n in range(5000): open(f'f{n}', 'wb').write(os.urandom(4096))")
-    yield faster("unpacking 2,000 files", 7, 0.25), site.job("tar", "-xf", BASE / "app.tar")
-    script = "'pragma journal_mode=wal; create table t (b);' + 'insert into t values (randomblob(200));' * 2000"
-    yield faster("2,000 SQLite commits", 6, 0.5), site.python(f"import sqlite3; sqlite3.connect('db').executescript({script})")
+def await_answer(url: str) -> None:
+    until(f"{url} answers", lambda: attempt("curl", "-sm5", "-o/dev/null", url).returncode == 0)
 
 
-def request_row(name: str) -> Row:
-    return Row(name, lambda plain, released, _: plain + (released - plain) / 3, lambda plain, _, trip: plain + 2 * trip)
+def call(project: Project, path: str) -> str:
+    with urllib.request.urlopen(project.url(8000, urllib.parse.quote(path)), timeout=600) as response:
+        return str(response.read().decode())
 
 
-def gitea(site: Site) -> Iterator[tuple[Row, float]]:
-    settings = {"database__DB_TYPE": "sqlite3", "security__INSTALL_LOCK": "true", "server__OFFLINE_MODE": "true", "repository__ENABLE_PUSH_CREATE_USER": "true",
-                "cron_0X2E_update_checker__ENABLED": "false", "server__LOCAL_ROOT_URL": "http://127.0.0.1:3000/"}
-    environment = os.environ | {f"GITEA__{key}": value for key, value in settings.items()} | {"GITEA_CUSTOM": "/data/gitea", "USER": "git"}
-    site.network.serve(3000, *site.in_image("gitea", "/data", "entry"), env=environment)
-    user = "gosu git gitea admin user create --username ana --password correct-horse1 --email ana@example.com --must-change-password=false --access-token"
-    token = re.findall(r"\b[0-9a-f]{40}\b", run(*site.network.inside, *site.in_image("gitea", "/data", user), env=environment))[0]
-    run("git", "init", "-q", work := site.pair.base / "work")
+def step(project: Project, name: str, folder: str = "files") -> float:
+    """Returns the step's seconds, plus the time for which its answer was held."""
+    await_answer(project.url(8000))
+    run("sync")
+    started = time.monotonic()
+    seconds, in_service = map(float, call(project, f"/step/{folder}/{name}").split())
+    return seconds + time.monotonic() - started - in_service
+
+
+def files(project: Project) -> Results:
+    rows = [("creating 5,000 files of 4 kB", 7, 0.25), ("unpacking an archive of 2,000 files", 7, 0.25), ("2,000 SQLite commits", 6, 0.5)]
+    for name, factor, share in rows:
+        yield Row(name, of_released(factor), lambda plain, *_, share=share: plain / share), step(project, name)
+
+
+def large_file(project: Project) -> Results:
+    name = "writing a large file of 500 MB"
+    yield Row(name, lambda *_: 10, lambda *_: 5), step(project, name)
+
+
+def nearby(project: Project) -> Results:
+    names = ["2,000 SQLite commits", "20,000 appends of 100 bytes", "creating 5,000 files of 4 kB", "reading those files from the cache",
+             "unpacking an archive of 2,000 files", "writing a large file of 500 MB", "reading the large file from the cache",
+             "a million random writes to a mapped file"]
+    rounds = [[step(project, name, f"round{number}") for name in names] for number in range(3)]
+    for name, seconds in zip(names, zip(*rounds)):
+        yield Row(name, of_released(0.9), of_released(1)), statistics.median(seconds)
+
+
+def gitea(project: Project) -> Results:
+    await_answer(project.url(3000))
+    user = "gitea admin user create --username ana --password correct-horse1 --email ana@example.com --must-change-password=false --access-token"
+    [token] = re.findall(r"\b[0-9a-f]{40}\b", project.exec("-u", "git", f"{project.name}/server", "--", *user.split()))
+    run("sh", "-ec", "rm -rf work; git init -q work")
 
     def push() -> float:
-        run("sh", "-ec", "for n in $(seq 20); do head -c 3000 /dev/urandom >f$n; done; git add .; git -c user.name=a -c user.email=a@example.com commit -qm m", cwd=work)
-        return timed(lambda: run("git", "push", "-q", f"http://ana:{token}@{site.network.address}:3000/ana/notes.git", "HEAD:refs/heads/main", cwd=work))
+        commit = "git add .; git -c user.name=a -c user.email=a@example.com commit -qm m"
+        run("sh", "-ec", f"cd work; for n in $(seq 20); do head -c 3000 /dev/urandom >f$n; done; {commit}")
+        url = project.url(3000, "/ana/notes.git").replace("//", f"//ana:{token}@")
+        return timed(lambda: run("git", "-C", "work", "push", "-q", url, "HEAD:refs/heads/main"))
 
-    yield request_row("a push to Gitea"), statistics.median([push() for _ in range(6)][1:])
-
-
-def wordpress(site: Site) -> tuple[Callable[[], float], Callable[[], float]]:
-    """Returns functions that time a page and an upload. The installation runs without the standby, which only costs time there."""
-    environment = os.environ | {f"WORDPRESS_DB_{key}": "blog" for key in ("USER", "NAME", "PASSWORD")} | {"WORDPRESS_DB_HOST": site.other.address}
-    environment |= {f"MYSQL_{key}": "blog" for key in ("DATABASE", "USER", "PASSWORD")}
-    environment["WORDPRESS_CONFIG_EXTRA"] = "define('WP_HTTP_BLOCK_EXTERNAL', true); define('DISABLE_WP_CRON', true);"
-    commands = site.in_image("mariadb", "/var/lib/mysql", "entry"), site.in_image("wordpress", "/var/www/html", "entry serve")
-    if "opcache" not in (settings := BASE / "wordpress/etc/php/8.2/apache2/php.ini").read_text():
-        settings.write_text(settings.read_text() + "zend_extension=opcache\ndate.timezone=UTC\n")
-    site.pair.disconnect()
-    site.other.serve(3306, *commands[0], env=environment)
-    site.network.serve(80, *commands[1], env=environment)
-    installation = (HERE / "../machines/apps/blog/install.php").read_text()
-    login = run(*site.network.inside, *site.in_image("wordpress", "/var/www/html", "php"), env=environment, input=installation).split()[-1]
-    site.pair.sync()
-
-    def request(path: str, *options: str) -> float:
-        headers = ["-HHost: blog.example.com", "-HX-Forwarded-Proto: https"]
-        return float(run("curl", "-fso/dev/null", "-w%{time_total}", *headers, *options, f"http://{site.network.address}{path}").split()[-1])
-
-    (site.pair.base / "notes.txt").write_text("Notes\n" * 5000)
-    return lambda: request("/"), lambda: request("/?rest_route=/wp/v2/media", f"-u{login}", f"-Ffile=@{site.pair.base}/notes.txt")
+    yield request_row("a push to Gitea"), statistics.median([push() for _ in range(8)][1:])
 
 
-def upload(site: Site) -> Iterator[tuple[Row, float]]:
-    _, request = wordpress(site)
-    yield request_row("an upload to WordPress"), statistics.median(request() for _ in range(15))
+def install_wordpress(project: Project) -> str:
+    """Returns the login."""
+    await_answer(project.url(8080))
+    await_mariadb(project)
+    return project.exec(f"{project.name}/web", "php", text=(TESTS / "machines/apps/blog/install.php").read_text()).split()[-1]
 
 
-def page(site: Site) -> Iterator[tuple[Row, float]]:
-    request, _ = wordpress(site)
-    site.network.start(sys.executable, "-Sc", UPLOADER, site.folder)
-    row = Row("a WordPress page beside uploads", lambda _, released, trip: 1.15 * released + 2 * trip, lambda _, released, __: released)
-    yield row, statistics.median(request() for _ in range(40))
+def await_mariadb(project: Project) -> None:
+    until("MariaDB answers", lambda: attempt("mariadb", f"-h{project.home.address}", "-ublog", "-pblog", "-eselect 1").returncode == 0)
 
 
-def mariadb(site: Site) -> Iterator[tuple[Row, float]]:
-    options = ["--no-defaults", "--user=root", f"--datadir={site.folder}/db"]
-    site.pair.disconnect()
-    run(*site.network.inside, "mariadb-install-db", *options)
-    site.network.serve(3306, "mariadbd", *options, "--skip-grant-tables", "--skip-name-resolve", f"--socket={site.pair.base}/socket")
-    client = ["sysbench", "oltp_update_non_index", f"--mysql-host={site.network.address}", "--mysql-user=root", "--mysql-db=test", "--table-size=50000"]
+def visit_blog(project: Project, path: str, *options: str) -> float:
+    headers = ["-HHost: blog.example.com", "-HX-Forwarded-Proto: https"]
+    return float(run("curl", "-fso/dev/null", "-w%{time_total}", *headers, *options, project.url(8080, path)))
+
+
+def upload(project: Project) -> Results:
+    options = [f"-u{install_wordpress(project)}", "-Ffile=@notes.txt"]
+    yield request_row("an upload to WordPress"), statistics.median(visit_blog(project, "/?rest_route=/wp/v2/media", *options) for _ in range(25))
+
+
+def page(project: Project) -> Results:
+    install_wordpress(project)
+    await_answer(project.url(8000))
+    call(project, "/uploads")
+    yield page_row("a WordPress page beside uploads"), statistics.median(visit_blog(project, "/") for _ in range(80))
+
+
+def queries(project: Project) -> Results:
+    """Both sides have the primary on the service's node."""
+    [primary] = [item for item in project.cluster.instances(f"{project.name}.db") if item["role"] == "primary"]
+    if primary["node"] != project.home.name:
+        project.home.pryvd("component", "switchover", f"{project.name}/db", "--to", project.home.name, "--yes")
+    await_answer(project.url(8000, "/page"))
+    call(project, "/uploads")
+    yield page_row("50 queries to a replicated PostgreSQL beside uploads"), statistics.median(timed(lambda: call(project, "/page")) for _ in range(300))
+
+
+def mariadb(project: Project) -> Results:
+    await_mariadb(project)
+    login = [f"--mysql-{key}=blog" for key in ("user", "password", "db")]
+    client = ["sysbench", "oltp_update_non_index", f"--mysql-host={project.home.address}", *login, "--table-size=50000"]
     run(*client, "prepare")
-    site.pair.sync()
-    rate = float(re.findall(r"transactions:.*?\(([\d.]+)", run(*client, "--threads=16", "--time=5", "run"))[0])
-    yield Row("10,000 updates of 16 MariaDB clients", lambda _, released, __: released / 1.6, lambda _, released, __: released / 2.5), 10_000 / rate
+    rate = float(re.findall(r"transactions:.*?\(([\d.]+)", run(*client, "--threads=16", "--time=8", "run"))[0])
+    yield Row("10,000 updates of 16 MariaDB clients", of_released(1.6), of_released(2.5)), 10_000 / rate
 
 
-def large_file(site: Site) -> Iterator[tuple[Row, float]]:
-    code = "import os\nblock = os.urandom(1 << 20)\nwith open('large', 'wb', 0) as file:\n  for _ in range(500): file.write(block)\n  os.fsync(file.fileno())"
-    yield Row("writing 500 MB", lambda *_: 10, lambda *_: 5), site.python(code)
+def nginx(project: Project) -> Results:
+    def rate(clients: int, name: str) -> float:
+        return float(re.findall(r"Requests/sec:\s+([\d.]+)", run("wrk", "-t1", f"-c{clients}", "-d4", project.url(8080, name)))[0])
+
+    await_answer(project.url(8080, "/film"))
+    for name, seconds in (("100,000 small pages from nginx", 100_000 / rate(16, "/page")), ("1 GB from nginx", 50 / rate(2, "/film"))):
+        yield Row(name, of_released(0.5), of_released(0.9)), seconds
 
 
-def nginx(site: Site) -> Iterator[tuple[Row, float]]:
-    def load(clients: int, name: str) -> float:
-        return float(re.findall(r"Requests/sec:\s+([\d.]+)", run("wrk", "-t1", f"-c{clients}", "-d3", f"http://{site.network.address}/{name}"))[0])
-
-    (site.folder / "page").write_bytes(b"x" * 2000)
-    (site.folder / "film").write_bytes(os.urandom(20 << 20))
-    site.pair.sync()
-    server = f"access_log off; open_file_cache max=9; server {{ listen 80; root {site.folder}; }}"
-    (settings := site.pair.base / "nginx.conf").write_text(f"daemon off; master_process off; pid {site.pair.base}/pid; events {{}} http {{ {server} }}")
-    site.network.serve(80, "nginx", "-e", "stderr", "-c", settings)
-    for name, seconds in (("100,000 small pages from nginx", 100_000 / load(16, "page")), ("1 GB from nginx", 50 / load(2, "film"))):
-        yield Row(name, lambda _, released, __: released / 0.5, lambda _, released, __: released / 0.9), seconds
+# Replicas need the private network, so they come last. Without the kernel's WireGuard, it would limit the other rows.
+WORK = [
+    Work(files, SERVICE, 5), Work(gitea, FORGE, 25), Work(upload, BLOG, 25), Work(mariadb, DATABASE, 5), Work(page, BLOG | SERVICE, 0),
+    Work(page, BLOG | SERVICE, 5), Work(large_file, SERVICE, 80), Work(nginx, STATIC, 0), Work(nearby, SERVICE, 0),
+    Work(queries, SERVICE | REPLICATED, 0), Work(queries, SERVICE | REPLICATED, 5),
+]
 
 
-WORK = [(files, 5), (gitea, 25), (upload, 25), (mariadb, 5), (page, 0), (page, 5), (large_file, 80), (nginx, 0)]
+def create_files() -> None:
+    for name, text in FILES.items():
+        Path(name).write_text(text)
+    program = shutil.which("nginx")
+    script = f"""mkdir -p root/bin root/etc root/var/lib/nginx; cp /bin/busybox root/bin/; for name in sh head; do ln -s busybox root/bin/$name; done
+        echo root:x:0:0::/:/bin/sh >root/etc/passwd; echo root:x:0: >root/etc/group
+        cp -L --parents {program} $(ldd {program} | grep -o '/[^ ]*') root; tar -cf {NGINX.archive} -C root ."""
+    run("sh", "-ec", script)
 
 
-def measure(work: Callable[[Site], Iterator[tuple[Row, float]]], round_trip_ms: int, kind: str) -> list[tuple[Row, float]]:
-    ends.MIRROR = PROGRAMS[kind]
-    with Pair(BASE, size=None) as pair, distance(pair, round_trip_ms), Network(1) as network, Network(2) as other:
-        if kind == "gated":
-            order_gate(pair, network, other)
-        pair.sync()
-        with history(pair):
-            results = list(work(Site(pair, pair.home_disk.path if kind == "plain" else pair.home, network, other)))
-            until("the standby is in sync", pair.is_in_sync, seconds=1)
-        return results
+def measure(work: Work, cluster: Cluster, standby: str, has_gate: bool) -> list[tuple[Row, float]]:
+    has_replicas = work.measure is queries
+    if has_replicas:
+        cluster.first.pryvd("network", "enable", "--yes")
+    with cluster.distance(work.round_trip_ms), cluster.deploy(work.services, standby, has_gate and not has_replicas) as project:
+        return list(work.measure(project))
 
 
-def main() -> None:
-    create_archive(BASE / "app.tar")
+def compare(work: Work, current: Cluster, previous: Cluster) -> int:
+    """Returns the number of rows that miss their required result."""
+    sides = [measure(work, current, "none", False), measure(work, previous, "continuous", False), measure(work, current, "continuous", True)]
     missed = 0
-    for work, round_trip_ms in [item for item in WORK if any(part in item[0].__name__ for part in OPTIONS.only)]:
-        results = [measure(work, round_trip_ms, kind) for kind in PROGRAMS]
-        for (row, plain), (_, released), (_, gated) in zip(*results):
-            required, target = (limit(plain, released, round_trip_ms / 1000) for limit in (row.required, row.target))
-            verdict = "MISSED" if gated > required else "target" if gated <= target else "required"
-            missed += gated > required
-            print(f"{row.name}, {round_trip_ms} ms: plain {plain:.3f} s, released {released:.3f} s, gated {gated:.3f} s; "
-                  f"required {required:.3f} s, target {target:.3f} s: {verdict} (load {os.getloadavg()[0]:.1f})", flush=True)
-    sys.exit(missed > 0)
+    for (row, plain), (_, released), (_, own) in zip(*sides):
+        required, target = (limit(plain, released, work.round_trip_ms / 1000) for limit in (row.required, row.target))
+        missed += own > required
+        verdict = "MISSED" if own > required else "target" if own <= target else "required"
+        print(f"{row.name}, {work.round_trip_ms} ms: plain {plain:.4f} s, released {released:.4f} s, this release {own:.4f} s; "
+              f"required {required:.4f} s, target {target:.4f} s: {verdict}", flush=True)
+    return missed
 
 
-parser = argparse.ArgumentParser(description=__doc__)
-parser.add_argument("--only", nargs="+", default=[""], metavar="PART_OF_A_NAME")
-parser.add_argument("--images", type=Path, default=HERE / "../../out/machines/apps")
-OPTIONS, BASE = parser.parse_args(), enter(in_memory=False)
-for name in [name for name in os.environ if "proxy" in name.lower()]:
-    del os.environ[name]
-main()
+def main() -> int:
+    parser = argparse.ArgumentParser('make bench ARGS="distances ..."', description=__doc__)
+    parser.add_argument("--only", nargs="+", choices=sorted({work.measure.__name__ for work in WORK}))
+    options = parser.parse_args()
+    lab.enter(folder := Path(f"/tmp/pryvd-distances-{time.time_ns() // 1000}"))
+    create_files()
+    machines = [Machine(number, disk_gb=20) for number in range(1, 7)]
+    try:
+        current, previous = Cluster(machines[:3], lab.PRYVD), Cluster(machines[3:], RELEASED)
+        previous.first.pryvd("var", "set", "pryvd.standby.max_round_trip_ms=500")
+        missed = sum(compare(work, current, previous) for work in WORK if not options.only or work.measure.__name__ in options.only)
+    finally:
+        for machine in machines:
+            machine.keep_logs()
+    shutil.rmtree(folder)
+    return 1 if missed else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
