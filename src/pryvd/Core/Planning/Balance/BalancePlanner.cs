@@ -21,8 +21,8 @@ internal sealed class BalancePlanner
     /// <summary>Unless the node has more than one project above its fair share, a smaller gain is not worth a copy.</summary>
     private const int MinDifferenceForCopy = 3;
 
-    private static readonly Comparer<Host> ByLoad = Comparer<Host>.Create((x, y) =>
-        x.Load != y.Load ? x.Load - y.Load : string.CompareOrdinal(x.Name, y.Name)
+    private static readonly Comparer<Host> ByLoad = Comparer<Host>.Create(
+        (x, y) => x.Load != y.Load ? x.Load - y.Load : string.CompareOrdinal(x.Name, y.Name)
     );
 
     private readonly PlanInput _input;
