@@ -33,6 +33,19 @@ public sealed class GateSimulationTests
         Assert.True(gated > 1_000 && toldAlone > 100, $"{gated} gated steps, and {toldAlone} in which the standby was behind");
     }
 
+    [Fact]
+    public void Packets_wait_for_a_flush_during_which_the_gate_has_begun()
+    {
+        var sender = new FlowControl(stream: 1);
+        sender.OnAppended(end: 7, nowMs: 0);
+        sender.RequestFlush(position: 7, nowMs: 0);
+        var (condition, _) = sender.OnCall(WaitFor.Flush, position: 7);
+
+        sender.SetCoverage(Coverage.Full);
+
+        Assert.Equal((WaitFor.Progress, new Barrier(7, 7)), (sender.Defer(condition), sender.Barrier));
+    }
+
     private sealed class Run(int seed)
     {
         private readonly Random _random = new(seed);

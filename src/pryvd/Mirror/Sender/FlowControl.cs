@@ -113,8 +113,9 @@ internal sealed class FlowControl(long stream)
     {
         if (Coverage == Coverage.None && coverage != Coverage.None)
         {
-            // The project may have told of any write so far.
-            (Barrier, _confirmedAlone) = (Barrier with { Received = _end }, Math.Max(_confirmedAlone, _end));
+            // The project may have told of any write so far, and a flush that is under way may now return early.
+            Barrier = new Barrier(_end, Math.Max(Barrier.Durable, FlushPosition));
+            _confirmedAlone = Math.Max(_confirmedAlone, _end);
         }
 
         Coverage = coverage;
