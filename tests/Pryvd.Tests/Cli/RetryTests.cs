@@ -38,6 +38,16 @@ public sealed class RetryTests
         Assert.Single(daemon.RequestsOf<SetVarsRequest>());
     }
 
+    [Theory]
+    [InlineData(StatusCode.Cancelled)]
+    [InlineData(StatusCode.Unavailable)]
+    [InlineData(StatusCode.Internal)]
+    public void A_call_that_Ctrl_C_aborts_counts_as_interrupted_with_any_status(StatusCode code) =>
+        Assert.Equal(
+            ExitCode.Interrupted,
+            Failure.FromException(FakeDaemon.Rejection(code, "Aborted."), wasStopped: true).ExitCode
+        );
+
     [Fact]
     public async Task Without_a_leader_a_write_is_retried_until_the_timeout_and_reports_the_last_error()
     {

@@ -25,7 +25,8 @@ internal static class Failure
         {
             CliException known => known,
             OperationCanceledException => Interrupted(),
-            RpcException { StatusCode: StatusCode.Cancelled } when wasStopped => Interrupted(),
+            // gRPC reports a call that Ctrl-C aborts as cancelled or as unavailable, depending on which it notices first.
+            RpcException when wasStopped => Interrupted(),
             RpcException answered => FromStatus(answered),
             OfflineSnapshotException or StartupException or ResticException or ExplainedException => CliException.Failed(
                 e.Message
