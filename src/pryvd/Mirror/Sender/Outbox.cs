@@ -175,7 +175,9 @@ internal sealed class Outbox(long stream)
         {
             position = _queue.End;
             _flow.RequestFlush(position, NowMs);
-            _flushAwaited = isAwaited ? position : _flushAwaited;
+
+            // While packets wait, the answer to this call will wait too, so the standby flushes at the same time as the home.
+            _flushAwaited = isAwaited || _held.Count > 0 ? position : _flushAwaited;
             needsFlush = NeedsFlush;
         }
 
