@@ -66,7 +66,9 @@ internal sealed class NodeImages(string? enginePath)
         try
         {
             var engine = Engine;
-            RequireNoUserRemapping(engine.Find("/info"));
+
+            // Only docker has that setting, and podman would need a third of a second to answer.
+            RequireNoUserRemapping(engine.IsPodman() ? null : engine.Find("/info"));
             var existing = engine.Find($"/images/{spec.Image!.Id}/json");
             var image = existing ?? LoadArchive(engine, archive, spec.Image);
             RequireArchitecture(image, spec.Image);
