@@ -46,8 +46,9 @@ internal readonly record struct AccessLine(string Host, string Upstream, int Sta
             }
             else if (reader.ValueTextEquals("upstream"u8))
             {
-                var tried = Text(ref reader).Split(' ');
-                line = line with { Upstream = tried[^1], FirstUpstream = tried[0].TrimEnd(',') };
+                var tried = Text(ref reader);
+                var first = tried.IndexOfAny([',', ' ']) is >= 0 and var end ? tried[..end] : tried;
+                line = line with { Upstream = tried[(tried.LastIndexOf(' ') + 1)..], FirstUpstream = first };
             }
             else if (reader.ValueTextEquals("status"u8))
             {

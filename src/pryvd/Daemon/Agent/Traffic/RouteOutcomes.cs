@@ -72,10 +72,11 @@ internal sealed class RouteOutcomes(TimeProvider clock)
                 return;
             }
 
-            route.All.Add((long)Now, isError);
-            if (target is not null && target.Counts(line.Status, Now - lateSeconds - line.Seconds))
+            var now = Now;
+            route.All.Add((long)now, isError);
+            if (target is not null && target.Counts(line.Status, now - lateSeconds - line.Seconds))
             {
-                route.SeriesOf(target).Add((long)Now, isError);
+                route.SeriesOf(target).Add((long)now, isError);
             }
         }
 

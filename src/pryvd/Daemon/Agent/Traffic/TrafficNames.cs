@@ -49,13 +49,14 @@ internal sealed class TrafficNames
 
     /// <summary>Returns the route host name or wildcard pattern that matches the requested host, or an empty string.</summary>
     public string Host(string requested) =>
-        HostPattern
-            .MatchingWildcards(requested)
-            .Prepend(requested)
-            .Select(name => _hosts.GetValueOrDefault(name))
-            .FirstOrDefault(host => host is not null)
-        ?? "";
+        _hosts.TryGetValue(requested, out var route)
+            ? route
+            : HostPattern
+                .MatchingWildcards(requested)
+                .Select(name => _hosts.GetValueOrDefault(name))
+                .FirstOrDefault(host => host is not null)
+                ?? "";
 
     /// <summary>Returns the instance at an upstream address, or an empty string.</summary>
-    public string Instance(string upstream) => _instances.GetValueOrDefault(upstream, "");
+    public string Instance(string upstream) => _instances.TryGetValue(upstream, out var instance) ? instance : "";
 }
