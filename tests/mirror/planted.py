@@ -18,6 +18,7 @@ ROOT, PROJECT = HERE.parents[1], "src/pryvd/Mirror"
 BUGS = [
     ("Receiver/Journal.cs", "_file!.FlushData();", "", "each_kind_of_flush"),
     ("Fuse/RequestHandler.cs", "WaitFor.Receipt, Node.ChangedAt", "WaitFor.Space, Node.ChangedAt", "flushes_wait"),
+    ("Sender/NodeTable.cs", "!_hasForgottenChange &&", "(_hasForgottenChange || true) &&", "any_changed_file"),
     ("Gate/PacketQueue.cs", "_outbox.Hold(() => TryRelease(packet, out _))", "TryRelease(packet, out _)", "packets_wait_in_their_place"),
     ("Sender/FlowControl.cs", "= new(0, 0);", "= new(0, -1);", "a_new_one_starts_closed"),
     ("Gate/ProjectGate.cs", "outbox.Hold(() => passed.Release());", "passed.Release();", "the_daemon_passes_the_gate"),

@@ -80,6 +80,30 @@ def test_each_kind_of_flush_survives_the_standbys_power_cut(base: Path, _: int) 
             assert (pair.tree / kind).read_bytes()[:3] == b"new", kind
 
 
+def test_a_flush_of_any_changed_file_survives_the_homes_power_cut(base: Path, _: int) -> None:
+    """The sender skips the flush of a file that it takes for unchanged."""
+    cases = {
+        "overwritten": "printf new 1<>file; sync file",
+        "forgotten": "printf new 1<>file; mount -i -o remount .; sync file",
+        "created": "printf new >other; sync other; mv other file; sync .",
+        "before the start": "sync file",
+    }
+    for case, script in cases.items():
+        with Pair(base) as pair:
+            pair.unmount()
+            (pair.home / "file").write_text("old")
+            run("sync", "-f", pair.home)
+            if case == "before the start":
+                run("sh", "-ec", "printf new 1<>file", cwd=pair.home)
+            pair.sender.start()
+            pair.sync()
+            run("sh", "-ec", script, cwd=pair.home)
+            pair.sender.kill()
+            pair.remove_mount()
+            pair.home_disk.cut_power()
+            assert (pair.home / "file").read_text() == "new", case
+
+
 def test_a_promotion_fences_the_sender_and_waiting_programs_can_be_killed(base: Path, _: int) -> None:
     with Pair(base) as pair:
         pair.sync()

@@ -88,6 +88,9 @@ internal sealed class RequestHandler
             case Opcode.Write:
                 Write(body.Read<TransferIn>(), body.Rest);
                 break;
+            case Opcode.Fsync or Opcode.FsyncDir when _nodes.IsOnDisk(Node):
+                Flush(static _ => { });
+                break;
             case Opcode.Fsync or Opcode.FsyncDir:
                 Flush(body.Read<FsyncIn>().IsDataOnly ? static file => file.FlushData() : static file => file.Flush());
                 break;

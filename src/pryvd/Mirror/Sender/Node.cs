@@ -65,6 +65,9 @@ internal sealed class Node(ulong number, FileId id, FileKind kind, long bornNs)
     /// <summary>The end of the stream at the file's last change.</summary>
     public long ChangedAt { get; set; }
 
+    /// <summary>Whether a change of the file or of a folder's entries has begun since it entered the table.</summary>
+    public bool WasChanged => ChangedAt != 0 || AnnouncedIn != 0;
+
     /// <summary>Whether the file was deleted, and has a name only in the trash of the history.</summary>
     public bool IsTrashed { get; set; }
 

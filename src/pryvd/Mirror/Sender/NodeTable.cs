@@ -22,6 +22,9 @@ internal sealed class NodeTable
     /// <summary>The number of callers that need every file in the table.</summary>
     private int _pins;
 
+    /// <summary>Whether a file was changed and has left the table, so that its next node does not know of that.</summary>
+    private bool _hasForgottenChange;
+
     public NodeTable(Descriptor root)
     {
         Root = Add(root.Stat(), new FileKind(FileType.Folder));
@@ -41,8 +44,21 @@ internal sealed class NodeTable
     /// <summary>Set during a catch-up, and for a while after its connection has ended.</summary>
     public CatchUpPlan? Plan { get; set; }
 
+    /// <summary>Set once the disk has what was written before this process started.</summary>
+    public bool HasFlushedEarlierWrites { get; set; }
+
     public Node this[ulong number] =>
         _byNumber.TryGetValue(number, out var node) ? node : throw new PosixException(Errno.Stale, "lookup");
+
+    /// <summary>
+    /// Whether a flush of the file would have nothing to write. It would still wait for the disk, and PostgreSQL flushes all its files
+    /// after a failover.
+    /// </summary>
+    public bool IsOnDisk(Node node)
+    {
+        using var table = Gate.EnterScope();
+        return HasFlushedEarlierWrites && !_hasForgottenChange && !node.WasChanged;
+    }
 
     /// <summary>Returns null if the file has no known name.</summary>
     public string? PathOf(Node node)
@@ -247,6 +263,7 @@ internal sealed class NodeTable
             }
 
             _byId.Remove(node.Id);
+            _hasForgottenChange |= node.WasChanged && (node.Names.Count > 0 || node.HasLinks);
             Close(node);
             foreach (var (parent, name) in node.Names)
             {

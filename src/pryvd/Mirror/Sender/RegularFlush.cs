@@ -10,12 +10,13 @@ internal static class RegularFlush
 {
     private const int IntervalMs = 1_500;
 
-    public static void Start(Descriptor root, Outbox outbox, ManualResetEventSlim unmounted)
+    public static void Start(NodeTable nodes, Outbox outbox, ManualResetEventSlim unmounted)
     {
         // The kernel reports a failed writeback once to each descriptor, and the change log must see it too.
-        var disk = root.Reopen(Posix.Folder);
+        var disk = nodes.Root.File!.Reopen(Posix.Folder);
         Threads.Start("flush", () =>
         {
+            nodes.HasFlushedEarlierWrites = Posix.syncfs(disk.Number) == 0;
             for (var (flushed, startedMs) = (0L, Environment.TickCount64); !unmounted.Wait(DelayAfter(startedMs)); )
             {
                 startedMs = Environment.TickCount64;

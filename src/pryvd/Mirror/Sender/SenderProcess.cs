@@ -71,7 +71,7 @@ internal sealed class SenderProcess
         Threads.Start("gaps", sender._gaps.Run);
         Threads.Start("connect", sender._connector.Run);
         Threads.Start("changes", sender._nodes.Log.Run);
-        RegularFlush.Start(sender._nodes.Root.File!, sender._outbox, sender._server.Unmounted);
+        RegularFlush.Start(sender._nodes, sender._outbox, sender._server.Unmounted);
         control.Start(sender.Serve);
         IdleMemory.Start(() => sender._outbox.End, sender._outbox.DropSpares);
         while (!sender._server.Unmounted.Wait(sender._outbox.Tick(Caller.IsKilled) ? BusyIntervalMs : IdleIntervalMs))
