@@ -98,6 +98,7 @@ public sealed class DeployBackupTests
             )
         );
         Apply(Make.Set("cluster", "pryvd.hold_ms", "2000"));
+        Apply(Make.Set("cluster", Model.Networking.ServingNodes.Key, "\"n1 n2\""));
         Assert.Null(SecondsUntilDue());
 
         CommandEnvelope[] changes =

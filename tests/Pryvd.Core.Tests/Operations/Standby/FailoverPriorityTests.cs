@@ -33,6 +33,27 @@ public sealed class FailoverPriorityTests
         }
     }
 
+    [Theory]
+    [InlineData("copy", 0, false)]
+    [InlineData("switch", 0, true)]
+    [InlineData("start", 59, true)]
+    [InlineData("start", 60, false)]
+    public void A_move_has_priority_only_while_its_instance_is_down(string step, int seconds, bool expected)
+    {
+        var state = ComponentCommandBuilder.Cluster(1).State;
+        var job = FailoverJob.Create(new InstanceId("db", 0), machineOff: false) with
+        {
+            Kind = MoveJob.Kind.Name,
+            Step = step,
+            State = JobState.Running,
+            ChangedMs = state.TimeMs,
+        };
+        Assert.Equal(
+            expected,
+            FailoverPriority.IsAnyStarting(state with { Jobs = state.Jobs.Add(1, job) }, job.ChangedMs + (seconds * 1_000))
+        );
+    }
+
     private static bool IsRecovering(ComponentSpec spec, JobState jobState, int seconds)
     {
         var records = ComponentCommandBuilder.Cluster(1);

@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
+using Pryvd.Model.Networking;
 
 namespace Pryvd.Operations;
 
@@ -92,12 +93,16 @@ public static class DeployBackups
             VarsChangedMs.GetValue(state.Vars, vars => new StrongBox<long>(LastChangeMs(vars))).Value
         );
 
-    /// <summary>Settings wait for the next backup unless they are secret. Those of the repository are in the recovery file.</summary>
+    /// <summary>
+    /// Settings wait for the next backup unless they are secret. Those of the repository are in the recovery file, and the serving nodes
+    /// change with each outage.
+    /// </summary>
     private static long LastChangeMs(VarTable vars) =>
         vars.All()
             .Concat(vars.AllDeleted())
             .Where(item => item.IsSecret || item.Deleted || !item.Name.Key.StartsWith(Settings.Prefix, StringComparison.Ordinal))
             .Where(item => !item.Name.Key.StartsWith(BackupSettings.Prefix, StringComparison.Ordinal))
+            .Where(item => item.Name.Key != ServingNodes.Key)
             .Select(item => item.TimeMs)
             .DefaultIfEmpty()
             .Max();

@@ -20,6 +20,13 @@ public static class FailoverPriority
             .Jobs.Values.Where(job => job.Kind == FailoverJob.Kind.Name && IsRecovering(state, job, nowMs))
             .Select(MoveJob.InstanceOf);
 
+    /// <summary>Whether visitors are waiting for an instance that fails over or moves.</summary>
+    public static bool IsAnyStarting(ClusterState state, long nowMs) =>
+        state.Jobs.Values.Any(job =>
+            (job.Kind == FailoverJob.Kind.Name || (job.Kind == MoveJob.Kind.Name && job.Step is "switch" or "start"))
+            && IsRecovering(state, job, nowMs)
+        );
+
     private static bool IsRecovering(ClusterState state, Job job, long nowMs)
     {
         var ageMs = nowMs - state.PastMs(job.ChangedMs);

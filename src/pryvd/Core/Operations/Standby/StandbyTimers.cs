@@ -15,7 +15,7 @@ internal sealed class StandbyTimers
     /// <summary>Bounds how much older a restored disk of the instance's node can be without being noticed.</summary>
     private static readonly TimeSpan ConfirmInterval = TimeSpan.FromSeconds(10);
 
-    private static readonly TimeSpan MaxFirstCopyDelay = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan MaxFirstCopyDelay = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan LinkTimeout = TimeSpan.FromSeconds(20);
 
     private readonly Dictionary<InstanceId, Timers> _all = [];

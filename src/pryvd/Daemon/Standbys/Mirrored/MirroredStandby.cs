@@ -55,6 +55,15 @@ internal sealed class MirroredStandby(StandbyContext context, InstanceId instanc
 
     public async Task<RoundResult> CatchUpAsync(ClusterState state, Assignment assignment, Round round, CancellationToken cancel)
     {
+        // A catch-up would take the disks and CPUs from the instance, which confirms nothing while it starts.
+        if (
+            round is { Kind: RoundKind.Scheduled, MayDelayFirstCopy: true }
+            && FailoverPriority.FindRecovering(state, context.NowMs).Contains(instance)
+        )
+        {
+            return RoundResult.Skipped;
+        }
+
         var isLast = round.Kind == RoundKind.Last;
         if (
             !Directory.Exists(_folder.Mirrored) && !await Task.Run(() => TryCreateAsync(state, assignment, round, cancel), cancel)
@@ -304,7 +313,7 @@ internal sealed class MirroredStandby(StandbyContext context, InstanceId instanc
     }
 
     /// <summary>Creates the standby's folder. The data folder that a move or a lossless failover left here becomes its start.</summary>
-    /// <returns>False if that folder is about to become available, or if the copy would slow down a failover.</returns>
+    /// <returns>False if that folder is about to become available.</returns>
     private async Task<bool> TryCreateAsync(ClusterState state, Assignment assignment, Round round, CancellationToken cancel)
     {
         var paths = context.Paths;
@@ -313,8 +322,7 @@ internal sealed class MirroredStandby(StandbyContext context, InstanceId instanc
         var mayGetSeed =
             Directory.Exists(paths.Home(instance))
             || (Directory.Exists(paths.MovedAway(instance, assignment.HomeJob)) && awaitsHealth);
-        var isStarting = FailoverPriority.FindRecovering(state, context.NowMs).Contains(instance);
-        if ((mayGetSeed || isStarting) && round.MayDelayFirstCopy)
+        if (mayGetSeed && round.MayDelayFirstCopy)
         {
             return false;
         }

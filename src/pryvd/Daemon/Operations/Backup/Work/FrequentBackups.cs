@@ -66,9 +66,12 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
             WarnIfOverdue(state, assignment, _series[assignment.Instance]);
         }
 
+        var mustYield = FailoverPriority.IsAnyStarting(state, context.Session.Time.NowMs);
         var due = _series
             .Where(item =>
-                IsDue(item.Key, item.Value) && own.TryGetValue(item.Key, out var assignment) && IsReady(state, assignment)
+                IsDue(item.Key, item.Value, mustYield)
+                && own.TryGetValue(item.Key, out var assignment)
+                && IsReady(state, assignment)
             )
             .Where(item => JobRules.OpenJobOn(state, item.Key)?.Work?.Node != self)
             .OrderBy(item => item.Value.BeganAt)
@@ -85,8 +88,10 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
         }
     }
 
-    private bool IsDue(InstanceId instance, Series series) =>
-        series.IsDue || (series is { Work.IsCompleted: true, Failures: 0 } && context.Backups.IsRequested(instance));
+    /// <summary>Each change of the standby makes a backup due, which would slow down the start that has caused that change.</summary>
+    private bool IsDue(InstanceId instance, Series series, bool mustYield) =>
+        (series.IsDue && !mustYield)
+        || (series is { Work.IsCompleted: true, Failures: 0 } && context.Backups.IsRequested(instance));
 
     /// <summary>Covers the backups that never fail, because they do not start or do not end.</summary>
     private void WarnIfOverdue(ClusterState state, Assignment assignment, Series series)
