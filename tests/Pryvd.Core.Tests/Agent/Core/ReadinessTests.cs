@@ -203,6 +203,23 @@ public sealed class ReadinessTests
         Assert.True(IsRouted);
     }
 
+    [Theory]
+    [InlineData(20_000, 20_000)]
+    [InlineData(int.MaxValue, 60_000)]
+    public void A_database_that_listens_during_its_recovery_holds_its_clients_and_the_route(int recoveryMs, int delayMs)
+    {
+        _world.OtherPortsOf = run => run.Instance.Part == "db" ? [5432] : [];
+        _world.Recovers = run => run.Instance.Part == "db" && _world.Now < run.StartedBootMs + recoveryMs;
+        var after = new Dictionary<string, PartStage> { ["db"] = PartStage.Running };
+
+        Deploy(Project with { Parts = [Web with { After = after }, Database] }, new KnownPorts("db:5432"));
+        _world.RunFor(65_000);
+
+        var (web, database) = (_world.Run(Make.Core0 with { Part = "web" })!, _world.Run(Make.Core0 with { Part = "db" })!);
+        Assert.InRange(web.StartedBootMs - database.StartedBootMs, delayMs, delayMs + 600);
+        Assert.True(IsRouted);
+    }
+
     private long? RunOf(string part) => _world.Run(Make.Core0 with { Part = part })?.Run;
 
     private void Replace(string part, bool isUpdate)

@@ -109,6 +109,7 @@ internal sealed partial class World
                     {
                         Loopback = ListensOnLoopback(read.Run) ? read.Ports : [],
                         CpuMs = CpuMsOf(read.Run),
+                        IsRecovering = Recovers(read.Run),
                         IsConnected = IsConnected,
                     }
                 );

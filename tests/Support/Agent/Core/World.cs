@@ -90,10 +90,12 @@ internal sealed partial class World
     /// <summary>Whether a container listens on its ports at the loopback address.</summary>
     public Func<DriverInstance, bool> ListensOnLoopback { get; set; } = _ => false;
 
-    /// <summary>The ports that no run opens.</summary>
     /// <summary>The ports that a container opens besides those with routes.</summary>
     public Func<DriverInstance, IReadOnlyList<int>> OtherPortsOf { get; set; } = _ => [];
 
+    public Func<DriverInstance, bool> Recovers { get; set; } = _ => false;
+
+    /// <summary>The ports that no run opens.</summary>
     public IReadOnlyList<int> ClosedPorts { get; set; } = [];
 
     public Func<DriverInstance, long> CpuMsOf { get; set; } = _ => 0;

@@ -11,7 +11,7 @@ public sealed partial class AgentCore
     /// <summary>After this time from its start, a part that is not ready holds nothing back.</summary>
     private const int ReadinessTimeoutMs = 60_000;
 
-    /// <summary>A server may wait for its clients in turn, so it delays their start only for this time from its own.</summary>
+    /// <summary>A server may wait for its clients in turn, so one that does not listen delays their start only for this time from its own.</summary>
     private const int ServerHeadStartMs = 5_000;
 
     /// <summary>A slow first start may open its port this late. A port that opens later is not needed for a start.</summary>
@@ -30,7 +30,7 @@ public sealed partial class AgentCore
         && !RunOnce.AppliesTo(assignment.Spec)
         && !HasRoutes(assignment);
 
-    /// <summary>Keeps a container without checks from counting as healthy until it listens as it did in its previous run.</summary>
+    /// <summary>Keeps a container without checks from counting as healthy until it accepts clients as it did in its previous run.</summary>
     private LocalStep RequireExpectedPorts(InstanceRuntime runtime, LocalStep step)
     {
         if (
@@ -46,16 +46,16 @@ public sealed partial class AgentCore
         var listeners = ListenersOf(runtime);
         var missing = runtime.ExpectedPorts.Except(listeners?.Ports ?? []).ToList();
         var endMs = run.StartedBootMs + ReadinessTimeoutMs;
-        if (missing.Count == 0 || _nowMs >= endMs || assignment.Spec.IsProbed || WasHealthy(runtime, run.Run))
+        var isReady = missing.Count == 0 && listeners is not { IsRecovering: true };
+        if (isReady || _nowMs >= endMs || assignment.Spec.IsProbed || WasHealthy(runtime, run.Run))
         {
             ObservePorts(runtime, listeners, run.StartedBootMs);
             return step;
         }
 
         ReadSockets(RuntimeOf(runtime.Instance));
-        return step.State == InstanceState.Healthy
-            ? LocalStep.Status(InstanceState.Starting, $"does not listen on port {missing[0]} yet", endMs)
-            : step;
+        var detail = missing.Count > 0 ? $"does not listen on port {missing[0]} yet" : "is recovering its data";
+        return step.State == InstanceState.Healthy ? LocalStep.Status(InstanceState.Starting, detail, endMs) : step;
     }
 
     /// <summary>
@@ -67,7 +67,8 @@ public sealed partial class AgentCore
         foreach (var name in runtime.Assignment!.Spec.After.Keys)
         {
             var server = RuntimeOf(runtime.Instance with { Part = name });
-            var endMs = server.Current?.StartedBootMs + ServerHeadStartMs;
+            var limitMs = ListenersOf(server) is { IsRecovering: true } ? ReadinessTimeoutMs : ServerHeadStartMs;
+            var endMs = server.Current?.StartedBootMs + limitMs;
             if (_nowMs < endMs && IsStarting(server) && StopsLast(server))
             {
                 return LocalStep.Status(InstanceState.Starting, $"waits until {name} is ready", endMs.Value);

@@ -22,6 +22,9 @@ internal sealed record RunListeners(long Run)
 
     public bool IsReachable => Ports.Count > 0;
 
+    /// <inheritdoc cref="AgentEvent.SocketsRead.IsRecovering"/>
+    public bool IsRecovering { get; private init; }
+
     public bool HasOpenRoute { get; private init; }
 
     /// <summary>A routed port at which no request can arrive.</summary>
@@ -45,6 +48,7 @@ internal sealed record RunListeners(long Run)
         {
             ReadAtMs = nowMs,
             Ports = read.Listening,
+            IsRecovering = read.IsRecovering,
             HasOpenRoute = routed.Any(read.Listening.Contains),
             ClosedPort = closed.Count > 0 ? closed[0] : null,
             LoopbackPort = loopback,
