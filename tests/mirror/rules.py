@@ -84,15 +84,14 @@ def test_a_flush_of_any_changed_file_survives_the_homes_power_cut(base: Path, _:
     """The sender skips the flush of a file that it takes for unchanged."""
     cases = {
         "overwritten": "printf new 1<>file; sync file",
-        "forgotten": "printf new 1<>file; mount -i -o remount .; sync file",
+        "forgotten": "printf new 1<>link; rm link; ls; sync file",
         "created": "printf new >other; sync other; mv other file; sync .",
         "before the start": "sync file",
     }
     for case, script in cases.items():
         with Pair(base) as pair:
             pair.unmount()
-            (pair.home / "file").write_text("old")
-            run("sync", "-f", pair.home)
+            run("sh", "-ec", "printf old >file; ln file link; sync -f .", cwd=pair.home)
             if case == "before the start":
                 run("sh", "-ec", "printf new 1<>file", cwd=pair.home)
             pair.sender.start()
