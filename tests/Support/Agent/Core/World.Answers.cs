@@ -109,7 +109,7 @@ internal sealed partial class World
                     {
                         Loopback = ListensOnLoopback(read.Run) ? read.Ports : [],
                         CpuMs = CpuMsOf(read.Run),
-                        IsRecovering = Recovers(read.Run),
+                        Recovery = RecoveryOf(read.Run),
                         IsConnected = IsConnected,
                     }
                 );

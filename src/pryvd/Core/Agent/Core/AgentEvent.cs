@@ -72,8 +72,7 @@ public abstract record AgentEvent
         /// <summary>Whether a container has an open connection to another address, such as that of its database.</summary>
         public bool IsConnected { get; init; }
 
-        /// <summary>Whether a database listens, but still refuses its clients.</summary>
-        public bool IsRecovering { get; init; }
+        public DatabaseRecovery Recovery { get; init; }
     }
 
     /// <summary>The result of <see cref="AgentEffect.Forward"/>.</summary>

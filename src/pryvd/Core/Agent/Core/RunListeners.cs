@@ -22,8 +22,7 @@ internal sealed record RunListeners(long Run)
 
     public bool IsReachable => Ports.Count > 0;
 
-    /// <inheritdoc cref="AgentEvent.SocketsRead.IsRecovering"/>
-    public bool IsRecovering { get; private init; }
+    public DatabaseRecovery Recovery { get; private init; }
 
     public bool HasOpenRoute { get; private init; }
 
@@ -48,7 +47,7 @@ internal sealed record RunListeners(long Run)
         {
             ReadAtMs = nowMs,
             Ports = read.Listening,
-            IsRecovering = read.IsRecovering,
+            Recovery = read.Recovery,
             HasOpenRoute = routed.Any(read.Listening.Contains),
             ClosedPort = closed.Count > 0 ? closed[0] : null,
             LoopbackPort = loopback,

@@ -68,7 +68,9 @@ internal static class ProcessSockets
             Loopback = loopback,
             IsConnected = established.Count > 0,
             CpuMs = request.Ports.All(listening.Contains) ? 0 : ProcessTree.ReadCpuMs(request.Run.Pid),
-            IsRecovering = listening.Contains(PostgresPort) && ProcessTree.HasRecoveringPostgres(request.Run.Pid),
+            Recovery = listening.Contains(PostgresPort)
+                ? ProcessTree.FindPostgresRecovery(request.Run.Pid)
+                : DatabaseRecovery.None,
         };
     }
 
