@@ -8,6 +8,6 @@ public enum DatabaseRecovery
     /// <summary>It checks its files and replays its log, which can take minutes.</summary>
     Replaying,
 
-    /// <summary>It writes the result, which usually takes less time than the start of a client.</summary>
+    /// <summary>It writes the result, which often takes no longer than the start of a client.</summary>
     Ending,
 }
