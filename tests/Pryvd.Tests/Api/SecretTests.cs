@@ -284,9 +284,17 @@ public sealed class SecretTests(OneNode cluster) : IClassFixture<OneNode>
 
     private static bool FileContains(string file, string text)
     {
-        using var stream = new FileStream(file, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
         using var copy = new MemoryStream();
-        stream.CopyTo(copy);
+        try
+        {
+            using var stream = new FileStream(file, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
+            stream.CopyTo(copy);
+        }
+        catch (FileNotFoundException)
+        {
+            // The daemon has renamed a temporary file since the folder was listed.
+        }
+
         return copy.GetBuffer().AsSpan(0, (int)copy.Length).IndexOf(System.Text.Encoding.UTF8.GetBytes(text)) >= 0;
     }
 }
