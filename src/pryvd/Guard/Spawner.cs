@@ -8,8 +8,8 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard;
 
 /// <summary>
-/// Starts processes with posix_spawn. An instance is started through prlimit (<see cref="OpenFileLimit"/>), which then executes
-/// the instance's program. setpriv (util-linux) is added if the instance runs as another user. Only the main thread may use this
+/// Starts processes with posix_spawn. Each is started through prlimit (<see cref="OpenFileLimit"/>), which then executes
+/// the program. setpriv (util-linux) is added if the program runs as another user. Only the main thread may use this
 /// class, because it changes the process-wide working directory.
 /// </summary>
 internal static class Spawner
@@ -28,25 +28,13 @@ internal static class Spawner
         if (UserOf(request.User) is not { } user)
         {
             ExecutableCheck.Require(request.Command[0], null);
-            return Spawn(
-                [.. OpenFileLimit.WrapperCommand, .. request.Command],
-                request.WorkingDirectory,
-                environment,
-                pipes.OutputEnd,
-                pipes.ErrorEnd
-            );
+            return Spawn(request.Command, request.WorkingDirectory, environment, pipes.OutputEnd, pipes.ErrorEnd);
         }
 
         pipes.Chown(user);
         ExecutableCheck.Require(request.Command[0], user);
         var command = AsUser(user, request.Command, request.Capabilities);
-        var pid = Spawn(
-            [.. OpenFileLimit.WrapperCommand, .. command],
-            request.WorkingDirectory,
-            environment,
-            pipes.OutputEnd,
-            pipes.ErrorEnd
-        );
+        var pid = Spawn(command, request.WorkingDirectory, environment, pipes.OutputEnd, pipes.ErrorEnd);
         WaitForExec(pid, [command[0], .. OpenFileLimit.WrapperCommand.Take(1), .. OomScore.CloneWrapper.Take(1)], request, pipes);
         return pid;
     }
@@ -69,7 +57,7 @@ internal static class Spawner
             );
             var command = user is null ? request.Command : AsUser(user, request.Command);
             var inputPath = request.Input.Length > 0 ? request.Input : NullDevice.Path;
-            var pid = Spawn(
+            return Spawn(
                 request.Limits is { } limits ? [.. ScopeOf(limits), .. command] : command,
                 request.WorkingDirectory,
                 environment,
@@ -77,8 +65,6 @@ internal static class Spawner
                 error,
                 input is not null ? CallerFile.PathOf(input) : inputPath
             );
-            OpenFileLimit.ApplyTo(pid);
-            return pid;
         }
         finally
         {
@@ -165,7 +151,14 @@ internal static class Spawner
         string input = NullDevice.Path
     ) =>
         SignalScope.Run(() =>
-            SpawnHere([.. OomScore.WrapperFor(environment), .. command], folder, environment, output, errorOutput, input)
+            SpawnHere(
+                [.. OomScore.WrapperFor(environment), .. OpenFileLimit.WrapperCommand, .. command],
+                folder,
+                environment,
+                output,
+                errorOutput,
+                input
+            )
         );
 
     private static int SpawnHere(

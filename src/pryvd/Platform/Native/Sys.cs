@@ -61,10 +61,6 @@ internal static class Sys
     [DllImport(Library, EntryPoint = "getrlimit", SetLastError = true)]
     public static extern int GetLimits(int resource, out Limits limits);
 
-    /// <summary>Sets a resource limit of another process.</summary>
-    [DllImport(Library, EntryPoint = "prlimit", SetLastError = true)]
-    public static extern int SetLimitsOf(int process, int resource, in Limits limits, nint old);
-
     /// <summary>Checks whether this process may access the file in the given mode. Mode 1 means execute.</summary>
     [DllImport(Library, EntryPoint = "access", SetLastError = true)]
     public static extern int Access([MarshalAs(UnmanagedType.LPUTF8Str)] string path, int mode);

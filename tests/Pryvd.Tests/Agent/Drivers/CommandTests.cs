@@ -151,6 +151,15 @@ public sealed class CommandTests : IAsyncLifetime
         Assert.Null((await _lab.FindAsync(request))!.End);
     }
 
+    /// <summary>The commands overlap, so that a busy processor sometimes delays the guard just after a start.</summary>
+    [Fact]
+    public Task A_command_begins_with_the_limit_of_open_files_of_a_login_and_keeps_a_raised_one() =>
+        Parallel.ForAsync(0, 300, new ParallelOptions { MaxDegreeOfParallelism = 8 }, async (_, cancel) =>
+        {
+            var result = await Command("ulimit -Sn; ulimit -Sn 4096; sh -c 'ulimit -Sn'; exit").RunAsync(cancel);
+            Assert.Equal("1024\n4096\n", result.Output);
+        });
+
     private BoundedCommand Command(string script, bool viaGuard = true, string? folder = null) =>
         new(["/bin/sh", "-c", script], new Dictionary<string, string> { ["PATH"] = "/usr/bin:/bin" }, folder ?? _lab.Folder)
         {

@@ -23,10 +23,9 @@ internal sealed class MirrorLauncher(AgentPaths paths, IDriver driver)
     /// </summary>
     private const string Script = $"""
         unset {MarkedCommands.Variable}
-        ulimit -n "$(ulimit -H -n)"
         echo -900 2>/dev/null >/proc/self/oom_score_adj
         if [ "$SHARED" -ef "/proc/1/root$SHARED" ]; then set -- nsenter --target=1 --mount -- "$@"; fi
-        setsid sh -c '"$@" </dev/null >>"$LOG" 2>&1 & echo $!' sh "$@"
+        setsid sh -c 'ulimit -n "$(ulimit -H -n)"; "$@" </dev/null >>"$LOG" 2>&1 & echo $!' sh "$@"
         exit
         """;
 
