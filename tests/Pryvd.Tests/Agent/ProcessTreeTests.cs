@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using Pryvd.Agent.Core;
 using Pryvd.Agent.Runner;
 
 namespace Pryvd.Tests.Agent;
@@ -23,12 +22,12 @@ public sealed class ProcessTreeTests
     }
 
     [Theory]
-    [InlineData("postgres", "postgres: startup recovering 000000010000000000000001", DatabaseRecovery.Replaying)]
-    [InlineData("postgres", "postgres: checkpointer performing end-of-recovery checkpoint", DatabaseRecovery.Ending)]
-    [InlineData("postgres", "postgres: walwriter ", DatabaseRecovery.None)]
-    [InlineData("postgres", "postgres: 15/main: walreceiver streaming 0/3000148", DatabaseRecovery.None)]
-    [InlineData("pgbouncer", "worker", DatabaseRecovery.None)]
-    public async Task PostgreSQL_recovers_until_it_writes_or_receives_WAL(string program, string title, DatabaseRecovery expected)
+    [InlineData("postgres", "postgres: startup recovering 000000010000000000000001", true)]
+    [InlineData("postgres", "postgres: checkpointer performing end-of-recovery checkpoint", true)]
+    [InlineData("postgres", "postgres: walwriter ", false)]
+    [InlineData("postgres", "postgres: 15/main: walreceiver streaming 0/3000148", false)]
+    [InlineData("pgbouncer", "worker", false)]
+    public async Task PostgreSQL_recovers_until_it_writes_or_receives_WAL(string program, string title, bool expected)
     {
         const string script = """printf "$0" >/proc/self/comm; (exec -a "$1" bash -c 'echo started; read -r line'); exit""";
         var start = new ProcessStartInfo("/bin/bash", ["-c", script, program, title])
@@ -39,7 +38,7 @@ public sealed class ProcessTreeTests
         using var shell = Process.Start(start)!;
         await shell.StandardOutput.ReadLineAsync().WaitAsync(TimeSpan.FromSeconds(60));
 
-        Assert.Equal(expected, ProcessTree.FindPostgresRecovery(shell.Id));
+        Assert.Equal(expected, ProcessTree.IsPostgresRecovering(shell.Id));
         shell.StandardInput.Close();
     }
 }

@@ -209,10 +209,7 @@ public sealed class ReadinessTests
     public void A_database_that_listens_during_its_recovery_holds_its_clients(int recoveryMs, int delayMs)
     {
         _world.OtherPortsOf = run => run.Instance.Part == "db" ? [5432] : [];
-        _world.RecoveryOf = run =>
-            run.Instance.Part == "db" && _world.Now < run.StartedBootMs + recoveryMs
-                ? DatabaseRecovery.Replaying
-                : DatabaseRecovery.None;
+        _world.IsRecovering = run => run.Instance.Part == "db" && _world.Now < run.StartedBootMs + recoveryMs;
         var after = new Dictionary<string, PartStage> { ["db"] = PartStage.Running };
 
         Deploy(Project with { Parts = [Web with { After = after }, Database] }, new KnownPorts("db:5432"));
@@ -220,23 +217,6 @@ public sealed class ReadinessTests
 
         var (web, database) = (_world.Run(Make.Core0 with { Part = "web" })!, _world.Run(Make.Core0 with { Part = "db" })!);
         Assert.InRange(web.StartedBootMs - database.StartedBootMs, delayMs, delayMs + 600);
-        Assert.True(IsRouted);
-    }
-
-    [Fact]
-    public void Clients_start_during_the_end_of_a_recovery_and_get_requests_after_it()
-    {
-        var recovery = DatabaseRecovery.Ending;
-        _world.OtherPortsOf = run => run.Instance.Part == "db" ? [5432] : [];
-        _world.RecoveryOf = run => run.Instance.Part == "db" ? recovery : DatabaseRecovery.None;
-        var after = new Dictionary<string, PartStage> { ["db"] = PartStage.Running };
-
-        Deploy(Project with { Parts = [Web with { After = after }, Database] }, new KnownPorts("db:5432"));
-        Assert.NotNull(RunOf("web"));
-        Assert.False(IsRouted);
-        recovery = DatabaseRecovery.None;
-        _world.RunFor(1_000);
-
         Assert.True(IsRouted);
     }
 

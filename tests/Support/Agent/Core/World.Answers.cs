@@ -109,7 +109,7 @@ internal sealed partial class World
                     {
                         Loopback = ListensOnLoopback(read.Run) ? read.Ports : [],
                         CpuMs = CpuMsOf(read.Run),
-                        Recovery = RecoveryOf(read.Run),
+                        IsRecovering = IsRecovering(read.Run),
                         IsConnected = IsConnected,
                     }
                 );

@@ -93,7 +93,7 @@ internal sealed partial class World
     /// <summary>The ports that a container opens besides those with routes.</summary>
     public Func<DriverInstance, IReadOnlyList<int>> OtherPortsOf { get; set; } = _ => [];
 
-    public Func<DriverInstance, DatabaseRecovery> RecoveryOf { get; set; } = _ => DatabaseRecovery.None;
+    public Func<DriverInstance, bool> IsRecovering { get; set; } = _ => false;
 
     /// <summary>The ports that no run opens.</summary>
     public IReadOnlyList<int> ClosedPorts { get; set; } = [];

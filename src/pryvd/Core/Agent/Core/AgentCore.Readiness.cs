@@ -46,7 +46,7 @@ public sealed partial class AgentCore
         var listeners = ListenersOf(runtime);
         var missing = runtime.ExpectedPorts.Except(listeners?.Ports ?? []).ToList();
         var endMs = run.StartedBootMs + ReadinessTimeoutMs;
-        var isReady = missing.Count == 0 && listeners is null or { Recovery: DatabaseRecovery.None };
+        var isReady = missing.Count == 0 && listeners is not { IsRecovering: true };
         if (isReady || _nowMs >= endMs || assignment.Spec.IsProbed || WasHealthy(runtime, run.Run))
         {
             ObservePorts(runtime, listeners, run.StartedBootMs);
@@ -67,12 +67,7 @@ public sealed partial class AgentCore
         foreach (var name in runtime.Assignment!.Spec.After.Keys)
         {
             var server = RuntimeOf(runtime.Instance with { Part = name });
-            var limitMs = ListenersOf(server)?.Recovery switch
-            {
-                DatabaseRecovery.Replaying => ReadinessTimeoutMs,
-                DatabaseRecovery.Ending => 0,
-                _ => ServerHeadStartMs,
-            };
+            var limitMs = ListenersOf(server) is { IsRecovering: true } ? ReadinessTimeoutMs : ServerHeadStartMs;
             var endMs = server.Current?.StartedBootMs + limitMs;
             if (_nowMs < endMs && IsStarting(server) && StopsLast(server))
             {

@@ -72,7 +72,8 @@ public abstract record AgentEvent
         /// <summary>Whether a container has an open connection to another address, such as that of its database.</summary>
         public bool IsConnected { get; init; }
 
-        public DatabaseRecovery Recovery { get; init; }
+        /// <summary>Whether a database listens, but refuses its clients until it has replayed its log.</summary>
+        public bool IsRecovering { get; init; }
     }
 
     /// <summary>The result of <see cref="AgentEffect.Forward"/>.</summary>

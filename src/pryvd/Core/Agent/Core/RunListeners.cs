@@ -22,7 +22,7 @@ internal sealed record RunListeners(long Run)
 
     public bool IsReachable => Ports.Count > 0;
 
-    public DatabaseRecovery Recovery { get; private init; }
+    public bool IsRecovering { get; private init; }
 
     public bool HasOpenRoute { get; private init; }
 
@@ -47,7 +47,7 @@ internal sealed record RunListeners(long Run)
         {
             ReadAtMs = nowMs,
             Ports = read.Listening,
-            Recovery = read.Recovery,
+            IsRecovering = read.IsRecovering,
             HasOpenRoute = routed.Any(read.Listening.Contains),
             ClosedPort = closed.Count > 0 ? closed[0] : null,
             LoopbackPort = loopback,

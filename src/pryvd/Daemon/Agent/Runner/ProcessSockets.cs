@@ -68,9 +68,7 @@ internal static class ProcessSockets
             Loopback = loopback,
             IsConnected = established.Count > 0,
             CpuMs = request.Ports.All(listening.Contains) ? 0 : ProcessTree.ReadCpuMs(request.Run.Pid),
-            Recovery = listening.Contains(PostgresPort)
-                ? ProcessTree.FindPostgresRecovery(request.Run.Pid)
-                : DatabaseRecovery.None,
+            IsRecovering = listening.Contains(PostgresPort) && ProcessTree.IsPostgresRecovering(request.Run.Pid),
         };
     }
 

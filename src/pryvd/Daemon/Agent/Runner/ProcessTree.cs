@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
-using Pryvd.Agent.Core;
 
 namespace Pryvd.Agent.Runner;
 
@@ -23,18 +22,8 @@ internal static partial class ProcessTree
     /// PostgreSQL listens from its start, but refuses clients until its recovery has ended. A primary then starts to write WAL, and a
     /// follower to receive it.
     /// </summary>
-    public static DatabaseRecovery FindPostgresRecovery(int pid)
-    {
-        List<string> titles = Read(pid, "comm").Contains("postgres\n") ? [.. Read(pid, "cmdline")] : [];
-        if (titles.Count == 0 || titles.Exists(WalProcessTitle().IsMatch))
-        {
-            return DatabaseRecovery.None;
-        }
-
-        return titles.Exists(title => title.Contains("end-of-recovery", StringComparison.Ordinal))
-            ? DatabaseRecovery.Ending
-            : DatabaseRecovery.Replaying;
-    }
+    public static bool IsPostgresRecovering(int pid) =>
+        Read(pid, "comm").Contains("postgres\n") && !Read(pid, "cmdline").Any(WalProcessTitle().IsMatch);
 
     /// <summary>Returns one file of each process.</summary>
     private static IEnumerable<string> Read(int pid, string name)
