@@ -19,8 +19,8 @@ internal static class ProcessSockets
         try
         {
             var folder = string.Create(CultureInfo.InvariantCulture, $"/proc/{request.Run.Pid}/net");
-            var lines = File.ReadLines($"{folder}/tcp");
-            return Parse(request, File.Exists($"{folder}/tcp6") ? lines.Concat(File.ReadLines($"{folder}/tcp6")) : lines);
+            var lines = ReadTable(folder, "");
+            return Parse(request, File.Exists($"{folder}/tcp6") ? lines.Concat(ReadTable(folder, "6")) : lines);
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
@@ -33,6 +33,12 @@ internal static class ProcessSockets
     /// </summary>
     public static AgentEvent.SocketsRead Unknown(AgentEffect.ReadSockets request) =>
         new(request.Run.Instance, request.Run.Run, request.Ports, []);
+
+    /// <summary>For each table, the kernel searches the sockets of the whole machine, even if this namespace has none.</summary>
+    private static IEnumerable<string> ReadTable(string folder, string family) =>
+        File.ReadAllText($"{folder}/sockstat{family}").Contains($"TCP{family}: inuse 0", StringComparison.Ordinal)
+            ? []
+            : File.ReadLines($"{folder}/tcp{family}");
 
     /// <param name="lines">Lines such as "0: 0100007F:1F40 00000000:0000 0A ...": local address, remote address and state.</param>
     private static AgentEvent.SocketsRead Parse(AgentEffect.ReadSockets request, IEnumerable<string> lines)
