@@ -32,6 +32,7 @@ need chromium chromium
 need firefox-esr firefox-esr
 need certutil libnss3-tools
 need rclone rclone
+need restic restic
 need redis-server redis-server
 need ansible-playbook ansible-core
 need cloud-init cloud-init
