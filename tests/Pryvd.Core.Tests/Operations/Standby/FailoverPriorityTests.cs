@@ -1,3 +1,4 @@
+using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
 using Pryvd.Operations;
@@ -34,27 +35,31 @@ public sealed class FailoverPriorityTests
     }
 
     [Theory]
-    [InlineData("copy", 0, false)]
-    [InlineData("switch", 0, true)]
-    [InlineData("start", 59, true)]
-    [InlineData("start", 60, false)]
-    public void A_move_has_priority_only_while_its_instance_is_down(string step, int seconds, bool expected)
+    [InlineData("copy", JobState.Running, 0, false)]
+    [InlineData("switch", JobState.Running, 0, true)]
+    [InlineData("start", JobState.Running, 59, true)]
+    [InlineData("start", JobState.Running, 60, false)]
+    [InlineData("thaw", JobState.Done, 9, true)]
+    [InlineData("thaw", JobState.Done, 10, false)]
+    public void A_move_has_priority_only_while_its_instance_is_down_or_starting(
+        string step,
+        JobState jobState,
+        int seconds,
+        bool expected
+    )
     {
-        var state = ComponentCommandBuilder.Cluster(1).State;
-        var job = FailoverJob.Create(new InstanceId("db", 0), machineOff: false) with
-        {
-            Kind = MoveJob.Kind.Name,
-            Step = step,
-            State = JobState.Running,
-            ChangedMs = state.TimeMs,
-        };
-        Assert.Equal(
-            expected,
-            FailoverPriority.IsAnyStarting(state with { Jobs = state.Jobs.Add(1, job) }, job.ChangedMs + (seconds * 1_000))
-        );
+        var (state, job) = WithFailover(Container, jobState);
+        state = state with { Jobs = state.Jobs.SetItem(1, job with { Kind = MoveJob.Kind.Name, Step = step }) };
+        Assert.Equal(expected, FailoverPriority.IsAnyStarting(state, job.ChangedMs + (seconds * 1_000)));
     }
 
     private static bool IsRecovering(ComponentSpec spec, JobState jobState, int seconds)
+    {
+        var (state, job) = WithFailover(spec, jobState);
+        return FailoverPriority.FindRecovering(state, job.ChangedMs + (seconds * 1_000)).Contains(new InstanceId("db", 0));
+    }
+
+    private static (ClusterState State, Job Job) WithFailover(ComponentSpec spec, JobState jobState)
     {
         var records = ComponentCommandBuilder.Cluster(1);
         records.Apply(ComponentCommandBuilder.Put(Process));
@@ -66,6 +71,6 @@ public sealed class FailoverPriorityTests
             Jobs = records.State.Jobs.Add(1, job),
             Running = records.State.Running with { Assignments = AssignmentTable.Empty.Put(db) },
         };
-        return FailoverPriority.FindRecovering(state, job.ChangedMs + (seconds * 1_000)).Contains(db.Instance);
+        return (state, job);
     }
 }

@@ -20,10 +20,10 @@ public static class FailoverPriority
             .Jobs.Values.Where(job => job.Kind == FailoverJob.Kind.Name && IsRecovering(state, job, nowMs))
             .Select(MoveJob.InstanceOf);
 
-    /// <summary>Whether visitors are waiting for an instance that fails over or moves.</summary>
+    /// <summary>Whether visitors are waiting for an instance that fails over or moves, or may still be starting after that.</summary>
     public static bool IsAnyStarting(ClusterState state, long nowMs) =>
         state.Jobs.Values.Any(job =>
-            (job.Kind == FailoverJob.Kind.Name || (job.Kind == MoveJob.Kind.Name && job.Step is "switch" or "start"))
+            (job.Kind == FailoverJob.Kind.Name || (job.Kind == MoveJob.Kind.Name && job.Step is "switch" or "start" or "thaw"))
             && IsRecovering(state, job, nowMs)
         );
 

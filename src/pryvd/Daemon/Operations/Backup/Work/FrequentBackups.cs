@@ -22,6 +22,9 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
     private static readonly TimeSpan WatchInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan MaxSyncDelay = TimeSpan.FromMinutes(1);
 
+    /// <summary>During a roll, some instance is starting nearly all the time.</summary>
+    private static readonly TimeSpan MaxYield = TimeSpan.FromMinutes(1);
+
     /// <summary>A standby is often away only for a reboot, and the first backup of the live data reads all of it.</summary>
     private static readonly TimeSpan TakeOverDelay = TimeSpan.FromMinutes(1);
 
@@ -81,7 +84,7 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
             series.Work = Task.Run(() => RunAsync(own[instance], series, cancel), cancel);
         }
 
-        if (_mayHaveLeftLock)
+        if (_mayHaveLeftLock && !mustYield)
         {
             _mayHaveLeftLock = false;
             await UnlockAsync(cancel);
@@ -90,7 +93,7 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
 
     /// <summary>Each change of the standby makes a backup due, which would slow down the start that has caused that change.</summary>
     private bool IsDue(InstanceId instance, Series series, bool mustYield) =>
-        (series.IsDue && !mustYield)
+        series.IsDueSince(mustYield ? MaxYield : TimeSpan.Zero)
         || (series is { Work.IsCompleted: true, Failures: 0 } && context.Backups.IsRequested(instance));
 
     /// <summary>Covers the backups that never fail, because they do not start or do not end.</summary>
@@ -377,6 +380,6 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
         /// <summary>The cluster time of the last backup, or 0 if an attempt has failed since.</summary>
         public long SavedMs { get; set; }
 
-        public bool IsDue => Work.IsCompleted && Stopwatch.GetElapsedTime(BeganAt) >= Delay;
+        public bool IsDueSince(TimeSpan time) => Work.IsCompleted && Stopwatch.GetElapsedTime(BeganAt) >= Delay + time;
     }
 }
