@@ -91,6 +91,12 @@ internal readonly record struct AccessLine(string Host, string Upstream, int Sta
     private static double Number(ref Utf8JsonReader reader, double max)
     {
         reader.Read();
+        if (reader.TokenType == JsonTokenType.Number && reader.TryGetInt64(out var integer))
+        {
+            // Parsing a double takes several times as long.
+            return Math.Clamp(integer, 0, max);
+        }
+
         var number = 0.0;
         var isNumber = reader.TokenType switch
         {

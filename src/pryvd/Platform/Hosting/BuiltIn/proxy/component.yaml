@@ -74,6 +74,9 @@ files:
   - path: site.conf
     on_change: { command: [sh, -eu, "${PRYVD_FILES}/start.sh", reload] }
     template: { file: site.conf.liquid }
+  - path: usual.conf
+    on_change: { command: [sh, -eu, "${PRYVD_FILES}/start.sh", reload] }
+    template: { file: usual.conf.liquid }
   - path: routes.conf
     on_change: { command: [sh, -eu, "${PRYVD_FILES}/start.sh", reload] }
     template: { file: routes.conf.liquid }
