@@ -93,7 +93,7 @@ internal readonly record struct AccessLine(string Host, string Upstream, int Sta
         reader.Read();
         if (reader.TokenType == JsonTokenType.Number && reader.TryGetInt64(out var integer))
         {
-            // Parsing a double takes several times as long.
+            // An integer is cheaper to parse than a double.
             return Math.Clamp(integer, 0, max);
         }
 
