@@ -25,7 +25,7 @@ if [ "$1" = --build ]; then
   exit
 fi
 
-for release in 0.8:29c9ff4e 0.9:d1602542; do
+for release in 0.9:d1602542 0.10:fb48e45b; do
   version=${release%:*} commit=${release#*:}
   if [ "$version" = "${2:-$version}" ]; then
     tests/cached.sh "$1/$version" "$commit $(declare -f build)" tests/releases.sh --build "$version" "$commit" {}

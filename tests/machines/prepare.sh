@@ -11,7 +11,7 @@ out=$(realpath -m "$1")
 shift
 mkdir -p "$out"
 cd "$(dirname "$0")"
-previous=0.9
+previous=0.10
 
 # derive NAME BASE SCRIPT [ARGUMENT]: a tree that the script makes from another tree. The path of BASE contains its key.
 derive() {

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Catches up with the processes of the previous release, and reads the history that release 0.8 has stored. Requires root.
+"""Catches up with the processes of the previous release, and reads the history that release 0.9 has stored. Requires root.
 
 RELEASED and HISTORY_OF name their programs.
 """

@@ -10,8 +10,8 @@ PROTECTION = "tests/protection/run.py"
 SITES = "tests/machines/prepare.sh out/machines apps; tests/mirror/sites.py"
 ON_DOCKER = 'PATH="$PWD/out/docker:$PATH" ENGINE=docker'
 UPGRADED_PROJECT = f'export RELEASED="$PWD/out/machines/released/pryvd" ARGS=upgraded\n{SUITES["compose"].script()}'
-RELEASED_HISTORY = """tests/releases.sh out/releases 0.8
-RELEASED="$PWD/out/machines/released/pryvd" HISTORY_OF="$PWD/out/releases/0.8/pryvd" tests/mirror/released.py"""
+RELEASED_HISTORY = """tests/releases.sh out/releases 0.9
+RELEASED="$PWD/out/machines/released/pryvd" HISTORY_OF="$PWD/out/releases/0.9/pryvd" tests/mirror/released.py"""
 MIXED_MIRROR = 'RELEASED="$PWD/out/machines/released/pryvd" tests/mirror/mixed.py'
 HALF_DEAD = "disk_hangs disk_fails disk_is_full engine_dies engine_hangs guard_hangs other_guard_hangs network_outage"
 

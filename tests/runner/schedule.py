@@ -24,7 +24,7 @@ from .job_runner import Mode
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 TABLE = ROOT / "tests/EndToEnd/schedule.txt"
 RECENT_SECONDS = 12 * 3600
-PREVIOUS_RELEASE = "d1602542"
+PREVIOUS_RELEASE = "fb48e45b"
 DEFAULT_SECONDS = 90
 LONG_SECONDS = 300
 MODES = {"timed": Mode.TIMED, "alone": Mode.ALONE}
@@ -50,7 +50,7 @@ class Group:
         return self.seconds * (2 if self.mode is Mode.ALONE else 1)
 
 
-UPGRADE = Group("Upgrade", "FullyQualifiedName~UpgradeTests.M13_an_upgrade_loses_no_write&DisplayName~0.9", 100)
+UPGRADE = Group("Upgrade", "FullyQualifiedName~UpgradeTests.M13_an_upgrade_loses_no_write&DisplayName~0.10", 100)
 FIXED = ("EndToEnd.Components.ReplicaTests", "EndToEnd.PackagedProgramTests", "EndToEnd.Faults.ChaosTests",
          "EndToEnd.Components.CommandUpgradeTests-Long", "EndToEnd.Components.ContinuousStandbyTests")
 # The groups of the soak that take turns in CI.

@@ -25,9 +25,6 @@ internal static class MirrorProgram
         AfterPrefix = "--after=",
         PeriodPrefix = "--period-ms=";
 
-    /// <summary>Makes the sender mount as release 0.9 does, without a <see cref="LoopDevice"/>.</summary>
-    public const string WithoutDevice = "--without-device";
-
     public static int Run(string[] arguments)
     {
         try
@@ -35,8 +32,7 @@ internal static class MirrorProgram
             switch (Array.FindAll(arguments, argument => !argument.StartsWith("--", StringComparison.Ordinal)))
             {
                 case [Send, var folder, var socket, .. var histories]:
-                    var mayHaveDevice = Array.IndexOf(arguments, WithoutDevice) < 0;
-                    SenderProcess.Run(folder, socket, histories.FirstOrDefault(), ChangeLogOptionsIn(arguments), mayHaveDevice);
+                    SenderProcess.Run(folder, socket, histories.FirstOrDefault(), ChangeLogOptionsIn(arguments));
                     return 0;
                 case [Receive, var listen, var socket] when IPEndPoint.TryParse(listen, out var address):
                     ReceiverProcess.Run(address, socket);

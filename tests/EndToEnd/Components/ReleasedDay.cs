@@ -10,7 +10,7 @@ namespace EndToEnd.Components;
 /// </summary>
 internal sealed class ReleasedDay(TestCluster nodes, Action<string> log)
 {
-    private const string Release = "tests/Pryvd.Tests/Cli/released/d1602542.txt";
+    private const string Release = "tests/Pryvd.Tests/Cli/released/fb48e45b.txt";
 
     /// <summary>
     /// Each command with its expected exit code. Names in braces are placeholders that are filled in at run time.

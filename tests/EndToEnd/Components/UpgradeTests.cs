@@ -17,12 +17,12 @@ public sealed class UpgradeTests(ITestOutputHelper output) : BeatingTest(output)
 {
     private static readonly TimeSpan MaxWriteGap = TimeSpan.FromSeconds(5);
 
-    private const string Release = "0.9";
+    private const string Release = "0.10";
 
     /// <summary>The oldest release that runs beside this one. A cluster of an older release is upgraded to it first.</summary>
     private const string Oldest = Release;
 
-    private const string TooOld = "0.8";
+    private const string TooOld = "0.9";
 
     private readonly List<TimeSpan> _gaps = [];
 

@@ -35,7 +35,7 @@ internal sealed class MirroredCluster
     public SyncRecord Record => SyncRelay.RequestFor(Assignment).Record!;
 
     public SetStandbySync CommandFor(SyncRecord request, string node = "id1") =>
-        SyncRelay.CommandFor(State, Assignment.Instance, node, request);
+        SyncRelay.CommandFor(Assignment.Instance, node, request);
 
     public bool TryRecord(SyncRecord request, string node = "id1") =>
         _records.Apply(Make.Envelope(envelope => envelope.SetStandbySync = CommandFor(request, node))).Code == "ok";

@@ -4,6 +4,7 @@ using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
 using Pryvd.Operations;
 using Pryvd.Tests.Commands;
+using Pryvd.Tests.Operations;
 using Pryvd.Tests.Postgres;
 
 namespace Pryvd.Tests.Projects;
@@ -118,7 +119,7 @@ public sealed class ProjectRestoreTests
                 return new WorkResult(work.Id, download?.Invoke($"{RestoreTasks.Find(work)!.Instance}") ?? WorkState.Done, "");
             }
 
-            _puts.Add(RestoreTasks.Find(work) is { } task ? RestoreTaskText.Write(task) : work.Command);
+            _puts.Add(RestoreWords.Describe(work));
             return new WorkResult(work.Id, WorkState.Done, "");
         }
     }

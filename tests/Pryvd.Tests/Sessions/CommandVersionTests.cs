@@ -30,7 +30,7 @@ public sealed class CommandVersionTests
             )
         );
         var old = Make.Node("old", "id9", "", 9);
-        (old.Version, old.CommandVersion) = ("0.9.0", CommandVersions.Floor);
+        (old.Version, old.CommandVersion) = ("0.10.0", CommandVersions.Floor);
         Assert.Equal("", (await AppliedAsync(session, Make.Admit("t1", old))).Message);
 
         var known = SpecJson.Write(
@@ -45,7 +45,7 @@ public sealed class CommandVersionTests
 
         var refused = await AppliedAsync(session, Put(known.Insert(known.Length - 1, ",\"a_new_key\":{}")));
         Assert.Equal(("conflict", CommandVersions.Floor), (refused.Code, Version(session)));
-        Assert.Contains("old (pryvd 0.9.0)", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("old (pryvd 0.10.0)", refused.Message, StringComparison.Ordinal);
 
         await AppliedAsync(session, Make.Dismiss("old", "expired"));
         await AppliedAsync(session, Put(known));

@@ -161,7 +161,7 @@ internal sealed class SimSender(DataRun run, DataMachine machine, InstanceId ins
             return;
         }
 
-        var command = SyncRelay.CommandFor(run.State, instance, machine.Id.Value, request);
+        var command = SyncRelay.CommandFor(instance, machine.Id.Value, request);
         if (StandbySyncCommand.FindConflict(run.State, command) is null)
         {
             run.Note($"the standby of {instance} is {(request.InSync ? "in sync" : "behind")}");

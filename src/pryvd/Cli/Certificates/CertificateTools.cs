@@ -16,7 +16,7 @@ internal sealed class CertificateTools(Call call, CertificateFiles files, string
 {
     /// <summary>
     /// Other servers answer these requests too, but only the proxy answers 204. Like an authority, the check follows redirects
-    /// and accepts any certificate. A proxy that an operator has derived from that of release 0.9 has only <c>/running</c>.
+    /// and accepts any certificate. A proxy that an operator has derived from an earlier built-in one has only <c>/running</c>.
     /// </summary>
     public bool IsRouted(string host, int retries) =>
         !LacksRecord(host)

@@ -34,7 +34,7 @@ internal static class ContainerDiscard
     {
         foreach (var container in containers)
         {
-            // A node of 0.9 keeps no containers, and runs the command instead.
+            // An order needs a command, but the node does not run this one.
             var order = new ProgramOrder
             {
                 Instance = container,

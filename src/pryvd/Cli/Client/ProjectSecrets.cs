@@ -55,7 +55,7 @@ internal sealed record ProjectSecrets(string Component, IReadOnlyDictionary<stri
         {
             ClusterKeys = await FindInClusterAsync(call, project.Unset),
             HasProxy = project.PublishesRoutedPort && await HasProxyAsync(call),
-            CanIsolate = await CanIsolateAsync(call),
+            CanIsolate = true,
         };
         var known = await ExistingProject.LoadAsync(call, call.Qualify(project.Name), existing =>
             import(existing.AddTo(environment))
@@ -214,12 +214,6 @@ internal sealed record ProjectSecrets(string Component, IReadOnlyDictionary<stri
     {
         var found = await Task.WhenAll(FrontDoorFile.Components.Select(name => new ProjectServices(call, name).FindAsync()));
         return Array.TrueForAll(found, component => component is not null);
-    }
-
-    private static async Task<bool> CanIsolateAsync(Call call)
-    {
-        var status = await call.Read(options => call.Daemon.Cluster.GetStatusAsync(new StatusRequest(), options));
-        return status.SupportedVersion >= Commands.FeatureVersions.IsolatedServices;
     }
 
     private static string ScopeOf(string component) => $"{VarScope.ForComponent(component)}";

@@ -19,8 +19,7 @@ internal sealed class RestoreFlow(Call call, RestoreDataRequest request)
     /// <exception cref="CliException">The plan would leave a moved user without data.</exception>
     public static void RequireNoMovedUsers(RestorePlan plan)
     {
-        // A node of 0.9 warns without an instance, whether or not a user has moved.
-        var moved = plan.Warnings.Where(warning => warning is { Code: RestoreCodes.MovedUsers, Instance.Length: > 0 }).ToList();
+        var moved = plan.Warnings.Where(warning => warning.Code == RestoreCodes.MovedUsers).ToList();
         if (moved.Count > 0)
         {
             throw new CliException(

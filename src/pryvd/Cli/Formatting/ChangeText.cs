@@ -9,7 +9,6 @@ internal static class ChangeText
 
     public static string Describe(Pryv.V1.Event item, bool isUntruncated)
     {
-        // A daemon of release 0.9 sends no description.
         var text = item.HasChange ? item.Change : EventChanges.Describe(item, running: null);
         return isUntruncated || text.Length <= MaxLength ? text : text[..(MaxLength - 1)] + "…";
     }

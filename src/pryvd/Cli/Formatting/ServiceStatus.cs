@@ -27,7 +27,7 @@ internal sealed class ServiceStatus(ServiceInfo service)
 
     public IReadOnlyList<string> Urls => service.Urls;
 
-    /// <summary>Lists, watches and daemons of release 0.9 send no services, so these follow from the instances.</summary>
+    /// <summary>Lists and watches send no services, so these follow from the instances.</summary>
     public static IReadOnlyList<ServiceStatus> ListOf(Component component)
     {
         var services = component.Services.Count > 0 ? component.Services : ServiceSummaries.ListOf(component);

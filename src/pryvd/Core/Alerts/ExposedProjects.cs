@@ -13,7 +13,6 @@ internal static class ExposedProjects
 {
     public static IEnumerable<Notice> Collect(ClusterState state)
     {
-        var canIsolate = CommandVersions.FindNodeBehind(state, FeatureVersions.IsolatedServices) is null;
         var hasProxy =
             state.Running.Components.ContainsKey(ServingNodes.Proxy)
             && state.Running.Components.ContainsKey(ServingNodes.Certificates);
@@ -27,7 +26,7 @@ internal static class ExposedProjects
             var spec = component.Spec.WithAllParts();
             var findings = new List<string>();
             var services = spec.Parts.Where(part => AddressKeys.HasOwnNetwork(part) && !part.IsIsolated).ToList();
-            if (canIsolate && services.Count > 0)
+            if (services.Count > 0)
             {
                 var names = string.Join(", ", services.Select(service => service.Name));
                 findings.Add($"Services without a common network can reach the unpublished ports of {names}.");

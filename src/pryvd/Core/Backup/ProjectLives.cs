@@ -25,7 +25,7 @@ internal sealed class ProjectLives(IEnumerable<StoredBackup> backups, Func<strin
     public static Func<string, long?> CurrentIn(ComponentTables running) =>
         name => running.Components.GetValueOrDefault(name)?.EmptyFrom;
 
-    /// <summary>Releases before 0.9 record no life. The generation is a log index, so it shows which life had begun by then.</summary>
+    /// <summary>An old backup may record no life. The generation is a log index, so it shows which life had begun by then.</summary>
     public long LifeOf(StoredBackup backup)
     {
         if (StoredBackup.ComponentOf(backup.Subject) is not { } component)

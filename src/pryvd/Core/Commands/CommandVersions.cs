@@ -13,7 +13,7 @@ public static class CommandVersions
     /// The highest command set version that this program supports. The node stops applying the log at a command that requires a
     /// higher version.
     /// </summary>
-    public const uint Known = 10;
+    public const uint Known = 11;
 
     /// <summary>
     /// The command set of the previous release. A new cluster starts with it, a leader raises an older cluster to it before any other

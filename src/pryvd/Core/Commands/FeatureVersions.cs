@@ -73,18 +73,11 @@ public static class FeatureVersions
     public const uint YieldingJobs = 9;
 
     // Release 0.10
-    internal const uint DoneTasks = 10;
     internal const uint BackupsAfterRemovals = 10;
     public const uint AcceptedAlerts = 10;
     internal const uint CheckTrials = 10;
-    internal const uint Gates = 10;
     public const uint IntactStandbys = 10;
-    public const uint IsolatedServices = 10;
-    internal const uint KnownPorts = 10;
-    public const uint ProjectCredentials = 10;
+    internal const uint MaintenanceWindows = 10;
     internal const uint ResumingRollbacks = 10;
-    internal const uint StandbyBackups = 10;
     internal const uint TimeZoneMounts = 10;
-    internal const uint TypedRestores = 10;
-    public const uint WildcardLogins = 10;
 }

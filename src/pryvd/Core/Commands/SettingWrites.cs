@@ -42,15 +42,15 @@ public static class SettingWrites
         [SettingRule.RestoreTest] = 6,
         [SettingRule.AppendOnly] = 8,
         [SettingRule.AlertsAfter] = 6,
+        [SettingRule.SpreadAfter] = 10,
+        [SettingRule.CheckPackages] = 10,
+        [SettingRule.CheckImages] = 10,
     };
 
     /// <summary>Whether the previous release accepts the variable. That is false only for a setting that this release adds.</summary>
     public static bool IsReleased(string key) =>
         !key.StartsWith(Settings.Prefix, StringComparison.Ordinal)
-        || (
-            key is not (AcceptedAlerts.Key or MaintenanceWindow.Key)
-            && SettingRule.All.All(rule => rule.Key != key || Released.ContainsKey(rule))
-        );
+        || SettingRule.All.All(rule => rule.Key != key || Released.ContainsKey(rule));
 
     /// <summary>Returns an error message if a write to a setting is invalid, otherwise null.</summary>
     public static string? Validate(VarName name, string json, bool secret, uint clusterVersion)
@@ -93,7 +93,7 @@ public static class SettingWrites
             return AcceptedAlerts.Validate(json);
         }
 
-        if (clusterVersion >= CommandVersions.Known && name.Key == MaintenanceWindow.Key)
+        if (clusterVersion >= FeatureVersions.MaintenanceWindows && name.Key == MaintenanceWindow.Key)
         {
             return MaintenanceWindow.Validate(json);
         }

@@ -1,5 +1,4 @@
 using Pryv.Internal.V1;
-using Pryvd.Commands;
 using Pryvd.Health;
 using Pryvd.Model;
 using Pryvd.Model.Components;
@@ -39,12 +38,7 @@ public sealed partial class LeaderLoop
     {
         var afterMs = SettingRule.SpreadAfter.Read(_state.Vars);
         var stable = _stability.Observe(_state, TimeMs, afterMs);
-        if (
-            afterMs == 0
-            || stable.Count == 0
-            || CommandVersions.FindNodeBehind(_state, CommandVersions.Known) is not null
-            || CopySpreading.MustWait(_state, stable)
-        )
+        if (afterMs == 0 || stable.Count == 0 || CopySpreading.MustWait(_state, stable))
         {
             return;
         }

@@ -1,4 +1,3 @@
-using Pryvd.Commands;
 using Pryvd.Health;
 using Pryvd.Model;
 using Pryvd.Model.Components;
@@ -24,7 +23,6 @@ internal static class DefaultStandbys
             && Gates.FindObstacle(spec) is null
             && !isPreview
             && SettingRule.Standby.Find(state.Vars) is null
-            && CommandVersions.FindNodeBehind(state, FeatureVersions.Gates) is null
             && state.Nodes.Active.Count(node => node.Role != NodeRole.Observer) >= MinVoters
             && candidates.Count > 1
             && new MirrorFitness(state, view, leader: default, _ => TimeSpan.Zero).FindObstacle(spec, home: null, candidates)

@@ -260,7 +260,7 @@ public static class SpecFiles
             return null;
         }
 
-        // A client of release 0.9 names a deployed layer without its base.
+        // A file can name a deployed layer without its base.
         return file.ClusterArtifacts.GetValueOrDefault(local.Sha256) is { BaseSha256.Length: > 0 } layer ? layer : local;
     }
 

@@ -12,7 +12,7 @@ internal static class ProjectSummaries
 
     private const int MaxSentences = 3;
 
-    /// <summary>Returns the daemon's summary. A daemon of release 0.9 sends none.</summary>
+    /// <summary>Returns the daemon's summary, or creates one for a message that has none.</summary>
     public static StateSummary Read(Component project) => project.Summary ?? Create(project);
 
     public static StateSummary Create(Component project)

@@ -67,8 +67,6 @@ internal sealed class ComponentService(
             Caller.Identify(context, host.RequireSession().NodeName)
         );
 
-        // The command line of 0.9 still asks for these two.
-        (plan.RefreshesFiles, plan.SingleServices) = (true, true);
         if (request.Former is null)
         {
             plan.Notes.Add(
@@ -174,7 +172,6 @@ internal sealed class ComponentService(
         {
             Component = Summarize(view.State, shown, info),
             Info = info,
-            SingleServices = true,
             File = request.WithFile ? SpecYaml.Format(component.Spec) : "",
             AfterDelete = VersionMessages.AfterDelete(view.State, new DeleteComponent { Name = name }),
             MachineLoss = { loss.Describe(component.Spec) },

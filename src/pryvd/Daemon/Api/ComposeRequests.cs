@@ -50,7 +50,7 @@ internal sealed class ComposeRequests(ProjectWrites projects, ArtifactService ar
             IsInNamespace = space != NamespaceName.Default,
             Namespace = space == NamespaceName.Default ? "" : space,
             HasProxy = FrontDoorFile.Components.All(state.Running.Components.ContainsKey),
-            CanIsolate = CommandVersions.FindNodeBehind(state, FeatureVersions.IsolatedServices) is null,
+            CanIsolate = true,
             MayClosePorts = source.ClosePorts,
             Domain = state.Settings.Namespaces.GetValueOrDefault(space)?.Domain ?? "",
             NamespaceVariables = VarResolution.KeysOfNamespace(state.Vars, space),

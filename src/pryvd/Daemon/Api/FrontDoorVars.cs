@@ -1,5 +1,4 @@
 using System.Net;
-using Pryvd.Commands;
 using Pryvd.Identity;
 using Pryvd.Model;
 using Pryvd.Model.Components;
@@ -102,11 +101,6 @@ internal static class FrontDoorVars
         if (hosts.Contains(name.Key[HostLogins.Prefix.Length..]))
         {
             return null;
-        }
-
-        if (CommandVersions.FindNodeBehind(state, FeatureVersions.WildcardLogins) is { } node)
-        {
-            return $"The proxy on {node.Name} ignores {name.Key}, and serves the site without a login, until that node is upgraded.";
         }
 
         var proxy = state.Running.Components.GetValueOrDefault(ServingNodes.Proxy);

@@ -31,7 +31,6 @@ internal sealed class GrantService(NodeHost host, LeaderCalls leader, Reads read
 
         if (request.Projects.Count > 0)
         {
-            RequireProjectSupport();
             request.Namespace = request.Namespace.Length > 0 ? request.Namespace : NamespaceName.Default;
         }
 
@@ -95,17 +94,6 @@ internal sealed class GrantService(NodeHost host, LeaderCalls leader, Reads read
         return stored is not null && stored.KeyHash == request.KeyHash
             ? new CreateGrantReply { Grant = ToProto(stored, state.TimeMs), Notes = { Notes(state, stored) } }
             : throw Errors.Conflict("The request id has already been used. Send a new request with 'replace'.");
-    }
-
-    /// <summary>An older leader would ignore the projects, and grant the whole namespace.</summary>
-    private void RequireProjectSupport()
-    {
-        var state = host.RequireStore().Read().State;
-        if (CommandVersions.FindNodeBehind(state, FeatureVersions.ProjectCredentials) is { } node)
-        {
-            var release = CommandVersions.ReleaseOf(FeatureVersions.ProjectCredentials);
-            throw Errors.Conflict($"A credential for a project needs pryvd {release} on all nodes. Upgrade {node.Name} first.");
-        }
     }
 
     private static IEnumerable<string> Notes(ClusterState state, Grant grant)

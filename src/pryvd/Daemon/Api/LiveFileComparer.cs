@@ -5,7 +5,6 @@ using Pryvd.Agent.Artifacts;
 using Pryvd.Agent.Core;
 using Pryvd.Agent.Exec;
 using Pryvd.Agent.Images;
-using Pryvd.Commands;
 using Pryvd.Hosting;
 using Pryvd.Membership;
 using Pryvd.Model.Components;
@@ -76,11 +75,7 @@ internal sealed class LiveFileComparer(NodeHost host)
             .Running.Components.GetValueOrDefault(request.Component)
             ?.Spec.ProcessSpecs.SelectMany(process => process.Bundles)
             .FirstOrDefault(item => item.Sha256 == request.Bundle);
-        if (
-            bundle is null
-            || CommandVersions.FindNodeBehind(state, CommandVersions.Known) is not null
-            || !bundle.Artifacts.All(archive => File.Exists($"{paths.Artifacts}/{archive.Sha256}"))
-        )
+        if (bundle is null || !bundle.Artifacts.All(archive => File.Exists($"{paths.Artifacts}/{archive.Sha256}")))
         {
             return reply;
         }

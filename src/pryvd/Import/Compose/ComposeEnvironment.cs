@@ -85,7 +85,7 @@ public sealed record ComposeEnvironment(Func<string, string?> Variable, Func<str
     /// <summary>Whether the built-in proxy serves the project's routes, so that their ports need not be open to the outside.</summary>
     internal bool HasProxy { get; init; }
 
-    /// <summary>Whether all nodes can keep services without a common network apart.</summary>
+    /// <summary>Whether services without a common network are kept apart. That needs the deployed project, so an import leaves it out.</summary>
     internal bool CanIsolate { get; init; }
 
     /// <summary>Whether a person agrees, or will be asked, before a port closes that is open now.</summary>

@@ -211,9 +211,7 @@ internal sealed class ProjectNetworks(
             return;
         }
 
-        var remedy = environment.IsApplied
-            ? "Deploy again when all nodes run pryvd 0.10"
-            : "Deploy the compose file itself with 'pryvd up', or set 'isolated' in the parts";
+        const string remedy = "Deploy the compose file itself with 'pryvd up', or set 'isolated' in the parts";
         var apart =
             from item in members.Index()
             from other in members.Skip(item.Index + 1)

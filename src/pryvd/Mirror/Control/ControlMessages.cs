@@ -13,7 +13,7 @@ internal sealed record SyncRecord(long Epoch, long Stream, bool InSync)
     /// <summary>Whether a standby that is behind has every confirmed write. Calls then wait as if it were in sync.</summary>
     public bool IsIntact { get; init; }
 
-    /// <summary>Whether the standby also has each write that has returned before the project sent anything. Null from a sender of 0.9.</summary>
+    /// <summary>Whether the standby also has each write that has returned before the project sent anything.</summary>
     public bool? IsGated { get; init; }
 }
 
@@ -67,7 +67,6 @@ internal sealed record SenderStatus(long Stream, SyncRecord? Request, ReceiverPh
     /// <summary>Why packets cannot be held on this machine, or null.</summary>
     public string? GateError { get; init; }
 
-    /// <summary>Null from a sender of 0.9.</summary>
     public SenderWaits? Waits { get; init; }
 }
 

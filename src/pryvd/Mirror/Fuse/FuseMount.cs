@@ -48,10 +48,9 @@ internal sealed unsafe class FuseMount
     private string DeviceName => $"{(uint)Device}:{Device >> 32}";
 
     /// <param name="disk">The file system below, whose restrictions the mount keeps.</param>
-    /// <param name="mayHaveDevice">A daemon of 0.9 does not recognize a mount with a device.</param>
-    public static FuseMount Over(string folder, DiskStatus disk, bool mayHaveDevice)
+    public static FuseMount Over(string folder, DiskStatus disk)
     {
-        using var device = mayHaveDevice ? LoopDevice.TryCreate() : null;
+        using var device = LoopDevice.TryCreate();
         var mount = new FuseMount(folder, disk.Flags & NoSuidDevExec, "allow_other,default_permissions", device);
         mount.LiftDirtyLimit();
         return mount;

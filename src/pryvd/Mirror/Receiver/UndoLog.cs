@@ -6,7 +6,7 @@ namespace Pryvd.Mirror.Receiver;
 
 /// <summary>
 /// The additions to an undo record that a sender has made since it started. Each is flushed before its changes are made, so the
-/// record stays valid after a crash. A sender of release 0.9 flushed nothing, and wrote no checksums.
+/// record stays valid after a crash. A log without <see cref="Header"/> was not flushed, and has no checksums.
 /// </summary>
 internal sealed class UndoLog(Descriptor file) : IDisposable
 {

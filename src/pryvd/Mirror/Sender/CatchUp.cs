@@ -61,7 +61,6 @@ internal sealed class CatchUp(
         }
 
         MirrorLog.Write($"The standby needs a catch-up. Comparing {(Plan.Filter is null ? "all" : "the changed")} files.");
-        // A receiver of 0.9 reads whether it must hold its tree.
         link.Send(Link.Begin(MessageKind.BeginCatchUp).Write(outbox.Stream).Write(Plan.Start).Write(true).Write(pins));
         outbox.StartSending(Plan.Start);
     }
@@ -173,7 +172,6 @@ internal sealed class CatchUp(
             return compared;
         }
 
-        // A receiver of release 0.9 ignores the last field, and finds no hashes beyond the end of the file.
         link.Send(
             Link.Begin(MessageKind.HashRange).WriteText(compared.Counterpart!.Path).Write(compared.StandbyBytes).Write(true)
         );

@@ -38,13 +38,13 @@ internal sealed class SenderProcess
 
     private bool _isFinished;
 
-    private SenderProcess(string folder, ChangeLogOptions options, bool mayHaveDevice)
+    private SenderProcess(string folder, ChangeLogOptions options)
     {
         FuseMount.RemoveDead(folder);
         var root = Descriptor.OpenPath(folder, Posix.Folder);
         var log = new ChangeLog(root, _outbox, options);
         var nodes = _nodes = new NodeTable(root) { Log = log };
-        _mount = FuseMount.Over(folder, root.StatDisk(), mayHaveDevice);
+        _mount = FuseMount.Over(folder, root.StatDisk());
         _gate = new ProjectGate(_outbox);
         _server = new FuseServer(_mount, nodes, _outbox, _gate);
         _gaps = new GapCheck(root, log, _outbox);
@@ -52,11 +52,11 @@ internal sealed class SenderProcess
     }
 
     /// <param name="history">After a promotion, the work folder that the tree had as a standby.</param>
-    public static void Run(string folder, string socketPath, string? history, ChangeLogOptions options, bool mayHaveDevice)
+    public static void Run(string folder, string socketPath, string? history, ChangeLogOptions options)
     {
         var control = new ControlServer(socketPath);
         PrepareThreads();
-        var sender = new SenderProcess(folder, options, mayHaveDevice);
+        var sender = new SenderProcess(folder, options);
         using var termination = PosixSignalRegistration.Create(PosixSignal.SIGTERM, signal =>
         {
             // Exiting now would fail the last writes of a service that has got the same signal, and leave a dead mount.

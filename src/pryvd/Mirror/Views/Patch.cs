@@ -20,7 +20,7 @@ internal sealed class Patch(Stream output)
         Finish,
         End,
 
-        /// <summary>Changes nothing, so release 0.9 may ignore it.</summary>
+        /// <summary>Changes nothing.</summary>
         Expect,
     }
 

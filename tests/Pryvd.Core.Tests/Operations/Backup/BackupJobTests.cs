@@ -92,25 +92,6 @@ public sealed class BackupJobTests
         CompleteSave("core/0");
     }
 
-    /// <summary>A node of 0.9 reports such a backup as done.</summary>
-    [Fact]
-    public void An_inconsistent_backup_fails_the_job_and_is_not_recorded()
-    {
-        StartBackup();
-        CompleteSave("core/0", "there is no room", code: WorkResult.InconsistentBackup);
-        CompleteSave("core/1");
-        CompleteSave("core/2");
-        RunToEnd();
-        Assert.Equal(JobState.Failed, Job.State);
-        Assert.Equal([("core/0", "there is no room")], BackupJob.FailedBackups(_records.State));
-        Assert.Equal(["core/1", "core/2"], _records.State.Backups.Keys);
-
-        Assert.Equal("ok", Start(BackupJob.Create(_records.State, ["core/0"])));
-        CompleteSave("core/0");
-        RunToEnd();
-        Assert.Empty(BackupJob.FailedBackups(_records.State));
-    }
-
     [Fact]
     public void Each_of_200_failed_backups_counts_as_failed()
     {

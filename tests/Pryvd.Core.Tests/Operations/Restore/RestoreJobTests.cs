@@ -188,7 +188,7 @@ public sealed class RestoreJobTests
         }
         else if (work.Action == JobWork.Hook)
         {
-            name = $"{work.Action} {(RestoreTasks.Find(work) is { } task ? RestoreTaskText.Write(task) : work.Command)}";
+            name = $"{work.Action} {RestoreWords.Describe(work)}";
         }
 
         if (!_done.Contains(name))

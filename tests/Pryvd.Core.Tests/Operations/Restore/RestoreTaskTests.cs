@@ -8,7 +8,7 @@ namespace Pryvd.Tests.Operations;
 
 public sealed class RestoreTaskTests
 {
-    /// <summary>M13: the words are those that a node of 0.9 writes and reads.</summary>
+    /// <summary>M13: the words are those that a job of 0.9 has stored.</summary>
     [Theory]
     [InlineData(JobWork.Fetch, "db/0 0123abcd", RestoreAction.FetchBackup)]
     [InlineData(JobWork.Fetch, "db/0 12345678", RestoreAction.FetchBackup)]
@@ -18,7 +18,11 @@ public sealed class RestoreTaskTests
     [InlineData(JobWork.Put, "merged db/0", RestoreAction.Merge)]
     [InlineData(JobWork.Put, "empty db/0.1", RestoreAction.Empty)]
     [InlineData(JobWork.Put, "back db/0", RestoreAction.PutBack)]
-    public void A_task_is_stored_as_words_only_until_the_cluster_is_upgraded(string kind, string words, RestoreAction action)
+    public void A_task_that_was_stored_as_words_is_read_and_stored_again_with_its_type(
+        string kind,
+        string words,
+        RestoreAction action
+    )
     {
         var old = new JobWork
         {
@@ -28,12 +32,11 @@ public sealed class RestoreTaskTests
         };
         var task = RestoreTasks.Find(old)!;
         Assert.Equal(action, task.Action);
-        Assert.Equal(old, RestoreTasks.WorkOf(ComponentCommandBuilder.Cluster().State, old.Node, task));
 
         var records = ComponentCommandBuilder.Cluster().WithLatestVersion();
         var job = RestoreJob.Create([new InstanceId("db", 0)], "0123abcd", isTest: false) with
         {
-            Work = RestoreTasks.WorkOf(records.State, old.Node, task),
+            Work = RestoreTasks.WorkOf(old.Node, task),
         };
         var put = Make.Envelope(envelope => envelope.PutJob = Pryvd.Commands.JobRecords.ToProto(new JobChange(job, [])));
         Assert.Equal("ok", records.Apply(put).Code);

@@ -233,8 +233,7 @@ public sealed class CloneJobTests
 
     private WorkResult Do(JobWork work, string? failing)
     {
-        var text =
-            $"{work.Node.Value} {work.Action} {(RestoreTasks.Find(work) is { } task ? RestoreTaskText.Write(task) : work.Command)}";
+        var text = $"{work.Node.Value} {work.Action} {RestoreWords.Describe(work)}";
         if (_begun.Add(work.Id))
         {
             _work.Add(text);

@@ -240,10 +240,8 @@ internal sealed partial class World
         {
             All = _elsewhere,
 
-            RecordsKnownPorts = true,
             Unverified = Unverified,
             SucceededSteps = SucceededSteps,
-            RecordsTasks = true,
         };
 
     public void Deliver(AgentEvent agentEvent)

@@ -95,7 +95,7 @@ public sealed partial class AgentCore
             Assignment = assignment,
             Leases = next.Leases.Inherit(lease),
             Recorded = recorded,
-            ReportsTask = _assignments.RecordsTasks && FinishedTasks.IsRecordedInCluster(assignment),
+            ReportsTask = FinishedTasks.IsRecordedInCluster(assignment),
             HasSucceededBefore = _assignments.SucceededSteps.Contains(runtime.Instance),
             NotifiedHashes = accepted?.NotifiedHashes ?? Configuration.NoHashes,
             DeleteHook = next.DeleteHook.IsNeeded == hasRemovedUsers ? next.DeleteHook : next.DeleteHook.Reset(hasRemovedUsers),

@@ -117,12 +117,7 @@ public sealed partial class AgentCore
         }
 
         List<int> ports = [.. listeners.Ports.Where(port => port < FirstEphemeralPort).Distinct().Order().Take(MaxKnownPorts)];
-        return _assignments.RecordsKnownPorts && !ports.SequenceEqual(runtime.ExpectedPorts)
-            ? runtime with
-            {
-                ObservedPorts = ports,
-            }
-            : runtime;
+        return !ports.SequenceEqual(runtime.ExpectedPorts) ? runtime with { ObservedPorts = ports } : runtime;
     }
 
     /// <summary>Whether a process must not stop yet, because requests may still reach it, directly or through a routed part.</summary>

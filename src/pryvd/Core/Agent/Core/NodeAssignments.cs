@@ -51,17 +51,11 @@ public sealed record NodeAssignments(
     /// <summary>The release steps that have already succeeded in their current version.</summary>
     public ImmutableHashSet<InstanceId> SucceededSteps { get; init; } = [];
 
-    /// <summary>Whether all nodes understand <see cref="Assignment.DoneTasks"/>.</summary>
-    public bool RecordsTasks { get; init; }
-
     /// <summary>For each node, the guards that may extend its leases without a leader.</summary>
     public ImmutableDictionary<NodeId, PromiseGroup> PromiseGroups { get; init; } = [];
 
     /// <summary>Whether this node's guard may have to give promises or to request them.</summary>
     public bool UsesPromises { get; init; }
-
-    /// <summary>Whether all nodes can store <see cref="Assignment.KnownPorts"/>.</summary>
-    public bool RecordsKnownPorts { get; init; }
 
     /// <summary>Returns the maximum time for which an earlier lease of the instance can remain valid.</summary>
     public long MaxLeaseMsOf(Assignment assignment) =>
@@ -91,8 +85,6 @@ public sealed record NodeAssignments(
         )
         {
             All = state.Running.Assignments,
-            RecordsTasks = state.Cluster?.ClusterVersion >= Commands.FeatureVersions.DoneTasks,
-            RecordsKnownPorts = state.Cluster?.ClusterVersion >= Commands.FeatureVersions.KnownPorts,
             PromiseGroups = state.Running.PromiseGroups,
             UsesPromises =
                 state.Running.Assignments.On(self).Any(assignment => assignment.Spec.IsLeased)
@@ -155,7 +147,6 @@ public sealed record NodeAssignments(
     public bool IsEquivalentTo(NodeAssignments other) =>
         Epoch == other.Epoch
         && IsNodeKnown == other.IsNodeKnown
-        && RecordsKnownPorts == other.RecordsKnownPorts
         && ReferenceEquals(PromiseGroups, other.PromiseGroups)
         && Unverified.SetEquals(other.Unverified)
         && SucceededSteps.SetEquals(other.SucceededSteps)

@@ -22,7 +22,7 @@ internal sealed record ProxyRoutes(IReadOnlyList<Route> Served, IReadOnlyList<Om
     private const int PathBytes = 500;
     private const int TargetBytes = 120;
 
-    /// <summary>The proxy of release 0.9 has these locations, and so have those that operators have derived from it.</summary>
+    /// <summary>Proxies that operators have derived from an earlier built-in one have these locations.</summary>
     private static readonly string[] ReservedPaths = ["/away.html", "/.pryvd-home"];
 
     /// <summary>Returns why no proxy could serve a route of the spec, or null.</summary>

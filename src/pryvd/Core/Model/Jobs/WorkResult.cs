@@ -5,9 +5,6 @@ namespace Pryvd.Model.Jobs;
 /// <param name="Detail">A message for operators about how the task ended.</param>
 public sealed record WorkResult(string Id, WorkState State, string Detail)
 {
-    /// <summary>The <see cref="Code"/> with which a node of 0.9 reports a backup that is no point-in-time copy as done.</summary>
-    public const string InconsistentBackup = "inconsistent_backup";
-
     /// <summary>The <see cref="Code"/> of a download that did not fit on the disk.</summary>
     public const string NoSpace = "no_space";
 

@@ -36,6 +36,6 @@ internal static class BundleCodec
             isReleased: true
         )
         .AddStored("size", Codecs.Size, b => b.Size, (b, size) => b with { Size = size }, isReleased: true)
-        .AddStored("base_sha256", Codecs.Word, b => b.BaseSha256, (b, sha256) => b with { BaseSha256 = sha256 })
-        .AddStored("base_size", Codecs.Size, b => b.BaseSize, (b, size) => b with { BaseSize = size });
+        .AddStored("base_sha256", Codecs.Word, b => b.BaseSha256, (b, sha256) => b with { BaseSha256 = sha256 }, isReleased: true)
+        .AddStored("base_size", Codecs.Size, b => b.BaseSize, (b, size) => b with { BaseSize = size }, isReleased: true);
 }

@@ -155,11 +155,8 @@ internal static class Codecs
             (row, name, text) => row.Text(name, text)
         );
 
-    public static FieldCodec<IReadOnlyList<string>> WordList(string meaning, string? unreleasedPrefix = null) =>
-        new StringListCodec(new EitherSchema(Word.Schema, new ListSchema(Word.Schema, meaning)))
-        {
-            UnreleasedPrefix = unreleasedPrefix,
-        };
+    public static FieldCodec<IReadOnlyList<string>> WordList(string meaning) =>
+        new StringListCodec(new EitherSchema(Word.Schema, new ListSchema(Word.Schema, meaning)));
 
     public static FieldCodec<int> Number(int min, int max) => Amount(new NumberSchema(min, max), ParseInt, FormatInt);
 

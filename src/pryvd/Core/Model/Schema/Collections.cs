@@ -11,9 +11,6 @@ internal sealed class StringListCodec(ValueSchema schema) : FieldCodec<IReadOnly
     /// <summary>If true, a single string is split into an executable and its arguments.</summary>
     public bool IsCommand { get; init; }
 
-    /// <summary>The previous release rejects the items that start with this text.</summary>
-    public string? UnreleasedPrefix { get; init; }
-
     public override ValueSchema Schema => schema;
 
     public override IReadOnlyList<string> Read(YamlNode node) => IsCommand ? YamlNodes.Command(node) : YamlNodes.Strings(node);
@@ -27,10 +24,6 @@ internal sealed class StringListCodec(ValueSchema schema) : FieldCodec<IReadOnly
 
     public override bool IsSame(IReadOnlyList<string> one, IReadOnlyList<string> other) =>
         one.SequenceEqual(other, StringComparer.Ordinal);
-
-    public override bool IsReleased(JsonElement stored) =>
-        UnreleasedPrefix is null
-        || !stored.EnumerateArray().Any(item => $"{item}".StartsWith(UnreleasedPrefix, StringComparison.Ordinal));
 }
 
 /// <summary>The codec for an ordered list of records.</summary>

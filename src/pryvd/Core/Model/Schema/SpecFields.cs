@@ -637,6 +637,7 @@ internal static class SpecFields
                 s => s.UsesGate,
                 (s, usesGate) => s with { UsesGate = usesGate },
                 "whether packets wait for a continuous standby in place of calls, [see standbys.md](standbys.md#what-is-safe)",
+                isReleased: true,
                 isHotReloadable: true,
                 scope: KeyScope.Component
             )
@@ -710,6 +711,7 @@ internal static class SpecFields
                 (s, node) => s with { PreferredNode = node },
                 "the node on which the project starts, and to which `pryvd node rebalance` and the maintenance window return it",
                 "none",
+                isReleased: true,
                 isHotReloadable: true,
                 scope: KeyScope.Component
             )
@@ -751,6 +753,7 @@ internal static class SpecFields
                 s => s.HasDisposableVolumes,
                 (s, isDisposable) => s with { HasDisposableVolumes = isDisposable },
                 "allows `nodes` for an image that declares a volume. Each node has its own files there, which can be lost at any time",
+                isReleased: true,
                 isHotReloadable: true,
                 scope: KeyScope.Part
             )
@@ -760,6 +763,7 @@ internal static class SpecFields
                 s => s.UpdatesAutomatically,
                 (s, isAutomatic) => s with { UpdatesAutomatically = isAutomatic },
                 "for a container: the maintenance window deploys the newer image of its tag",
+                isReleased: true,
                 isHotReloadable: true,
                 scope: KeyScope.Process
             )
@@ -839,7 +843,7 @@ internal static class SpecFields
             )
             .Add(
                 "allow_from",
-                Codecs.WordList("a list of namespaces and projects", unreleasedPrefix: SpecRules.ProjectPrefix),
+                Codecs.WordList("a list of namespaces and projects"),
                 s => s.AllowFrom,
                 (s, names) => s with { AllowFrom = names },
                 "other namespaces that may connect, such as `[staging, pr-*]`, and other projects, such as `project/blog`, "
@@ -854,6 +858,7 @@ internal static class SpecFields
                 (s, isIsolated) => s with { IsIsolated = isIsolated },
                 "for a container: whether other containers need one of its `networks` to connect, as in compose, "
                     + "[see network.md](network.md#who-reaches-a-service)",
+                isReleased: true,
                 isHotReloadable: true,
                 scope: KeyScope.Part
             )
@@ -863,6 +868,7 @@ internal static class SpecFields
                 s => s.InternalNetworks,
                 (s, names) => s with { InternalNetworks = names },
                 "those of its `networks` that do not lead to the outside, [see network.md](network.md#who-reaches-a-service)",
+                isReleased: true,
                 isHotReloadable: true,
                 scope: KeyScope.Part
             );

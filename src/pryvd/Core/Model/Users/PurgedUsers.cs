@@ -22,7 +22,7 @@ internal static class PurgedUsers
             return false;
         }
 
-        // Purges before release 0.9 left the rows, and an operator may have restored their data from a backup since. A namespace
+        // The purges of early releases left the rows, and an operator may have restored their data from a backup since. A namespace
         // may have a new owner instead.
         var history = state.Running.Assignments.ServingOf(user.Instance)?.History
             ?? state.Running.OrphanedHomes.GetValueOrDefault(user.Instance)?.History;

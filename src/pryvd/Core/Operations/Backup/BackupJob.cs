@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
@@ -36,8 +35,8 @@ public static class BackupJob
     private static readonly JobField<string> FailedOnStandby = JobField.Text("failed_on_standby");
 
     /// <summary>
-    /// One character per finished backup, giving its result. Unlike <see cref="Failures"/>, this field is never truncated. A job
-    /// of release 0.9 has the result 't' for an inconsistent backup, which counts as a failure.
+    /// One character per finished backup, giving its result. Unlike <see cref="Failures"/>, this field is never truncated. Any
+    /// character but <see cref="SavedResult"/> counts as a failure.
     /// </summary>
     private static readonly JobField<string> Results = JobField.Text("results");
     private const char SavedResult = 's';
@@ -194,8 +193,7 @@ public static class BackupJob
         && job.Get(LeftToStandby) != $"{assignment.Instance}"
         && !IsRepair(job)
         && !assignment.Spec.Hooks.ContainsKey(HookNames.Freeze)
-        && FrequentBackupSchedule.NodeOf(state, assignment) == standby
-        && CommandVersions.FindNodeBehind(state, FeatureVersions.StandbyBackups) is null;
+        && FrequentBackupSchedule.NodeOf(state, assignment) == standby;
 
     /// <summary>Returns the time before which the job's current backup must have all writes.</summary>
     internal static long BeganMsOf(Job job) => job.Get(BeganMs);
@@ -410,7 +408,6 @@ public static class BackupJob
             ? new StepResult(StepOutcome.Fail, "the cluster was recovered or restored after the job started")
             : input.ResultOf(work) switch
             {
-                { Code: WorkResult.InconsistentBackup } result => Skip(job, at, name, result.Detail),
                 { State: WorkState.Done } result => Next(job, at, SavedResult, $"saved {DisplayName(name)}: {result.Detail}") with
                 {
                     Saved = UserOf(name) is null ? [name] : [],

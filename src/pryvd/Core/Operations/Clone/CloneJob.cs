@@ -226,11 +226,7 @@ public static class CloneJob
 
     private static StepResult Fetch(Job job, StepInput input) => WithCurrentInstance(job, input, assignment =>
         {
-            var work = RestoreTasks.WorkOf(
-                input.State,
-                assignment.Node,
-                RestoreTasks.Fetch(assignment.Instance, job.Get(Source))
-            );
+            var work = RestoreTasks.WorkOf(assignment.Node, RestoreTasks.Fetch(assignment.Instance, job.Get(Source)));
             return Await(job, input, work, $"copying the data to {assignment.Instance}", (next, _) =>
                 StepResult.Done() with
                 {
@@ -247,7 +243,7 @@ public static class CloneJob
             }
 
             var (origins, filled) = (job.Get(Origins).Count, job.Get(Filled));
-            var work = RestoreJob.WorkOf(input, assignment, origins > 0 && filled > 0 ? RestoreAction.Merge : RestoreAction.Put);
+            var work = RestoreJob.WorkOf(assignment, origins > 0 && filled > 0 ? RestoreAction.Merge : RestoreAction.Put);
             return Await(job, input, work, $"activating the copied data of {assignment.Instance}", (next, notice) =>
                 StepResult.Done() with
                 {

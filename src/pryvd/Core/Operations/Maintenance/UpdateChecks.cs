@@ -1,4 +1,3 @@
-using Pryvd.Commands;
 using Pryvd.Model;
 
 namespace Pryvd.Operations;
@@ -11,9 +10,7 @@ internal static class UpdateChecks
     /// <summary>A cluster that only exists for a trial asks no other machine, unless it gets a maintenance window.</summary>
     private static readonly TimeSpan MinUptime = TimeSpan.FromHours(1);
 
-    /// <summary>Nodes of the previous release could not store the results.</summary>
-    public static bool IsOn(ClusterState state, SettingRule setting) =>
-        state.Cluster?.ClusterVersion >= CommandVersions.Known && setting.Read(state.Vars) == 1;
+    public static bool IsOn(ClusterState state, SettingRule setting) => setting.Read(state.Vars) == 1;
 
     /// <param name="serviceUptime">How long the daemon has run as a systemd service, or zero if it is none.</param>
     /// <param name="lastMs">The time of the last check, or 0. A clock that was set back does not delay the next one.</param>

@@ -388,7 +388,7 @@ public static class MoveJob
                             JobDecision.Move,
                             $"moved here{(assignment.Spec.KeepsData ? " with its data" : "")} by job {job.Id}: {job.Cause}"
                         )
-                        .WithChoiceOf(job, input.State) with
+                        .WithChoiceOf(job) with
                     {
                         Node = target.Id,
                         Ports = destination.Ports,

@@ -1,4 +1,3 @@
-using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
@@ -42,9 +41,7 @@ internal static class BalanceJobs
     {
         if (!roll.Get(AwaitsRebalance))
         {
-            // A leader of 0.9 could not continue the rebalance.
-            var isSupported = CommandVersions.FindNodeBehind(input.State, CommandVersions.Known) is null;
-            return roll.Get(EndsBalanced) && isSupported && input.PlanBalance(false).Count > 0
+            return roll.Get(EndsBalanced) && input.PlanBalance(false).Count > 0
                 ? StepResult.Wait("rebalancing") with
                 {
                     Job = roll.With(AwaitsRebalance, true),

@@ -1,4 +1,3 @@
-using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Jobs;
 
@@ -13,13 +12,10 @@ internal static class NodeChoices
     /// <summary>Set for a job that overrides an operator's choice.</summary>
     public static readonly JobField<bool> Ends = JobField.Flag("ends_choice");
 
-    /// <summary>While a node runs release 0.9, nothing is recorded.</summary>
-    public static JobDecision WithChoiceOf(this JobDecision decision, Job job, ClusterState state) =>
-        CommandVersions.FindNodeBehind(state, CommandVersions.Known) is null
-            ? decision with
-            {
-                IsChosen = job.Get(Begins),
-                EndsChoice = job.Get(Ends),
-            }
-            : decision;
+    public static JobDecision WithChoiceOf(this JobDecision decision, Job job) =>
+        decision with
+        {
+            IsChosen = job.Get(Begins),
+            EndsChoice = job.Get(Ends),
+        };
 }

@@ -189,7 +189,7 @@ public static class RestoreJob
                 var task = RestoreTasks.Fetch(assignment.Instance, job.Get(Copy), preUpdate?.MomentMs ?? 0);
                 return StepResult.Wait($"fetching {what} to {name}") with
                 {
-                    Job = job with { Work = RestoreTasks.WorkOf(input.State, assignment.Node, task) },
+                    Job = job with { Work = RestoreTasks.WorkOf(assignment.Node, task) },
                 };
             }
 
@@ -214,11 +214,7 @@ public static class RestoreJob
             var waiting = StepResult.Wait($"fetching an earlier backup of {assignment.Instance}, because {job.Get(Failure)}");
             if (job.Work is not { } work)
             {
-                var task = RestoreTasks.WorkOf(
-                    input.State,
-                    assignment.Node,
-                    RestoreTasks.Fetch(assignment.Instance, job.Get(Copy))
-                );
+                var task = RestoreTasks.WorkOf(assignment.Node, RestoreTasks.Fetch(assignment.Instance, job.Get(Copy)));
                 return waiting with { Job = job.With(FailedBases, job.Get(FailedBases) + 1) with { Work = task } };
             }
 
@@ -313,7 +309,7 @@ public static class RestoreJob
                         : $"restoring the previous data: {job.Get(Failure)}"
                 ) with
                 {
-                    Job = job with { Work = WorkOf(input, assignment, mode) },
+                    Job = job with { Work = WorkOf(assignment, mode) },
                 };
             }
 
@@ -596,13 +592,7 @@ public static class RestoreJob
             };
         }
 
-        var result = WorkStep.Do(
-            job,
-            input,
-            WorkOf(input, copy, RestoreAction.Empty),
-            $"the reset of {copy.Instance}",
-            StartTimeout
-        );
+        var result = WorkStep.Do(job, input, WorkOf(copy, RestoreAction.Empty), $"the reset of {copy.Instance}", StartTimeout);
         return result.Outcome == StepOutcome.Done
             ? StepResult.Wait($"{copy.Instance} is copying all data from its primary again") with
             {
@@ -643,8 +633,8 @@ public static class RestoreJob
             var backup => $"backup {backup[..8]}",
         };
 
-    internal static JobWork WorkOf(StepInput input, Assignment assignment, RestoreAction action) =>
-        RestoreTasks.WorkOf(input.State, assignment.Node, new RestoreTask(assignment.Instance, action));
+    internal static JobWork WorkOf(Assignment assignment, RestoreAction action) =>
+        RestoreTasks.WorkOf(assignment.Node, new RestoreTask(assignment.Instance, action));
 
     private static StepResult WithAssignment(Job job, StepInput input, Func<Assignment, StepResult> step)
     {

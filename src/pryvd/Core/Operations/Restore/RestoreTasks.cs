@@ -1,4 +1,3 @@
-using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
@@ -20,19 +19,13 @@ public static class RestoreTasks
             _ => new(instance, RestoreAction.FetchBackup) { Copy = source },
         };
 
-    public static JobWork WorkOf(ClusterState state, NodeId node, RestoreTask task)
-    {
-        var work = new JobWork { Node = node, Action = task.IsFetch ? JobWork.Fetch : JobWork.Put };
-        return state.Cluster?.ClusterVersion >= FeatureVersions.TypedRestores
-            ? work with
-            {
-                Restore = task,
-            }
-            : work with
-            {
-                Command = RestoreTaskText.Write(task),
-            };
-    }
+    public static JobWork WorkOf(NodeId node, RestoreTask task) =>
+        new()
+        {
+            Node = node,
+            Action = task.IsFetch ? JobWork.Fetch : JobWork.Put,
+            Restore = task,
+        };
 
     /// <summary>Returns null if the work is of another kind.</summary>
     public static RestoreTask? Find(JobWork? work) => work is null ? null : work.Restore ?? RestoreTaskText.Read(work);

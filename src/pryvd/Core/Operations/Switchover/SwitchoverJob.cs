@@ -298,7 +298,7 @@ public static class SwitchoverJob
         var promotion = input.Decide(successor, JobDecision.MakePrimary, reason) with { PrimaryChanged = primary.Changed };
         return StepResult.Done($"{successor.Instance} becomes the primary") with
         {
-            Instances = [job.Kind == Name ? promotion.WithChoiceOf(job, input.State) : promotion],
+            Instances = [job.Kind == Name ? promotion.WithChoiceOf(job) : promotion],
         };
     }
 

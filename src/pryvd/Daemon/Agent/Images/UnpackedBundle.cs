@@ -32,7 +32,7 @@ internal sealed class UnpackedBundle
     /// <summary>Returns the path at which an uploaded folder or file is unpacked.</summary>
     public static string PathOf(string version, string sha256) => $"{FolderOf(version, sha256)}/{BundleSpec.RootEntry}";
 
-    /// <summary>Returns the file with the bundle's <see cref="BundleIndex"/>. Release 0.9 wrote none.</summary>
+    /// <summary>Returns the file with the bundle's <see cref="BundleIndex"/>. A folder that an early release has unpacked has none.</summary>
     public static string IndexPathOf(string version, string sha256) => $"{FolderOf(version, sha256)}.index";
 
     /// <summary>Returns the paths that the bundle leaves out, but does not delete.</summary>

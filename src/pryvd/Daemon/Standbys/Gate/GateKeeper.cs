@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using Pryvd.Agent.Core;
 using Pryvd.Agent.Data;
 using Pryvd.Agent.Drivers;
-using Pryvd.Commands;
 using Pryvd.Hosting;
 using Pryvd.Mirror.Control;
 using Pryvd.Model;
@@ -101,9 +100,7 @@ internal sealed class GateKeeper(ClusterSession session, AgentPaths paths, IDriv
         State.Running.Assignments.Find(instance) is { } found && found.Node.Value == session.NodeId ? found : null;
 
     private bool IsWanted(Assignment assignment) =>
-        Standbys.WantsMirror(assignment.Spec)
-        && Gates.FindObstacle(assignment.Spec) is null
-        && CommandVersions.FindNodeBehind(State, FeatureVersions.Gates) is null;
+        Standbys.WantsMirror(assignment.Spec) && Gates.FindObstacle(assignment.Spec) is null;
 
     private async Task PrepareStartAsync(InstanceId instance, Entry entry, CancellationToken cancel)
     {

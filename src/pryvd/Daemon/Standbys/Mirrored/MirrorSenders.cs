@@ -4,7 +4,6 @@ using Pryvd.Agent.Core;
 using Pryvd.Agent.Data;
 using Pryvd.Agent.Drivers;
 using Pryvd.Agent.Runner;
-using Pryvd.Commands;
 using Pryvd.Guard.Native;
 using Pryvd.Hosting;
 using Pryvd.Membership;
@@ -296,13 +295,9 @@ internal sealed class MirrorSenders(
             }
 
             string[] history = FormerMirror.Of(home) is { } former ? [former.Work] : [];
-            string[] kind = CommandVersions.FindNodeBehind(State, FeatureVersions.Gates) is null
-                ? []
-                : [MirrorProgram.WithoutDevice];
             string[] arguments =
             [
                 .. history,
-                .. kind,
                 MirrorProgram.ChangesPrefix + MirrorChangeLog.PathFor(home),
                 $"{MirrorProgram.AfterPrefix}{Find(instance)?.History.Sync.Stream}",
             ];

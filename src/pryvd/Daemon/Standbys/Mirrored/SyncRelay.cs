@@ -48,10 +48,8 @@ internal sealed class SyncRelay(ClusterSession session, LeaderCalls leader, Inst
         return new SenderRequest(record, StandbyId.Format(assignment.History));
     }
 
-    /// <summary>While a node runs release 0.9, any standby that is behind may lack writes.</summary>
-    public static SetStandbySync CommandFor(ClusterState state, InstanceId instance, string node, SyncRecord wanted)
+    public static SetStandbySync CommandFor(InstanceId instance, string node, SyncRecord wanted)
     {
-        var isSupported = CommandVersions.FindNodeBehind(state, FeatureVersions.IntactStandbys) is null;
         var command = new SetStandbySync
         {
             Instance = $"{instance}",
@@ -59,9 +57,9 @@ internal sealed class SyncRelay(ClusterSession session, LeaderCalls leader, Inst
             Epoch = wanted.Epoch,
             Stream = wanted.Stream,
             InSync = wanted.InSync,
-            Intact = wanted.IsIntact && isSupported,
+            Intact = wanted.IsIntact,
         };
-        if (isSupported && wanted.IsGated is { } isGated)
+        if (wanted.IsGated is { } isGated)
         {
             command.Gated = isGated;
         }
@@ -115,7 +113,7 @@ internal sealed class SyncRelay(ClusterSession session, LeaderCalls leader, Inst
     /// <summary>Returns whether the cluster has accepted the record, and this node has applied it.</summary>
     public async Task<bool> TryRecordAsync(SyncRecord wanted, string cause, CancellationToken cancel)
     {
-        var command = CommandFor(session.Store.Read().State, instance, session.NodeId, wanted);
+        var command = CommandFor(instance, session.NodeId, wanted);
         var fallsBehind =
             command is { InSync: false, Intact: false, Stream: not 0 } && Assignment?.History.Sync.HasAllWrites == true;
         if (!await TryProposeAsync(command, cancel))

@@ -94,7 +94,7 @@ internal sealed class StreamServer(
             return;
         }
 
-        var call = opening.Call ?? DataCallText.ReadCall(opening);
+        var call = opening.Call;
         var slots = call?.AwaitChange is null ? _slots : _watchSlots;
         using var lifetime = slots.Enter(opening.What + opening.Replica, opening.Job, aborted);
         try
@@ -103,7 +103,7 @@ internal sealed class StreamServer(
             {
                 var request = await ResolveAsync(agent, node, opening, DataCalls.NeedsJob(call, opening), lifetime.Token);
                 var reply = await Task.Run(() => DataCalls.AnswerAsync(request, call, lifetime.Token), lifetime.Token);
-                await ReplyAsync(opening, reply, to, aborted);
+                await to.WriteAsync(new StreamPiece { End = new StreamEnd { Reply = reply } }, aborted);
                 return;
             }
 
@@ -145,28 +145,6 @@ internal sealed class StreamServer(
         {
             slots.Leave(opening.What + opening.Replica, opening.Job, lifetime);
         }
-    }
-
-    private static async Task ReplyAsync(
-        StreamOpening opening,
-        DataReply reply,
-        IServerStreamWriter<StreamPiece> to,
-        CancellationToken cancel
-    )
-    {
-        var (output, exitCode) = opening.Call is null ? DataCallText.WriteReply(reply) : ("", 0);
-        if (output.Length > 0)
-        {
-            await to.WriteAsync(new StreamPiece { Data = Google.Protobuf.ByteString.CopyFromUtf8(output) }, cancel);
-        }
-
-        await to.WriteAsync(
-            new StreamPiece
-            {
-                End = new StreamEnd { ExitCode = exitCode, Reply = reply },
-            },
-            cancel
-        );
     }
 
     private static Task SendAsync(IServerStreamWriter<StreamPiece> to, StreamPiece chunk, CancellationTokenSource lifetime)

@@ -19,7 +19,7 @@ internal sealed class PatchSource(AgentContext context, Model.Jobs.Job job, Assi
 {
     /// <summary>Sends the patch from the present data to the wanted copy. Its input may name damaged blocks of the data folder.</summary>
     public static readonly StreamKind Stream = new("patch-send", (request, cancel) =>
-        Task.Run(() => For(request).Send(request.Opening.Patch ?? DataCallText.ReadPatch(request.Opening)), cancel)
+        Task.Run(() => For(request).Send(request.Opening.Patch), cancel)
     );
 
     private InstanceId Instance => assignment.Instance;

@@ -1,4 +1,3 @@
-using System.Text;
 using Grpc.Core;
 using Pryv.Internal.V1;
 using Pryvd.Model;
@@ -15,23 +14,15 @@ internal sealed class HomeSource(ClusterSession session, Node node, Func<string,
     public Task<SourceResult> ConnectAsync(string streamName, Stream up, Stream down, CancellationToken cancel) =>
         ConnectAsync(open(streamName), up, down, cancel);
 
-    public async Task<SourceResult> CallAsync(DataCall call, CancellationToken cancel)
+    public Task<SourceResult> CallAsync(DataCall call, CancellationToken cancel)
     {
-        var opening = open(DataCallText.NameOf(call));
+        var opening = open($"{call.KindCase}");
         opening.Call = call;
-        using var output = new MemoryStream();
-        var result = await ConnectAsync(opening, Stream.Null, output, cancel);
-        if (result.Exit is { Reply: null } exit)
-        {
-            exit.Reply = DataCallText.ReadReply(call, Encoding.UTF8.GetString(output.ToArray()), exit.ExitCode);
-        }
-
-        return result;
+        return ConnectAsync(opening, Stream.Null, Stream.Null, cancel);
     }
 
     private async Task<SourceResult> ConnectAsync(StreamOpening opening, Stream up, Stream down, CancellationToken cancel)
     {
-        DataCallText.AddArguments(opening);
         try
         {
             using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(cancel);

@@ -4,10 +4,7 @@ using Pryvd.Model.Jobs;
 
 namespace Pryvd.Operations;
 
-/// <summary>
-/// A <see cref="RestoreTask"/> and its result as words, for nodes of 0.9 and the jobs that they have begun. The file ends with the
-/// support of that release.
-/// </summary>
+/// <summary>Reads a <see cref="RestoreTask"/> and its result from the words that a job below cluster version 10 has stored.</summary>
 public static class RestoreTaskText
 {
     private const string PreviousPrefix = "previous=";
@@ -19,15 +16,6 @@ public static class RestoreTaskText
         [RestoreAction.Empty] = "empty",
         [RestoreAction.PutBack] = "back",
     };
-
-    public static string Write(RestoreTask task) =>
-        task.Action switch
-        {
-            RestoreAction.FetchBackup => $"{task.Instance} {task.Copy}",
-            RestoreAction.FetchCopy => $"{task.Instance} {new CopySource(task.Node!.Value, task.Copy)}",
-            RestoreAction.FetchPreUpdate => $"{task.Instance} {task.SnapshotTimeMs} {RestoreJob.PreUpdate}",
-            _ => $"{Modes[task.Action]} {task.Instance}",
-        };
 
     public static RestoreTask? Read(JobWork work)
     {
