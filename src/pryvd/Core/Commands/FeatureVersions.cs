@@ -80,4 +80,7 @@ public static class FeatureVersions
     internal const uint MaintenanceWindows = 10;
     internal const uint ResumingRollbacks = 10;
     internal const uint TimeZoneMounts = 10;
+
+    // Release 0.11
+    internal const uint ForwardedPorts = 11;
 }
