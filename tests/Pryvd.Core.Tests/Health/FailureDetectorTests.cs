@@ -62,6 +62,22 @@ public sealed class FailureDetectorTests
         Assert.Equal(verdicts == 0, judged.Paused?.Contains("stopped reporting at once", StringComparison.Ordinal) ?? false);
     }
 
+    [Theory]
+    [InlineData(12, 9, 9, 9)]
+    [InlineData(12, 10, 9, 10)]
+    [InlineData(12, 9, 5, 0)]
+    public void Machines_that_left_their_discovery_source_do_not_count_towards_the_pause(
+        int nodes,
+        int unresponsive,
+        int unlisted,
+        int verdicts
+    )
+    {
+        var world = Cluster(nodes, unresponsive);
+        world.Unlist(Enumerable.Range(1, unlisted).Select(number => $"n{number}"));
+        Assert.Equal(verdicts, At(world, 6).Verdicts.Count);
+    }
+
     [Fact]
     public void Nodes_that_are_already_dead_do_not_count_towards_the_pause()
     {

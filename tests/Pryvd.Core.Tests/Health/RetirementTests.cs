@@ -81,6 +81,18 @@ public sealed class RetirementTests
         Assert.Equal(!isRetired, obstacle?.Contains("the data of core/0", StringComparison.Ordinal) ?? false);
     }
 
+    [Theory]
+    [InlineData(0, 9, true)]
+    [InlineData(0, 1, true)]
+    [InlineData(1, 8, true)]
+    [InlineData(1, 5, false)]
+    public void Machines_that_left_their_discovery_source_are_retired_however_many_they_are(int first, int count, bool isRetired)
+    {
+        var world = Cluster(12, dead: 9);
+        world.Unlist(Enumerable.Range(first, count).Select(number => $"n{number}"));
+        Assert.Equal(isRetired, Retirement.Obstacle(world.State, world.Node("n0"), votes: false) is null);
+    }
+
     private static Node Node(string name) => Cluster(1, dead: 0).Node(name);
 
     private static PlanWorld Cluster(int nodes, int dead)

@@ -111,6 +111,15 @@ internal sealed class PlanWorld
         Put(Node(name) with { MayHaveShutDown = true });
     }
 
+    /// <summary>Records that a discovery source no longer lists these machines.</summary>
+    public void Unlist(IEnumerable<string> names)
+    {
+        var source = MachineSource.Empty("group");
+        var machines = names.Select(name => KeyValuePair.Create(name, new Machine(name, "", TagSet.Empty, MissingMs: 1)));
+        source = source with { Machines = source.Machines.AddRange(machines) };
+        State = State with { Sources = State.Sources.SetItem(source.Name, source) };
+    }
+
     public void PutJob(Job job) => State = State with { Jobs = State.Jobs.SetItem(job.Id, job) };
 
     public void SetCondition(string name, NodeCondition condition) =>

@@ -62,7 +62,9 @@ public static class FailureDetector
                 node.State != NodeState.Dead && !IsShuttingDown(node, view) && SilenceOf(node, state, view, now) >= timing.Suspect
             )
             .ToList();
-        if (FindPauseReason(watched.Count, unresponsive, view, self, timing, now) is { } paused)
+        var expected = watched.Count - candidates.Count(node => IsUnlisted(state, node));
+        var unexplained = unresponsive.FindAll(node => !IsUnlisted(state, node));
+        if (FindPauseReason(expected, unexplained, view, self, timing, now) is { } paused)
         {
             return new Judgement(verdicts, unresponsive.Count > 0 ? paused : null)
             {
@@ -102,6 +104,12 @@ public static class FailureDetector
 
     /// <summary>Whether so many nodes are unresponsive that a network failure is more likely than node failures.</summary>
     public static bool AreMany(int unresponsive, int watched) => unresponsive > Math.Max(FewNodes, watched / ManyDivisor);
+
+    /// <summary>
+    /// Whether the node's machine has left its discovery source. That explains its silence, which is then no sign of a network
+    /// failure.
+    /// </summary>
+    internal static bool IsUnlisted(ClusterState state, Node node) => state.FindMachine(node.Name) is { Machine.IsMissing: true };
 
     /// <summary>
     /// Whether the node is monitored for failure. Excludes nodes in maintenance, which may be powered off, and nodes that are

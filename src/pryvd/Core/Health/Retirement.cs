@@ -24,7 +24,7 @@ public static class Retirement
         var forAll = state.Settings.RetireAfterMinutes;
         var forMissing = SettingRule.RetireMissingAfterMinutes.Read(state.Vars);
         var isSooner = forMissing > 0 && (forAll == 0 || forMissing < forAll);
-        return isSooner && state.FindMachine(node.Name) is { Machine.IsMissing: true }
+        return isSooner && FailureDetector.IsUnlisted(state, node)
             ? SettingRule.RetireMissingAfterMinutes
             : SettingRule.RetireAfterMinutes;
     }
@@ -44,8 +44,7 @@ public static class Retirement
     /// <param name="votes">Whether the node is still a Raft voter because no other node could replace it.</param>
     public static string? Obstacle(ClusterState state, Node node, bool votes)
     {
-        var watched = FailureDetector.Watched(state).ToList();
-        if (FailureDetector.AreMany(watched.Count(other => other.IsUnresponsive), watched.Count))
+        if (!FailureDetector.IsUnlisted(state, node) && MayBeNetworkFailure(state))
         {
             return "too many nodes are unresponsive, which may indicate a network failure. Decommission the nodes that are permanently lost";
         }
@@ -75,5 +74,14 @@ public static class Retirement
             : "the node has the data of "
                 + $"{string.Join(", ", homes.Take(10))}{(homes.Count > 10 ? $" and {homes.Count - 10} more" : "")}. "
                 + "Decommission the node if that data is not needed";
+    }
+
+    private static bool MayBeNetworkFailure(ClusterState state)
+    {
+        var expected = FailureDetector
+            .Watched(state)
+            .Where(node => !node.IsUnresponsive || !FailureDetector.IsUnlisted(state, node))
+            .ToList();
+        return FailureDetector.AreMany(expected.Count(node => node.IsUnresponsive), expected.Count);
     }
 }
