@@ -2,6 +2,11 @@
 set -eu
 core() { curl -sS --fail-with-body --unix-socket "$PRYVD_DATA/hooks.sock" -H "User: $PRYVD_USER" -H "Since: ${PRYVD_SINCE:-}" -H Expect: "$@" "http://core/$PRYVD_HOOK"; }
 
+if [ -n "${PRYVD_PART:-}" ]; then
+    echo "this example cannot copy a part of a user's data; replicate the user without --part" >&2
+    exit 1
+fi
+
 case "$PRYVD_HOOK" in
 backup)
     # Copy the database first: an attachment is never deleted before the event that refers to it.

@@ -22,6 +22,10 @@ internal static class UserReplicate
             HelpName = "PART",
         };
         var end = new Option<bool>("--end") { Description = "Delete the read-only copy" };
+        var acceptLoss = new Option<bool>("--accept-loss")
+        {
+            Description = "With --end: delete the copy although the user's own instance is down",
+        };
         return new Verb(
             "replicate",
             "Keep a read-only copy of a user's data in another instance; it is updated within seconds",
@@ -34,6 +38,7 @@ internal static class UserReplicate
             to,
             part,
             end,
+            acceptLoss,
         }.WithAction(globals, async call =>
         {
             var request = new ReplicateUserRequest
@@ -42,6 +47,7 @@ internal static class UserReplicate
                 To = call.Value(to)!,
                 Part = call.Value(part) ?? "",
                 Ends = call.Value(end),
+                AcceptLoss = call.Value(acceptLoss),
             };
             var reply = await call.Write(request, options => call.Daemon.Users.ReplicateUserAsync(request, options));
             var user = Visible.Sanitize(request.Name);

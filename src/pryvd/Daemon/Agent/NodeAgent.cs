@@ -138,6 +138,7 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
                 Network = network,
                 Counts = Counts,
                 Work = new WorkJournal(local),
+                UserReplicas = new UserReplicaJournal(local),
                 Restarts = restarts,
                 ReportReturnedProjects = projects => Returned = projects,
                 Hooks = new HookRunner(() => session.Store.Read().State, SelfNow, _secrets, gated),

@@ -82,6 +82,7 @@ internal static class NodeAlerts
             .Concat(OmittedRoutes.Collect(cluster))
             .Concat(DelegationAlerts.Collect(cluster))
             .Concat(StrandedUsers.Collect(cluster))
+            .Concat(UserReplicaAlerts.Collect(cluster))
             .Concat(CredentialAlerts.Collect(cluster, nowMs))
             .Concat(DataProtectionAlerts.From(cluster, nowMs, downtime))
             .Concat(TakeoverAlerts.Collect(cluster, nowMs))

@@ -63,18 +63,31 @@ internal sealed class UserService(NodeHost host, LeaderCalls leader, Reads reads
             ReplicateMethod,
             "user replicate",
             request => request.RequestId,
-            (request, envelope) => envelope.ReplicateUser = UserRequests.Replicate(request)
+            (request, envelope) =>
+            {
+                var command = envelope.ReplicateUser = UserRequests.Replicate(request);
+                if (command.Ends && !request.AcceptLoss)
+                {
+                    UserRequests.RequireNoLastCopy(host.RequireStore(), command.Component, command.Key, command.To);
+                }
+            }
         );
         writes.Register<RemoveUsersRequest>(
             RemoveMethod,
             "user remove",
             request => request.RequestId,
             (request, envelope) =>
-                envelope.RemoveUsers = new RemoveUsers
+            {
+                var command = envelope.RemoveUsers = new RemoveUsers
                 {
                     Component = UserRequests.Component(host.RequireSession().Store.Read().State, request.Component),
                     Keys = { request.Names.Select(name => UserRequests.Name(name).Key) },
+                };
+                foreach (var key in command.Keys.Where(_ => !request.AcceptLoss))
+                {
+                    UserRequests.RequireNoLastCopy(host.RequireStore(), command.Component, key);
                 }
+            }
         );
     }
 

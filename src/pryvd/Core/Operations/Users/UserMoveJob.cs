@@ -304,10 +304,13 @@ public static class UserMoveJob
 
     /// <summary>
     /// Whether a moved user's old data has been kept long enough. Both a stored deadline and a timer are checked. The deadline
-    /// survives a change of leader, and the timer works even if the clock is set back.
+    /// survives a change of leader, and the timer works even if the clock is set back. A replica in the source instance
+    /// takes the place of the old data, and cannot be updated until then.
     /// </summary>
     private static bool IsDue(Job job, StepInput input) =>
-        (job.Get(Due) is > 0 and var due && input.NowMs >= due) || input.Waited >= job.Get(Keep);
+        (job.Get(Due) is > 0 and var due && input.NowMs >= due)
+        || input.Waited >= job.Get(Keep)
+        || ReplicaIn(job, input, From) is not null;
 
     /// <summary>
     /// Whether the data that a moved user left on the old instance can be deleted early. True if the user was removed, has moved
@@ -337,8 +340,21 @@ public static class UserMoveJob
     private static StepResult ThawSource(Job job, StepInput input) =>
         StopCopy(job, input) ?? RunRequiredHook(job, input, HookNames.Thaw, From);
 
-    private static StepResult Discard(Job job, StepInput input) =>
-        StopCopy(job, input) ?? RunRequiredHook(job, input, HookNames.Delete, To);
+    /// <summary>A replica of all data stays in the target instance, because the move may have failed with the user's own.</summary>
+    private static StepResult Discard(Job job, StepInput input)
+    {
+        if (StopCopy(job, input) is { } stopping)
+        {
+            return stopping;
+        }
+
+        return job.Work is null && ReplicaIn(job, input, To) is { Part: "" }
+            ? StepResult.Done(job.Message)
+            : RunRequiredHook(job, input, HookNames.Delete, To);
+    }
+
+    private static UserReplica? ReplicaIn(Job job, StepInput input, JobField<InstanceId?> side) =>
+        input.State.UserReplicas.Find(Instance(job, side).Component, KeyOf(job), Instance(job, side).Ordinal);
 
     private static StepResult? StopCopy(Job job, StepInput input) => UserSteps.StopWork(job, input, JobWork.UserCopy);
 

@@ -67,6 +67,8 @@ internal sealed record AgentContext
     /// <summary>Ensures that only one hook at a time runs for each application user.</summary>
     public UserLocks UserLocks { get; } = new();
 
+    public required UserReplicaJournal UserReplicas { get; init; }
+
     public required HookRunner Hooks { get; init; }
 
     /// <summary>The results of the job steps that this node has executed.</summary>

@@ -169,6 +169,25 @@ internal static class UserRequests
         }
     }
 
+    /// <summary>Rejects the deletion of a replica that may be the last copy of a user's data.</summary>
+    /// <param name="only">The ordinal of the replica that would be deleted, or null for all.</param>
+    public static void RequireNoLastCopy(StateStore store, string component, string key, int? only = null)
+    {
+        if (store.Users.Get(component, key) is not { } user)
+        {
+            return;
+        }
+
+        var copies = UserReplicaRules.LastCopies(store.Read().State, user);
+        if (copies.FirstOrDefault(replica => only is null || replica.To == only) is { } last)
+        {
+            throw Errors.Conflict(
+                $"Nothing was changed: {user.Instance} is down, so the replica in {last.Instance} may be the last copy of "
+                    + $"{user.Name}'s data. --accept-loss deletes it."
+            );
+        }
+    }
+
     public static ReplicateUser Replicate(ReplicateUserRequest request)
     {
         var instance = RequestParser.ParseInstance(request.To);

@@ -58,6 +58,7 @@ internal static class NodeOperations
                 FailurePolicy.LogAndRetryAll
             ),
             faults.RunWithRestartAsync(new UserReplicator(context, local).Periodic, ended, cancel, FailurePolicy.LogAndRetryAll),
+            faults.RunWithRestartAsync(new UserReplicaWatchdog(context).Periodic, ended, cancel, FailurePolicy.LogAndRetryAll),
             faults.RunWithRestartAsync(context.Senders.Periodic, ended, cancel, FailurePolicy.LogAndRetryAll),
             faults.RunWithRestartAsync(context.Gates.Periodic, ended, cancel, FailurePolicy.LogAndRetryAll),
             faults.RunWithRestartAsync(context.MirrorReadiness.Periodic, ended, cancel, FailurePolicy.LogAndRetryAll),

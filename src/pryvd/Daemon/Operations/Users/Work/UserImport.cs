@@ -5,6 +5,7 @@ using Pryvd.Agent.Logs;
 using Pryvd.Agent.Runner;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Users;
 
 namespace Pryvd.Operations.Work;
 
@@ -16,11 +17,83 @@ namespace Pryvd.Operations.Work;
 internal sealed class UserImport(AgentContext context, UserHooks hooks, UserMove move, Func<string, StreamOpening> createOpening)
 {
     private const int MaxCursorLength = UserMove.MaxCursorLength;
+    private const int BufferBytes = 64 << 10;
 
     /// <returns>The position up to which the user's data has been imported, as reported by the 'import' hook.</returns>
     /// <exception cref="WorkException">A hook failed.</exception>
     /// <exception cref="RpcException">The other node rejected the request or does not answer.</exception>
-    public async Task<string> RunAsync(CancellationToken cancel)
+    public Task<string> RunAsync(CancellationToken cancel) =>
+        ImportAsync((input, stop) => ReadAsync(HookNames.Export, input, stop), cancel);
+
+    /// <summary>
+    /// Runs a pass into a replica. The export is received in full before the import starts, so that a source that fails in the
+    /// meantime does not damage what may be the last copy.
+    /// </summary>
+    /// <inheritdoc cref="RunAsync"/>
+    public async Task<string> UpdateReplicaAsync(User user, UserReplica replica, CancellationToken cancel)
+    {
+        var (origin, startMs) = (UserReplicaOrigin.From(State, user, replica), context.Session.Time.NowMs);
+        await using var export = CreateUnlinkedFile();
+        await ReadAsync(HookNames.Export, export, cancel);
+        export.Position = 0;
+        if (!origin.IsContinuedBy(State, user, replica))
+        {
+            throw new WorkException($"{move.From} or {move.To} changed during the export");
+        }
+
+        var isSamePart = move.Part == replica.Part;
+        if (move.Cursor.Length == 0 || !isSamePart)
+        {
+            context.UserReplicas.Remove(replica);
+        }
+
+        var cursor = await ImportAsync((input, stop) => CopyAsync(export, input, stop), cancel);
+        if (isSamePart)
+        {
+            context.UserReplicas.Record(replica, origin.Target, startMs);
+        }
+
+        return cursor;
+    }
+
+    /// <summary>The file has no name, so a crash leaves no personal data behind.</summary>
+    private FileStream CreateUnlinkedFile()
+    {
+        var path = $"{context.Self.Paths.Data}/user-export-{Guid.NewGuid():N}";
+        var file = new FileStream(
+            path,
+            new FileStreamOptions
+            {
+                Mode = FileMode.CreateNew,
+                Access = FileAccess.ReadWrite,
+                UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite,
+            }
+        );
+        File.Delete(path);
+        return file;
+    }
+
+    /// <summary>A read error must kill the hook, whereas a write error only means that the hook has exited.</summary>
+    private static async Task CopyAsync(FileStream export, Stream input, CancellationToken cancel)
+    {
+        var buffer = new byte[BufferBytes];
+        while (export.Position < export.Length)
+        {
+            int read;
+            try
+            {
+                read = await export.ReadAsync(buffer, cancel);
+            }
+            catch (IOException failure)
+            {
+                throw new WorkException($"the received export cannot be read: {failure.Message}");
+            }
+
+            await input.WriteAsync(buffer.AsMemory(0, read), cancel);
+        }
+    }
+
+    private async Task<string> ImportAsync(Func<Stream, CancellationToken, Task> feed, CancellationToken cancel)
     {
         using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         var command = await hooks.PrepareAsync(move, move.To, HookNames.Import, lifetime.Token);
@@ -51,7 +124,7 @@ internal sealed class UserImport(AgentContext context, UserHooks hooks, UserMove
         {
             try
             {
-                await ReadAsync(HookNames.Export, input, stop);
+                await feed(input, stop);
             }
             catch (Exception failure) when (failure is RpcException or WorkException)
             {

@@ -19,17 +19,17 @@ namespace Pryvd.Operations.Work;
 /// </summary>
 internal sealed class UserReplicator(AgentContext context, LocalStore local)
 {
+    /// <summary>Completes the sentence of the alert. It names no user, because alerts are sent to other systems.</summary>
+    public const string Activity = "update a user's read replica";
+
     private const string Key = "user_replicas";
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(5);
 
     private readonly UserHooks _hooks = new(context);
 
-    /// <summary>
-    /// For each read replica: how far its data was copied, and a fingerprint of the source. The position is discarded if the
-    /// fingerprint changes.
-    /// </summary>
-    private readonly Dictionary<string, (string Origin, string Mark)> _cursors = new(StringComparer.Ordinal);
+    /// <summary>For each read replica: how far its data was copied, and from which data.</summary>
+    private readonly Dictionary<string, (UserReplicaOrigin Origin, string Mark)> _cursors = new(StringComparer.Ordinal);
 
     private readonly Dictionary<string, string> _lastErrors = new(StringComparer.Ordinal);
     private readonly Dictionary<string, UserReplica> _started = Read(local);
@@ -85,20 +85,21 @@ internal sealed class UserReplicator(AgentContext context, LocalStore local)
             Write();
         }
 
-        var lastMoveJob = State
-            .Jobs.Values.LastOrDefault(job =>
-                UserMoveJob.Read(job) is { } other
-                && (other.To == replica.Instance || other.From == replica.Instance)
-                && UserName.KeyOf(other.User) == replica.Key
-            )
-            ?.Id
-            ?? 0;
+        // A source that was down may return with older data, for example after a crash.
+        if (!UserReplicaRules.IsServing(State, user.Instance))
+        {
+            _cursors.Remove(replica.Id);
+            return;
+        }
 
-        // Build a fingerprint of where the read replica's data comes from. If it changes, all data is copied again. It changes
-        // when another user reuses the name, the instance restarts, or a job deletes the replica's data.
-        var origin =
-            $"{user.CreatedAt} {user.Instance} {replica.Changed} {lastMoveJob} {State.Running.Assignments.ServingOf(replica.Instance)?.Generation}";
-        var cursor = _cursors.GetValueOrDefault(replica.Id) is { Mark: { } known } last && last.Origin == origin ? known : "";
+        var state = State;
+        var origin = UserReplicaOrigin.From(state, user, replica);
+        if (_cursors.TryGetValue(replica.Id, out var last) && !last.Origin.IsContinuedBy(state, user, replica))
+        {
+            _cursors.Remove(replica.Id);
+        }
+
+        var cursor = _cursors.GetValueOrDefault(replica.Id).Mark ?? "";
         var move = new UserMove(replica.Name, user.Instance, replica.Instance, cursor, IsFinalPass: false)
         {
             Part = replica.Part,
@@ -109,7 +110,8 @@ internal sealed class UserReplicator(AgentContext context, LocalStore local)
             Replica = replica.Id,
             Since = cursor,
         };
-        _cursors[replica.Id] = (origin, await new UserImport(context, _hooks, move, _ => opening).RunAsync(cancel));
+        var import = new UserImport(context, _hooks, move, _ => opening);
+        _cursors[replica.Id] = (origin, await import.UpdateReplicaAsync(user, replica, cancel));
     }
 
     /// <summary>Deletes the read replica's data, unless the user has since moved to this instance.</summary>
@@ -128,6 +130,7 @@ internal sealed class UserReplicator(AgentContext context, LocalStore local)
             return;
         }
 
+        context.UserReplicas.Remove(replica);
         if (IsHere(replica) && context.Session.Store.Users.Get(replica.Component, replica.Key)?.Home != replica.To)
         {
             await _hooks.RunLockedAsync(
@@ -178,7 +181,7 @@ internal sealed class UserReplicator(AgentContext context, LocalStore local)
         }
 
         var serving = State.Running.Assignments.ServingOf(replica.Instance)?.Instance ?? replica.Instance;
-        var warning = new NodeWarning(NodeWarningKind.UserTaskFailed, $"{serving}") { Detail = "update a user's read replica" };
+        var warning = new NodeWarning(NodeWarningKind.UserTaskFailed, $"{serving}") { Detail = Activity };
         context.Session.Problems.Set($"user replica {replica.Id}", error.Length > 0 ? warning : null);
         if (error.Length > 0)
         {

@@ -2,6 +2,7 @@ using Grpc.Core;
 using Pryv.Internal.V1;
 using Pryvd.Agent.Runner;
 using Pryvd.Model.Components;
+using Pryvd.Model.Users;
 using Job = Pryvd.Model.Jobs.Job;
 using JobWork = Pryvd.Model.Jobs.JobWork;
 
@@ -35,6 +36,17 @@ internal sealed class UserWork(AgentContext context)
         ?? FrozenUsers.Read(job)
         ?? throw new WorkException($"job {job.Id} is not a user job");
 
+    /// <summary>Returns the user's replica in the target instance, if there is one.</summary>
+    private (User User, UserReplica Replica)? FindReplica(UserMove move)
+    {
+        var (store, key) = (context.Session.Store, UserName.KeyOf(move.User));
+        return
+            store.Read().State.UserReplicas.Find(move.To.Component, key, move.To.Ordinal) is { } replica
+            && store.Users.Get(move.To.Component, key) is { } user
+            ? (user, replica)
+            : null;
+    }
+
     /// <summary>Copies the user's data to this node.</summary>
     /// <returns>The position at which the next export of the user's data starts.</returns>
     private async Task<string> CopyAsync(WorkRequest request, CancellationToken cancel)
@@ -46,7 +58,9 @@ internal sealed class UserWork(AgentContext context)
         {
             try
             {
-                var cursor = await import.RunAsync(cancel);
+                var cursor = FindReplica(move) is var (user, replica)
+                    ? await import.UpdateReplicaAsync(user, replica, cancel)
+                    : await import.RunAsync(cancel);
                 await (move.IsFinalPass ? import.CompareAsync(cancel) : Task.CompletedTask);
                 return cursor;
             }

@@ -1,0 +1,128 @@
+using Pryv.Internal.V1;
+using Pryvd.Alerts;
+using Pryvd.Commands;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+using Pryvd.Model.Jobs;
+using Pryvd.Model.Users;
+using Pryvd.Operations;
+using Pryvd.Tests.Commands;
+using static Pryvd.Tests.Operations.UserMoveWorld;
+
+namespace Pryvd.Tests.Operations;
+
+/// <summary>S4: ana lives in core/0, and has a replica in core/1.</summary>
+public sealed class UserReplicaTests
+{
+    private readonly UserMoveWorld _world = new();
+
+    public UserReplicaTests()
+    {
+        _world.Cancel();
+        _world.Until(job => !job.IsOpen);
+        Replicate(Target);
+    }
+
+    private ClusterState State => _world.Records.State;
+
+    private UserReplica Replica => State.UserReplicas.All.Single();
+
+    [Fact]
+    public void A_restart_of_an_instance_keeps_the_cursor()
+    {
+        var origin = Origin();
+        Decide("restart", Source);
+        Decide("restart", Target);
+        Assert.True(IsContinued(origin));
+    }
+
+    [Theory]
+    [InlineData(0, true)]
+    [InlineData(1, false)]
+    public void Replaced_data_on_either_side_discards_the_cursor(int ordinal, bool isReplicaIntact)
+    {
+        var origin = Origin();
+        var replacement = DataHistories.Replacement(State, _world.Records.Assigned("core", ordinal), "restore");
+        _world.Apply(ComponentCommandBuilder.Decide(replacement));
+        Assert.Equal((false, isReplicaIntact), (IsContinued(origin), Origin().Target == origin.Target));
+    }
+
+    [Theory]
+    [InlineData("ana", false)]
+    [InlineData("ben", true)]
+    public void Only_a_restore_of_the_same_user_discards_the_cursor(string name, bool isContinued)
+    {
+        var origin = Origin();
+        var job = UserRestoreJob.Create(UserName.Parse(name, out _)!, Source, "0123456789abcdef", isNew: false, isTest: false);
+        _world.Apply(Make.Envelope(envelope => envelope.PutJob = JobRecords.ToProto(new JobChange(job, []))));
+        Assert.Equal(isContinued, IsContinued(origin));
+    }
+
+    [Fact]
+    public void A_job_that_was_pruned_since_the_last_pass_discards_the_cursor()
+    {
+        var origin = Origin();
+        var later = _world.Job with { Id = origin.LastJob + 2, Kind = "drain" };
+        Assert.False(origin.IsContinuedBy(State with { Jobs = State.Jobs.Add(later.Id, later) }, _world.User, Replica));
+    }
+
+    [Theory]
+    [InlineData("", true)]
+    [InlineData("diary", false)]
+    public void A_failed_move_to_the_instance_of_a_replica_keeps_only_a_whole_one(string part, bool isKept)
+    {
+        Replicate(Target, part);
+        _world.Fault = (HookNames.Verify, false);
+        _world.Move(Target);
+        _world.Until(job => !job.IsOpen);
+        Assert.Equal((Source, isKept), (_world.User.Instance, _world.HasData(Target)));
+    }
+
+    [Fact]
+    public void A_replica_in_the_previous_instance_does_not_wait_for_the_old_copy_to_expire()
+    {
+        _world.Move(Target);
+        _world.Until(job => job.Step == UserMoveJob.RetentionStep);
+        Replicate(Source);
+        _world.Until(job => !job.IsOpen);
+        Assert.True(_world.Elapsed < Keep);
+    }
+
+    [Fact]
+    public void A_replica_is_a_last_copy_only_while_the_instance_of_its_user_is_down()
+    {
+        Assert.Empty(UserReplicaRules.LastCopies(State, _world.User));
+        Decide("stop", Source);
+        Assert.Equal([Replica], UserReplicaRules.LastCopies(State, _world.User));
+    }
+
+    [Fact]
+    public void A_replica_whose_instance_does_not_run_has_an_alert()
+    {
+        Assert.Empty(UserReplicaAlerts.Collect(State));
+        Decide("stop", Target);
+        Assert.Equal("instance/core/1", Assert.Single(UserReplicaAlerts.Collect(State)).Subject);
+    }
+
+    private UserReplicaOrigin Origin() => UserReplicaOrigin.From(State, _world.User, Replica);
+
+    private bool IsContinued(UserReplicaOrigin origin) => origin.IsContinuedBy(State, _world.User, Replica);
+
+    private void Decide(string action, InstanceId instance) =>
+        _world.Apply(
+            ComponentCommandBuilder.Decide(ComponentCommandBuilder.Decision(_world.Records, action, "core", instance.Ordinal))
+        );
+
+    private void Replicate(InstanceId to, string part = "") =>
+        _world.Apply(
+            Make.Envelope(envelope =>
+                envelope.ReplicateUser = new ReplicateUser
+                {
+                    Component = "core",
+                    Key = "ana",
+                    To = to.Ordinal,
+                    Part = part,
+                }
+            )
+        );
+}
