@@ -126,7 +126,7 @@ if [ -d /run/systemd/system ]; then
 fi
 
 %postun
-# An edited configuration and /var/lib/pryvd are kept. RPM has no purge; the manual describes how to delete them.
+# An edited configuration and /var/lib/pryvd are kept. The manual describes how to delete the data.
 if [ $1 -eq 0 ] && [ -d /run/systemd/system ]; then
   systemctl daemon-reload || :
 fi

@@ -338,7 +338,7 @@ class Failing(OnMachines):
 
         lab.until("each instance runs only on its assigned node", places)
 
-    def test_remove_keeps_the_data_and_purge_takes_all(self):
+    def test_remove_and_purge_keep_the_data(self):
         site = self.machines(3)
         site.install()
         site.form()
@@ -354,10 +354,14 @@ class Failing(OnMachines):
         for component in stubborn:
             component.healthy(site[0])
 
+        node.write("/var/lib/pryvd/homes/kept", "order 4711")
         node.run("dpkg", "-P", "pryvd")
-        for path in ("/var/lib/pryvd", "/etc/pryvd", "/run/pryvd", "/usr/bin/pryvd", "/etc/systemd/system/multi-user.target.wants/pryvd.service"):
+        self.assertEqual("order 4711", node.read("/var/lib/pryvd/homes/kept"))
+        self.assertTrue(node.has("/var/lib/pryvd/identity"))
+        for path in ("/etc/pryvd", "/run/pryvd", "/usr/bin/pryvd", "/etc/systemd/system/multi-user.target.wants/pryvd.service"):
             self.assertFalse(node.has(path), path)
         self.assertNotIn("pryvd", node.read("/etc/group"))
+        node.run("rm", "-r", "--one-file-system", "/var/lib/pryvd")
         node.install()
         node.write("/root/token", site[0].json("token", "create")["token"], 0o600)
         node.pryvd("join", "n1", "n2", "--token-file", "/root/token")

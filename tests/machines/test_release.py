@@ -90,7 +90,7 @@ class Releasing(OnMachines):
         self.assertIn(version_of("released"), machine.run("apt-cache", "madison", "pryvd").stdout)
 
         self.dnf_accepts_the_repository(laptop)
-        machine.sh("apt-get purge pryvd; rm /etc/apt/sources.list.d/pryvd.sources")
+        machine.sh("apt-get purge pryvd; rm -r /var/lib/pryvd /etc/apt/sources.list.d/pryvd.sources")
         self.the_client_creates_a_cluster(laptop)
         self.assert_runs(machine, "new")
 
