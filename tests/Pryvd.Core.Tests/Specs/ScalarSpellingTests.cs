@@ -56,18 +56,13 @@ public sealed class ScalarSpellingTests
     public void Every_spelling_of_a_compose_number_gives_the_same_import(string service) =>
         Assert.NotEqual(TheImportOf(service, "", ["10", "'10'", "+10", "1_0", "0xA", "0o12"]), TheImportOf(service, "", ["2"]));
 
-    [Theory]
-    [InlineData("labels: ['traefik.enable=VALUE', 'traefik.http.routers.a.rule=Host(`a.example`)']", "")]
-    [InlineData(
-        "labels: ['traefik.http.routers.a.rule=Host(`a.example`)']",
-        "x-flags: --providers.docker.exposedByDefault=VALUE"
-    )]
-    public void A_service_that_Traefik_hides_gets_no_route(string labels, string rest)
+    [Fact]
+    public void A_service_that_Traefik_hides_gets_no_route()
     {
-        var service = $"expose: [80], {labels}";
+        const string service = "expose: [80], labels: ['traefik.enable=VALUE', 'traefik.http.routers.a.rule=Host(`a.example`)']";
 
-        Assert.Contains("routes:", TheImportOf(service, rest, ["true", "1", "t"]), StringComparison.Ordinal);
-        Assert.DoesNotContain("routes:", TheImportOf(service, rest, ["false", "0", "f", "F"]), StringComparison.Ordinal);
+        Assert.Contains("routes:", TheImportOf(service, "", ["true", "1", "t"]), StringComparison.Ordinal);
+        Assert.DoesNotContain("routes:", TheImportOf(service, "", ["false", "0", "f", "F", "ture"]), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -46,7 +46,7 @@ public sealed class ImportRulesTests
                     .Split(' ', StringSplitOptions.RemoveEmptyEntries)
                     .Select(backend => $"{Backend}{backend[0]}.loadbalancer.server{backend[1..]}")
             );
-        var project = Import($"expose: [{exposed}], labels: ['{string.Join("', '", labels)}']");
+        var project = Import($"expose: [{exposed}], labels: [traefik.enable=true, '{string.Join("', '", labels)}']");
         var spec = SpecOf(project);
 
         Assert.Equal(routes, string.Join(' ', spec.Routes.Select(Describe)));

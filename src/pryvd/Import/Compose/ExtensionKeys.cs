@@ -75,6 +75,10 @@ internal static class ExtensionKeys
         && (keys.Find("standby_after") ?? keys.Find("standby_max_loss")) is not null
         && (keys.Find("standby") ?? keys.Find("home")) is null;
 
+    /// <summary>Returns the host names, with their paths, of the routes in x-pryvd.</summary>
+    public static IEnumerable<string> RouteNames(ComposeSection project) =>
+        (((project.Peek(ExtensionKey) as YamlMap)?.Find("routes") as YamlMap)?.Entries ?? []).Select(route => route.Key.Value);
+
     /// <summary>Returns the port names that the routes in x-pryvd use, except for those that x-pryvd also declares.</summary>
     public static IEnumerable<string> UndeclaredRoutePorts(ComposeSection project)
     {

@@ -6,11 +6,11 @@ namespace Pryvd.Specs.Compose;
 /// <summary>Information shared by all services of a compose file: its networks and its reverse proxy.</summary>
 /// <param name="InternalNetworks">Names of the internal networks, which have no outside access.</param>
 /// <param name="Middlewares">Maps the name of each Traefik middleware to its type.</param>
-/// <param name="IsExposedByDefault">Whether Traefik also exposes services that do not opt in.</param>
+/// <param name="BoundEntryPoints">The entry points of Traefik that the project binds to a single address.</param>
 internal sealed partial record ProjectInfo(
     IReadOnlySet<string> InternalNetworks,
     IReadOnlyDictionary<string, string> Middlewares,
-    bool IsExposedByDefault
+    IReadOnlySet<string> BoundEntryPoints
 )
 {
     private const string DefaultNetwork = "default";
@@ -22,6 +22,9 @@ internal sealed partial record ProjectInfo(
 
     /// <summary>The definitions of the named volumes.</summary>
     public required NamedVolumes Volumes { get; init; }
+
+    /// <summary>The host names and paths that have a route under x-pryvd.</summary>
+    public required IReadOnlyList<string> DeclaredRoutes { get; init; }
 
     /// <summary>The services, by name.</summary>
     public required IReadOnlyDictionary<string, ComposeSection> Services { get; init; }
@@ -59,11 +62,15 @@ internal sealed partial record ProjectInfo(
                     match => match.Groups["kind"].Value.ToLowerInvariant(),
                     StringComparer.Ordinal
                 ),
-            ExposedByDefault().Matches(yaml).All(match => !TraefikRoutes.IsFalse(match.Groups[1].Value))
+            BoundEntryPoint()
+                .Matches(yaml)
+                .Select(match => match.Groups["name"].Value)
+                .ToHashSet(StringComparer.OrdinalIgnoreCase)
         )
         {
             Volumes = new NamedVolumes(document.Child("volumes"), interpolator),
             Services = services,
+            DeclaredRoutes = [.. ExtensionKeys.RouteNames(document)],
         };
 
     /// <summary>
@@ -104,7 +111,7 @@ internal sealed partial record ProjectInfo(
     }
 
     [GeneratedRegex(
-        @"\.http\.middlewares\.(?<name>[^.=]+)\.(?<kind>[A-Za-z]+)",
+        @"^traefik\.http\.middlewares\.(?<name>[^.=]+)\.(?<kind>[A-Za-z]+)",
         RegexOptions.CultureInvariant | RegexOptions.IgnoreCase
     )]
     private static partial Regex Middleware();
@@ -112,8 +119,10 @@ internal sealed partial record ProjectInfo(
     [GeneratedRegex("proxy|traefik|caddy", RegexOptions.CultureInvariant | RegexOptions.IgnoreCase)]
     private static partial Regex Proxy();
 
-    // Matches Traefik's exposedByDefault setting, written as a command-line option, an environment variable or a
-    // configuration line.
-    [GeneratedRegex(@"exposedbydefault\W{1,4}(\w+)", RegexOptions.CultureInvariant | RegexOptions.IgnoreCase)]
-    private static partial Regex ExposedByDefault();
+    // Matches an option or a variable such as --entrypoints.web.address=10.0.0.1:80, unless it means all addresses.
+    [GeneratedRegex(
+        @"entrypoints[._](?<name>[\w-]+?)[._]address[=:] *[""']?(?!:|0\.0\.0\.0:|\[::\]:)[^\s""']",
+        RegexOptions.CultureInvariant | RegexOptions.IgnoreCase
+    )]
+    private static partial Regex BoundEntryPoint();
 }

@@ -116,7 +116,7 @@ internal sealed class ServiceGraph
         !IsAwaited(service)
         && (
             PortsOf(service).Count > 0
-            || service.Routes.Hosts.Count > 0
+            || ServiceRoutes.IsBehindProxy(service)
             || service.Keys.Peek("healthcheck") is not null
             || _services.Any(other => other != service && ReferencedBy(other).Contains(service))
         );

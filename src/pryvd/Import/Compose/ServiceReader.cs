@@ -18,10 +18,8 @@ internal static class ServiceReader
     {
         var environment = ServiceVariable.ReadAll(service, interpolator, composeEnvironment);
         var ports = ServicePort.ReadAll(service, interpolator);
-        var routes = ServiceRoutes.Read(service, environment, ports, project);
-        var routedOnly = routes
-            .All.Select(route => route.Port!.Value)
-            .Except(ports.Where(port => port.IsTcp).Select(port => port.Number));
+        var routes = ServiceRoutes.Read(key.Value, service, environment, ports, project);
+        var routedOnly = routes.Ports.Except(ports.Where(port => port.IsTcp).Select(port => port.Number));
         return new Service(key, service)
         {
             Environment = environment,

@@ -11,10 +11,12 @@ internal sealed partial record ServiceRoutes(IReadOnlyList<HostRoute> All)
 {
     private const int DefaultPort = 80;
 
-    public IReadOnlyList<string> Hosts => [.. All.Select(route => route.Host)];
+    /// <summary>The ports that the labels name, including those of host names that get no route.</summary>
+    public IReadOnlyList<int> Ports { get; private init; } = [];
 
     /// <param name="ports">The ports that the service publishes or exposes.</param>
     public static ServiceRoutes Read(
+        string name,
         ComposeSection service,
         IReadOnlyList<ServiceVariable> environment,
         IReadOnlyList<ServicePort> ports,
@@ -32,6 +34,15 @@ internal sealed partial record ServiceRoutes(IReadOnlyList<HostRoute> All)
             .Read(service, service.Labels(), project)
             .Select(route => route with { Port = route.Port ?? lowest })
             .ToList();
+        var labelled = routes.Select(route => route.Port).OfType<int>().ToList();
+        var hasOnePort = ports.Where(port => port.IsTcp).Select(port => port.Number).Union(labelled).Count() == 1;
+        foreach (var route in routes.Where(route => route.Restriction.Length > 0 && !project.DeclaredRoutes.Contains(route.Host)))
+        {
+            var port = hasOnePort ? name : $"{name}-{route.Port?.ToString(CultureInfo.InvariantCulture) ?? "PORT"}";
+            service.AddNote("labels", $"{route.Host}: {NoRouteAdvice(route.Restriction, $"{route.Host}: {port}")}");
+        }
+
+        routes.RemoveAll(route => route.Restriction.Length > 0);
         foreach (var route in routes.Where(route => route.Port is null))
         {
             service.AddNote(
@@ -45,8 +56,15 @@ internal sealed partial record ServiceRoutes(IReadOnlyList<HostRoute> All)
         var virtualPort = ParsePort(variables.GetValueOrDefault("VIRTUAL_PORT")) ?? DefaultPort;
         var isHttps = variables.GetValueOrDefault("VIRTUAL_PROTO") == "https";
         routes.AddRange(FromVariables(service, environment, variables).Select(host => new HostRoute(host, virtualPort, isHttps)));
-        return new ServiceRoutes([.. routes.Where(route => route.Port is not null).DistinctBy(route => route.Host)]);
+        return new ServiceRoutes([.. routes.Where(route => route.Port is not null).DistinctBy(route => route.Host)])
+        {
+            Ports = [.. labelled.Union(routes.Select(route => route.Port).OfType<int>())],
+        };
     }
+
+    /// <summary>Whether the service asks a proxy for requests, even if it gets no route.</summary>
+    public static bool IsBehindProxy(Service service) =>
+        service.Keys.Labels().Any(ProxyLabel().IsMatch) || service.Environment.Any(variable => variable.Name == "VIRTUAL_HOST");
 
     /// <summary>Returns null if the text is not a port number.</summary>
     public static int? ParsePort(string? text) =>
@@ -99,7 +117,10 @@ internal sealed partial record ServiceRoutes(IReadOnlyList<HostRoute> All)
 
         if (reason.Length > 0)
         {
-            service.AddNote(environment.First(variable => variable.Name == "VIRTUAL_HOST"), NoRouteAdvice(reason));
+            service.AddNote(
+                environment.First(variable => variable.Name == "VIRTUAL_HOST"),
+                NoRouteAdvice(reason, "HOST: SERVICE")
+            );
             return [];
         }
 
@@ -108,9 +129,17 @@ internal sealed partial record ServiceRoutes(IReadOnlyList<HostRoute> All)
 
     /// <summary>Returns the message that tells the user why no route was created for a service.</summary>
     /// <param name="reason">Describes which traffic the service accepted under compose.</param>
-    public static string NoRouteAdvice(string reason) =>
+    /// <param name="route">The entry under 'routes' that opens the host name.</param>
+    private static string NoRouteAdvice(string reason, string route) =>
         $"no route was created, because the service received {reason} in compose, and a route would admit all clients. "
-        + "Enforce the restriction in the proxy or the program, or add 'routes' if open access is intended";
+        + $"To open it to everybody, add 'x-pryvd: {{ routes: {{ {route} }} }}' at the top of the file";
+
+    // Matches the labels of Traefik's routers and services, and the site labels of caddy-docker-proxy.
+    [GeneratedRegex(
+        @"^traefik\.((http|tcp|udp)\.(routers|services)\.|([^.=]+\.)?frontend\.|enable=(true|t|1)\z)|^caddy(_[0-9]+)?[.=]",
+        RegexOptions.CultureInvariant | RegexOptions.IgnoreCase
+    )]
+    private static partial Regex ProxyLabel();
 
     [GeneratedRegex(@"^[A-Za-z0-9][A-Za-z0-9.-]*\z", RegexOptions.CultureInvariant)]
     private static partial Regex Host();
@@ -125,6 +154,9 @@ internal sealed partial record ServiceRoutes(IReadOnlyList<HostRoute> All)
 internal sealed record HostRoute(string Host, int? Port, bool IsHttps = false)
 {
     public bool IsSticky { get; init; }
+
+    /// <summary>Describes which requests the service received under compose. Empty if it received all.</summary>
+    public string Restriction { get; init; } = "";
 
     /// <summary>The host name to which visitors are redirected, or empty.</summary>
     public string Redirect { get; init; } = "";

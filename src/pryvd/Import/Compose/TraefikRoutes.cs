@@ -2,7 +2,10 @@ using System.Text.RegularExpressions;
 
 namespace Pryvd.Specs.Compose;
 
-/// <summary>Finds the publicly accessible host names and paths in a service's Traefik labels.</summary>
+/// <summary>
+/// Finds the host names and paths in a service's Traefik labels. The configuration of Traefik itself is usually in another
+/// project, so a route is open only if the labels open it under any usual configuration.
+/// </summary>
 internal static partial class TraefikRoutes
 {
     // Traefik middlewares that only modify or count requests. Any other middleware may restrict access.
@@ -20,6 +23,9 @@ internal static partial class TraefikRoutes
         "redirectscheme",
         "retry",
     ];
+
+    /// <summary>Traefik's manual and its default configuration use these names for ports 80 and 443 on all addresses.</summary>
+    private static readonly string[] PublicEntryPoints = ["web", "websecure", "http", "https"];
 
     /// <summary>Whether a setting of Traefik is off. Traefik also accepts 0 and f.</summary>
     public static bool IsFalse(string text) => text is "0" or "f" or "F" || ComposeUnits.Flag(text) == false;
@@ -44,13 +50,13 @@ internal static partial class TraefikRoutes
             .Select(router =>
                 (
                     Rule: router.GetValueOrDefault("rule", ""),
-                    Reason: RestrictionOf(router, project),
+                    Reason: RestrictionOf(router, labels, project),
                     Backend: backends.Find(router.GetValueOrDefault("service")),
                     Middlewares: Names(router, "middlewares")
                 )
             )
             .ToList();
-        var isEnabled = enabled is null ? project.IsExposedByDefault : !IsFalse(enabled);
+        var isEnabled = enabled is "1" or "t" or "T" || ComposeUnits.Flag(enabled) == true;
         if (isEnabled)
         {
             NoteUnsupportedRules(service, labels, all.Select(router => router.Rule));
@@ -66,30 +72,26 @@ internal static partial class TraefikRoutes
         {
             service.AddNote(
                 "labels",
-                $"{string.Join(", ", routers.SelectMany(router => HostsOf(router.Rule)).Distinct())}: Traefik does not "
-                    + "serve this service ('traefik.enable'), so no route was created"
+                $"{string.Join(", ", routers.SelectMany(router => HostsOf(router.Rule)).Distinct())}: no route was created. "
+                    + "The label 'traefik.enable=true' opens it to everybody"
             );
             return [];
         }
 
         // If any Traefik router restricts access to a host name, do not expose that name through another router.
         var restricted = routers.Where(router => router.Reason.Length > 0).ToList();
-        foreach (var (rule, reason, _, _) in restricted)
-        {
-            service.AddNote("labels", $"{string.Join(", ", HostsOf(rule))}: {ServiceRoutes.NoRouteAdvice(reason)}");
-        }
-
-        var restrictedHosts = restricted.SelectMany(router => HostsOf(router.Rule)).ToHashSet(StringComparer.OrdinalIgnoreCase);
+        var restrictions = restricted
+            .SelectMany(router => HostsOf(router.Rule), (router, host) => (Host: host, router.Reason))
+            .ToLookup(item => item.Host, item => item.Reason, StringComparer.OrdinalIgnoreCase);
         foreach (var (rule, _, backend, _) in routers.Except(restricted).Where(router => router.Backend.Error.Length > 0))
         {
             service.AddNote("labels", $"{string.Join(", ", HostsOf(rule))}: no route was created, because {backend.Error}");
         }
 
         var routes = routers
-            .Where(router => router.Backend.Error.Length == 0)
+            .Where(router => router.Backend.Error.Length == 0 || router.Reason.Length > 0)
             .SelectMany(router =>
                 HostsOf(router.Rule)
-                    .Where(host => !restrictedHosts.Contains(host))
                     .SelectMany(host =>
                         PathsOf(router.Rule)
                             .Select(path => new HostRoute(
@@ -98,6 +100,7 @@ internal static partial class TraefikRoutes
                                 router.Backend.IsHttps
                             )
                             {
+                                Restriction = restrictions[host].FirstOrDefault(""),
                                 IsSticky = router.Backend.IsSticky,
                                 Redirect = TraefikRedirects.Find(
                                     service,
@@ -109,7 +112,12 @@ internal static partial class TraefikRoutes
                     )
             )
             .ToList();
-        foreach (var route in routes.Select(route => route.Host).Where(host => host.Contains('/', StringComparison.Ordinal)))
+        foreach (
+            var route in routes
+                .Where(route => route.Restriction.Length == 0)
+                .Select(route => route.Host)
+                .Where(host => host.Contains('/', StringComparison.Ordinal))
+        )
         {
             service.AddNote(
                 "labels",
@@ -143,7 +151,7 @@ internal static partial class TraefikRoutes
     }
 
     /// <summary>Describes how a Traefik router restricts access to its host names; empty if access is unrestricted.</summary>
-    private static string RestrictionOf(Dictionary<string, string> router, ProjectInfo project)
+    private static string RestrictionOf(Dictionary<string, string> router, IReadOnlyList<string> labels, ProjectInfo project)
     {
         var rule = router.GetValueOrDefault("rule", "");
         var restrictions = Names(router, "middlewares")
@@ -154,7 +162,11 @@ internal static partial class TraefikRoutes
                 )
             )
             .ToList();
-        var privateEntryPoints = Names(router, "entrypoints").Where(name => !PublicEntryPoint().IsMatch(name)).ToList();
+        var privateEntryPoints = Names(router, "entrypoints")
+            .Where(name =>
+                !PublicEntryPoints.Contains(name, StringComparer.OrdinalIgnoreCase) || project.BoundEntryPoints.Contains(name)
+            )
+            .ToList();
         if (!HostOnlyRule().IsMatch(rule) && !Paths().IsMatch(rule))
         {
             return $"only requests matching the rule {Model.Clip.To(rule, 128)}";
@@ -168,6 +180,11 @@ internal static partial class TraefikRoutes
         if (privateEntryPoints.Count > 0)
         {
             return $"only requests through '{string.Join("', '", privateEntryPoints)}'";
+        }
+
+        if (labels.FirstOrDefault(ConstraintLabel().IsMatch) is { } constraint)
+        {
+            return $"only requests through the Traefik that selects '{Model.Clip.To(constraint.Split('=')[0], 64)}'";
         }
 
         return router.ContainsKey("tls.options") ? "only clients allowed by its 'tls.options'" : "";
@@ -191,7 +208,7 @@ internal static partial class TraefikRoutes
     private static partial Regex Enabled();
 
     [GeneratedRegex(
-        @"\.http\.routers\.(?<name>[^.=]+)\.(?<what>rule|service|middlewares|entrypoints|tls\.options)=(?<value>.*)\z",
+        @"^traefik\.http\.routers\.(?<name>[^.=]+)\.(?<what>rule|service|middlewares|entrypoints|tls\.options)=(?<value>.*)\z",
         RegexOptions.CultureInvariant | RegexOptions.IgnoreCase | RegexOptions.Singleline
     )]
     private static partial Regex Router();
@@ -222,6 +239,10 @@ internal static partial class TraefikRoutes
     [GeneratedRegex("[`'\"]([A-Za-z0-9][A-Za-z0-9.-]*)[`'\"]", RegexOptions.CultureInvariant)]
     private static partial Regex Quoted();
 
-    [GeneratedRegex("web|http|public|external", RegexOptions.CultureInvariant | RegexOptions.IgnoreCase)]
-    private static partial Regex PublicEntryPoint();
+    // Matches a label that Traefik does not define. With such labels, one of several Traefiks selects its services.
+    [GeneratedRegex(
+        @"^traefik\.(?!enable=|(docker|swarm|http|tcp|udp|tls)\.)",
+        RegexOptions.CultureInvariant | RegexOptions.IgnoreCase
+    )]
+    private static partial Regex ConstraintLabel();
 }

@@ -22,7 +22,7 @@ public sealed class ComposeFileTests
             volumes:
               - files:/srv/files
               - ./wiki.conf:/etc/wiki.conf:ro
-            labels: ["traefik.http.routers.wiki.rule=Host(`wiki.example.com`)"]
+            labels: [traefik.enable=true, "traefik.http.routers.wiki.rule=Host(`wiki.example.com`)"]
             deploy: { replicas: 2, resources: { limits: { cpus: "0.50", memory: 512M }, reservations: { memory: 256M } } }
           db:
             <<: *usual
@@ -222,7 +222,7 @@ public sealed class ComposeFileTests
             + "remove this line to restart the instance when its health checks fail\n"
     )]
     [InlineData(
-        "labels: [t.http.routers.a.rule=Host(`a.example`), t.http.services.a.loadbalancer.server.port=8008]\nports: ['8448:8448']",
+        "labels: [traefik.enable=true, traefik.http.routers.a.rule=Host(`a.example`), traefik.http.services.a.loadbalancer.server.port=8008]\nports: ['8448:8448']",
         "ports:\n  tcp-8448: 8448\n  tcp-8008: 8008\nroutes:\n  a.example: tcp-8008\n"
     )]
     [InlineData(
@@ -420,7 +420,9 @@ public sealed class ComposeFileTests
     public void A_route_exposes_nothing_that_the_proxy_did_not(string labels, string hosts)
     {
         var imported = Import(
-            Service($"ports: ['80']\nlabels:\n{string.Concat(labels.Split(';').Select(label => $"  - {label}\n"))}")
+            Service(
+                $"ports: ['80']\nlabels:\n  - traefik.enable=true\n{string.Concat(labels.Split(';').Select(label => $"  - {label}\n"))}"
+            )
         );
         var routes = imported.Components[0].Yaml.Split("routes:\n") is [_, var below, ..]
             ? below
@@ -432,27 +434,7 @@ public sealed class ComposeFileTests
         Assert.Equal(hosts, string.Join(' ', routes));
         Assert.Equal(
             hosts.Length == 0,
-            imported.Notes.Any(note => note.Key == "labels" && note.Advice.StartsWith("a.example: ", StringComparison.Ordinal))
-        );
-    }
-
-    [Fact]
-    public void With_an_opt_in_proxy_only_enabled_services_get_routes()
-    {
-        const string proxy = "  proxy: { image: traefik, command: --providers.docker.exposedByDefault=false }\n";
-        const string labels = "ports: ['80']\nlabels: ['traefik.http.routers.a.rule=Host(`a.example`)'";
-
-        Assert.DoesNotContain(
-            "routes:",
-            Import(Service(labels + "]") + proxy).Components.Single(component => component.Name == "web").Yaml,
-            StringComparison.Ordinal
-        );
-        Assert.Contains(
-            "routes:",
-            Import(Service(labels + ", traefik.enable=true]") + proxy)
-                .Components.Single(component => component.Name == "web")
-                .Yaml,
-            StringComparison.Ordinal
+            imported.Notes.Any(note => note.Key == "labels" && note.Advice.StartsWith("a.example", StringComparison.Ordinal))
         );
     }
 

@@ -214,7 +214,7 @@ public sealed class ComposeProjectTests
         "routes:\n  a.example: web\nports:\n  web: { part: web, port: 8008 }\n"
     )]
     [InlineData(
-        "labels: ['traefik.http.routers.a.rule=Host(`a.example`)', 'traefik.http.routers.a.rule=Host(`b.example`)']\nexpose: ['8008']",
+        "labels: [traefik.enable=true, 'traefik.http.routers.a.rule=Host(`a.example`)', 'traefik.http.routers.a.rule=Host(`b.example`)']\nexpose: ['8008']",
         "routes:\n  b.example: web\nports:\n  web: { part: web, port: 8008 }\n"
     )]
     [InlineData("networks: { default: { aliases: [www, other] } }", "names: [www]\n")]

@@ -6,7 +6,62 @@ namespace Pryvd.Tests.Specs.Compose;
 
 public sealed class ProjectRoutesTests
 {
-    private const string Router = "'traefik.http.routers.r.rule=Host(`a.example`) || Host(`www.a.example`)'";
+    private const string Rule = "'traefik.http.routers.r.rule=Host(`a.example`) || Host(`www.a.example`)'";
+    private const string Router = $"traefik.enable=true, {Rule}";
+
+    [Theory]
+    [InlineData("traefik.http.routers.r.entrypoints=websecure", "", true)]
+    [InlineData("traefik.http.routers.r.entrypoints=web", "--entrypoints.web.address=:80", true)]
+    [InlineData("traefik.http.routers.r.entrypoints=web", "--entrypoints.web.address=10.0.0.1:80", false)]
+    [InlineData("traefik.http.routers.r.entrypoints=websecure-internal", "", false)]
+    [InlineData("traefik.http.routers.r.entrypoints=lanhttps", "", false)]
+    [InlineData("traefik.http.routers.r.entrypoints=nonpublic", "", false)]
+    [InlineData("traefik.docker.network=proxy", "", true)]
+    [InlineData("traefik.zone=office", "", false)]
+    public void A_route_from_labels_is_public_only_without_doubt(string label, string option, bool isPublic)
+    {
+        var project = Import($"labels: [{Router}, {label}], command: [serve, '{option}']");
+
+        Assert.Equal(isPublic, SpecOf(project).Routes.Count > 0);
+        Assert.Equal(!isPublic, project.Notes.Any(note => note.Advice.Contains("{ a.example: web }", StringComparison.Ordinal)));
+    }
+
+    [Theory]
+    [InlineData(Rule)]
+    [InlineData("traefik.enable=true, 'off.traefik.http.routers.r.rule=Host(`a.example`)'")]
+    public void Labels_that_Traefik_may_ignore_give_no_route(string labels) =>
+        Assert.Empty(SpecOf(Import($"labels: [{labels}]")).Routes);
+
+    [Fact]
+    public void The_key_in_the_note_opens_a_restricted_host_name()
+    {
+        const string labels =
+            "labels: [traefik.enable=true, 'traefik.http.routers.r.rule=Host(`b.example`)', "
+            + "traefik.http.routers.r.entrypoints=office, traefik.http.services.s.loadbalancer.server.port=9000]";
+        Assert.Contains("{ b.example: web-9000 }", Assert.Single(Import(labels).Notes).Advice, StringComparison.Ordinal);
+
+        var opened = Import(labels, "web-9000");
+
+        Assert.Empty(opened.Notes);
+        Assert.Equal(9000, Assert.Single(SpecOf(opened).Ports).Inside);
+    }
+
+    [Theory]
+    [InlineData($"labels: [{Rule}]", false)]
+    [InlineData("labels: { caddy: a.example }", false)]
+    [InlineData("environment: { VIRTUAL_HOST: a.example }", false)]
+    [InlineData("labels: [traefik.enable=false]", true)]
+    public void A_service_that_only_a_proxy_refers_to_is_a_server(string keys, bool runsOnce)
+    {
+        var project = ComposeProject.Import(
+            "compose.yaml",
+            $"services:\n  web: {{ image: x, {keys} }}\n"
+                + "  proxy: { image: traefik, ports: ['80:80'], volumes: ['/var/run/docker.sock:/var/run/docker.sock'] }\n",
+            new ComposeEnvironment(_ => null, _ => null, _ => null)
+        );
+
+        Assert.Equal(runsOnce, project.Yaml.Contains("run: once", StringComparison.Ordinal));
+    }
 
     [Theory]
     [InlineData("sticky.cookie=true", true)]
