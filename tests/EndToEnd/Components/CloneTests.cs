@@ -61,6 +61,13 @@ public sealed class CloneTests(ITestOutputHelper output) : ClusterTest(output)
         Assert.NotEqual(0, (await InAsync("test/0", $"touch {node.DataDir}/outside")).ExitCode);
         Assert.Equal("original", await PageAsync("shop"));
 
+        // A second node for the null device stands for any device of the machine.
+        var device = $"{node.DataDir}/device";
+        Shell.Run("mknod", device, "c", "1", "3");
+        (await InAsync("shop/0", $"echo >{device}")).Ok();
+        Assert.Contains("denied", (await InAsync("test/0", $"echo >{device}")).Error, StringComparison.Ordinal);
+        (await InAsync("test/0", "head -c 1 /dev/urandom >/dev/null && exec 3<>/dev/ptmx")).Ok();
+
         (await node.Cli("component", "clone", "shop", "test")).Refused(5, "exists already");
         (await node.Cli("component", "clone", "shop", "shop")).Refused(5, "choose another name");
         (await node.Cli("component", "clone", "nothing", "other")).Refused(4);

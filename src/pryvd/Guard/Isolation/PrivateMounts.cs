@@ -7,7 +7,7 @@ namespace Pryvd.Guard.Isolation;
 
 /// <summary>
 /// Builds the file system view for an isolated clone of a component that runs without containers. The machine's files are
-/// read-only. The folders for sockets and temporary files are empty and private, and the data of other components is hidden.
+/// read-only, and its devices cannot be opened. The folders for sockets and temporary files are empty and private, and the data of other components is hidden.
 /// </summary>
 internal static class PrivateMounts
 {
@@ -25,11 +25,19 @@ internal static class PrivateMounts
     private const nint CurrentFolder = -100;
     private const nint AtRecursive = 0x8000;
     private const ulong ReadOnlyAttribute = 1;
+    private const ulong NoDevicesAttribute = 4;
 
     private const UnixFileMode Traversable = (UnixFileMode)0b111_101_101;
     private const UnixFileMode WritableByAll = (UnixFileMode)0b1_111_111_111;
 
     private static readonly string[] TemporaryFolders = ["/tmp", "/var/tmp", "/dev/shm", RuntimeFolder];
+
+    /// <summary>The devices that every container has. A mount of /dev/ptmx itself would not find its terminals.</summary>
+    private static readonly (string Source, string Target)[] VirtualDevices =
+    [
+        .. "null zero full random urandom tty pts".Split(' ').Select(name => ($"/dev/{name}", $"/dev/{name}")),
+        ("/dev/pts/ptmx", "/dev/ptmx"),
+    ];
 
     /// <summary>Changes the mounts of the calling thread, which must have called <see cref="Namespaces.Create"/>.</summary>
     /// <exception cref="GuardException">The kernel refused to change the mounts.</exception>
@@ -51,6 +59,7 @@ internal static class PrivateMounts
         {
             SetReadOnly("/", isReadOnly: true, AtRecursive);
             SetReadOnly("/proc", isReadOnly: false, 0);
+            CloseDevices();
 
             // These folders use memory that no process is charged for.
             Cover(TemporaryFolders, "mode=1777,size=10%");
@@ -66,6 +75,17 @@ internal static class PrivateMounts
         finally
         {
             visible.Concat(writable).ToList().ForEach(folder => _ = Sys.Close(folder.File));
+        }
+    }
+
+    /// <summary>A read-only mount does not prevent writing to a device.</summary>
+    private static void CloseDevices()
+    {
+        SetAttribute("/", NoDevicesAttribute, isSet: true, AtRecursive, "close the devices");
+        foreach (var (source, target) in VirtualDevices.Where(device => Path.Exists(device.Source) && Path.Exists(device.Target)))
+        {
+            Namespaces.Require(Mount(source, target, null, Bind | Recursive, null), $"mount {target}");
+            SetAttribute(target, NoDevicesAttribute, isSet: false, AtRecursive, $"allow {target}");
         }
     }
 
@@ -104,12 +124,15 @@ internal static class PrivateMounts
         }
     }
 
-    private static void SetReadOnly(string path, bool isReadOnly, nint flags)
+    private static void SetReadOnly(string path, bool isReadOnly, nint flags) =>
+        SetAttribute(path, ReadOnlyAttribute, isReadOnly, flags, $"change the write protection of {path}");
+
+    private static void SetAttribute(string path, ulong attribute, bool isSet, nint flags, string action)
     {
-        ulong[] attributes = isReadOnly ? [ReadOnlyAttribute, 0, 0, 0] : [0, ReadOnlyAttribute, 0, 0];
+        ulong[] attributes = isSet ? [attribute, 0, 0, 0] : [0, attribute, 0, 0];
         Namespaces.Require(
             SystemCall(SetMountAttributes, CurrentFolder, path, flags, attributes, attributes.Length * sizeof(ulong)),
-            $"change the write protection of {path}, which needs Linux 5.12"
+            $"{action}, which needs Linux 5.12"
         );
     }
 

@@ -16,6 +16,7 @@ public sealed class CloneJobTests
     private readonly MemoryRecords _records = ComponentCommandBuilder.Cluster(2).WithLatestVersion();
     private readonly List<string> _work = [];
     private readonly HashSet<string> _begun = [];
+    private string _cloneState = "healthy";
 
     public CloneJobTests()
     {
@@ -158,6 +159,27 @@ public sealed class CloneJobTests
         Assert.Equal(["shop"], Running.Components.Keys);
     }
 
+    [Theory]
+    [InlineData("devices", "/dev/ttyUSB0", JobState.Done)]
+    [InlineData("privileged", "true", JobState.Done)]
+    [InlineData("hostname", "shop", JobState.Failed)]
+    public void A_restore_test_checks_only_the_data_if_the_clone_may_need_a_device(string setting, string value, JobState result)
+    {
+        var digits = new string('0', 64);
+        var images = new Dictionary<string, Pryvd.Specs.ArtifactInfo> { ["app"] = new(digits, 0, $"sha256:{digits}") };
+        var text =
+            $"component: shop\ncount: 2\nimage: app\ncontainer: {{ {setting}: {(setting == "devices" ? $"[{value}]" : value)} }}";
+        var original = Assert.Single(Pryvd.Specs.SpecFiles.Read([new Pryvd.Specs.SpecFile("shop.yaml", text, images)]).Specs);
+        _cloneState = "crash_loop";
+
+        Put(RestoreTestJob.Create(_records.State, original, isRoot: true));
+        Assert.Equal(result == JobState.Failed, Running.Components["shop-restore-test"].Spec.Container.ContainsKey(setting));
+        Finish();
+
+        Assert.Equal(result, Job.State);
+        Assert.Equal(result == JobState.Done, Job.Message.Contains("only its data was checked", StringComparison.Ordinal));
+    }
+
     private JobChange Request(ComponentSpec? next) =>
         CloneRequest
             .Parse(_records.State, new CreateCloneRequest { Component = "shop", Name = "test" }, next is null ? [] : [next])
@@ -215,7 +237,7 @@ public sealed class CloneJobTests
             if (action is not null && Running.Assignments.Find(instance) is { Wanted: true } started)
             {
                 Assert.Contains($"id2 put restored {instance}", _work);
-                Apply(ComponentCommandBuilder.Status("id2", started, "healthy"));
+                Apply(ComponentCommandBuilder.Status("id2", started, _cloneState));
             }
         }
 

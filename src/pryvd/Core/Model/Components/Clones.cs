@@ -100,6 +100,11 @@ public static class Clones
             yield return "Folders of the machine are read-only in the clone. The machine's sockets and network shares are not mounted.";
         }
 
+        if (isIsolated && NodeAccess.NamesIn(original).ToList() is [_, ..] withheld)
+        {
+            yield return $"The clone does not get the access to the machine that '{string.Join("', '", withheld)}' gives the original.";
+        }
+
         if (isIsolated && original.Count > 1)
         {
             yield return "Each instance of the clone is isolated on its own, so the instances cannot reach each other.";

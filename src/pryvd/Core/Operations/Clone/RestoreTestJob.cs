@@ -22,6 +22,12 @@ public static class RestoreTestJob
 
     private static readonly JobField<string> Failure = JobField.Text("why");
 
+    /// <summary>The settings of the original that the clone lacks, because they give access to the node.</summary>
+    private static readonly JobField<IReadOnlyList<string>> Withheld = JobField.List("withheld");
+
+    /// <summary>Why a clone that lacks such settings was not healthy. That says nothing about the backup.</summary>
+    private static readonly JobField<string> Unhealthy = JobField.Text("unhealthy");
+
     /// <summary>A program without checks is healthy as soon as it runs, and may not have opened its data by then.</summary>
     private static readonly TimeSpan ObservationTime = TimeSpan.FromSeconds(10);
 
@@ -41,9 +47,14 @@ public static class RestoreTestJob
     public static JobChange Create(ClusterState state, ComponentSpec original, bool isRoot)
     {
         var name = Clones.NameOf(original.Name.Replace('.', '-'), NameSuffix);
-        var clone = Clones.SpecOf(original, name, isIsolated: true);
+        var clone = NodeAccess.Remove(Clones.SpecOf(original, name, isIsolated: true));
         var change = CloneJob.Create(original, clone, [.. DataSet.Create(original).Instances.Select(_ => BackupTaskSpec.Newest)]);
         var job = change.Job with { Kind = Kind.Name };
+        if (NodeAccess.NamesIn(original).ToList() is [_, ..] withheld)
+        {
+            job = job.With(Withheld, withheld);
+        }
+
         ImmutableArray<string> saved = [TestedRestores.AttemptKeyOf(original.Name)];
         var obstacle = FindObstacle(original, clone, isRoot) ?? Clones.FindNameConflict(state.Running, name);
         return obstacle is { } reason
@@ -72,7 +83,7 @@ public static class RestoreTestJob
             return "the component runs on each node or on a schedule";
         }
 
-        if ((isRoot ? Clones.FindIsolationObstacle(original) : "pryvd does not run as root") is { } obstacle)
+        if ((isRoot ? Clones.FindIsolationObstacle(clone) : "pryvd does not run as root") is { } obstacle)
         {
             return $"a clone cannot be isolated, because {obstacle}";
         }
@@ -102,7 +113,7 @@ public static class RestoreTestJob
             }
 
             return CloneJob.FindStartFailure(input, clone) is { } failure
-                ? Conclude(job.With(Failure, failure))
+                ? ConcludeUnhealthy(job, failure)
                 : StepResult.Wait($"waiting until {clone.Name} is healthy");
         });
 
@@ -112,7 +123,7 @@ public static class RestoreTestJob
             {
                 var detail = input.State.Running.StatusOf(unready)?.Detail;
                 return input.HasReported(unready)
-                    ? Conclude(job.With(Failure, $"{unready.Instance} did not stay healthy: {detail}"))
+                    ? ConcludeUnhealthy(job, $"{unready.Instance} did not stay healthy: {detail}")
                     : StepResult.Done() with
                     {
                         Job = job,
@@ -122,6 +133,9 @@ public static class RestoreTestJob
 
             return input.Waited < ObservationTime ? StepResult.Wait($"watching {clone.Name}") : Conclude(job);
         });
+
+    private static StepResult ConcludeUnhealthy(Job job, string reason) =>
+        Conclude(job.With(job.Get(Withheld).Count > 0 ? Unhealthy : Failure, reason.Split("; 'pryvd logs ")[0]));
 
     private static StepResult Conclude(Job job) =>
         StepResult.Done() with
@@ -145,7 +159,10 @@ public static class RestoreTestJob
         }
 
         var took = JobMessages.Time(TimeSpan.FromSeconds(Math.Ceiling(job.Get(RestoreMs).GetValueOrDefault() / 1_000.0)));
-        return StepResult.Done($"the newest backup of {original} was restored and healthy after {took}") with
+        var result = job.Get(Unhealthy) is { Length: > 0 } cause
+            ? $"was restored, but only its data was checked. A clone gets no '{string.Join("', '", job.Get(Withheld))}', and {cause}"
+            : $"was restored and healthy after {took}";
+        return StepResult.Done($"the newest backup of {original} {result}") with
         {
             Saved = [.. CloneJob.OriginsOf(job).Select(TestedRestores.KeyOf)],
         };

@@ -15,6 +15,11 @@ internal static class GuardMessages
     /// </param>
     public static GuardRequest RequestOf(StartRequest request, GuardIsolation? isolation)
     {
+        if (isolation is not null && request.Container is { } container)
+        {
+            request = request with { Container = container with { Settings = CloneContainers.Confine(container.Settings) } };
+        }
+
         var message = RequestOf(request);
         var order = message.Start ?? message.StartContainer?.Order ?? message.StartUnit.Order;
         order.Isolation = isolation;

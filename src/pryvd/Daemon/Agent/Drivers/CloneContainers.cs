@@ -1,0 +1,61 @@
+using System.IO.Enumeration;
+using Pryvd.Hosting;
+using Pryvd.Model.Components;
+
+namespace Pryvd.Agent.Drivers;
+
+/// <summary>
+/// Keeps the containers of an isolated clone away from the node. The node decides this, because only it knows what a path is.
+/// </summary>
+internal static class CloneContainers
+{
+    /// <summary>Bounds the search in a large folder. It goes level by level, and sockets and devices are rarely deep.</summary>
+    private const int MaxEntries = 20_000;
+
+    public static IReadOnlyDictionary<string, IReadOnlyList<string>> Confine(
+        IReadOnlyDictionary<string, IReadOnlyList<string>> settings
+    )
+    {
+        var confined = NodeAccess.Remove(settings).ToDictionary(StringComparer.Ordinal);
+        confined.Remove(ContainerSettings.Shares);
+        if (confined.TryGetValue(ContainerSettings.Machine, out var mounts))
+        {
+            confined[ContainerSettings.Machine] =
+            [
+                .. mounts
+                    .Select(mount => mount.Split(':'))
+                    .Where(fields => !HasSpecialFile(fields[0]))
+                    .Select(fields => $"{fields[0]}:{fields[1]}:ro"),
+            ];
+        }
+
+        return confined;
+    }
+
+    /// <summary>Whether the path is or contains a socket, a pipe or a device. A read-only mount does not protect those.</summary>
+    private static bool HasSpecialFile(string path)
+    {
+        try
+        {
+            var target = Path.Exists(path) ? File.ResolveLinkTarget(path, returnFinalTarget: true)?.FullName ?? path : path;
+            return FileStat.FromPath(target) is { IsFolder: true }
+                ? EntriesOf(target).Take(MaxEntries).Any(IsSpecial)
+                : IsSpecial(target);
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            // What cannot be examined is not mounted.
+            return true;
+        }
+    }
+
+    /// <summary>A link inside a mount is resolved in the container, so it leads nowhere on the node.</summary>
+    private static FileSystemEnumerable<string> EntriesOf(string folder) =>
+        new(
+            folder,
+            (ref FileSystemEntry entry) => entry.ToFullPath(),
+            new EnumerationOptions { RecurseSubdirectories = true, AttributesToSkip = FileAttributes.ReparsePoint }
+        );
+
+    private static bool IsSpecial(string path) => FileStat.FromPath(path) is { IsFile: false, IsFolder: false };
+}
