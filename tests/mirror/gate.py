@@ -15,7 +15,7 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 
 from model import cut_standby
-from networks import NODE, Network, order_gate
+from networks import NODE, NODE6, Network, order_gate
 from pair import Pair, run, until
 from programs import Missing
 from rules import FLUSHES
@@ -101,6 +101,63 @@ def test_calls_return_at_once_and_packets_wait_in_their_place(base: Path, seed: 
                     assert not teller.has_told(), f"{way} has told of {kind}, which the standby lacks"
                 assert teller.has_told(30), way
         assert pair.configure()["Waits"]["Packets"]["Seconds"] > len(WRITES)
+
+
+def open_port(family: socket.AddressFamily, kind: socket.SocketKind = socket.SOCK_DGRAM, protocol: int = 0) -> socket.socket:
+    """Its buffer takes all packets that the gate releases at once."""
+    force_receive_buffer = 33
+    port = socket.socket(family, kind, protocol)
+    port.setsockopt(socket.SOL_SOCKET, force_receive_buffer, 64 << 20)
+    port.settimeout(30)
+    port.bind(("", PORT + 1))
+    return port
+
+
+def test_held_packets_fill_no_socket_and_arrive_in_order(base: Path, _: int) -> None:
+    """Each case sends several times as much as a socket's buffer takes. The last one needs fragments."""
+    cases = [(socket.AF_INET, NODE, 1400), (socket.AF_INET6, NODE6, 1400), (socket.AF_INET6, NODE6, 4000)]
+    with gated(base) as (pair, network), Teller(network, pair.home / "file") as teller:
+        for family, address, size in cases:
+            with open_port(family) as port:
+                teller.do(f"port = socket.socket({family.value}, socket.SOCK_DGRAM); port.connect(('{address}', {PORT + 1})); port.send(b'first')")
+                assert port.recv(9) == b"first"
+                with stalled(pair):
+                    teller.do(f"{WRITES['write']}; [port.send(number.to_bytes({size}, 'big')) for number in range(500)]")
+                    assert not select.select([port], [], [], 0.2)[0], "a copy has told of a write that the standby lacks"
+                assert [port.recv(size) for _ in range(500)] == [number.to_bytes(size, "big") for number in range(500)]
+
+
+def test_a_broadcast_arrives_once_and_a_large_packet_may_still_be_fragmented(base: Path, _: int) -> None:
+    discover_mtu, may_fragment, must_not_fragment = 10, 0, 2
+    with gated(base) as (pair, network), Teller(network, pair.home / "file") as teller, open_port(socket.AF_INET, socket.SOCK_RAW, socket.IPPROTO_UDP) as port:
+        teller.do("port = socket.socket(type=socket.SOCK_DGRAM); port.setsockopt(socket.SOL_SOCKET, socket.SO_BROADCAST, 1)")
+        with stalled(pair):
+            teller.do(f"{WRITES['write']}; port.sendto(b'all', ('10.99.0.255', {PORT}))")
+            for choice in (may_fragment, must_not_fragment):
+                teller.do(f"port.setsockopt(socket.IPPROTO_IP, {discover_mtu}, {choice}); port.sendto(bytes(1400), ('{NODE}', {PORT}))")
+            assert not select.select([port], [], [], 0.2)[0]
+        packets = [port.recv(2000) for _ in range(3)]
+        assert [packet[28:] for packet in packets] == [b"all", bytes(1400), bytes(1400)] and [packet[6] for packet in packets[1:]] == [0, 0x40]
+
+
+def test_a_flood_beyond_the_bound_of_held_packets_waits_in_its_socket(base: Path, _: int) -> None:
+    with gated(base) as (pair, network), Teller(network, pair.home / "file") as teller, open_port(socket.AF_INET) as port:
+        with stalled(pair):
+            teller.do(f"{WRITES['write']}; port = socket.socket(type=socket.SOCK_DGRAM)")
+            teller.begin(f"[port.sendto(bytes(1200), ('{NODE}', {PORT + 1})) for _ in range(4000)]")
+            await_request_to_continue_alone(pair)
+            assert not teller.has_returned() and not select.select([port], [], [], 0)[0]
+        assert teller.has_returned(30) and all(port.recv(1200) for _ in range(4000))
+
+
+def test_packets_wait_also_without_the_rules_that_copy_them(base: Path, _: int) -> None:
+    with gated(base) as (pair, network), Teller(network, pair.home / "file") as teller:
+        run(*network.inside, "nft", "delete table ip pryvd_gate")
+        with stalled(pair):
+            teller.do(f"{WRITES['write']}; {WAYS['datagram']}")
+            await_request_to_continue_alone(pair)
+            assert not teller.has_told()
+        assert teller.has_told(30)
 
 
 def test_what_was_told_survives_the_standbys_power_cut_if_it_was_flushed(base: Path, _: int) -> None:
@@ -232,6 +289,8 @@ def test_nothing_leaves_between_the_end_of_a_lease_and_its_renewal(base: Path, _
         teller.do(WAYS["data"])
         (passing := threading.Thread(target=lambda: pair.sender.call(PassesGate=True))).start()
         assert not teller.has_told(1) and passing.is_alive()
+        now_ms = int(1000 * time.clock_gettime(time.CLOCK_BOOTTIME))
+        assert pair.configure()["Waits"]["LongHoldBootMs"] >= now_ms, "a health check that fails now would count"
         set_lease(600)
         passing.join(30)
         assert teller.has_told(30) and not passing.is_alive()

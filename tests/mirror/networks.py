@@ -6,7 +6,7 @@ from typing import Any
 
 from pair import Pair, run, until
 
-BRIDGE, NODE = "project", "10.99.0.1"
+BRIDGE, NODE, NODE6 = "project", "10.99.0.1", "fd99::1"
 
 
 class Network:
@@ -17,10 +17,11 @@ class Network:
         until("the network exists", lambda: os.readlink(f"/proc/{self.holder.pid}/ns/net") != os.readlink("/proc/self/ns/net"))
         self.inside = ["nsenter", "-t", str(self.holder.pid), "-n"]
         if BRIDGE not in run("ip", "-br", "link"):
-            run("ip", "-batch", "-", input=f"link add {BRIDGE} address 02:00:00:00:00:01 up type bridge\naddress add {NODE}/24 dev {BRIDGE}\n")
+            run("ip", "-batch", "-", input=f"link add {BRIDGE} address 02:00:00:00:00:01 up type bridge\naddress add {NODE}/24 dev {BRIDGE}\naddress add {NODE6}/64 dev {BRIDGE} nodad\n")
         self.port = f"port{self.holder.pid}"
         run("ip", "link", "add", self.port, "master", BRIDGE, "up", "type", "veth", "peer", "name", "eth0", "netns", self.holder.pid)
-        run(*self.inside, "ip", "-batch", "-", input=f"link set lo up\naddress add {self.address}/24 dev eth0\nlink set eth0 up\n")
+        addresses = f"address add {self.address}/24 dev eth0\naddress add fd99::{number + 1}/64 dev eth0 nodad"
+        run(*self.inside, "ip", "-batch", "-", input=f"link set lo up\n{addresses}\nlink set eth0 up\n")
 
     def __enter__(self) -> "Network":
         return self

@@ -1,20 +1,27 @@
 using Pryvd.Mirror.Files;
+using static Pryvd.Mirror.Gate.RuleBatch;
 
 namespace Pryvd.Mirror.Gate;
 
-/// <summary>
-/// The nftables chain that sends a container's outgoing packets to its <see cref="PacketQueue"/>. The numbers are those of
-/// linux/netfilter/nf_tables.h.
-/// </summary>
+/// <summary>The mark of a packet that must wait. A packet with either goes to <see cref="PacketQueue.HeldQueue"/>.</summary>
+internal enum HoldMark : uint
+{
+    /// <summary>A copy should wait in the packet's place.</summary>
+    Detach = 0x7414_0001,
+    Hold,
+}
+
+/// <summary>The nftables chains that send a container's outgoing packets to its <see cref="PacketQueue"/>.</summary>
 internal sealed class GateRules
 {
     private const string Table = "pryvd_gate";
-    private const string Chain = "leave";
 
-    private const int Tables = 10;
-    private const int Create = 0x400;
-    private const byte BothVersions = 1;
-    private const uint Register = 1;
+    /// <summary>The chains follow all translations of addresses.</summary>
+    private const uint LeavePriority = 1_000;
+    private const uint DetachPriority = LeavePriority + 1;
+    private const uint HoldPriority = LeavePriority + 2;
+
+    private const uint IPv4DestinationOffset = 16;
 
     /// <summary>
     /// Some kernels have only the target of iptables. It cannot be the first choice, because the kernel does not load its module
@@ -22,81 +29,96 @@ internal sealed class GateRules
     /// </summary>
     private static volatile bool _lacksQueueStatement;
 
-    private readonly NetlinkWriter _batch = new();
+    private readonly RuleBatch _batch = new(Table);
 
-    private enum Meta : uint
-    {
-        Length = 0,
-        OutputInterface = 5,
-        Version = 15,
-        Protocol = 16,
-    }
-
-    private enum Header : uint
-    {
-        Network = 1,
-        Transport = 2,
-    }
-
-    /// <summary>Replaces the rules in one step. The chain stays, because removing it would drop the packets that wait.</summary>
+    /// <summary>Replaces the rules that close the gate, in one step.</summary>
     /// <param name="siblings">The IPv4 addresses of the project's containers that have these rules too.</param>
     /// <param name="acceptsConnections">Whether the answer to a new connection passes at once.</param>
     public static void Load(Descriptor socket, uint[] siblings, bool acceptsConnections)
     {
         try
         {
-            Load(socket, siblings, acceptsConnections, usesTarget: _lacksQueueStatement);
+            new GateRules().Load(socket, siblings, acceptsConnections, usesTarget: _lacksQueueStatement);
         }
         catch (PosixException failure) when (failure.Error == Errno.NoEntry && !_lacksQueueStatement)
         {
-            Load(socket, siblings, acceptsConnections, usesTarget: true);
+            new GateRules().Load(socket, siblings, acceptsConnections, usesTarget: true);
             _lacksQueueStatement = true;
         }
     }
 
-    private static void Load(Descriptor socket, uint[] siblings, bool acceptsConnections, bool usesTarget)
+    /// <summary>
+    /// Loads the rules that replace a waiting packet with a copy, which the kernel charges to no socket. Without them, the packet
+    /// itself waits.
+    /// </summary>
+    public static void LoadDetaching(Descriptor socket) => new GateRules().Detach(socket);
+
+    private void Load(Descriptor socket, uint[] siblings, bool acceptsConnections, bool usesTarget)
     {
-        const int beginBatch = 16;
-        const int endBatch = 17;
-        var rules = new GateRules();
-        rules._batch.Message(beginBatch, 0, family: 0, Tables);
-        rules.EmptyChain();
-        rules.AcceptInternal(siblings);
-        rules.AcceptAcknowledgements(acceptsConnections);
-        rules.Rule(usesTarget ? rules.QueueWithTarget : rules.QueueWithStatement);
-        rules._batch.Message(endBatch, 0, family: 0, Tables).Run(socket, "loading the rule for NFQUEUE");
+        _batch.BeginChain(Family.Both, "leave", LeavePriority);
+        AcceptInternal(siblings);
+        AcceptAcknowledgements(acceptsConnections);
+        Accept(() => Match(HoldMark.Hold));
+        _batch.Rule(() => _batch.Queue(PacketQueue.NewQueue, usesTarget));
+
+        _batch.BeginChain(Family.Both, "hold", HoldPriority);
+        foreach (var mark in Enum.GetValues<HoldMark>())
+        {
+            _batch.Rule(() =>
+            {
+                Match(mark);
+                _batch.Queue(PacketQueue.HeldQueue, usesTarget);
+            });
+        }
+
+        _batch.Load(socket, "loading the rule for NFQUEUE");
     }
 
-    private void EmptyChain()
+    private void Detach(Descriptor socket)
     {
-        const int newTable = 0;
-        const int newChain = 3;
-        const int deleteRules = 8;
-        const uint postrouting = 4;
-        const uint afterTranslations = 1_000;
-        Command(newTable, Create, () => _batch.Text(1, Table));
-        Command(newChain, Create, () =>
-            _batch
-                .Text(1, Table)
-                .Text(3, Chain)
-                .Text(7, "filter")
-                .Nest(4, () => _batch.Numbers(1, postrouting).Numbers(2, afterTranslations))
-        );
-        Command(deleteRules, 0, () => _batch.Text(1, Table).Text(2, Chain));
+        const uint lengthOffset = 2;
+        const uint fragmentOffset = 6;
+        const int fitsAnyPath = 1280;
+        const uint ipv6DestinationOffset = 24;
+        const uint ipv6AddressBytes = 16;
+
+        // The kernel forbids routers to fragment a copy, so a large packet that allows it waits itself.
+        _batch.BeginChain(Family.IPv4, "detach", DetachPriority);
+        Accept(() =>
+        {
+            _batch.Match(Header.Network, fragmentOffset, [0, 0]);
+            _batch.Match(Header.Network, lengthOffset, [fitsAnyPath >> 8, fitsAnyPath & 0xff], Comparison.Greater);
+        });
+        _batch.Rule(() => ReplaceWithCopy(IPv4DestinationOffset, sizeof(uint)));
+
+        _batch.BeginChain(Family.IPv6, "detach", DetachPriority);
+        _batch.Rule(() => ReplaceWithCopy(ipv6DestinationOffset, ipv6AddressBytes));
+        _batch.Load(socket, "loading the rules 'dup' and 'fib' of nftables");
+    }
+
+    /// <summary>
+    /// The program gets no error for the dropped packet, because that comes from a queue. The copy of a broadcast or multicast would
+    /// reach its receivers twice.
+    /// </summary>
+    private void ReplaceWithCopy(uint destinationOffset, uint addressBytes)
+    {
+        Match(HoldMark.Detach);
+        _batch.MatchUnicast();
+        _batch.Set(Meta.Mark, BitConverter.GetBytes((uint)HoldMark.Hold));
+        _batch.Duplicate(destinationOffset, addressBytes);
+        _batch.Decide(Verdict.Drop);
     }
 
     private void AcceptInternal(uint[] siblings)
     {
         const int loopback = 1;
-        const byte ipv4 = 2;
-        const uint destinationOffset = 16;
-        Accept(() => Match(Meta.OutputInterface, BitConverter.GetBytes(loopback)));
+        Accept(() => _batch.Match(Meta.OutputInterface, BitConverter.GetBytes(loopback)));
         foreach (var address in siblings)
         {
             Accept(() =>
             {
-                Match(Meta.Version, [ipv4]);
-                Match(Header.Network, destinationOffset, BitConverter.GetBytes(address));
+                _batch.Match(Meta.Version, [(byte)Family.IPv4]);
+                _batch.Match(Header.Network, IPv4DestinationOffset, BitConverter.GetBytes(address));
             });
         }
     }
@@ -115,9 +137,9 @@ internal sealed class GateRules
         {
             Accept(() =>
             {
-                Match(Meta.Length, BitConverter.GetBytes(ipv4HeaderBytes + (words * sizeof(int))));
-                Match(Meta.Protocol, [tcp]);
-                Match(Header.Transport, wordsOffset, [(byte)(words << 4), acknowledges]);
+                _batch.Match(Meta.Length, BitConverter.GetBytes(ipv4HeaderBytes + (words * sizeof(int))));
+                _batch.Match(Meta.Protocol, [tcp]);
+                _batch.Match(Header.Transport, wordsOffset, [(byte)(words << 4), acknowledges]);
             });
         }
 
@@ -125,60 +147,18 @@ internal sealed class GateRules
         {
             Accept(() =>
             {
-                Match(Meta.Protocol, [tcp]);
-                Match(Header.Transport, wordsOffset + 1, [synchronizes | acknowledges]);
+                _batch.Match(Meta.Protocol, [tcp]);
+                _batch.Match(Header.Transport, wordsOffset + 1, [synchronizes | acknowledges]);
             });
         }
     }
 
-    private void QueueWithStatement() =>
-        Expression("queue", () => _batch.Bytes(1, [PacketQueue.Number >> 8, PacketQueue.Number & 0xff]));
-
-    private void QueueWithTarget() =>
-        Expression("target", () =>
-            _batch.Text(1, "NFQUEUE").Numbers(2, 0).Bytes(3, BitConverter.GetBytes((ulong)PacketQueue.Number))
-        );
+    private void Match(HoldMark mark) => _batch.Match(Meta.Mark, BitConverter.GetBytes((uint)mark));
 
     private void Accept(Action writeMatches) =>
-        Rule(() =>
+        _batch.Rule(() =>
         {
-            const uint verdictRegister = 0;
-            const uint accept = 1;
             writeMatches();
-            Expression("immediate", () =>
-                _batch.Numbers(1, verdictRegister).Nest(2, () => _batch.Nest(2, () => _batch.Numbers(1, accept)))
-            );
+            _batch.Decide(Verdict.Accept);
         });
-
-    private void Match(Meta key, byte[] value)
-    {
-        Expression("meta", () => _batch.Numbers(1, Register).Numbers(2, (uint)key));
-        Compare(value);
-    }
-
-    private void Match(Header header, uint offset, byte[] value)
-    {
-        Expression("payload", () =>
-            _batch.Numbers(1, Register).Numbers(2, (uint)header).Numbers(3, offset).Numbers(4, (uint)value.Length)
-        );
-        Compare(value);
-    }
-
-    private void Compare(byte[] value)
-    {
-        const uint equal = 0;
-        Expression("cmp", () => _batch.Numbers(1, Register).Numbers(2, equal).Nest(3, () => _batch.Bytes(1, value)));
-    }
-
-    private void Expression(string name, Action writeData) => _batch.Nest(1, () => _batch.Text(1, name).Nest(2, writeData));
-
-    private void Rule(Action writeExpressions)
-    {
-        const int newRule = 6;
-        const int append = 0x800;
-        Command(newRule, Create | append, () => _batch.Text(1, Table).Text(2, Chain).Nest(4, writeExpressions));
-    }
-
-    private void Command(int kind, int flags, Action writeAttributes) =>
-        _batch.Message((Tables << 8) | kind, flags, BothVersions, resource: 0, writeAttributes);
 }

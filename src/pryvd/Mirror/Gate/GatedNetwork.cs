@@ -15,6 +15,7 @@ internal sealed class GatedNetwork : IDisposable
     private readonly PacketQueue _queue;
     private volatile uint[]? _siblings;
     private bool _acceptsConnections;
+    private long _lapseBootMs;
 
     public GatedNetwork(Descriptor space, Outbox outbox)
     {
@@ -30,6 +31,7 @@ internal sealed class GatedNetwork : IDisposable
             using var rules = NetlinkWriter.OpenSocket();
             using var packets = NetlinkWriter.OpenSocket();
             Address = ReadAddress();
+            LoadDetaching(rules);
 
             // The queue's thread inherits this namespace, which it needs for nothing.
             _queue = new PacketQueue(packets, outbox, () => HasLease, FollowLease);
@@ -54,7 +56,19 @@ internal sealed class GatedNetwork : IDisposable
         get
         {
             using var gate = _gate.EnterScope();
-            return _leases.Count == 0 || _leases.Values.Any(lease => lease.IsValid);
+            var hasLease = _leases.Count == 0 || _leases.Values.Any(lease => lease.IsValid);
+            _lapseBootMs = hasLease ? _lapseBootMs : Posix.BootTimeMs;
+            return hasLease;
+        }
+    }
+
+    /// <summary>The last time at which the gate was closed for want of a lease, or 0.</summary>
+    public long LapseBootMs
+    {
+        get
+        {
+            using var gate = _gate.EnterScope();
+            return HasLease ? _lapseBootMs : Posix.BootTimeMs;
         }
     }
 
@@ -113,6 +127,20 @@ internal sealed class GatedNetwork : IDisposable
         catch (IOException)
         {
             // The previous rules stay, and hold the same data. The next call tries again.
+        }
+    }
+
+    private static void LoadDetaching(Descriptor socket)
+    {
+        try
+        {
+            GateRules.LoadDetaching(socket);
+        }
+        catch (PosixException failure)
+        {
+            MirrorLog.Write(
+                $"A container sends slowly while the project writes, because its packets cannot be copied: {failure.Message}."
+            );
         }
     }
 

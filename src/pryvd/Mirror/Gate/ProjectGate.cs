@@ -22,6 +22,19 @@ internal sealed class ProjectGate(Outbox outbox)
     /// <summary>Why the last container could not be put behind the gate, or null.</summary>
     public string? Error { get; private set; }
 
+    /// <summary>A hold for want of a lease counts as a long one.</summary>
+    public SenderWaits Waits
+    {
+        get
+        {
+            var waits = outbox.Waits;
+            return waits with
+            {
+                LongHoldBootMs = _networks.Values.Select(network => network.LapseBootMs).Append(waits.LongHoldBootMs).Max(),
+            };
+        }
+    }
+
     /// <summary>Whether a thread belongs to a container behind the gate.</summary>
     public bool Contains(uint thread) =>
         Descriptor.FindCachedId($"/proc/{thread}/ns/net") is { } space

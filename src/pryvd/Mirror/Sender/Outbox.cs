@@ -209,16 +209,19 @@ internal sealed class Outbox(long stream)
         }
     }
 
+    /// <summary>Whether the standby has what the project may have told of by now.</summary>
+    public bool TryPass()
+    {
+        lock (_gate)
+        {
+            return _flow.TryPass(_flow.Barrier, NowMs);
+        }
+    }
+
     /// <summary>Calls an action once the standby has what the project may have told of by now. Any thread may do that.</summary>
     public void Hold(Action release)
     {
-        bool passes;
-        lock (_gate)
-        {
-            passes = _flow.TryPass(_flow.Barrier, NowMs);
-        }
-
-        if (passes)
+        if (TryPass())
         {
             release();
             return;

@@ -194,7 +194,7 @@ internal sealed class SenderProcess
                 DistantMs = _outbox.DistantMs,
                 Progress = _outbox.Progress,
                 GateError = _gate.Error,
-                Waits = _outbox.Waits,
+                Waits = _gate.Waits,
             };
             connection.Write(status, ControlJson.Default.SenderStatus);
         }
