@@ -3,8 +3,11 @@
 network.py scan HOST              prints the TCP ports of the host that accept a connection
 network.py capture WORD           counts the frames on host0 that contain the word, until its input is closed
 network.py client FILE KIND HOST  asks PostgreSQL or Redis 50 times a second, and logs each result in the file
+network.py mirror PORT            answers each TCP or UDP client with its address, padded to the size of its request
+network.py visit HOST PORT KIND   sends a large request over tcp or udp, and prints the address in the complete answer
+network.py inject HOST            sends a frame to the VXLAN port of a node, with the highest TTL
 """
-import errno, resource, select, socket, sys, threading, time
+import contextlib, errno, os, resource, select, socket, sys, threading, time
 
 WORD = "confidential-diary"
 
@@ -116,4 +119,42 @@ def client(path, kind, host):
     repeat("waiting", lambda: wait(lambda: note("waiting", "ok")), 0.1)
 
 
-{"scan": scan, "capture": capture, "client": client}[sys.argv[1]](*sys.argv[2:])
+def mirror(port: str) -> None:
+    def answer_datagrams() -> None:
+        while True:
+            request, peer = datagrams.recvfrom(65536)
+            datagrams.sendto(peer[0].encode().ljust(len(request)), peer)
+
+    datagrams = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+    datagrams.bind((os.environ.get("PRYVD_BIND", ""), int(port)))
+    threading.Thread(target=answer_datagrams, daemon=True).start()
+    server = socket.create_server(("", int(port)))
+    while True:
+        link, peer = server.accept()
+        with link, contextlib.suppress(OSError):
+            link.settimeout(5)
+            link.sendall(peer[0].encode().ljust(len(link.makefile("rb").read())))
+
+
+def visit(host: str, port: str, kind: str) -> None:
+    size = 2 << 20 if kind == "tcp" else 4000
+    link = socket.socket(socket.AF_INET, socket.SOCK_STREAM if kind == "tcp" else socket.SOCK_DGRAM)
+    link.settimeout(5)
+    link.connect((host, int(port)))
+    link.sendall(bytes(size))
+    if kind == "tcp":
+        link.shutdown(socket.SHUT_WR)
+    answer = link.makefile("rb").read() if kind == "tcp" else link.recv(size)
+    print(answer.decode().strip() if len(answer) == size else f"only {len(answer)} bytes")
+
+
+def inject(host: str) -> None:
+    vxlan = 7415
+    frame = b"\xff" * 6 + bytes.fromhex("020000000001 0800") + bytes(46)
+    link = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+    link.setsockopt(socket.IPPROTO_IP, socket.IP_TTL, 255)
+    with contextlib.suppress(PermissionError):
+        link.sendto(bytes.fromhex("08000000") + (vxlan << 8).to_bytes(4, "big") + frame, (host, vxlan))
+
+
+{"scan": scan, "capture": capture, "client": client, "mirror": mirror, "visit": visit, "inject": inject}[sys.argv[1]](*sys.argv[2:])

@@ -1,7 +1,6 @@
 using Pryvd.Model.Components;
 using Pryvd.Model.Networking;
 using Pryvd.Network;
-using Pryvd.Specs;
 using Pryvd.Tests.Commands;
 using Pryvd.Tests.Specs;
 
@@ -38,53 +37,6 @@ public sealed class NetworkPlannerTests
     }
 
     [Fact]
-    public void A_port_on_all_nodes_is_forwarded_while_its_instance_serves_elsewhere()
-    {
-        _world.Run("component: git\ncommand: [serve]\nports: { ssh: { node: 2222, public: all_nodes } }", "n2");
-        _world.Run("component: own\ncommand: [serve]\nports: { ssh: { node: 2223, public: all_nodes } }", "n1");
-        Assert.Equal([new TableElement(Ruleset.Forwarded, "2222", $"{_world.AddressOfNode("id2")} . 2222")], Forwarded());
-
-        _world.Report("git", 0, "unhealthy");
-        Assert.Empty(Forwarded());
-
-        _world.Report("git", 0, "healthy");
-        _world.Run("component: other\ncommand: [serve]\nports: { ssh: 2222 }", "n1");
-        Assert.Empty(Forwarded());
-
-        IEnumerable<TableElement> Forwarded() => _world.Plan().Elements.Where(element => element.Set == Ruleset.Forwarded);
-    }
-
-    [Fact]
-    public void A_forwarded_connection_ends_with_its_target_but_not_with_a_failed_check()
-    {
-        _world.Run("component: git\ncommand: [serve]\nports: { ssh: { node: 2222, public: all_nodes } }", "n2");
-        var before = _world.Plan();
-        var line = "tcp 6 300 ESTABLISHED src=192.0.2.1 dst=10.0.0.1 sport=4711 dport=2222";
-        var flow = Flow.Parse($"{line} src={_world.AddressOfNode("id2")} dst={before.Address} sport=2222 dport=4711")!;
-
-        _world.Report("git", 0, "unhealthy");
-
-        Assert.Empty(_world.Plan().RevokedForwards(before));
-        Assert.False(_world.Plan().IsStaleForward(flow));
-
-        _world.Ok(Make.State("n2", "ready", "unreachable"));
-        _world.Ok(Make.State("n2", "unreachable", "dead"));
-        Assert.Equal([2222], _world.Plan(down: "id2").RevokedForwards(before));
-        Assert.True(_world.Plan(down: "id2").IsStaleForward(flow));
-    }
-
-    [Theory]
-    [InlineData("node: auto")]
-    [InlineData("node: 53, protocol: udp")]
-    public void Only_a_fixed_TCP_port_can_be_on_all_nodes(string keys)
-    {
-        var yaml = $"component: git\ncommand: [serve]\nports: {{ ssh: {{ {keys}, public: all_nodes }} }}";
-        var (_, faults) = SpecFiles.Read([new SpecFile("git.yaml", yaml, new Dictionary<string, ArtifactInfo>())]);
-
-        Assert.Contains("needs a TCP port with a fixed number", $"{Assert.Single(faults)}", StringComparison.Ordinal);
-    }
-
-    [Fact]
     public void Connections_to_a_dead_node_are_reset_only_if_its_machine_does_not_answer()
     {
         var before = _world.Plan();
@@ -101,6 +53,25 @@ public sealed class NetworkPlannerTests
         _world.Report("web", 2, "unhealthy");
         Assert.Equal([flow.Target], _world.Plan().Services[Http].Active);
         Assert.Empty(_world.Plan("id2").Services[Http].Active);
+    }
+
+    [Fact]
+    public void Direct_connections_to_and_from_a_gone_node_end_also_after_its_instances_have_left()
+    {
+        var (own, other) = (_world.AddressOfNode("id1"), _world.AddressOfNode("id2"));
+        var container = Ipv4.Parse("10.89.0.2")!.Value;
+        var sent = new Flow(new Target(own, 40_000), new Service(other, "tcp", 80), new Target(other, 80), IsAnswered: true);
+        var received = new Flow(new Target(other, 40_000), new Service(own, "tcp", 80), new Target(container, 80), true);
+        _world.Ok(Make.State("n2", "ready", "unreachable"));
+        Assert.Null(_world.Plan("id2").FindGoneEnd(sent));
+
+        _world.Ok(Make.State("n2", "unreachable", "dead"));
+        _world.Decide("remove", "web", 1);
+
+        Assert.Null(_world.Plan().FindGoneEnd(sent));
+        Assert.Equal((own, other), _world.Plan("id2").FindGoneEnd(sent));
+        Assert.Equal((container, other), _world.Plan("id2").FindGoneEnd(received));
+        Assert.Null(_world.Plan("id2").FindGoneEnd(sent with { Service = Http }));
     }
 
     [Fact]

@@ -26,24 +26,30 @@ public sealed record NetworkPlan(
     /// <inheritdoc cref="BridgeRules.For"/>
     internal string BridgeScript { get; init; } = "";
 
-    /// <summary>Whether this node passes connections from the outside on to another node.</summary>
-    public bool ForwardsPorts => Elements.Any(element => element.Set == Ruleset.Forwarded);
+    internal PortForwarding Forwarding { get; init; } = PortForwarding.None;
 
-    /// <summary>For each port on all nodes, the targets to which connections may stay forwarded.</summary>
-    public IReadOnlyDictionary<int, Target[]> Forwards { get; init; } = new Dictionary<int, Target[]>();
+    /// <summary>The addresses of all nodes that are not gone, and of their containers.</summary>
+    internal IReadOnlySet<Ipv4> Live { get; init; } = new HashSet<Ipv4>();
 
-    /// <summary>Returns the ports on all nodes that may have connections to a target that is gone.</summary>
-    public IEnumerable<int> RevokedForwards(NetworkPlan? earlier) =>
-        Forwards
-            .Where(item => earlier is null || earlier.Forwards.GetValueOrDefault(item.Key, []).Except(item.Value).Any())
-            .Select(item => item.Key);
-
-    /// <summary>Whether a connection from the outside is still forwarded to a target that is gone.</summary>
+    /// <summary>Whether a connection to a port of this node is still forwarded to a target that is gone.</summary>
     public bool IsStaleForward(Flow flow) =>
         !Network.Contains(flow.Service.Address)
         && Network.Contains(flow.Target.Address)
-        && Forwards.TryGetValue(flow.Service.Port, out var allowed)
-        && !allowed.Contains(flow.Target);
+        && !Forwarding.AllowedAt(new ProtocolPort(flow.Service.Protocol, flow.Service.Port)).Contains(flow.Target);
+
+    /// <summary>
+    /// If a connection comes from a node that is gone, or was opened to the address of such a node or of its containers, returns
+    /// that address and the address of the connection's end on this node. Otherwise returns null.
+    /// </summary>
+    internal (Ipv4 Local, Ipv4 Gone)? FindGoneEnd(Flow flow)
+    {
+        if (IsGone(flow.Service.Address))
+        {
+            return (flow.Client.Address, flow.Service.Address);
+        }
+
+        return IsGone(flow.Client.Address) ? (flow.Target.Address, flow.Client.Address) : null;
+    }
 
     /// <summary>Returns the private addresses of this node's containers that lead elsewhere than in an earlier plan.</summary>
     public IEnumerable<string> RedirectedSince(NetworkPlan? earlier) =>
@@ -73,6 +79,9 @@ public sealed record NetworkPlan(
                 ? !now.AllowsAll(item.Value) || (item.Key.Protocol != "tcp" && now.Displaces(item.Value))
                 : item.Value.Allowed.Length > 0
         );
+
+    private bool IsGone(Ipv4 address) =>
+        Network.First.SharesPrefix(address, PrivateNetwork.PrefixBits + 1) && !Live.Contains(address);
 
     private static IEnumerable<string> AddressesIn(IEnumerable<TableElement> elements) =>
         elements

@@ -1,14 +1,13 @@
 using System.Globalization;
 using Pryvd.Model;
 using Pryvd.Model.Components;
-using Pryvd.Model.Namespaces;
 using Pryvd.Model.Networking;
 using Pryvd.Model.Projects;
 
 namespace Pryvd.Network;
 
 /// <summary>Computes a node's private network configuration from its local copy of the cluster state.</summary>
-public sealed class NetworkPlanner
+public sealed partial class NetworkPlanner
 {
     private readonly ClusterState _state;
     private readonly LocalNetwork _local;
@@ -16,7 +15,7 @@ public sealed class NetworkPlanner
     private readonly Dictionary<NodeId, (Node Node, Ipv4 Address, List<Ipv4> Containers)> _nodes = [];
     private readonly Dictionary<Service, Candidates> _services = [];
     private readonly HashSet<TableElement> _elements = [];
-    private readonly Dictionary<int, Target[]> _forwards = [];
+    private readonly HashSet<Ipv4> _live = [];
 
     private NetworkPlanner(ClusterState state, LocalNetwork local, PrivateNetwork network) =>
         (_state, _local, _network) = (state, local, network);
@@ -67,7 +66,6 @@ public sealed class NetworkPlanner
 
         AddOwnPorts();
         AddPublishedPorts();
-        AddForwardedPorts(address);
         _elements.UnionWith(NamespaceIsolation.ElementsOf(_state, _local));
         var bridgeScript = AddServiceIsolation();
         _elements.UnionWith(_local.Bridges.Select(name => new TableElement(Ruleset.Bridges, $"\"{name}\"")));
@@ -83,7 +81,8 @@ public sealed class NetworkPlanner
         var services = _services.ToDictionary(item => item.Key, item => item.Value.ToTargets());
         return new NetworkPlan(_network, address, peers, services, _elements)
         {
-            Forwards = _forwards,
+            Forwarding = PlanForwarding(address),
+            Live = _live,
             BridgeScript = bridgeScript,
         };
     }
@@ -104,6 +103,7 @@ public sealed class NetworkPlanner
 
     private void AddNodes()
     {
+        _live.Add(_network.Mirror);
         foreach (var node in _state.Nodes.Active.Where(node => node.NetworkKey.Length > 0 || node.Id == _local.Node))
         {
             if (_state.AddressOf(AddressKeys.Node(node.Id)) is not { } address)
@@ -112,6 +112,11 @@ public sealed class NetworkPlanner
             }
 
             _nodes[node.Id] = (node, address, []);
+            if (!IsGone(node))
+            {
+                _live.Add(address);
+            }
+
             if (!node.MayOperate())
             {
                 _elements.Add(new TableElement(Ruleset.Restricted, $"{address}"));
@@ -263,6 +268,11 @@ public sealed class NetworkPlanner
                 continue;
             }
 
+            if (!IsGone(node.Node))
+            {
+                _live.Add(address);
+            }
+
             if (assignment.Node != _local.Node)
             {
                 node.Containers.Add(address);
@@ -298,7 +308,7 @@ public sealed class NetworkPlanner
 
         if (found.Node.IsUnresponsive && _local.Down.Contains(assignment.Node))
         {
-            return found.Node.State == NodeState.Dead ? null : Readiness.Leaving;
+            return IsGone(found.Node) ? null : Readiness.Leaving;
         }
 
         if (_state.Running.IsServing(assignment))
@@ -314,6 +324,8 @@ public sealed class NetworkPlanner
             ? Readiness.Unhealthy
             : Readiness.Leaving;
     }
+
+    private bool IsGone(Node node) => node.State == NodeState.Dead && _local.Down.Contains(node.Id);
 
     /// <summary>
     /// Blocks outside access to the cluster-internal ports on this node. Also forwards traffic from the node's private network
@@ -358,47 +370,6 @@ public sealed class NetworkPlanner
             from key in KeysOf((item.Port, number))
             select new TableElement(Ruleset.Published, key, target);
         _elements.UnionWith(elements.DistinctBy(element => element.Key));
-    }
-
-    /// <summary>
-    /// Forwards each port with <see cref="PortExposure.AllNodes"/> to one serving instance, unless this node has one itself or uses
-    /// the number for another component. Of several components with one number, the oldest gets the connections. A namespace
-    /// must not take a port on production's nodes, and nothing may take the peer port.
-    /// </summary>
-    private void AddForwardedPorts(Ipv4 own)
-    {
-        var ports =
-            from component in _state.Running.Components.Values
-            from port in component.Spec.Ports
-            where port.Exposure == PortExposure.AllNodes && !NamespaceName.IsQualified(component.Name)
-            where _state.Nodes.Find(_local.Node)?.Address.EndsWith($":{port.Fixed}", StringComparison.Ordinal) != true
-            orderby component.Created
-            select (Component: component.Name, port.Name, Number: port.Fixed!.Value);
-        foreach (var (component, name, number) in ports.DistinctBy(port => port.Number))
-        {
-            var candidates = new Candidates(Readiness.Unconfirmed);
-            foreach (var assignment in _state.Running.Assignments.ForComponent(component))
-            {
-                if (assignment.Role != InstanceRole.Follower && ReadinessOf(assignment) is { } readiness)
-                {
-                    Offer([(name, candidates)], assignment, readiness);
-                }
-            }
-
-            var (targets, allowed) = candidates.ToTargets();
-            _forwards[number] = allowed;
-            var isTaken = _state
-                .Running.Assignments.On(_local.Node)
-                .Any(other => other.Instance.Component != component && other.AllPorts.Values.Contains(number));
-            if (targets.Length == 0 || isTaken || Array.Exists(targets, target => target.Address == _network.Mirror))
-            {
-                continue;
-            }
-
-            var chosen = targets[own.Value % targets.Length];
-            var value = string.Create(CultureInfo.InvariantCulture, $"{chosen.Address} . {chosen.Port}");
-            _elements.Add(new TableElement(Ruleset.Forwarded, number.ToString(CultureInfo.InvariantCulture), value));
-        }
     }
 
     private static IEnumerable<string> KeysOf((PortSpec Port, int Number) item) =>

@@ -42,7 +42,6 @@ public static class Ruleset
     public const string Closed = "closed";
     public const string Containers = "containers";
     public const string Deliveries = "deliveries";
-    public const string Forwarded = "forwarded";
     public const string Listeners = "listeners";
     public const string Published = "published";
     public const string Restricted = "restricted";
@@ -138,14 +137,14 @@ public static class Ruleset
         };
     }
 
-    private static string ValueOf(Target target) =>
+    internal static string ValueOf(Target target) =>
         target.Port == 0 ? $"{target.Address}" : Text($"{target.Address} . {target.Port}");
 
-    private static void Append(StringBuilder script, string verb, IEnumerable<TableElement> elements)
+    internal static void Append(StringBuilder script, string verb, IEnumerable<TableElement> elements, string table = Table)
     {
         foreach (var set in elements.GroupBy(element => element.Set))
         {
-            script.Append(verb).Append($" element {Table} ").Append(set.Key).Append(" {\n");
+            script.Append(verb).Append($" element {table} ").Append(set.Key).Append(" {\n");
             foreach (var element in set)
             {
                 script.Append(element.Key).Append(element.Value.Length > 0 ? " : " : "").Append(element.Value).Append(",\n");
@@ -175,7 +174,6 @@ public static class Ruleset
               map {{Deliveries}} { type ipv4_addr : ipv4_addr; }
                 map {{BalancedDeliveries}} { typeof ip daddr . numgen random mod {{Slots}} : ip daddr; }
               map {{Published}} { type inet_proto . inet_service : ipv4_addr . inet_service; }
-              map {{Forwarded}} { type inet_service : ipv4_addr . inet_service; }
               set {{Closed}} { type inet_proto . inet_service; }
               set {{Containers}} { type ipv4_addr; }
               set {{Restricted}} { type ipv4_addr; }
@@ -211,7 +209,7 @@ public static class Ruleset
                 type filter hook prerouting priority -150;
                 ct direction reply ct original ip daddr {{services}} jump hide_refusal
                 iifname "{{Tunnel}}" goto from_tunnel
-                iifname { "lo", "{{MirrorA}}", "{{MirrorB}}" } accept
+                iifname { "lo", "{{MirrorA}}", "{{MirrorB}}", "{{PortForwardingRules.Interface}}" } accept
                 iifname {{namespaced}} goto from_namespace
                 iifname @{{Bridges}} goto from_default
                 ip daddr {{range}} drop
@@ -299,7 +297,7 @@ public static class Ruleset
                 ip daddr != {{range}} drop
                 ip daddr {{services}} drop
                 ip daddr {{own}} meta l4proto { tcp, udp } th dport {{ProbePort}} accept
-                ip daddr {{own}} udp dport {{PromiseGroup.Port}} accept
+                ip daddr {{own}} udp dport { {{PromiseGroup.Port}}, {{PortForwardingRules.Port}} } accept
                 ip daddr {{own}} tcp dport {{Standbys.MirrorPort}} accept
                 ip saddr @{{Restricted}} drop
               }
@@ -319,12 +317,6 @@ public static class Ruleset
               chain publish { meta l4proto { tcp, udp } dnat ip to meta l4proto . th dport map @{{Published}}; }
               chain publish_received { type nat hook prerouting priority -90; ip daddr {{own}} jump publish; }
               chain publish_sent { type nat hook output priority -90; ip daddr {{own}} jump publish; }
-              chain forward_port {
-                ip daddr { {{range}}, 127.0.0.0/8 } return
-                meta nfproto ipv4 fib daddr type local dnat ip to tcp dport map @{{Forwarded}}
-              }
-              chain forward_received { type nat hook prerouting priority -108; jump forward_port; }
-              chain forward_sent { type nat hook output priority -108; jump forward_port; }
               chain translate_source {
                 type nat hook postrouting priority 90;
                 ct original ip daddr {{services}} snat ip to {{own}}

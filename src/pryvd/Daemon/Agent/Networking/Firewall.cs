@@ -171,8 +171,23 @@ internal sealed class Firewall(NetworkTools tools)
     }
 
     /// <summary>
-    /// Forgets the connections from the outside whose target is gone. The next packet of such a client then gets a reset from the
-    /// new target, or from this node.
+    /// Closes the sockets on this node and in its containers whose other end is on a node that is gone. They would otherwise wait
+    /// for a reply, or hold the locks of a client, until the program gives up.
+    /// </summary>
+    /// <inheritdoc cref="ResetAsync" path="/param"/>
+    public async Task ResetGoneAsync(NetworkPlan plan, IReadOnlyDictionary<Ipv4, int> pids, CancellationToken cancel)
+    {
+        var flows = await ListFlowsAsync(["-p", "tcp", "-d", plan.Network.Range], cancel);
+        var ends = flows.Where(flow => !flow.IsClosed).Select(plan.FindGoneEnd).OfType<(Ipv4 Local, Ipv4 Gone)>();
+        foreach (var group in ends.GroupBy(end => pids.GetValueOrDefault(end.Local), end => $"dst {end.Gone}"))
+        {
+            await CloseAsync(group.Key, group.Distinct(), cancel);
+        }
+    }
+
+    /// <summary>
+    /// Forgets the forwarded connections whose target is gone. The next packet of such a client then gets a reset from the new
+    /// target, or from this node. Datagrams follow their port at once.
     /// </summary>
     /// <inheritdoc cref="ResetAsync" path="/param"/>
     public async Task ResetForwardedAsync(
@@ -182,10 +197,18 @@ internal sealed class Firewall(NetworkTools tools)
         CancellationToken cancel
     )
     {
-        foreach (var port in plan.RevokedForwards(earlier))
+        foreach (var port in plan.Forwarding.RevokedSince(earlier?.Forwarding))
         {
-            var listed = await tools.RunAsync(["conntrack", "-L", "-f", "ipv4", "-p", "tcp", "--dport", Text(port)], cancel);
-            await EndAsync([.. listed.Split('\n').Select(Flow.Parse).OfType<Flow>().Where(plan.IsStaleForward)], pids, cancel);
+            var flows = await ListFlowsAsync(["-p", "tcp", "--dport", Text(port)], cancel);
+            await EndAsync([.. flows.Where(plan.IsStaleForward)], pids, cancel);
+        }
+
+        var redirected = plan.Forwarding.RedirectedSince(earlier?.Forwarding).ToHashSet();
+        var datagrams = redirected.Count > 0 ? await ListFlowsAsync(["-p", "udp"], cancel) : [];
+        foreach (var port in datagrams.Select(flow => flow.Service.Port).Intersect(redirected))
+        {
+            // The command fails if the flows have just expired.
+            _ = await tools.TryAsync(["conntrack", "-D", "-p", "udp", "--dport", Text(port)], cancel);
         }
     }
 
@@ -225,7 +248,7 @@ internal sealed class Firewall(NetworkTools tools)
             .Select(element => element.Key.Split(" . "))
             .Where(key => key[0] == "tcp")
             .Select(key => $"src {plan.Address}:{key[1]}");
-        await CloseAsync([], filters, cancel);
+        await CloseAsync(0, filters, cancel);
     }
 
     /// <summary>Forgets the UDP flows to containers whose address has changed. A steady sender would keep them alive forever.</summary>
@@ -242,9 +265,12 @@ internal sealed class Firewall(NetworkTools tools)
         }
     }
 
-    private async Task<IEnumerable<Flow>> ListFlowsAsync(NetworkPlan plan, CancellationToken cancel)
+    private Task<IEnumerable<Flow>> ListFlowsAsync(NetworkPlan plan, CancellationToken cancel) =>
+        ListFlowsAsync(["-d", plan.Network.ServiceRange], cancel);
+
+    private async Task<IEnumerable<Flow>> ListFlowsAsync(string[] filter, CancellationToken cancel)
     {
-        var listed = await tools.RunAsync(["conntrack", "-L", "-f", "ipv4", "-d", plan.Network.ServiceRange], cancel);
+        var listed = await tools.RunAsync(["conntrack", "-L", "-f", "ipv4", .. filter], cancel);
         return listed.Split('\n').Select(Flow.Parse).OfType<Flow>();
     }
 
@@ -253,13 +279,14 @@ internal sealed class Firewall(NetworkTools tools)
         var open = flows.Where(flow => flow is { IsAnswered: true, IsClosed: false, Service.Protocol: "tcp" });
         foreach (var group in open.GroupBy(flow => pids.GetValueOrDefault(flow.Client.Address)))
         {
-            string[] prefix = group.Key == 0 ? [] : ["nsenter", "--net", "--target", Text(group.Key)];
-            await CloseAsync(prefix, group.Select(SocketFilter), cancel);
+            await CloseAsync(group.Key, group.Select(SocketFilter), cancel);
         }
     }
 
-    private async Task CloseAsync(string[] prefix, IEnumerable<string> filters, CancellationToken cancel)
+    /// <param name="pid">A process in the container that has the sockets, or 0 for those of the node.</param>
+    private async Task CloseAsync(int pid, IEnumerable<string> filters, CancellationToken cancel)
     {
+        string[] prefix = pid == 0 ? [] : ["nsenter", "--net", "--target", Text(pid)];
         foreach (var chunk in filters.Chunk(SocketsPerCommand))
         {
             // A failure is ignored. The command fails if the container has just exited, and then its sockets are already closed.

@@ -35,13 +35,14 @@ internal sealed class LinkMonitor(Tunnel tunnel, NodeId self, TimeProvider clock
         _failures.Where(item => item.Value >= FailuresForAlert).Select(item => item.Key).Take(MaxReportedPeers);
 
     /// <summary>
-    /// Returns the nodes that have instances but neither report to the leader nor answer network probes. A node whose daemon is
-    /// merely stopped still answers probes. It is not returned, so connections to its instances stay open.
+    /// Returns the nodes that neither report to the leader nor answer network probes. A node whose daemon is merely stopped still
+    /// answers probes. It is not returned, so its connections stay open.
     /// </summary>
     public async Task<HashSet<NodeId>> FindDownAsync(ClusterState state, CancellationToken cancel)
     {
         var unresponsivePeers = Peers(state)
-            .Where(node => node.IsUnresponsive && state.Running.Assignments.On(node.Id).Any())
+            .Where(node => node.IsUnresponsive)
+            .OrderBy(node => !state.Running.Assignments.On(node.Id).Any())
             .ToList();
         var answers = await Task.WhenAll(unresponsivePeers.Take(MaxPeers).Select(node => RoundTripAsync(state, node, cancel)));
         return

@@ -48,6 +48,7 @@ internal sealed partial class NodeNetwork : IDisposable
     private readonly NetworkTools _tools;
     private readonly Func<string> _bind;
     private readonly Tunnel _tunnel;
+    private readonly VxlanLink _vxlan;
     private readonly Firewall _firewall;
     private readonly EngineFirewall _engineFirewall;
     private readonly LinkMonitor _links;
@@ -89,6 +90,7 @@ internal sealed partial class NodeNetwork : IDisposable
         (_session, _tools, _bind) = (session, tools, bind);
         _keyReporter = new NetworkKeyReporter(session, leader);
         _tunnel = new Tunnel(tools);
+        _vxlan = new VxlanLink(tools);
         _firewall = new Firewall(tools);
         _engineFirewall = new EngineFirewall(tools, session.Context.Logger, Clock);
         _links = new LinkMonitor(_tunnel, Self, Clock);
@@ -127,6 +129,7 @@ internal sealed partial class NodeNetwork : IDisposable
             _dockerError,
             _engineFirewall.Problem,
             _plan is null ? "" : _firewall.BridgeProblem,
+            _plan is null ? "" : _vxlan.Problem,
         }.FirstOrDefault(text => text.Length > 0, "");
 
     /// <summary>Whether the tunnel is not up yet, and no attempt to set it up has failed.</summary>
@@ -151,6 +154,7 @@ internal sealed partial class NodeNetwork : IDisposable
             return;
         }
 
+        await new VxlanLink(tools).RemoveAsync(cancel);
         await new Tunnel(tools).RemoveAsync(cancel);
         await new Firewall(tools).RemoveAsync(await ReadRangeAsync(tools, cancel), cancel);
         Directory.GetFiles(tools.Folder).ToList().ForEach(File.Delete);
@@ -575,6 +579,7 @@ internal sealed partial class NodeNetwork : IDisposable
         await _tunnel.UpdateRoutesAsync(plan, plan.OwnContainers, cancel);
         var isLookupDue = IsLookupDue;
         await _tunnel.UpdatePeersAsync(plan, self, isLookupDue, cancel);
+        await _vxlan.ApplyAsync(plan, current is null || isLookupDue, cancel);
         _keyReporter.Key = _tunnel.Key.Announced;
         _plan = plan;
         _on.TrySetResult();
@@ -590,13 +595,18 @@ internal sealed partial class NodeNetwork : IDisposable
             await _firewall.ResetAsync(plan, _containers.Pids, cancel);
         }
 
+        if (current is null || !plan.Live.IsSupersetOf(current.Live))
+        {
+            await _firewall.ResetGoneAsync(plan, _containers.Pids, cancel);
+        }
+
         await _firewall.ResetForwardedAsync(current, plan, _containers.Pids, cancel);
         if (_containers.Addresses.Count > 0 && (current is null || isLookupDue || !current.Elements.SetEquals(plan.Elements)))
         {
             await _firewall.PassDockerAsync(plan.Network.Range, cancel);
         }
 
-        if (plan.ForwardsPorts && (isLookupDue || current?.ForwardsPorts != true))
+        if (plan.Forwarding.IsActive && (isLookupDue || current?.Forwarding.IsActive != true))
         {
             await _firewall.AllowForwardingAsync(plan.Network.Range, cancel);
         }
