@@ -1,4 +1,6 @@
+using EndToEnd.Components;
 using EndToEnd.Harness;
+using Pryvd.Tests.Agent.Drivers.Containers;
 using Xunit.Abstractions;
 
 namespace EndToEnd.Network;
@@ -25,7 +27,10 @@ public sealed class PortForwardingTests(ITestOutputHelper output) : NetworkTest(
     public async Task A_service_sees_its_client_through_every_node_and_only_nodes_can_forward()
     {
         await Nodes.FormAsync(Lab.HabitatOf(0), Lab.HabitatOf(1), Lab.HabitatOf(2));
+        Lab.Network.Ip(1, "route", "add", AddressOf(0), "dev", "host0", "mtu", "1280");
         await EnableAsync();
+        Assert.Contains(" mtu 1220 ", Lab.Run(1, "ip", "link", "show", "pryvd0"), StringComparison.Ordinal);
+        Assert.Contains(" mtu 1380 ", Lab.Run(2, "ip", "link", "show", "pryvd0"), StringComparison.Ordinal);
         Lab.Run(0, "sh", "-ec", AddContainer);
         await ApplyAsync(
             $$"""
@@ -59,10 +64,63 @@ public sealed class PortForwardingTests(ITestOutputHelper output) : NetworkTest(
         await Nodes[home].TerminateAsync();
         Lab.Run(home, "nft", "delete table ip pryvd_forwarding");
         Lab.Run(Stranger, [.. Tool, "inject", AddressOf(home)]);
-        await Until.Holds("the frame arrives", () => Task.FromResult(CountFrames().Contains("packets 1 ", StringComparison.Ordinal)));
+        await Until.Holds("the frame arrives", () =>
+            Task.FromResult(CountFrames().Contains("packets 1 ", StringComparison.Ordinal))
+        );
 
         string CountFrames() => Lab.Run(home, "nft", "list table netdev frames");
         static string Prefix(string text) => string.Join('.', text.Split('.').Take(2));
+    }
+
+    [NetworkFact("podman", "runc", "/bin/busybox", "/usr/lib/postgresql")]
+    public async Task A_published_port_stays_at_its_node_until_a_person_moves_the_project()
+    {
+        var engines = Enumerable.Range(0, 2).Select(host => Own(ContainerEngine.New(enter: Lab.Enter(host)))).ToList();
+        ProgramImage.Build(engines[0], "localhost/programs:1");
+        Habitat HabitatOf(int host) =>
+            Lab.HabitatOf(host) with
+            {
+                Environment = new Dictionary<string, string> { ["PRYVD_CONTAINER_ENGINE"] = engines[host].Socket },
+            };
+        await Nodes.FormAsync(HabitatOf(0));
+        await Nodes.Add(habitat: HabitatOf(1)).StartAsync();
+        (await Nodes[1].JoinAsync(Nodes[0], await TestCluster.TokenAsync(Nodes[0]), TestCluster.JoinTimeout)).Ok();
+        await EnableAsync();
+        await ApplyAsync(
+            $$"""
+            component: shop
+            home: move
+            ports: { door: { part: cache, port: 6379, node: {{Port}} } }
+            parts:
+              cache:
+                image: localhost/programs:1
+                command: [redis-server, --save, "", --protected-mode, "no"]
+            """
+        );
+        var first = HostOf((await InstancesAsync("shop"))[0].Node);
+
+        (await Nodes[0].Cli("node", "drain", Nodes[first].Name, "--yes", "--timeout", "90s")).Ok();
+
+        Assert.Equal(Nodes[1 - first].Name, (await InstancesAsync("shop"))[0].Node);
+        var askAddress = $"timeout 2 redis-cli -h {AddressOf(first)} -p {Port} client info | grep -o ' addr=[0-9.]*'";
+        Task<string> AskAddressAsync() => Task.FromResult(Lab.TryRun(Stranger, "sh", "-c", askAddress).Text);
+        await WaitForOutputAsync($"addr={AddressOf(Stranger)}", AskAddressAsync);
+
+        using (var own = Lab.Start(first, [.. Tool, "mirror", Port]))
+        {
+            await WaitForOutputAsync(AddressOf(Stranger), () => Task.FromResult(Visit(Stranger, AddressOf(first), "tcp")));
+            own.Kill();
+            await own.WaitForExitAsync();
+        }
+
+        (await Nodes[0].Cli("node", "restore", Nodes[first].Name)).Ok();
+        (await Nodes[0].Cli("component", "move", "shop/0", "--to", Nodes[first].Name, "--timeout", "90s")).Ok();
+        await WaitForOutputAsync($"addr={AddressOf(Stranger)}", AskAddressAsync);
+        const string traces = "nft list tables | grep pryvd_forwarding; ip -o link | grep pryvd3; ip rule | grep ^74; true";
+        for (var host = 0; host < 2; host++)
+        {
+            await WaitForOutputAsync("", () => Task.FromResult(Lab.Run(host, "sh", "-c", traces)));
+        }
     }
 
     [NetworkFact]

@@ -18,6 +18,7 @@ public sealed class PortForwardingTests
     private IEnumerable<(ProtocolPort, Target)> Forwarded =>
         from item in _world.Plan().Forwarding.Ports
         where item.Active is not null
+        orderby item.Port.Protocol
         select (item.Port, item.Active!.Value);
 
     [Fact]
@@ -69,6 +70,37 @@ public sealed class PortForwardingTests
         Assert.Equal([_world.AddressOfNode("id3")], forwarding.Peers.Select(peer => peer.Address));
     }
 
+    [Fact]
+    public void The_first_node_of_a_project_forwards_its_published_ports_until_the_project_returns()
+    {
+        DeployWithPublishedPorts();
+        _world.Decide("place", "git", 0, "n2");
+        _world.Decide("place", "git", 0, "n3");
+        var (away, target) = (_world.Plan().Forwarding, new Target(_world.AddressOfNode("id3"), 2222));
+
+        Assert.Equal([(Ssh, target), (new ProtocolPort("udp", 53), target with { Port = 53 })], Forwarded);
+        Assert.All(away.Ports, port => Assert.True(port.Yields));
+        Assert.False(PlanOf("id2").IsInUse);
+        Assert.Equal(2, PlanOf("id3").Served.Count);
+
+        _world.Decide("place", "git", 0, "n1");
+
+        Assert.False(_world.Plan().Forwarding.IsInUse);
+        Assert.Equal([2222], _world.Plan().Forwarding.RevokedSince(away));
+        Assert.Equal([53], _world.Plan().Forwarding.RedirectedSince(away));
+    }
+
+    [Fact]
+    public void Another_project_that_gets_the_port_on_that_node_keeps_its_clients()
+    {
+        DeployWithPublishedPorts();
+        _world.Decide("place", "git", 0, "n2");
+
+        _world.Run("component: other\ncommand: [serve]\nports: { ssh: 2222 }", "n1");
+
+        Assert.Equal([53], Forwarded.Select(item => item.Item1.Number));
+    }
+
     [Theory]
     [InlineData("node: auto")]
     [InlineData("node: 53, protocol: udp")]
@@ -78,5 +110,27 @@ public sealed class PortForwardingTests
         var (_, faults) = SpecFiles.Read([new SpecFile("git.yaml", yaml, new Dictionary<string, ArtifactInfo>())]);
 
         Assert.Contains("needs a TCP port with a fixed number", $"{Assert.Single(faults)}", StringComparison.Ordinal);
+    }
+
+    private PortForwarding PlanOf(string node) =>
+        NetworkPlanner.Plan(_world.State, new LocalNetwork(new NodeId(node), null))!.Forwarding;
+
+    private void DeployWithPublishedPorts()
+    {
+        const string yaml = """
+            component: git
+            home: anywhere
+            parts: { web: { image: app } }
+            ports:
+              ssh: { part: web, port: 22, node: 2222 }
+              dns: { part: web, port: 53, node: 53, protocol: udp }
+              admin: { part: web, port: 80, node: 8080, public: false }
+            """;
+        var hash = new string('a', 64);
+        var images = new Dictionary<string, ArtifactInfo> { ["app"] = new(hash, 1, $"sha256:{hash}") };
+        var (specs, faults) = SpecFiles.Read([new SpecFile("git.yaml", yaml, images)]);
+        Assert.Empty(faults);
+        _world.Ok(ComponentCommandBuilder.Put(specs[0]));
+        _world.Decide("place", "git", 0, "n1");
     }
 }

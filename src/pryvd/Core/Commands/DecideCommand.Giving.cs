@@ -3,6 +3,7 @@ using Pryv.Internal.V1;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
+using Pryvd.Model.Networking;
 using Pryvd.Model.Projects;
 using Component = Pryvd.Model.Components.Component;
 
@@ -60,6 +61,7 @@ internal static partial class DecideCommand
             Standby = old.Standby == id ? null : old.Standby,
             History = DataHistories.AfterMove(old, id),
             ChosenNode = decision.EndsChoice ? null : old.ChosenNode,
+            PortNode = PortNodeAfter(transaction, decision, old),
         };
         if (transaction.State.Cluster!.ClusterVersion >= FeatureVersions.OverlappingOperations)
         {
@@ -81,6 +83,11 @@ internal static partial class DecideCommand
         transaction.Change(old, WithReason(next, decision), "instance.moved");
         return null;
     }
+
+    private static NodeId? PortNodeAfter(StateTransaction transaction, Decision decision, Assignment? old) =>
+        old is null || decision.IsChosen || transaction.State.Cluster!.ClusterVersion < FeatureVersions.ForwardedPorts
+            ? null
+            : FollowingPorts.NodeAfterMove(transaction.State, old, new NodeId(decision.NodeId));
 
     /// <summary>
     /// Returns why the node cannot take the instance's data, or null. The node with the standby copy accepts a failover even

@@ -279,6 +279,7 @@ internal static partial class DecideCommand
             Restart = 0,
             DoneTasks = old?.DoneTasks ?? "",
             ChosenNode = old?.ChosenNode,
+            PortNode = PortNodeAfter(transaction, decision, old),
             Release = Release(transaction, component, instance),
             VersionAssignedMs = AssignedAtMs(transaction, component),
             KnownPorts = old?.KnownPorts ?? KnownPorts.None,

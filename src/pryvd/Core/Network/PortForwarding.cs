@@ -42,7 +42,8 @@ internal sealed record PortForwarding(
 
 /// <param name="Active">The target of new connections, or null if they stay on this node.</param>
 /// <param name="Allowed">The targets to which connections may stay forwarded.</param>
-internal sealed record ForwardedPort(ProtocolPort Port, Target? Active, Target[] Allowed);
+/// <param name="Yields">Whether a program of this node that listens on the port gets the connections instead.</param>
+internal sealed record ForwardedPort(ProtocolPort Port, Target? Active, Target[] Allowed, bool Yields);
 
 /// <param name="Protocol">tcp or udp.</param>
 internal readonly record struct ProtocolPort(string Protocol, int Number)

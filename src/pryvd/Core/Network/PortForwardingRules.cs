@@ -44,6 +44,7 @@ internal static class PortForwardingRules
             .. from item in forwarding.Ports
             where item.Active is not null
             select new TableElement("targets", $"{item.Port}", Ruleset.ValueOf(item.Active!.Value)),
+            .. forwarding.Ports.Where(item => item.Yields).Select(item => new TableElement("yielding", $"{item.Port}")),
             .. forwarding.Served.Select(port => new TableElement("served", $"{port}")),
             .. forwarding.Peers.Select(peer => new TableElement("marks", $"{peer.Address}", MarkOf(peer))),
             .. forwarding.Peers.Select(peer => new TableElement("nodes", MarkOf(peer), $"{peer.Address}")),
@@ -65,12 +66,12 @@ internal static class PortForwardingRules
         var (own, range) = (plan.Address, plan.Network.Range);
         var isVxlan = Text($"udp dport {Port} @th,96,24 {Port}");
         var isForwarded = Text($"ct mark & {MarkMask} == {Mark}");
-        const string isFromOutside =
-            $"iifname != \"lo\" iifname != \"{Ruleset.InterfacePrefix}*\" iifname != @{Ruleset.Bridges}";
+        const string isFromOutside = $"iifname != \"lo\" iifname != \"{Ruleset.InterfacePrefix}*\" iifname != @{Ruleset.Bridges}";
         return Text(
             $$"""
             table {{Table}} {
               map targets { type inet_proto . inet_service : ipv4_addr . inet_service; }
+              set yielding { type inet_proto . inet_service; }
               set served { type inet_proto . inet_service; }
               map marks { type ipv4_addr : mark; }
               map nodes { type mark : ipv4_addr; }
@@ -82,7 +83,11 @@ internal static class PortForwardingRules
                 ip daddr { {{range}}, 127.0.0.0/8 } return
                 fib daddr type local meta l4proto { tcp, udp } dnat ip to meta l4proto . th dport map @targets
               }
-              chain translate_received { type nat hook prerouting priority -108; jump translate; }
+              chain translate_received {
+                type nat hook prerouting priority -108;
+                meta l4proto . th dport @yielding socket transparent 0 accept
+                jump translate
+              }
               chain translate_sent { type nat hook output priority -108; jump translate; }
               chain keep_source { type nat hook postrouting priority 85; oifname "{{Interface}}" snat ip to ip saddr; }
 
@@ -93,7 +98,7 @@ internal static class PortForwardingRules
               }
               chain mark_sent {
                 type route hook output priority -80;
-                {{isForwarded}} ct original ip daddr {{own}} meta mark set {{Mark}}
+                {{isForwarded}} ct direction reply ct original ip daddr {{own}} meta mark set {{Mark}}
               }
               chain require_vxlan {
                 type filter hook forward priority -10;

@@ -192,6 +192,9 @@ public sealed record Assignment
     /// <summary>The node to which an operator has last moved the instance, or null. A rebalance takes it back there.</summary>
     public NodeId? ChosenNode { get; init; }
 
+    /// <summary>The other node that forwards the instance's published ports, or null. See <see cref="Networking.FollowingPorts"/>.</summary>
+    public NodeId? PortNode { get; init; }
+
     /// <summary>Whether an operator's last switchover made this replica the primary. A rebalance gives it that role back.</summary>
     public bool IsChosenPrimary { get; init; }
 

@@ -57,6 +57,7 @@ public static class AssignmentRow
             PartSchedules = ReadPartSchedules(row),
             Standby = row.Has("standby") ? new NodeId(row.Text("standby")) : null,
             ChosenNode = row.Has("chosen_node") ? new NodeId(row.Text("chosen_node")) : null,
+            PortNode = row.Has("port_node") ? new NodeId(row.Text("port_node")) : null,
             IsChosenPrimary = row.Has("chosen_primary"),
             Rollback = RollbackDataRow.Read(row),
             History = DataHistoryRow.Read(row),
@@ -183,6 +184,7 @@ public static class AssignmentRow
             .Previous(item.Previous)
             .OptionalText("standby", item.Standby?.Value)
             .OptionalText("chosen_node", item.ChosenNode?.Value)
+            .OptionalText("port_node", item.PortNode?.Value)
             .OptionalNumber("chosen_primary", item.IsChosenPrimary ? 1 : 0)
             .Rollback(item.Rollback)
             .History(item.History)
