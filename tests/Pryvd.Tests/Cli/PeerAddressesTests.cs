@@ -34,6 +34,20 @@ public sealed class PeerAddressesTests
         Assert.Equal([translated], PeerAddresses.Candidates(Other with { Requested = translated }, [], Members));
     }
 
+    [Theory]
+    [InlineData("10.0.0.1", "", true)]
+    [InlineData("203.0.113.1", "", false)]
+    [InlineData("10.0.0.1", "advertise=n1.example", false)]
+    public void A_machine_in_two_networks_keeps_the_address_that_the_user_gave(string given, string setting, bool isConfigured)
+    {
+        var facts = $"login_address={given}\naddress=203.0.113.1\naddress=10.0.0.1\ndefault_address=203.0.113.1\n{setting}";
+        var node = Machine(facts, given);
+
+        node.Peer = PeerAddresses.Candidates(node, [node, Other], Members)[0];
+
+        Assert.Equal((given, isConfigured), (node.Peer.Host, node.MustAdvertise));
+    }
+
     private static NewNode Machine(string facts, string ssh) =>
         new(null!, "root", new MachineSurvey(facts, DateTimeOffset.UnixEpoch)) { SshAddresses = [ssh] };
 }

@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using Pryvd.Cli.Parsing;
+using Pryvd.Guard;
 using Pryvd.Hosting;
 using Pryvd.Model;
 
@@ -60,6 +61,14 @@ internal static partial class MachineChecks
         if (machine.IsPeerPortTaken && !machine.Has("pryvd"))
         {
             yield return $"another program listens on port {DaemonOptions.DefaultPeerPort}; 'ss -ltnp' shows which one.";
+        }
+
+        if (machine.DataDir.TrimEnd('/') is not GuardOptions.DefaultDataDir && machine.DataDir.Length > 0)
+        {
+            const string own = GuardOptions.DefaultDataDir;
+            yield return $"/etc/pryvd/pryvd.yaml sets data_dir, but the package's services keep their data in {own}. Remove the "
+                + $"setting, create both folders, add the line '{machine.DataDir} {own} none bind 0 0' to /etc/fstab, and run "
+                + $"'mount {own}'.";
         }
 
         if (machine.HasIdentity && !machine.IsDaemonRunning)

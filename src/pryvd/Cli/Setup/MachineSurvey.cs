@@ -28,6 +28,8 @@ internal sealed class MachineSurvey
         ip -4 -o address show scope global 2>/dev/null | while read -r _ link _ address _; do
           case $link in docker* | podman* | br-* | cni* | virbr* | pryvd*) ;; *) echo "address=${address%/*}" ;; esac
         done
+        # This looks up a route, and sends nothing.
+        ip -4 -o route get 192.0.2.1 2>/dev/null | sed -n 's/.* src \([0-9.]*\).*/default_address=\1/p'
         if cat /proc/net/tcp /proc/net/tcp6 2>/dev/null | grep -qE ':1CF3 [0-9A-F]+:0000 0A'; then echo peer_port=taken; fi
         if has dpkg-query; then
           case $(dpkg-query -Wf '${Status}' pryvd 2>/dev/null) in *half* | *unpacked) echo package=incomplete ;; esac
@@ -37,6 +39,7 @@ internal sealed class MachineSurvey
         fi
         ! has pryvd || echo "program_version=$(pryvd version -o table | cut -d' ' -f2)"
         sed -n 's/^advertise: *\([^ #]*\).*/advertise=\1/p' /etc/pryvd/pryvd.yaml 2>/dev/null || true
+        sed -n 's/^data_dir: *\([^#]*\).*/data_dir=\1/p' /etc/pryvd/pryvd.yaml 2>/dev/null || true
         [ ! -e /var/lib/pryvd/identity/cluster.json ] || echo identity=present
         ! has pryvd || echo "status=$(pryvd status -o json 2>/dev/null | tr -d '\n')"
         """;
@@ -90,6 +93,9 @@ internal sealed class MachineSurvey
     /// <summary>The setting 'advertise' in the machine's configuration file, or null.</summary>
     public HostAndPort? Advertise => HostAndPort.Parse(Fact("advertise").Trim('"', '\''), DaemonOptions.DefaultPeerPort);
 
+    /// <summary>The setting 'data_dir' in the machine's configuration file, or an empty string.</summary>
+    public string DataDir => Fact("data_dir").Trim('"', '\'');
+
     /// <summary>The machine's package manager, or null if it has no supported one.</summary>
     public string? PackageManager => Array.Find(["apt-get", "dnf", "zypper"], Has);
 
@@ -124,6 +130,9 @@ internal sealed class MachineSurvey
     public bool IsRefused => Status("denial").Length > 0;
 
     public bool Has(string program) => _values["program"].Contains(program);
+
+    /// <summary>Whether a daemon without the setting 'advertise' chooses this address before it has peers.</summary>
+    public bool IsDefaultAddress(string host) => Fact("default_address") == host || Addresses.SequenceEqual([host]);
 
     private string Fact(string key) => _values[key].FirstOrDefault() ?? "";
 

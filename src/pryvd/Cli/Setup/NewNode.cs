@@ -18,8 +18,18 @@ internal sealed record NewNode(RemoteMachine Machine, string User, MachineSurvey
     public IReadOnlyList<string> SshAddresses { get; init; } = [];
 
     /// <summary>Whether the daemon must be told <see cref="Peer"/>, because it would not choose that address by itself.</summary>
-    public bool MustAdvertise =>
-        Peer is not null
-        && (Requested is not null || !Survey.Addresses.Contains(Peer.Host))
-        && (Peer != Survey.Advertise || Survey.ClusterId.Length == 0);
+    public bool MustAdvertise
+    {
+        get
+        {
+            if (Peer is null || (Peer == Survey.Advertise && Survey.ClusterId.Length > 0))
+            {
+                return false;
+            }
+
+            return Requested is not null
+                || !Survey.Addresses.Contains(Peer.Host)
+                || (Survey.Advertise is null && !Survey.IsDefaultAddress(Peer.Host));
+        }
+    }
 }
