@@ -85,31 +85,25 @@ internal static class PerNodePlanner
     /// </summary>
     public static void Place(PlanBuilder builder)
     {
-        foreach (
-            var component in builder.Input.Running.Components.Values.Where(item =>
-                item is { Spec.OnEachNode: true, Stopped: false, Deleting: false }
-            )
-        )
+        foreach (var (item, node) in Unplaced(builder.Input))
         {
-            foreach (var (instance, node) in Missing(builder.Input.State, component.Spec, builder.Input.View))
+            // Without any instance there is no update that could reach this one.
+            var component = item.Component;
+            var version = builder.InstancesOf(component).Any() ? VersionChoice.Preferred(builder.Input, item) : component;
+            if ((version is null || !builder.PlaceOn(item with { Component = version }, node)) && version != component)
             {
-                var item = new ClassifiedInstance(
-                    instance,
-                    component,
-                    null,
-                    Bucket.Place,
-                    $"{component.Name} runs on every matching node"
-                );
-
-                // Without any instance there is no update that could reach this one.
-                var version = builder.InstancesOf(component).Any() ? VersionChoice.Preferred(builder.Input, item) : component;
-                if ((version is null || !builder.PlaceOn(item with { Component = version }, node)) && version != component)
-                {
-                    builder.AwaitingUpdate.Add((item, () => builder.PlaceOn(item, node)));
-                }
+                builder.AwaitingUpdate.Add((item, () => builder.PlaceOn(item, node)));
             }
         }
     }
+
+    /// <summary>Returns the instances that these components lack, each with its only possible node.</summary>
+    public static IEnumerable<(ClassifiedInstance Item, Node Node)> Unplaced(PlanInput input) =>
+        from component in input.Running.Components.Values
+        where component is { Spec.OnEachNode: true, Stopped: false, Deleting: false }
+        from missing in Missing(input.State, component.Spec, input.View)
+        let reason = $"{component.Name} runs on every matching node"
+        select (new ClassifiedInstance(missing.Instance, component, null, Bucket.Place, reason), missing.Node);
 
     private static bool AcceptsInstances(Node node) =>
         node is { State: NodeState.Ready, Cordoned: false, Role: not NodeRole.Witness } && node.Has(Duty.Worker);

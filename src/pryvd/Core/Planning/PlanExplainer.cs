@@ -14,7 +14,8 @@ public static class PlanExplainer
     public static Explanation? Explain(PlanInput input, InstanceId instance)
     {
         var builder = new PlanBuilder(input);
-        if (builder.Instances.FirstOrDefault(item => item.Instance == instance) is not { } item)
+        var instances = builder.Instances.Concat(PerNodePlanner.Unplaced(input).Select(unplaced => unplaced.Item));
+        if (instances.FirstOrDefault(item => item.Instance == instance) is not { } item)
         {
             return null;
         }
