@@ -17,7 +17,7 @@ public sealed record PrivateNetwork(Ipv4 First, int Port, int Mtu)
     /// <summary>The default MTU. It leaves room for WireGuard over IPv6 on cloud networks with an MTU of 1,460 bytes.</summary>
     public const int DefaultMtu = 1380;
 
-    private const int MinMtu = 1000;
+    internal const int MinMtu = 1000;
     private const int MaxMtu = 9000;
 
     private static readonly (string First, int Bits)[] PrivateBlocks =

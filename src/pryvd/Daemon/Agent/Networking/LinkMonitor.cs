@@ -112,7 +112,7 @@ internal sealed class LinkMonitor(Tunnel tunnel, NodeId self, TimeProvider clock
             : ("no_handshake", udp);
     }
 
-    private static async Task<NetworkLink> MeasureAsync(ClusterState state, Node node, CancellationToken cancel)
+    private async Task<NetworkLink> MeasureAsync(ClusterState state, Node node, CancellationToken cancel)
     {
         // Sends two probes and measures only the second, because the first probe may have to wait for a WireGuard handshake.
         var first = await RoundTripAsync(state, node, cancel);
@@ -127,7 +127,7 @@ internal sealed class LinkMonitor(Tunnel tunnel, NodeId self, TimeProvider clock
         {
             link.State = "mtu";
             link.Advice =
-                $"small packets arrive, but those of {state.Cluster!.Network!.Mtu} bytes are lost; lower the MTU, for example "
+                $"small packets arrive, but those of {MtuOf(state)} bytes are lost; lower the MTU, for example "
                 + "with 'pryvd network enable --mtu 1200'";
         }
 
@@ -138,12 +138,12 @@ internal sealed class LinkMonitor(Tunnel tunnel, NodeId self, TimeProvider clock
     /// Whether packets as large as the tunnel's MTU reach the node. Some nodes answer no datagrams at all. An unanswered large
     /// packet therefore counts as lost only if the node answers a small one.
     /// </summary>
-    private static async Task<bool> FitsAsync(ClusterState state, Node node, CancellationToken cancel)
+    private async Task<bool> FitsAsync(ClusterState state, Node node, CancellationToken cancel)
     {
         var address = state.AddressOf(AddressKeys.Node(node.Id))!.Value;
         for (var attempt = 0; attempt < LargePacketAttempts; attempt++)
         {
-            if (await LinkProbe.CarriesAsync(address, state.Cluster!.Network!.Mtu, ProbeTimeout, cancel))
+            if (await LinkProbe.CarriesAsync(address, MtuOf(state), ProbeTimeout, cancel))
             {
                 return true;
             }
@@ -156,6 +156,8 @@ internal sealed class LinkMonitor(Tunnel tunnel, NodeId self, TimeProvider clock
         node.NetworkKey.Length > 0 && state.AddressOf(AddressKeys.Node(node.Id)) is { } address
             ? await LinkProbe.RoundTripAsync(address, ProbeTimeout, cancel)
             : null;
+
+    private int MtuOf(ClusterState state) => tunnel.Mtu is > 0 and var mtu ? mtu : state.Cluster!.Network!.Mtu;
 
     private IEnumerable<Node> Peers(ClusterState state) => state.Nodes.Active.Where(node => node.Id != self);
 }

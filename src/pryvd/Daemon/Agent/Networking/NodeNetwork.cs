@@ -90,7 +90,7 @@ internal sealed partial class NodeNetwork : IDisposable
         (_session, _tools, _bind) = (session, tools, bind);
         _keyReporter = new NetworkKeyReporter(session, leader);
         _tunnel = new Tunnel(tools);
-        _vxlan = new VxlanLink(tools);
+        _vxlan = new VxlanLink(tools, _tunnel);
         _firewall = new Firewall(tools);
         _engineFirewall = new EngineFirewall(tools, session.Context.Logger, Clock);
         _links = new LinkMonitor(_tunnel, Self, Clock);
@@ -154,8 +154,9 @@ internal sealed partial class NodeNetwork : IDisposable
             return;
         }
 
-        await new VxlanLink(tools).RemoveAsync(cancel);
-        await new Tunnel(tools).RemoveAsync(cancel);
+        var tunnel = new Tunnel(tools);
+        await new VxlanLink(tools, tunnel).RemoveAsync(cancel);
+        await tunnel.RemoveAsync(cancel);
         await new Firewall(tools).RemoveAsync(await ReadRangeAsync(tools, cancel), cancel);
         Directory.GetFiles(tools.Folder).ToList().ForEach(File.Delete);
         try

@@ -29,7 +29,12 @@ internal sealed class Tunnel(NetworkTools tools)
     /// <summary>The WireGuard interface's current peers, by public key.</summary>
     private readonly Dictionary<string, (WireGuardPeer Peer, IPAddress? Address)> _peers = new(StringComparer.Ordinal);
 
+    private volatile int _mtu;
+
     public TunnelKey Key { get; } = new(tools);
+
+    /// <summary>The network's MTU, or less if the route to a peer carries less.</summary>
+    public int Mtu => _mtu;
 
     /// <summary>Whether the interfaces are up and have their routes.</summary>
     public static bool IsUp()
@@ -76,24 +81,22 @@ internal sealed class Tunnel(NetworkTools tools)
         await SetKeyAsync(plan, cancel);
 
         var mirror = $"link add {Ruleset.MirrorA} address {MirrorMac} type veth peer name {Ruleset.MirrorB} address {MirrorMac}";
-        var script = string.Create(
-            CultureInfo.InvariantCulture,
-            $"""
+        var script = $"""
             {(existing.Contains(Ruleset.MirrorA) ? "" : mirror)}
             link set {Ruleset.MirrorA} arp off up
             link set {Ruleset.MirrorB} arp off up
             address replace {plan.Address}/{PrivateNetwork.PrefixBits} dev {Ruleset.Tunnel}
-            link set {Ruleset.Tunnel} mtu {plan.Network.Mtu} up
+            link set {Ruleset.Tunnel} up
             route replace {plan.Network.Range} dev {Ruleset.Tunnel} proto kernel scope link src {plan.Address}
             {RouteToMirror($"{plan.Network.Mirror}", plan)}
 
-            """
-        );
+            """;
         await tools.RunAsync(["ip", "-batch", "-"], cancel, script);
 
         // Remember the interface's existing peers with empty settings. The next update then sees each peer as changed, and
         // rewrites or removes it.
         _peers.Clear();
+        _mtu = 0;
         foreach (var peer in Lines(await tools.RunAsync(["wg", "show", Ruleset.Tunnel, "peers"], cancel)))
         {
             _peers[peer] = (new WireGuardPeer("", ""), null);
@@ -162,6 +165,11 @@ internal sealed class Tunnel(NetworkTools tools)
             }
         }
 
+        if (changes.Count > 0 || resolvesAgain || _mtu == 0)
+        {
+            await UpdateMtuAsync(plan.Network, cancel);
+        }
+
         // Peers are removed last, because a connection fails at once if its address belongs to no peer.
         changes.AddRange(removed.Select(key => (string[])["peer", key, "remove"]));
         foreach (var chunk in changes.Chunk(PeersPerCommand))
@@ -214,6 +222,40 @@ internal sealed class Tunnel(NetworkTools tools)
         catch (Exception failure) when (failure is SocketException or TimeoutException or ArgumentException)
         {
             return null;
+        }
+    }
+
+    /// <summary>Returns the size of the largest packet that the tunnel can send to an address in one piece, or null without a route.</summary>
+    private static int? FindMtuTo(IPAddress address, int port)
+    {
+        // The values are IP_MTU and IPV6_MTU, and the sizes of the headers of IP, UDP and WireGuard.
+        var (level, option, overhead) =
+            address.AddressFamily == AddressFamily.InterNetwork ? (ProtocolType.IP, 14, 60) : (ProtocolType.IPv6, 24, 80);
+        try
+        {
+            using var socket = new Socket(address.AddressFamily, SocketType.Dgram, ProtocolType.Udp);
+            socket.Connect(address, port);
+            Span<byte> value = stackalloc byte[sizeof(int)];
+            socket.GetRawSocketOption((int)level, option, value);
+            return BitConverter.ToInt32(value) - overhead;
+        }
+        catch (SocketException)
+        {
+            return null;
+        }
+    }
+
+    private async Task UpdateMtuAsync(PrivateNetwork network, CancellationToken cancel)
+    {
+        var routes = _peers.Values.Select(peer => peer.Address is { } address ? FindMtuTo(address, network.Port) : null);
+        var mtu = Math.Clamp(routes.Min() ?? network.Mtu, PrivateNetwork.MinMtu, network.Mtu);
+        if (mtu != _mtu)
+        {
+            await tools.RunAsync(
+                ["ip", "link", "set", Ruleset.Tunnel, "mtu", mtu.ToString(CultureInfo.InvariantCulture)],
+                cancel
+            );
+            _mtu = mtu;
         }
     }
 

@@ -6,7 +6,7 @@ using static Pryvd.Network.PortForwardingRules;
 namespace Pryvd.Agent.Networking;
 
 /// <summary>Sets up the interface, the routes and the table of <see cref="PortForwardingRules"/>, while the node needs them.</summary>
-internal sealed class VxlanLink(NetworkTools tools)
+internal sealed class VxlanLink(NetworkTools tools, Tunnel tunnel)
 {
     private const int OverheadBytes = 50;
 
@@ -30,7 +30,7 @@ internal sealed class VxlanLink(NetworkTools tools)
 
     private const string Ipv6Setting = $"/proc/sys/net/ipv6/conf/{Interface}/disable_ipv6";
 
-    private string? _script;
+    private (string Script, int Mtu)? _applied;
     private volatile string _problem = "";
 
     /// <summary>Why ports are not forwarded, or an empty string.</summary>
@@ -41,7 +41,7 @@ internal sealed class VxlanLink(NetworkTools tools)
     public async Task ApplyAsync(NetworkPlan plan, bool isUnverified, CancellationToken cancel)
     {
         var script = For(plan);
-        if (script == _script && (script.Length == 0 || !isUnverified))
+        if ((script, tunnel.Mtu) == _applied && (script.Length == 0 || !isUnverified))
         {
             return;
         }
@@ -58,11 +58,11 @@ internal sealed class VxlanLink(NetworkTools tools)
                 await SetUpAsync(plan, cancel);
             }
 
-            (_script, _problem) = (script, "");
+            (_applied, _problem) = ((script, tunnel.Mtu), "");
         }
         catch (NetworkException failure)
         {
-            _script = null;
+            _applied = null;
             _problem = Text(
                 $"ports are not forwarded between nodes ({failure.Message}); that needs a kernel with VXLAN, and UDP port {Port}"
             );
@@ -98,7 +98,7 @@ internal sealed class VxlanLink(NetworkTools tools)
             await RunIpAsync($"link add {Interface} address {mac} type vxlan {ends} {options}", cancel);
         }
 
-        await RunIpAsync(Text($"link set {Interface} mtu {plan.Network.Mtu - OverheadBytes} arp off"), cancel);
+        await RunIpAsync(Text($"link set {Interface} mtu {tunnel.Mtu - OverheadBytes} arp off"), cancel);
         string[] settings = File.Exists(Ipv6Setting) ? [.. Settings, Ipv6Setting] : Settings;
         await tools.RunAsync(["tee", .. settings], cancel, "1");
         List<string> commands =
