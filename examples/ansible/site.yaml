@@ -20,6 +20,11 @@
       ansible.builtin.apt:
         deb: "/var/cache/{{ pryvd_package | basename }}"
 
+    - name: Install the programs of the private network
+      ansible.builtin.apt:
+        name: [conntrack, iproute2, nftables, wireguard-tools]
+        install_recommends: false
+
     - name: Write the node's settings
       ansible.builtin.template:
         src: pryvd.yaml.j2

@@ -17,6 +17,8 @@ write_files:
         - n3.example
       token_file: /etc/pryvd/join-token
 
-# Installs the package if the image lacks it. dpkg keeps the configuration written above.
+# Installs the programs of the private network, and the package if the image lacks it.
+# dpkg keeps the configuration written above.
 runcmd:
+  - [sh, -c, "apt-get update && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends conntrack iproute2 nftables wireguard-tools"]
   - [sh, -c, "command -v pryvd || { curl -fsSLo /root/pryvd.deb https://packages.example/pryvd.deb && DEBIAN_FRONTEND=noninteractive apt-get install -y -o Dpkg::Options::=--force-confold /root/pryvd.deb; }"]

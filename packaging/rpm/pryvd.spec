@@ -107,6 +107,8 @@ if [ $1 -eq 0 ] && [ -d /run/systemd/system ]; then
     nft delete table inet pryvd 2>/dev/null || :
     iptables -w -D DOCKER-USER -m conntrack --ctstate DNAT --ctorigdst "$(cat /var/lib/pryvd/network/range)" -j ACCEPT \
       2>/dev/null || :
+    nft delete table ip pryvd_forwarding 2>/dev/null || :
+    for priority in 741 742 743; do ip rule delete priority "$priority" protocol kernel 2>/dev/null || :; done
     ip link delete pryvd0 2>/dev/null || :
     ip link delete pryvd1 2>/dev/null || :
     sed -i '/ # pryvd$/d' /etc/hosts || :

@@ -60,7 +60,7 @@ class LibraryUpdate(OnMachines):
     def test_needrestart_restarts_the_daemon_but_not_the_guard_or_an_instance(self) -> None:
         machine = self.machines(1, tree="kernel", cgroups="v2")[0]
         machine.install()
-        machine.pryvd("init")
+        machine.pryvd("init", "--no-network")
         Component(machine, "web", "systemd", count=1).apply(machine)
         before = {unit: machine.pid(unit) for unit in ("pryvd", "pryvd-guard", "pryvd-web-0")}
         report = machine.sh("cd /usr/lib/*-linux-gnu; cp -p libm.so.6 new; mv new libm.so.6; needrestart -l -r a 2>&1").stdout
@@ -92,7 +92,7 @@ class Kernel(OnMachines):
         self.vm.boot()
         self.addCleanup(self.save_journal)
         self.encrypt_homes()
-        self.console.pryvd("init", "--cluster", "prod")
+        self.console.pryvd("init", "--cluster", "prod", "--no-network")
         for machine in (site[1], self.vm):
             machine.write("/root/token", self.console.json("token", "create")["token"], 0o600)
             machine.pryvd("join", self.console.address, "--token-file", "/root/token", "--timeout", "90s")

@@ -250,6 +250,7 @@ class Lab:
     """A set of machines on one bridge. close() removes them all."""
 
     _made = 0
+    init_options: tuple[str, ...] = ()
 
     def __init__(self, machines, disk=0, tree="tree", cgroups="host", shared=None):
         """`disk` is the size of each machine's writable disk in MiB; 0 uses the host's disk without a limit.
@@ -305,7 +306,7 @@ class Lab:
         """Runs init on the first machine and join on the others. The last `observers` machines join as observers. Returns when
         all others are voters."""
         voters = self.machines[:len(self.machines) - observers]
-        self.machines[0].json("init", "--cluster", "prod")
+        self.machines[0].json("init", "--cluster", "prod", *self.init_options)
         for machine in self.machines[1:]:
             machine.write("/root/token", self.machines[0].json("token", "create", *([] if machine in voters else ["--role", "observer"]))["token"], 0o600)
             machine.pryvd("join", self.machines[0].address, "--token-file", "/root/token", "--timeout", "90s")

@@ -35,6 +35,8 @@ def ipv6(machine):
 class Site(lab.Lab):
     """The stranger lives in the namespace of the switch. All hosts also have an IPv6 address."""
 
+    init_options = ("--no-network",)
+
     def __init__(self, machines):
         super().__init__(machines, tree="networked")
         try:

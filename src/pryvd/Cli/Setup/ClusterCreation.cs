@@ -109,7 +109,12 @@ internal sealed class ClusterCreation(Call call, MachineSetup setup, string name
             setup.Report(first.Machine.Host, $"creating the cluster {name}");
 
             // Discard the output of 'pryvd init', which contains a join token that is not needed here.
-            await first.Machine.RunAsync("create the cluster", $"pryvd init --cluster {ShellQuote.Quote(name)} >/dev/null");
+            // The network is enabled last, so that its checks cover all machines. The previous release lacks the option.
+            const string noNetwork = "$(pryvd init --help | grep -om1 -e --no-network)";
+            await first.Machine.RunAsync(
+                "create the cluster",
+                $"pryvd init --cluster {ShellQuote.Quote(name)} {noNetwork} >/dev/null"
+            );
         }
 
         return await ClusterIdAsync(first)
