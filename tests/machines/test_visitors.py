@@ -143,7 +143,9 @@ class Drills(DelegatedShop):
         for machine in self.stage.machines:
             machine.run("mkdir", "-p", "/srv/picky")
         folder = shutil.copytree(lab.HERE / "visitors/picky", self.laptop.home / "picky", dirs_exist_ok=True)
-        self.laptop.pryvd("component", "apply", str(folder / "compose.yaml"), "--yes")
+        file = folder / "compose.yaml"
+        file.write_text(file.read_text().replace("NODES", ", ".join(machine.name for machine in self.stage.machines)))
+        self.laptop.pryvd("component", "apply", str(file), "--yes")
         drill = ("component", "failover", "picky", "--drill", "--yes")
 
         with self.faulty_standby("crash", "failed") as standby:

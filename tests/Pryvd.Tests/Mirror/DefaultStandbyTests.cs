@@ -14,7 +14,9 @@ public sealed class DefaultStandbyTests
 
     [Theory]
     [InlineData("", null)]
-    [InlineData("container: { machine: ['/etc/localtime:/etc/localtime', '/srv/films:/films:ro'], cap_add: [NET_RAW] }", null)]
+    [InlineData("container: { machine: ['/etc/localtime:/etc/localtime'], cap_add: [NET_RAW] }", null)]
+    [InlineData("container: { machine: ['/var/spool/relay:/relay:ro'] }", "web mounts /var/spool/relay of the node")]
+    [InlineData("container: { shares: ['/var/spool/relay /relay none bind,ro'] }", "web mounts a volume of the node")]
     [InlineData("container: { shares: [':/films /films nfs addr=10.0.0.9,ro'] }", null)]
     [InlineData("container: { shares: [':/films /films nfs addr=10.0.0.9'] }", "web can write to a share")]
     [InlineData("container: { machine: ['/srv/films:/films'] }", "web mounts /srv/films of the node")]
@@ -30,19 +32,18 @@ public sealed class DefaultStandbyTests
     [InlineData("container: { runtime: runsc }", "web sets 'runtime'")]
     [InlineData("container: { devices: [/dev/ttyUSB0] }", "web sets 'devices'")]
     [InlineData("network: node", "web uses the node's network")]
-    public void A_new_project_gets_a_standby_if_the_gate_covers_it(string settings, string? obstacle)
+    public void A_new_project_gets_a_standby_whether_or_not_the_gate_covers_it(string settings, string? obstacle)
     {
         var spec = _cluster.Read(With(settings));
 
         Assert.Equal(obstacle, Gates.FindObstacle(spec));
-        Assert.Equal(obstacle is null, spec is { StandbyMs: Standbys.Continuous, Home: HomePolicy.Standby });
+        Assert.True(Standbys.IsContinuous(spec));
     }
 
     [Theory]
     [InlineData("home: move", "home: wait")]
     [InlineData("home: move", "home: move\nstandby: none")]
     [InlineData("home: move", "home: move\nstandby: 1m")]
-    [InlineData("home: move", "home: move\ngate: false")]
     [InlineData(", data: { uploads: /uploads }", "")]
     public void A_project_that_has_chosen_or_has_no_data_gets_none(string text, string replacement) =>
         Assert.False(Standbys.IsContinuous(_cluster.Read(With("").Replace(text, replacement, StringComparison.Ordinal))));
@@ -62,11 +63,11 @@ public sealed class DefaultStandbyTests
     }
 
     [Theory]
-    [InlineData("", true)]
-    [InlineData("container: { privileged: true }", false)]
-    public void A_deployed_project_keeps_its_setting_until_its_file_or_its_client_names_one(string first, bool isMirrored)
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_deployed_project_keeps_its_setting_until_its_file_or_its_client_names_one(bool isMirrored)
     {
-        _cluster.Deploy(With(first));
+        _cluster.Deploy(With("") + (isMirrored ? "" : "standby: none"));
 
         Assert.Equal(isMirrored, Standbys.IsContinuous(_cluster.Read(With(""))));
         Assert.Equal(isMirrored, Standbys.IsContinuous(_cluster.Read(With("container: { privileged: true }"))));

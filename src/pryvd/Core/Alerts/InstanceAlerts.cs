@@ -95,7 +95,7 @@ internal static class InstanceAlerts
             .Running.Assignments.All.Where(assignment =>
                 (assignment.Wanted || IsWanted(state, assignment))
                 && assignment.Role != InstanceRole.Follower
-                && assignment.Spec is { Home: not HomePolicy.Anywhere, OnEachNode: false }
+                && assignment.Spec is { MayRunElsewhere: false, OnEachNode: false }
                 && !RunOnce.IsDone(assignment, state.Running.StatusOf(assignment))
             )
             .ToLookup(assignment => assignment.Node);
@@ -139,7 +139,18 @@ internal static class InstanceAlerts
 
         var hasStandby = hasSuccessor[false]
             .ToLookup(assignment => LostHome.StandbyNodeOf(state, assignment) is { State: not NodeState.Dead });
-        var isAutomatic = hasStandby[true].ToLookup(assignment => assignment.Spec.Home == HomePolicy.Standby);
+        var needsMachine = hasStandby[true].ToLookup(assignment => MachineNeeds.FindUnmetOnStandby(state, assignment) is not null);
+        if (needsMachine[true].FirstOrDefault() is { } tied)
+        {
+            yield return Create(
+                needsMachine[true],
+                $"{node.Name} is dead; {ListNames([.. needsMachine[true]])} cannot run until that node is back. {tied.Instance} needs "
+                    + $"{MachineNeeds.FindUnmetOnStandby(state, tied)!.Text} of that machine. When its standby's node has the same, "
+                    + $"'pryvd component failover {tied.Instance} --force' starts it there."
+            );
+        }
+
+        var isAutomatic = needsMachine[false].ToLookup(assignment => assignment.Spec.Home == HomePolicy.Standby);
         var shutDown = isAutomatic[true].ToLookup(assignment => CleanShutdown.IsPossible(state, assignment));
         if (shutDown[true].Any())
         {

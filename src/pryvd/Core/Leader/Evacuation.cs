@@ -121,11 +121,12 @@ internal sealed class Evacuation
 
         if (!assignment.Spec.KeepsData)
         {
-            return state.Nodes.Active.Any(node => IsHealthy(node) && node.Has(Duty.Worker) && !node.Cordoned);
+            return assignment.Spec.MayRunElsewhere && state.Nodes.Active.Any(node => IsHealthy(node) && node.Has(Duty.Worker) && !node.Cordoned);
         }
 
         var standby = assignment.Standby is { } id ? state.Nodes.Find(id) : null;
         return IsHealthy(standby)
+            && Standbys.TakesOver(state, assignment)
             && !StandbyLoss.NeedsDecision(state, assignment)
             && !standby!.Warnings.Any(warning =>
                 warning.Kind is NodeWarningKind.StandbyNotReady or NodeWarningKind.StandbyMissing

@@ -71,7 +71,7 @@ internal sealed record Absence(InstanceId Instance, AbsenceKind Kind, string Tex
     private static bool IsStranded(ClusterState state, Component component, Assignment assignment, Node node, TimeSpan silence)
     {
         var isMovable = Buckets.IsMovable(component, assignment);
-        var failsOver = isMovable || assignment.Role == InstanceRole.Primary || assignment.Spec.Home == HomePolicy.Standby;
+        var failsOver = isMovable || assignment.Role == InstanceRole.Primary || Standbys.TakesOver(state, assignment);
         return node.State switch
         {
             NodeState.Dead => !failsOver || silence > TimeSpan.FromMilliseconds(state.Settings.DeadTimeoutMs) + MaxFailoverTime,

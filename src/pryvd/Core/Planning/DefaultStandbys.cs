@@ -20,7 +20,7 @@ internal static class DefaultStandbys
         var candidates = new MachineLoss(state, voters: []).CandidatesFor(spec);
         return spec is { Cloned: null, Schedule: null }
             && spec.Parts.Any(part => StandIns.WritesData(part) && !part.IsCache)
-            && Gates.FindObstacle(spec) is null
+            && !spec.HasDatabases
             && !isPreview
             && SettingRule.Standby.Find(state.Vars) is null
             && state.Nodes.Active.Count(node => node.Role != NodeRole.Observer) >= MinVoters

@@ -97,6 +97,11 @@ public sealed class MachineLoss(ClusterState state, IReadOnlyList<NodeId> voters
             yield return $"If the machine of {string.Join(", ", same.Select(part => part.Name))} is lost: {same.Key}.";
         }
 
+        if (MachineNeeds.FindTie(spec) is { } tie && HasOtherNode(spec, Find(spec.Name)?.Node))
+        {
+            yield return $"Drains leave {spec.Name} where it is, because {tie.Explain("another node")}.";
+        }
+
         if (
             AddsMirror(spec, Find(spec.Name))
             && !Standbys.MayRunAhead(spec)
@@ -130,7 +135,11 @@ public sealed class MachineLoss(ClusterState state, IReadOnlyList<NodeId> voters
         foreach (var assignment in assignments.Where(item => item is { Spec.KeepsData: true, Role: not InstanceRole.Follower }))
         {
             var protection = Assess(assignment);
-            if (assignment.IsLeased && !protection.KeepsQuorum)
+            if (MachineNeeds.FindUnmetOnStandby(state, assignment) is { } need)
+            {
+                risks.Add($"no failover, because it needs {need.Text} of its machine");
+            }
+            else if (assignment.IsLeased && !protection.KeepsQuorum)
             {
                 risks.Add("no failover, because no voter is spare");
             }
@@ -166,7 +175,7 @@ public sealed class MachineLoss(ClusterState state, IReadOnlyList<NodeId> voters
             return "the standby's node does not answer";
         }
 
-        if (HasWarning(assignment, NodeWarningKind.StandbyNotReady))
+        if (HasWarning(assignment, NodeWarningKind.StandbyNotReady) && MachineNeeds.FindUnmetOnStandby(state, assignment) is null)
         {
             return "the standby's node cannot run it";
         }
@@ -218,12 +227,26 @@ public sealed class MachineLoss(ClusterState state, IReadOnlyList<NodeId> voters
         if (!member.KeepsData)
         {
             var volumes = StandIns.WritesData(part) ? ", with empty volumes" : "";
-            return FindBlocker(member, node) ?? $"restart on another node {Detection}{volumes}";
+            return DescribeWait(member, assignment, node) ?? FindBlocker(member, node) ?? $"restart on another node {Detection}{volumes}";
         }
 
         var protection = Assess(member, assignment, node);
-        var outage = DescribeOutage(member, protection);
+        var outage = DescribeWait(member, assignment, node) ?? DescribeOutage(member, protection);
         return StandIns.WritesData(part) ? $"{outage}, and {DescribeLoss(member, protection)}" : outage;
+    }
+
+    /// <summary>Returns null unless the service would wait for its machine, because no successor has what it needs.</summary>
+    private string? DescribeWait(ComponentSpec member, Assignment? assignment, NodeId? node)
+    {
+        var standby = assignment is null ? null : LostHome.StandbyNodeOf(state, assignment);
+        var successors = standby is null ? CandidatesFor(member).FindAll(other => other.Id != node) : [standby];
+        var unmet = successors.ConvertAll(other => MachineNeeds.FindUnmet(member, member, other));
+
+        // An instance that has no node yet will get one of the suitable nodes itself.
+        var suitable = unmet.Count(need => need is null) - (node is null ? 1 : 0);
+        return suitable <= 0 && unmet.Find(need => need is not null) is { } first
+            ? $"it waits for that machine, because it needs {first.Text} there"
+            : null;
     }
 
     private string CostOfPrimary(ComponentSpec member, Protection protection) =>

@@ -22,6 +22,7 @@ internal sealed class NodePool
         _keys = [.. KeysOf(SpecsToPlace(input, sorted))];
         var toReboot = RollJob.FindNodesToReboot(input.State);
         ArchitecturesInUse = Architectures.InUse(input.State);
+        var hardware = input.State.Nodes.Active.SelectMany(NodeHardware.Of).Distinct().ToList();
         foreach (var node in input.State.Nodes.Active)
         {
             var view = input.View.Find(node.Id);
@@ -34,6 +35,7 @@ internal sealed class NodePool
             {
                 AwaitsReboot = toReboot.Contains(node.Name),
                 ArchitecturesInUse = ArchitecturesInUse,
+                MissingHardware = hardware.Count == 0 ? [] : [.. hardware.Except(NodeHardware.Of(node))],
             };
         }
 

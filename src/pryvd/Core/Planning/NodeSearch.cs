@@ -31,6 +31,7 @@ internal sealed class NodeSearch
                 [
                     Sites.KeyOf(component.Spec),
                     .. _nodeConstraints.Select(Tags.Text),
+                    .. MachineNeeds.HardwareOf(component.Spec),
                     $"{component.Spec.Resources}",
                     pool.ArchitecturesInUse.Count > 0 ? component.Name : "",
                     .. component.Spec.Ports.Select(port => $"{port.Fixed}"),

@@ -45,6 +45,9 @@ internal sealed class NodeSlot(Node node, NodeView? view, TagSet tags, string? i
     /// <inheritdoc cref="Architectures.InUse"/>
     public ILookup<string, string?>? ArchitecturesInUse { get; init; }
 
+    /// <summary>The hardware that other nodes have and this one lacks. If no node reports a kind, only a start can tell.</summary>
+    public IReadOnlyList<string> MissingHardware { get; init; } = [];
+
     /// <summary>Whether a running roll will still reboot the node.</summary>
     public bool AwaitsReboot { get; init; }
 
@@ -108,6 +111,8 @@ internal sealed class NodeSlot(Node node, NodeView? view, TagSet tags, string? i
     }
 
     public bool HasRoomFor(Resources wanted) => !LacksCpu(wanted, Resources.None) && !LacksMemory(wanted, Resources.None);
+
+    public bool Has(InstanceId instance) => _copies.TryGetValue(instance.First, out var copy) && copy == instance;
 
     /// <summary>Whether the node has another replica of the same instance.</summary>
     public bool HasOtherCopyOf(InstanceId instance) => _copies.TryGetValue(instance.First, out var copy) && copy != instance;

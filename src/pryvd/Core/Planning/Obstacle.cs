@@ -27,6 +27,11 @@ internal static class Obstacle
             return shortage;
         }
 
+        if (!slot.Has(instance) && FindInHardware(slot, spec) is { } missing)
+        {
+            return missing;
+        }
+
         if (slot.HasOtherCopyOf(instance))
         {
             return "the node has another replica of the same instance";
@@ -53,6 +58,11 @@ internal static class Obstacle
 
         return slot.Starting >= parallel ? $"the node is already starting {parallel} instances" : null;
     }
+
+    public static string? FindInHardware(NodeSlot slot, ComponentSpec spec) =>
+        slot.MissingHardware.Count > 0 && MachineNeeds.HardwareOf(spec).FirstOrDefault(slot.MissingHardware.Contains) is { } kind
+            ? $"the node lacks the hardware '{kind}'"
+            : null;
 
     private static string? FindInArchitecture(NodeSlot slot, ComponentSpec spec) =>
         slot.ArchitecturesInUse is { } inUse ? Model.Architectures.FindObstacle(inUse, slot.Node, spec) : null;

@@ -357,7 +357,7 @@ internal sealed class PlanBuilder
     /// <summary>Returns the project's preferred node if this is its first instance, and that node can take it.</summary>
     private NodeSlot? FindPreferred(ClassifiedInstance item) =>
         item is { Assignment: null, Component.Spec: { Kind: not MemberKind.Spread, Cloned: null } spec }
-        && Input.Running.Components.GetValueOrDefault(spec.ProjectName) is { Spec.PreferredNode: [_, ..] name }
+        && PreferredNodeOf(item.Component) is { } name
         && item.Instance.Copy == 0
         && !Input.Running.Assignments.CopiesOf(item.Instance).Any()
         && Input.State.Nodes.FindActive(name) is { } node
@@ -365,6 +365,19 @@ internal sealed class PlanBuilder
         && Obstacle.Find(slot, spec, item.Instance, parallel: null) is null
             ? slot
             : null;
+
+    /// <summary>The paths and addresses in a file are those of the machine through which it was deployed, as under compose.</summary>
+    private string? PreferredNodeOf(Component component)
+    {
+        if (Input.Running.Components.GetValueOrDefault(component.Spec.ProjectName) is { Spec.PreferredNode: [_, ..] name })
+        {
+            return name;
+        }
+
+        return component.Spec is { Kind: MemberKind.Main, Count: 1 } && MachineNeeds.FindTie(component.Spec) is not null
+            ? Input.Running.Versions.Find(component.Name, component.Version)?.Actor.Node
+            : null;
+    }
 
     /// <summary>Uses the room of instances that give way, but only if no node has free room. The next plan stops them.</summary>
     private bool PlaceByDisplacing(ClassifiedInstance item, NodeSearch search, int? parallel)

@@ -170,9 +170,9 @@ internal static class StandbyPlanner
 
     /// <summary>Returns null if nothing blocks a failover, or if the node has not reported its capacity yet.</summary>
     private static string? FindFailoverObstacle(PlanInput input, Assignment assignment, NodeSlot slot) =>
-        input.View.Find(slot.Node.Id) is { Capacity: { MemoryMb: > 0 } capacity }
+        Obstacle.FindInHardware(slot, assignment.Spec) ?? (input.View.Find(slot.Node.Id) is { Capacity: { MemoryMb: > 0 } capacity }
             ? FailoverRoom.FindObstacle(input.Running.Assignments, assignment, slot.Node.Id, capacity)
-            : null;
+            : null);
 
     /// <summary>
     /// Plans moving an instance's standby copy to another node. The move ends when the new copy is complete. If the instance's

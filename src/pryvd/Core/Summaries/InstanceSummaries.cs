@@ -63,7 +63,8 @@ internal static class InstanceSummaries
     public static bool CanFailOver(ClusterState state, Assignment assignment) =>
         assignment.Wanted
         && state.Nodes.Find(assignment.Node) is { State: NodeState.Dead }
-        && UsableStandbyOf(state, assignment) is not null;
+        && UsableStandbyOf(state, assignment) is { } standby
+        && MachineNeeds.FindUnmet(state, assignment, standby) is null;
 
     private static Node? UsableStandbyOf(ClusterState state, Assignment assignment) =>
         LostHome.StandbyNodeOf(state, assignment) is { State: not NodeState.Dead } node ? node : null;
@@ -92,6 +93,11 @@ internal static class InstanceSummaries
         if (FailoverJob.IsUnderWay(state, assignment))
         {
             return $"It is failing over to its standby on {standby.Name}.";
+        }
+
+        if (MachineNeeds.FindUnmet(state, assignment, standby) is { } need)
+        {
+            return $"It needs {need.Text} of that machine, and waits for it. {standby.Name} has a copy of its volumes.";
         }
 
         return assignment.Spec.Home == HomePolicy.Standby

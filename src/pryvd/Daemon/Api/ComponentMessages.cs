@@ -102,7 +102,7 @@ internal static class ComponentMessages
             Reason = PlacementReason.Describe(state, assignment),
             Leased = assignment.IsLeased,
             Home = (
-                assignment.Spec is { Home: HomePolicy.Anywhere, MayRunElsewhere: false } ? HomePolicy.Wait : assignment.Spec.Home
+                assignment.Spec.OnEachNode || MachineNeeds.FindTie(assignment.Spec) is not null ? HomePolicy.Wait : assignment.Spec.Home
             ).Word(),
             Outdated = isOutdated,
             Role = assignment.Role == InstanceRole.Alone ? "" : assignment.Role.Word(),

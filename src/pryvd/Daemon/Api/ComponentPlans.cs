@@ -23,7 +23,7 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop, NodeHost host
     public void Register(LeaderCalls leader)
     {
         leader.Register<PlanComponentsRequest, PlanComponentsReply>("/pryv.v1.Components/PlanComponents", (request, actor, _) =>
-            Task.FromResult(Plan(request, leaderLoop.InputNow, actor.Grant))
+            Task.FromResult(Plan(request, leaderLoop.InputNow, actor))
         );
         leader.Register<PlanUserMovesRequest, PlanUserMovesReply>("/pryv.v1.Users/PlanUserMoves", (_, _, _) =>
             Task.FromResult(UserMoves(leaderLoop.InputNow))
@@ -134,8 +134,9 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop, NodeHost host
             MovesPerHour = input.State.Settings.InstanceMovesPerHour,
         };
 
-    private PlanComponentsReply Plan(PlanComponentsRequest request, PlanInput input, Model.Grant? grant)
+    private PlanComponentsReply Plan(PlanComponentsRequest request, PlanInput input, Actor actor)
     {
+        var grant = actor.Grant;
         var space = RequestNames.Namespace(request.Namespace);
         var specs = SpecCompiler.Compile(input.State, request.Files, request.Former, space, spec =>
             DefaultStandbys.Suits(input.State, input.View, spec)
@@ -150,7 +151,7 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop, NodeHost host
             throw Errors.Conflict(obstacle);
         }
 
-        var desired = input with { State = specs.Aggregate(input.State, WithMembers) };
+        var desired = input with { State = specs.Aggregate(input.State, (state, spec) => WithMembers(state, spec, actor)) };
         if (NamespaceMemory.FindExcess(input.State, desired.State, space) is { } excess)
         {
             throw Errors.Conflict(excess);
@@ -359,7 +360,7 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop, NodeHost host
     /// Returns a copy of the cluster state in which the spec's helper components are up to date. A helper component, such as
     /// shop.web, runs extra copies of one program on other nodes.
     /// </summary>
-    private static ClusterState WithMembers(ClusterState state, Model.Components.ComponentSpec spec)
+    private static ClusterState WithMembers(ClusterState state, Model.Components.ComponentSpec spec, Actor actor)
     {
         var components = state.Running.Components;
         var wanted = Project.MemberSpecsOf(spec).ToList();
@@ -369,11 +370,11 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop, NodeHost host
             components = components.SetItem(surplus.Name, surplus with { Deleting = true });
         }
 
-        return wanted.Aggregate(state with { Running = state.Running with { Components = components } }, With);
+        return wanted.Aggregate(state with { Running = state.Running with { Components = components } }, (next, member) => With(next, member, actor));
     }
 
     /// <summary>Returns the state as it would be after applying the spec. An identical spec changes nothing.</summary>
-    private static ClusterState With(ClusterState state, Model.Components.ComponentSpec spec)
+    private static ClusterState With(ClusterState state, Model.Components.ComponentSpec spec, Actor actor)
     {
         var old = state.Running.Components.GetValueOrDefault(spec.Name);
         var json = SpecJson.Write(spec);
@@ -394,6 +395,20 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop, NodeHost host
             Deleting = false,
             Changed = old?.Changed ?? Pryv.Consensus.LogIndex.Zero,
         };
-        return state with { Running = state.Running with { Components = state.Running.Components.SetItem(spec.Name, desired) } };
+        var record = new Model.Components.ComponentVersion
+        {
+            Component = spec.Name,
+            Version = version,
+            SpecJson = json,
+            TimeMs = state.TimeMs,
+            Actor = actor,
+            Cause = "",
+        };
+        var running = state.Running with
+        {
+            Components = state.Running.Components.SetItem(spec.Name, desired),
+            Versions = state.Running.Versions.Put(record),
+        };
+        return state with { Running = running };
     }
 }

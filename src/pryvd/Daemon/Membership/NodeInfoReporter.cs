@@ -133,6 +133,7 @@ internal sealed class NodeInfoReporter(
     private TagSet TagsOf(Node node)
     {
         var tags = With(host.Tags, TagSet.From([KeyValuePair.Create(Architectures.Tag, Hosting.Processor.Architecture)]));
+        tags = With(tags, LocalHardware.ReadTag());
         tags = !node.Has(Duty.Logs) && hasCollectedLogs() ? With(tags, Duties.RetainedLogsTag) : tags;
         tags = With(
             tags,

@@ -1,6 +1,7 @@
 name: picky
 x-pryvd:
   standby: continuous
+  constraints: [{ tag: node, is: [NODES] }]
   routes: { picky.prod.example.com: web }
 services:
   web:

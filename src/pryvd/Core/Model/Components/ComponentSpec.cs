@@ -190,10 +190,12 @@ public sealed record ComponentSpec : ProcessSpec
     /// nodes at once and can fail over to another node. Among replicas, only the primary needs a lease
     /// (<see cref="Assignment.IsLeased"/>).
     /// </summary>
-    public bool IsLeased => Exclusive && (MayRunElsewhere || IsReplicated || Home == HomePolicy.Standby);
+    public bool IsLeased => Exclusive && (HasNoHome || IsReplicated || Home == HomePolicy.Standby);
 
     /// <summary>Whether an instance may be reassigned to another node, where it starts without data.</summary>
-    public bool MayRunElsewhere => Home == HomePolicy.Anywhere && !OnEachNode;
+    public bool MayRunElsewhere => HasNoHome && MachineNeeds.FindTie(this) is null;
+
+    private bool HasNoHome => Home == HomePolicy.Anywhere && !OnEachNode;
 
     /// <summary>Whether there is a health check beyond the process being alive.</summary>
     public bool IsProbed => ProcessSpecs.Any(process => process.Checks.Any(check => check.Kind != CheckKind.Process));

@@ -14,6 +14,12 @@ public static partial class FstabEntry
     /// <summary>File system types whose passwords may contain commas, which must be doubled.</summary>
     private static readonly string[] SmbTypes = ["cifs", "smb3"];
 
+    private static readonly string[] NetworkTypes = [.. SmbTypes, "ceph", "glusterfs", "nfs", "nfs4"];
+
+    /// <summary>Whether the entry mounts a disk or a folder of the node, which has other content on each machine.</summary>
+    internal static bool IsOnNode(string share) =>
+        ParseFields(share) is not [_, _, var type, ..] || !(type == "tmpfs" || NetworkTypes.Contains(type));
+
     /// <summary>Escapes whitespace and backslashes in one field.</summary>
     public static string Escape(string value) =>
         Separator().Replace(value, match => $"\\{Convert.ToString(match.Value[0], 8).PadLeft(OctalDigits, '0')}");

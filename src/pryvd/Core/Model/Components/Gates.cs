@@ -19,9 +19,6 @@ internal static class Gates
     /// <summary>Files that compose files mount without ':ro', although nothing writes to them.</summary>
     private static readonly string[] ClockFiles = ["/etc/localtime", "/etc/timezone"];
 
-    /// <summary>A socket takes connections also through a read-only mount.</summary>
-    private static readonly string[] SocketFolders = ["/run/", "/var/run/", "/tmp/", "/dev/"];
-
     /// <summary>Returns why the calls of a mirrored component wait for the standby, or null if it gets the gate.</summary>
     public static string? FindObstacle(ComponentSpec spec) =>
         spec switch
@@ -68,7 +65,13 @@ internal static class Gates
             return $"mounts {mount.Split(':')[0]} of the node";
         }
 
-        return settings.GetValueOrDefault(ContainerSettings.Shares, []).Any(IsWritable) ? "can write to a share" : null;
+        var shares = settings.GetValueOrDefault(ContainerSettings.Shares, []);
+        if (shares.Any(FstabEntry.IsOnNode))
+        {
+            return "mounts a volume of the node";
+        }
+
+        return shares.Any(IsWritable) ? "can write to a share" : null;
     }
 
     private static string? FindObstacle(PartSpec part) =>
@@ -80,20 +83,9 @@ internal static class Gates
             StringComparer.OrdinalIgnoreCase
         );
 
-    private static bool LeadsOut(string mount)
-    {
-        var fields = mount.Split(':');
-        var folder = $"{fields[0].TrimEnd('/')}/";
-        var mayHaveSocket =
-            fields[0].EndsWith(".sock", StringComparison.Ordinal)
-            || SocketFolders.Any(other =>
-                folder.StartsWith(other, StringComparison.Ordinal) || other.StartsWith(folder, StringComparison.Ordinal)
-            );
-        return !ClockFiles.Contains(fields[0]) && (mayHaveSocket || fields is not [_, _, var options] || !IsReadOnly(options));
-    }
+    /// <summary>Any folder can get a socket or a pipe, which take data also through a read-only mount.</summary>
+    private static bool LeadsOut(string mount) => !ClockFiles.Contains(mount.Split(':')[0]);
 
     private static bool IsWritable(string share) =>
-        FstabEntry.ParseFields(share) is not [_, _, _, var options] || !IsReadOnly(options);
-
-    private static bool IsReadOnly(string options) => options.Split(',').Contains("ro");
+        FstabEntry.ParseFields(share) is not [_, _, _, var options] || !options.Split(',').Contains("ro");
 }

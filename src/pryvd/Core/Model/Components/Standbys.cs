@@ -43,6 +43,10 @@ public static class Standbys
 
     public static bool WantsMirror(ComponentSpec spec) => IsContinuous(spec) && AreSupported(spec);
 
+    /// <summary>Whether the file asks for automatic failovers, and the standby's node has what the instance needs.</summary>
+    internal static bool TakesOver(ClusterState state, Assignment assignment) =>
+        assignment.Spec.Home == HomePolicy.Standby && MachineNeeds.FindUnmetOnStandby(state, assignment) is null;
+
     /// <summary>The node of the next standby fills it like any new standby, so it sees itself as the standby already.</summary>
     internal static Assignment SeenBy(Assignment assignment, NodeId node) =>
         assignment.History.Sync.Next == node

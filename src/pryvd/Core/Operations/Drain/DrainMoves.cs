@@ -20,7 +20,8 @@ public static class DrainMoves
 
     /// <summary>Returns true if the instance's data is moved together with the instance when its node is drained.</summary>
     public static bool MovesWithData(Assignment assignment) =>
-        assignment is { Spec.Home: HomePolicy.Move or HomePolicy.Standby, HomeMade: true, Role: not InstanceRole.Primary };
+        assignment is { Spec.Home: HomePolicy.Move or HomePolicy.Standby, HomeMade: true, Role: not InstanceRole.Primary }
+        && MachineNeeds.FindTie(assignment.Spec) is null;
 
     public static bool IsMoving(ClusterState state, Assignment assignment) => FindLastMove(state, assignment) is { IsOpen: true };
 

@@ -114,6 +114,11 @@ internal static class DrillPlan
         }
 
         var destination = input.DestinationOf(assignment, assignment.Standby);
+        if (destination.Node is { } node && MachineNeeds.FindUnmet(input.State, assignment, node) is { } need)
+        {
+            destination = Destination.None(need.Explain(node.Name));
+        }
+
         return destination.Node is null
             ? Destination.None($"{assignment.Instance} cannot move: {destination.Error}")
             : destination;

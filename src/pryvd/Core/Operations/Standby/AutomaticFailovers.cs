@@ -28,7 +28,8 @@ public static class AutomaticFailovers
     ) =>
         state
             .Running.Assignments.All.Where(assignment =>
-                assignment is { Spec.Home: HomePolicy.Standby, HomeMade: true, Standby: not null }
+                assignment is { HomeMade: true, Standby: not null }
+                && Standbys.TakesOver(state, assignment)
                 && IsWanted(state, assignment)
                 && (
                     IsNodeLost(state, assignment, silenceOf(assignment.Node), copyOf(assignment), timeMs)

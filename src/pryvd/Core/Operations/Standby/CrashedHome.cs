@@ -46,7 +46,7 @@ internal sealed class CrashedHome
 
         _waitsSince ??= isStateCurrent ? now : null;
         var mayFailOver =
-            assignment.Spec.Home == HomePolicy.Standby
+            Standbys.TakesOver(state, assignment)
             && state.Running.Components.GetValueOrDefault(assignment.Instance.Component) is { Stopped: false, Deleting: false };
         if (!mayFailOver || now - _waitsSince > MaxWait + Standbys.ShortestFailoverDelay(state, assignment))
         {

@@ -22,7 +22,7 @@ public static class FailoverJob
     /// <summary>Set if an operator stated that the old machine is off, so that the job need not wait for its lease.</summary>
     public static readonly JobField<bool> IgnoreLease = JobField.Flag("ignore_lease");
 
-    /// <summary>Set if an operator wants the failover although the instance's node still reports.</summary>
+    /// <summary>Set if an operator wants the failover although the instance's node still reports, or has what it needs.</summary>
     public static readonly JobField<bool> Force = JobField.Flag("force");
 
     /// <summary>When the instance began to serve on its new node. Absent until then.</summary>
@@ -135,6 +135,12 @@ public static class FailoverJob
         if (standbyNode is null or { IsRemoved: true } or { IsUnresponsive: true })
         {
             return $"node {standbyNode?.Name ?? assignment.Standby.Value.Value}, which stores the standby of {assignment.Instance}, does not answer either";
+        }
+
+        if (!job.Get(Force) && MachineNeeds.FindUnmet(state, assignment, standbyNode) is { } need)
+        {
+            return $"{assignment.Instance} was not started on {standbyNode.Name}: {need.Explain(standbyNode.Name)}. "
+                + "--force starts it there nevertheless";
         }
 
         return copy is { IsComplete: true }

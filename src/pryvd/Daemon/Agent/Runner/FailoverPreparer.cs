@@ -110,7 +110,8 @@ internal sealed class FailoverPreparer(AgentContext context)
     }
 
     private string? FindObstacle(ClusterState state, Assignment assignment) =>
-        FailoverRoom.FindObstacle(state.Running.Assignments, assignment, context.Self.Node, NodeMeter.ReadCapacity())
+        MachineNeeds.FindUnmetOnStandby(state, assignment)?.Explain(context.Session.NodeName)
+        ?? FailoverRoom.FindObstacle(state.Running.Assignments, assignment, context.Self.Node, NodeMeter.ReadCapacity())
         ?? FindTakenPort(assignment)
         ?? ContainersOf(assignment)
             .Select(part => _images.GetValueOrDefault(VersionKey.For(part)).Error)
