@@ -1,5 +1,7 @@
 using Pryvd.Health;
 using Pryvd.Model.Components;
+using Pryvd.Operations;
+using Pryvd.Tests.Commands;
 using Pryvd.Tests.Postgres;
 
 namespace Pryvd.Tests.Mirror;
@@ -10,7 +12,7 @@ public sealed class DefaultStandbyTests
 
     private static readonly ClusterView NothingReported = ClusterView.Create(TimeSpan.Zero);
 
-    private readonly ShopCluster _cluster = new() { ViewForDefaults = NothingReported };
+    private readonly ShopCluster _cluster = new() { ViewForDefaults = NothingReported, Image = new() };
 
     [Theory]
     [InlineData("", null)]
@@ -36,7 +38,7 @@ public sealed class DefaultStandbyTests
     {
         var spec = _cluster.Read(With(settings));
 
-        Assert.Equal(obstacle, Gates.FindObstacle(spec));
+        Assert.Equal(obstacle, Gates.FindObstacle(spec with { Home = HomePolicy.Standby }));
         Assert.True(Standbys.IsContinuous(spec));
     }
 
@@ -49,30 +51,100 @@ public sealed class DefaultStandbyTests
         Assert.False(Standbys.IsContinuous(_cluster.Read(With("").Replace(text, replacement, StringComparison.Ordinal))));
 
     [Fact]
-    public void A_cluster_that_cannot_fail_over_or_mirror_gives_none()
+    public void A_cluster_that_cannot_mirror_gives_none()
     {
         var report = new Pryv.Internal.V1.AgentReport { NodeId = "id2", LacksFuse = true };
         _cluster.ViewForDefaults = NothingReported.Observe(Pryvd.Leader.ReportReader.Read(report), TimeSpan.Zero);
 
         Assert.Null(_cluster.Read(With("")).StandbyMs);
-        Assert.Null(
-            new ShopCluster(nodes: 2) { ViewForDefaults = NothingReported }
-                .Read(With(""))
-                .StandbyMs
-        );
     }
 
     [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void A_deployed_project_keeps_its_setting_until_its_file_or_its_client_names_one(bool isMirrored)
+    [InlineData(1, "", 0, "None")]
+    [InlineData(2, "", 0, "Copy")]
+    [InlineData(3, "", 20, "Failover")]
+    [InlineData(3, "container: { cap_add: [NET_ADMIN] }", 1, "Failover")]
+    [InlineData(3, "container: { cap_add: [NET_ADMIN] }", 20, "Copy")]
+    [InlineData(3, "container: { machine: ['/mnt/media:/media:ro'] }", 0, "Copy")]
+    public void A_project_that_cannot_fail_over_or_would_be_slow_gets_a_copy(int nodes, string settings, int ms, string kind)
     {
-        _cluster.Deploy(With("") + (isMirrored ? "" : "standby: none"));
+        var cluster = new ShopCluster(nodes) { ViewForDefaults = NothingReported, RoundTrip = TimeSpan.FromMilliseconds(ms) };
+        cluster.Deploy(With(settings));
 
-        Assert.Equal(isMirrored, Standbys.IsContinuous(_cluster.Read(With(""))));
-        Assert.Equal(isMirrored, Standbys.IsContinuous(_cluster.Read(With("container: { privileged: true }"))));
+        var shop = cluster.State.Running.Assignments.All.Single();
+        Assert.Equal((kind, kind == "Failover"), ($"{Standbys.KindOf(shop.Spec)}", shop.IsLeased));
+        Assert.Equal(kind != "None", shop.Standby is not null);
+        Assert.Equal(kind != "Copy", SpecJson.IsReleased(SpecJson.Write(shop.Spec)));
+    }
+
+    [Fact]
+    public void A_volume_of_the_image_is_data_and_a_project_without_any_starts_anywhere()
+    {
+        const string file = "component: shop\nhome: move\nparts: { web: { image: web } }";
+        _cluster.Deploy(file);
+        Assert.Equal(HomePolicy.Anywhere, _cluster.Read(file).Home);
+        Assert.Equal(
+            HomePolicy.Move,
+            _cluster.Read(file.Replace("web }", "web, network: node }", StringComparison.Ordinal)).Home
+        );
+
+        _cluster.Image = new() { Volumes = { "/var/lib/mysql" } };
+        Assert.Equal(StandbyKind.Failover, Standbys.KindOf(_cluster.Read(file)));
+    }
+
+    [Theory]
+    [InlineData(false, true)]
+    [InlineData(true, false)]
+    [InlineData(null, false)]
+    public void A_later_deploy_adds_the_standby_unless_the_file_has_chosen_or_may_have(bool? namesHome, bool isAdded)
+    {
+        _cluster.ViewForDefaults = null;
+        _cluster.Deploy(With(""));
+
+        (_cluster.ViewForDefaults, _cluster.NamesHome) = (NothingReported, namesHome);
+
+        Assert.Equal(isAdded, Standbys.IsContinuous(_cluster.Read(With(""))));
+    }
+
+    [Fact]
+    public void Only_the_file_takes_a_standby_away()
+    {
+        _cluster.Deploy(With(""));
+        _cluster.ViewForDefaults = null;
+        Assert.Equal(StandbyKind.Failover, Standbys.KindOf(_cluster.Read(With(""))));
         Assert.Equal(0, _cluster.Read(With("") + "standby: none").StandbyMs);
-        Assert.Equal(!isMirrored, Standbys.IsContinuous(_cluster.Read(With(""), defaultStandby: !isMirrored)));
+
+        _cluster.NamesHome = true;
+        Assert.Equal(StandbyKind.Copy, Standbys.KindOf(_cluster.Read(With(""))));
+    }
+
+    [Theory]
+    [InlineData("environment: { VERSION: '2' }", true)]
+    [InlineData("", false)]
+    public void A_rollback_keeps_the_standby_unless_that_was_the_only_change(string change, bool isKept)
+    {
+        _cluster.Deploy(With("") + "standby: none");
+        _cluster.Deploy(With(change));
+
+        var spec = SpecCompiler.Compile(_cluster.State, [], new() { Component = "shop", Version = 1 })[0];
+
+        Assert.Equal((isKept, 0), (Standbys.IsContinuous(spec), spec.Parts[0].Environment.Count));
+    }
+
+    [Theory]
+    [InlineData("", "n3")]
+    [InlineData("constraints: [{ tag: node, is: [n1, n2] }]", "n2")]
+    public void The_standby_of_an_encrypted_disk_goes_to_a_plain_one_only_if_the_file_names_it(string keys, string expected)
+    {
+        foreach (var name in (string[])["n1", "n3"])
+        {
+            var tags = new Pryv.Internal.V1.ChangeNodeTags { Node = name, Set = { ["disk.encrypted"] = "yes" } };
+            Assert.Equal("ok", _cluster.Apply(Make.Envelope(envelope => envelope.ChangeNodeTags = tags)).Code);
+        }
+
+        _cluster.Deploy(With("") + keys);
+
+        Assert.Equal(expected, _cluster.State.Nodes.Find(_cluster.State.Running.Assignments.All.Single().Standby!.Value)!.Name);
     }
 
     private static string With(string settings) =>

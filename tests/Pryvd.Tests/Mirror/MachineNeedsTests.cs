@@ -72,7 +72,9 @@ public sealed class MachineNeedsTests
     [Fact]
     public void A_project_whose_only_volume_is_replicated_also_stays_with_its_folder()
     {
-        var spec = _cluster.Read(ShopCluster.File.Replace("data: { uploads: /uploads }", $"cache: true, {Media}", StringComparison.Ordinal));
+        var spec = _cluster.Read(
+            ShopCluster.File.Replace("data: { uploads: /uploads }", $"cache: true, {Media}", StringComparison.Ordinal)
+        );
 
         Assert.Equal((HomePolicy.Anywhere, false), (spec.Home, spec.MayRunElsewhere));
     }

@@ -65,6 +65,11 @@ internal sealed class ShopCluster
     /// <summary>Null leaves out the standby that a new project gets by default.</summary>
     public ClusterView? ViewForDefaults { get; set; }
 
+    public TimeSpan RoundTrip { get; set; }
+
+    /// <summary>Whether the compose file itself sets 'home'. Null for the client of an older release.</summary>
+    public bool? NamesHome { get; set; } = false;
+
     public ComponentSpec Read(string yaml, string space = "", bool? defaultStandby = null)
     {
         var file = new Pryv.V1.ComponentFile
@@ -73,6 +78,11 @@ internal sealed class ShopCluster
             Yaml = yaml,
             FromCompose = true,
         };
+        if (NamesHome is { } namesHome)
+        {
+            file.NamesHome = namesHome;
+        }
+
         if (defaultStandby is { } choice)
         {
             file.DefaultStandby = choice;
@@ -92,7 +102,9 @@ internal sealed class ShopCluster
         }
 
         return SpecCompiler.Compile(State, [file], previous: null, space, spec =>
-            ViewForDefaults is { } view && Pryvd.Planning.DefaultStandbys.Suits(State, view, spec)
+            ViewForDefaults is { } view
+                ? DefaultStandbys.Offer(State, new MirrorFitness(State, view, new NodeId("id1"), _ => RoundTrip), spec)
+                : StandbyKind.None
         )[0];
     }
 

@@ -87,7 +87,7 @@ public sealed class MachineNeedTests
 
     private JobState Run(Job job)
     {
-        _run.Commit(new CommandEnvelope { PutJob = JobRecords.ToProto(JobRules.Start(job, new StepInput { State = State })) });
+        _run.Commit(new CommandEnvelope { PutJob = JobRecords.ToProto(new JobChange(job, [])) });
         for (var waitedMs = 0; State.Jobs.Values.FirstOrDefault(other => other.IsOpen) is { } open; waitedMs += 100)
         {
             Assert.True(waitedMs < 120_000, open.Message);

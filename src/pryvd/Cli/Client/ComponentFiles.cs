@@ -96,6 +96,7 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
             secrets.Project.Folders
         );
         loaded.Files[^1].FromCompose = true;
+        loaded.Files[^1].NamesHome = project.NamesHome;
         return loaded with { Secrets = secrets };
     }
 

@@ -70,6 +70,13 @@ internal sealed record ProjectFile(string Project, ComponentSpec Spec, Component
             Secrets = secrets,
         };
         files.Files[0].FromCompose = true;
+
+        // A take-over needs a data folder, which a project without volumes has only as long as this field is absent or true.
+        if (imported.NamesHome)
+        {
+            files.Files[0].NamesHome = true;
+        }
+
         return new ProjectFile(imported.Name, SpecOf(files), files);
     }
 

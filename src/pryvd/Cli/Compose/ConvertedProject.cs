@@ -130,6 +130,7 @@ internal sealed class ConvertedProject
         var name = $"{_local.Selection.InFolder(_local.Selection.Files[0])} as a component";
         var files = await ComponentFiles.FromSources(Call, [(name, Imported.Yaml)], resolver, Applied.Folders);
         files.Files[0].FromCompose = true;
+        files.Files[0].NamesHome = Imported.NamesHome;
         return files;
     }
 

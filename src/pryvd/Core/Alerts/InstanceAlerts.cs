@@ -139,7 +139,8 @@ internal static class InstanceAlerts
 
         var hasStandby = hasSuccessor[false]
             .ToLookup(assignment => LostHome.StandbyNodeOf(state, assignment) is { State: not NodeState.Dead });
-        var needsMachine = hasStandby[true].ToLookup(assignment => MachineNeeds.FindUnmetOnStandby(state, assignment) is not null);
+        var needsMachine = hasStandby[true]
+            .ToLookup(assignment => MachineNeeds.FindUnmetOnStandby(state, assignment) is not null);
         if (needsMachine[true].FirstOrDefault() is { } tied)
         {
             yield return Create(

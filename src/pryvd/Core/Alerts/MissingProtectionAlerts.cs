@@ -3,6 +3,7 @@ using Pryvd.Model.Alerts;
 using Pryvd.Model.Components;
 using Pryvd.Model.Networking;
 using Pryvd.Model.Receivers;
+using Pryvd.Specs.Compose;
 
 namespace Pryvd.Alerts;
 
@@ -66,9 +67,13 @@ internal static class MissingProtectionAlerts
             .Select(project => new Notice(
                 AlertCode.NoSecondCopy,
                 $"component/{project}",
-                $"The data of {project} is on only one machine. Add 'standby: {standby}' to its file (in a compose file, "
-                    + "under x-pryvd) and deploy it, or accept the risk with 'standby: none'."
+                $"The data of {project} is on only one machine. {RemedyFor(project)}, or accept the risk with 'standby: none'."
             ));
+
+        string RemedyFor(string project) =>
+            ProjectRecord.Find(state, project) is null
+                ? $"Add 'standby: {standby}' to its file (in a compose file, under x-pryvd) and deploy it"
+                : $"Run 'pryvd up' again. If its plan adds no copy, add 'standby: {standby}' under x-pryvd";
     }
 
     private static IEnumerable<Notice> NoBackups(ClusterState state, List<ComponentSpec> withData)

@@ -293,6 +293,12 @@ internal static class ComponentCommands
                 + "separate component";
         }
 
+        if (clusterVersion < CommandVersions.Known && Standbys.IsCopy(spec) && Standbys.AreSupported(spec))
+        {
+            return $"component {spec.Name}, home: 'standby: continuous' fails over automatically; remove 'home', or give "
+                + "'standby' an interval such as 10s";
+        }
+
         return SpecRules.Validate(spec, clusterVersion >= FeatureVersions.VariablesInSpecs) is [var first, ..]
             ? $"component {spec.Name}, {first.Path}: {first.Message}"
             : null;

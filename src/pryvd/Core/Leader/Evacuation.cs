@@ -121,7 +121,8 @@ internal sealed class Evacuation
 
         if (!assignment.Spec.KeepsData)
         {
-            return assignment.Spec.MayRunElsewhere && state.Nodes.Active.Any(node => IsHealthy(node) && node.Has(Duty.Worker) && !node.Cordoned);
+            return assignment.Spec.MayRunElsewhere
+                && state.Nodes.Active.Any(node => IsHealthy(node) && node.Has(Duty.Worker) && !node.Cordoned);
         }
 
         var standby = assignment.Standby is { } id ? state.Nodes.Find(id) : null;

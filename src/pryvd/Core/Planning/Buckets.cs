@@ -358,7 +358,8 @@ internal static class Buckets
     private static string DescribeHomePolicy(PlanInput input, Assignment assignment) =>
         (assignment.Standby, assignment.Spec.Home) switch
         {
-            _ when (MachineNeeds.FindUnmetOnStandby(input.State, assignment) ?? MachineNeeds.FindTie(assignment.Spec)) is { } need =>
+            _ when (MachineNeeds.FindUnmetOnStandby(input.State, assignment) ?? MachineNeeds.FindTie(assignment.Spec))
+                    is { } need =>
                 $"the instance waits until the node is back, because {need.Explain(assignment.Standby is { } other ? input.NameOf(other) : "another node")}",
             ({ } standbyNode, _) when UnusableStandby(input, assignment, input.NameOf(standbyNode)) is { } reason => reason,
             ({ } standbyNode, HomePolicy.Standby)

@@ -59,7 +59,8 @@ public sealed class MachineLoss(ClusterState state, IReadOnlyList<NodeId> voters
             Copy = member switch
             {
                 { IsReplicated: true } when HasFollower(member, assignment, node) => SurvivingCopy.Replica,
-                _ when hasStandby && obstacle is null && IsMirrored(member, assignment) => SurvivingCopy.Mirror,
+                _ when hasStandby && obstacle is null && !Standbys.IsCopy(member) && IsMirrored(member, assignment) =>
+                    SurvivingCopy.Mirror,
                 _ when standbyMs != 0 => SurvivingCopy.Standby,
                 _ when !hasBackup || hostsRepository => SurvivingCopy.None,
                 { HasLog: true, Backup: true } when repository.Length > 0 && !IsArchiveBehind(assignment) =>
@@ -188,10 +189,7 @@ public sealed class MachineLoss(ClusterState state, IReadOnlyList<NodeId> voters
             return "the standby is not being synced";
         }
 
-        if (
-            assignment.History.Sync is { IsMirrored: true, InSync: false }
-            || HasWarning(assignment, NodeWarningKind.MirrorFailed)
-        )
+        if (Standbys.IsBehind(assignment) || HasWarning(assignment, NodeWarningKind.MirrorFailed))
         {
             return "the standby is not in sync";
         }
@@ -227,7 +225,9 @@ public sealed class MachineLoss(ClusterState state, IReadOnlyList<NodeId> voters
         if (!member.KeepsData)
         {
             var volumes = StandIns.WritesData(part) ? ", with empty volumes" : "";
-            return DescribeWait(member, assignment, node) ?? FindBlocker(member, node) ?? $"restart on another node {Detection}{volumes}";
+            return DescribeWait(member, assignment, node)
+                ?? FindBlocker(member, node)
+                ?? $"restart on another node {Detection}{volumes}";
         }
 
         var protection = Assess(member, assignment, node);
@@ -315,7 +315,8 @@ public sealed class MachineLoss(ClusterState state, IReadOnlyList<NodeId> voters
     }
 
     private bool AddsMirror(ComponentSpec member, Assignment? assignment) =>
-        Standbys.WantsMirror(member) && (assignment is not { HomeMade: true } || !Standbys.IsContinuous(SpecOf(assignment)));
+        Standbys.WantsMirror(member)
+        && (assignment is not { HomeMade: true } || Standbys.KindOf(SpecOf(assignment)) < Standbys.KindOf(member));
 
     private bool IsMirrored(ComponentSpec member, Assignment? assignment) =>
         AddsMirror(member, assignment)
@@ -348,7 +349,13 @@ public sealed class MachineLoss(ClusterState state, IReadOnlyList<NodeId> voters
         var isWanted = Standbys.IntervalMs(state.Settings, member) > 0;
         if (assignment is not { HomeMade: true } || isWanted != (Standbys.IntervalMs(state.Settings, SpecOf(assignment)) > 0))
         {
-            return isWanted && HasOtherNode(member, node);
+            var home = node is { } id ? state.Nodes.Find(id) : null;
+            return isWanted
+                && HasOtherNode(member, node)
+                && (
+                    home is null
+                    || CandidatesFor(member).Exists(other => other != home && CopyTrust.FindObstacle(member, home, other) is null)
+                );
         }
 
         return assignment.Standby is { } standby

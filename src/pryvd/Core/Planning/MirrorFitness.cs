@@ -27,21 +27,18 @@ internal sealed class MirrorFitness(ClusterState state, ClusterView view, NodeId
         }
 
         var limit = SettingRule.StandbyMaxRoundTrip;
-        return Standbys.MayRunAhead(spec) && FindLongRoundTripMs(candidates) is { } ms
+        return spec.StandbyMaxLossMs > 0 && FindLongRoundTripMs(candidates) is { } ms
             ? $"the round trip between the nodes is {ms:0} ms, more than the {limit.Read(state.Vars)} ms of {limit.Key}"
             : null;
     }
 
     /// <summary>Returns the round trip to the nearest standby, or null if that is short or unknown.</summary>
-    public double? FindLongRoundTripMs(List<Node> candidates)
-    {
-        // Only the leader's distances are known, so they stand for those between the other nodes.
-        var limitMs = SettingRule.StandbyMaxRoundTrip.Read(state.Vars);
-        var nearestMs = candidates
-            .Where(node => node.Id != leader)
-            .Select(node => roundTripTo(node).TotalMilliseconds)
-            .DefaultIfEmpty()
-            .Min();
-        return nearestMs > limitMs && candidates.Exists(node => node.Id == leader) ? nearestMs : null;
-    }
+    public double? FindLongRoundTripMs(List<Node> candidates) =>
+        FindRoundTripMs(candidates) is { } ms && ms > SettingRule.StandbyMaxRoundTrip.Read(state.Vars) ? ms : null;
+
+    /// <summary>Only the leader's distances are known, so they stand for those between the other nodes.</summary>
+    public double? FindRoundTripMs(List<Node> candidates) =>
+        candidates.Exists(node => node.Id == leader)
+            ? candidates.Where(node => node.Id != leader).Min(node => (double?)roundTripTo(node).TotalMilliseconds)
+            : null;
 }

@@ -170,9 +170,12 @@ internal static class StandbyPlanner
 
     /// <summary>Returns null if nothing blocks a failover, or if the node has not reported its capacity yet.</summary>
     private static string? FindFailoverObstacle(PlanInput input, Assignment assignment, NodeSlot slot) =>
-        Obstacle.FindInHardware(slot, assignment.Spec) ?? (input.View.Find(slot.Node.Id) is { Capacity: { MemoryMb: > 0 } capacity }
-            ? FailoverRoom.FindObstacle(input.Running.Assignments, assignment, slot.Node.Id, capacity)
-            : null);
+        Obstacle.FindInHardware(slot, assignment.Spec)
+        ?? (
+            input.View.Find(slot.Node.Id) is { Capacity: { MemoryMb: > 0 } capacity }
+                ? FailoverRoom.FindObstacle(input.Running.Assignments, assignment, slot.Node.Id, capacity)
+                : null
+        );
 
     /// <summary>
     /// Plans moving an instance's standby copy to another node. The move ends when the new copy is complete. If the instance's
@@ -273,7 +276,13 @@ internal static class StandbyPlanner
             .ToList();
         if (shortages.Count == 0)
         {
-            return "no other node can store the instance's standby copy";
+            var distrusted = builder.Pool.All.FirstOrDefault(slot =>
+                FindDistrust(builder.Input, assignment, slot.Node) is not null
+            );
+            return distrusted is null
+                ? "no other node can store the instance's standby copy"
+                : $"node {distrusted.Node.Name} {FindDistrust(builder.Input, assignment, distrusted.Node)}, so it gets a standby "
+                    + "only if 'constraints' name it";
         }
 
         return !builder.Space.AwaitsSize(assignment)
@@ -333,6 +342,7 @@ internal static class StandbyPlanner
                 "has a full disk",
             _ when assignment.History.PreviousStandby is null && input.StandbyOf(assignment) is { IsBroken: true } =>
                 "cannot apply the writes",
+            { } node when FindDistrust(input, assignment, node) is { } distrust => distrust,
             { } node
                 when assignment.Spec.StaysIn is { Length: > 0 } key
                     && input.State.Nodes.Find(assignment.Node) is { } home
@@ -359,10 +369,14 @@ internal static class StandbyPlanner
             .Take(builder.Space.AwaitsSize(assignment) ? 1 : int.MaxValue)
             .FirstOrDefault(slot => builder.Space.FindShortageForStandby(slot.Node.Id, assignment) is null);
 
+    private static string? FindDistrust(PlanInput input, Assignment assignment, Node node) =>
+        input.State.Nodes.Find(assignment.Node) is { } home ? CopyTrust.FindObstacle(assignment.Spec, home, node) : null;
+
     private static IEnumerable<NodeSlot> Candidates(PlanBuilder builder, Assignment assignment) =>
         builder.Pool.All.Where(slot =>
             slot.Node.Id != assignment.Node
             && slot.Node.Id != assignment.Standby
+            && FindDistrust(builder.Input, assignment, slot.Node) is null
             && (
                 slot.Ineligibility is null
                 || (

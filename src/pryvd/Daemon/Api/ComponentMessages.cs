@@ -102,7 +102,9 @@ internal static class ComponentMessages
             Reason = PlacementReason.Describe(state, assignment),
             Leased = assignment.IsLeased,
             Home = (
-                assignment.Spec.OnEachNode || MachineNeeds.FindTie(assignment.Spec) is not null ? HomePolicy.Wait : assignment.Spec.Home
+                assignment.Spec.OnEachNode || MachineNeeds.FindTie(assignment.Spec) is not null
+                    ? HomePolicy.Wait
+                    : assignment.Spec.Home
             ).Word(),
             Outdated = isOutdated,
             Role = assignment.Role == InstanceRole.Alone ? "" : assignment.Role.Word(),
@@ -140,7 +142,7 @@ internal static class ComponentMessages
             {
                 Node = state.Nodes.Find(standbyNode)?.Name ?? "",
                 MomentMs = copy?.SnapshotTimeMs ?? 0,
-                Mirrored = assignment.History.Sync.IsMirrored,
+                Mirrored = assignment.History.Sync.IsMirrored && !Standbys.IsCopy(assignment.Spec),
                 InSync = assignment.History.Sync.InSync,
                 Gated = assignment.History.Sync.IsGated,
                 WithoutGate = Gates.Explain(assignment) ?? "",

@@ -50,6 +50,11 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop, NodeHost host
             ));
     }
 
+    internal static MirrorFitness FitnessOf(Sessions.ClusterSession session, ClusterState state, Health.ClusterView view) =>
+        new(state, view, new NodeId(session.NodeId), node =>
+            (session as Sessions.MemberSession)?.Transport.MinRoundTripTo(node.Member) ?? TimeSpan.Zero
+        );
+
     private static Dictionary<string, Restarts> RestartsIn(PlanInput input) =>
         input
             .Running.Assignments.All.Select(assignment => (assignment.Instance, Restarts: input.RestartsOf(assignment)))
@@ -138,8 +143,10 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop, NodeHost host
     {
         var grant = actor.Grant;
         var space = RequestNames.Namespace(request.Namespace);
+        var session = host.RequireSession();
+        var fitness = FitnessOf(session, input.State, input.View);
         var specs = SpecCompiler.Compile(input.State, request.Files, request.Former, space, spec =>
-            DefaultStandbys.Suits(input.State, input.View, spec)
+            DefaultStandbys.Offer(input.State, fitness, spec)
         );
         DeployLimits.Require(grant, input.State, specs);
         var raised = CommandVersions.AsRaised(input.State);
@@ -187,19 +194,19 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop, NodeHost host
         }
 
         reply.Notes.AddRange(specs.SelectMany(spec => Model.Components.UpdateOrders.FindGaps(input.Running, spec)));
-        var session = host.RequireSession();
         var loss = new MachineLoss(input.State, session.Voters)
         {
-            Fitness = new MirrorFitness(input.State, input.View, new NodeId(session.NodeId), node =>
-                (session as Sessions.MemberSession)?.Transport.MinRoundTripTo(node.Member) ?? TimeSpan.Zero
-            ),
+            Fitness = fitness,
             Reported = { Standbys = { StandbysIn(input) }, BackupMs = { BackupsIn(input) } },
         };
         var withoutDefaults = SpecCompiler.Compile(input.State, request.Files, request.Former, space);
-        foreach (var (spec, _) in specs.Zip(withoutDefaults).Where(pair => pair.First.StandbyMs != pair.Second.StandbyMs))
+        foreach (var (spec, plain) in specs.Zip(withoutDefaults))
         {
-            reply.AddsDefaultStandby = true;
-            reply.Notes.Add(DefaultStandbys.Describe(spec));
+            reply.AddsDefaultStandby |= spec.StandbyMs != plain.StandbyMs;
+            if (spec.StandbyMs != plain.StandbyMs || spec.Home != plain.Home)
+            {
+                reply.Notes.Add(DefaultStandbys.Describe(spec));
+            }
         }
 
         reply.Notes.AddRange(specs.SelectMany(loss.Describe));
@@ -370,7 +377,9 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop, NodeHost host
             components = components.SetItem(surplus.Name, surplus with { Deleting = true });
         }
 
-        return wanted.Aggregate(state with { Running = state.Running with { Components = components } }, (next, member) => With(next, member, actor));
+        return wanted.Aggregate(state with { Running = state.Running with { Components = components } }, (next, member) =>
+            With(next, member, actor)
+        );
     }
 
     /// <summary>Returns the state as it would be after applying the spec. An identical spec changes nothing.</summary>

@@ -384,7 +384,7 @@ internal sealed class ComponentService(
         var view = host.ReadView() ?? Health.ClusterView.Create(TimeSpan.Zero);
         var state = host.RequireStore().Read().State;
         var specs = SpecCompiler.Compile(state, request.Files, request.Former, request.Namespace, spec =>
-            Planning.DefaultStandbys.Suits(state, view, spec)
+            Planning.DefaultStandbys.Offer(state, ComponentPlans.FitnessOf(host.RequireSession(), state, view), spec)
         );
         DeployLimits.Require(actor.Grant, state, specs);
         var cause = request.Former is { } previous

@@ -128,6 +128,7 @@ internal sealed class ComposeRequests(ProjectWrites projects, ArtifactService ar
             Name = $"{FileName} as a component",
             Yaml = project.Yaml,
             FromCompose = true,
+            NamesHome = project.NamesHome,
             Artifacts = { source.Artifacts },
         };
         foreach (var path in SpecFiles.TemplatePaths(project.Yaml))

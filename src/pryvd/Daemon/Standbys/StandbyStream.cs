@@ -59,9 +59,13 @@ internal static class StandbyStream
     {
         var (instance, _) = HomeOf(request);
         var host = request.State.InstanceHostOf(request.State.Nodes.Find(request.Caller)!);
-        var maxRoundTripMs = Standbys.MayRunAhead(request.State.Running.Components[instance.Component].Spec)
-            ? Model.SettingRule.StandbyMaxRoundTrip.Read(request.State.Vars)
-            : int.MaxValue;
+        var maxRoundTripMs = request.State.Running.Components[instance.Component].Spec switch
+        {
+            // A copy counts as distant at any round trip. The running spec decides, because it has or lacks the lease.
+            _ when Standbys.IsCopy(request.State.Running.Assignments.Find(instance)!.Spec) => -1,
+            { StandbyMaxLossMs: > 0 } => Model.SettingRule.StandbyMaxRoundTrip.Read(request.State.Vars),
+            _ => int.MaxValue,
+        };
         var mayBeAhead = request.Context.Senders.Crashes.OnIntroduced(instance, offered);
         var target = new StandbyTarget(offered.StandbyId, host, offered.Port, offered.Key, maxRoundTripMs, mayBeAhead);
         await request.Context.Senders.SetTargetAsync(instance, target, cancel);

@@ -42,6 +42,9 @@ public sealed record ImportedProject(
     /// <summary>Whether the result depends on <see cref="ComposeEnvironment.HasProxy"/>.</summary>
     internal bool PublishesRoutedPort { get; init; }
 
+    /// <summary>Whether the component's <c>home</c> is the user's choice.</summary>
+    internal bool NamesHome { get; init; }
+
     internal IReadOnlyList<ImportedService> Details { get; init; } = [];
 
     /// <inheritdoc cref="ProjectFolders.Sources"/>

@@ -16,13 +16,11 @@ internal static class Gates
 
     private static readonly string[] OpenCapabilities = ["ALL", "NET_ADMIN", "SYS_ADMIN"];
 
-    /// <summary>Files that compose files mount without ':ro', although nothing writes to them.</summary>
-    private static readonly string[] ClockFiles = ["/etc/localtime", "/etc/timezone"];
-
     /// <summary>Returns why the calls of a mirrored component wait for the standby, or null if it gets the gate.</summary>
     public static string? FindObstacle(ComponentSpec spec) =>
         spec switch
         {
+            _ when Standbys.IsCopy(spec) => "nothing waits for its copy",
             { UsesGate: false } => "its file sets 'gate: false'",
             { Parts.Count: 0 } => "it uses the node's network",
             { HasDatabases: true } or { Kind: MemberKind.Database } =>
@@ -37,6 +35,7 @@ internal static class Gates
         assignment.History.Sync switch
         {
             { IsMirrored: false } or { IsGated: true } => null,
+            _ when Standbys.IsCopy(assignment.Spec) => null,
             _ when FindObstacle(assignment.Spec) is { } obstacle => obstacle,
             { InSync: true } => "its mirror is from before an upgrade, or its node's kernel lacks NFQUEUE",
             _ => null,
@@ -84,7 +83,7 @@ internal static class Gates
         );
 
     /// <summary>Any folder can get a socket or a pipe, which take data also through a read-only mount.</summary>
-    private static bool LeadsOut(string mount) => !ClockFiles.Contains(mount.Split(':')[0]);
+    private static bool LeadsOut(string mount) => !MachineNeeds.IsTimeZoneFile(mount.Split(':')[0]);
 
     private static bool IsWritable(string share) =>
         FstabEntry.ParseFields(share) is not [_, _, _, var options] || !options.Split(',').Contains("ro");

@@ -19,10 +19,8 @@ internal static class MachineNeeds
         "/dev/null",
         "/dev/random",
         "/dev/urandom",
-        "/etc/localtime",
         "/etc/pki/tls/certs/ca-bundle.crt",
         "/etc/ssl/certs/ca-certificates.crt",
-        "/etc/timezone",
         "/lib/modules",
         "/sys/fs/cgroup",
         "/usr/lib/modules",
@@ -66,7 +64,11 @@ internal static class MachineNeeds
     public static IEnumerable<string> HardwareOf(ComponentSpec spec) =>
         For(spec).Count == 0 || NamedNodes(spec).Any() ? [] : For(spec).Select(need => need.Hardware).OfType<string>();
 
-    private static IEnumerable<string> NamedNodes(ComponentSpec spec) =>
+    /// <summary>Compose files mount these files without ':ro', although nothing writes to them. A container runs without them.</summary>
+    public static bool IsTimeZoneFile(string path) => path is "/etc/localtime" or "/etc/timezone";
+
+    /// <summary>Returns the nodes that the constraints list by name.</summary>
+    public static IEnumerable<string> NamedNodes(this ComponentSpec spec) =>
         spec.Constraints.Where(item => item is { Key: NodeTags.Node, Not: false }).SelectMany(item => item.Values).Distinct();
 
     private static List<MachineNeed> Collect(ComponentSpec spec)
@@ -125,7 +127,8 @@ internal static class MachineNeeds
         var path = $"/{source.Trim('/')}";
         return path.Split('/') switch
         {
-            _ when CommonPaths.Contains(path) || (isReadOnly && CertificateFolders.Contains(path)) => null,
+            _ when IsTimeZoneFile(path) || CommonPaths.Contains(path) || (isReadOnly && CertificateFolders.Contains(path)) =>
+                null,
             ["", "usr", "share", "zoneinfo", .. var zone] when !zone.Contains("..") => null,
             ["", "dev", "dri"] or ["", "dev", "dri", "card0" or "renderD128"] => new MachineNeed(path, NodeHardware.Graphics),
             ["", "dev", "kfd"] => new MachineNeed(path, NodeHardware.AmdCompute),

@@ -18,11 +18,20 @@ public static class SpecJson
         try
         {
             using var spec = JsonDocument.Parse(json);
-            return SpecFields.Table.IsReleased(spec.RootElement);
+            return SpecFields.Table.IsReleased(spec.RootElement) && !HasCopy(spec.RootElement);
         }
         catch (Exception failure) when (failure is JsonException or InvalidOperationException)
         {
             return true;
         }
     }
+
+    /// <summary>The previous release knows both values, but rejects them together.</summary>
+    private static bool HasCopy(JsonElement spec) =>
+        spec.TryGetProperty("standby", out var standby)
+        && standby.ValueKind == JsonValueKind.Number
+        && standby.TryGetInt32(out var ms)
+        && ms == Standbys.Continuous
+        && spec.TryGetProperty("home", out var home)
+        && home.ValueEquals(HomePolicy.Move.Word());
 }

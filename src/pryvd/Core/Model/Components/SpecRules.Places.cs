@@ -63,7 +63,7 @@ public static partial class SpecRules
             yield return new SpecError("standby", message);
         }
 
-        if (spec is { StandbyMs: Standbys.Continuous, Home: HomePolicy.Wait or HomePolicy.Move } && Standbys.AreSupported(spec))
+        if (spec is { StandbyMs: Standbys.Continuous, Home: HomePolicy.Wait } && Standbys.AreSupported(spec))
         {
             yield return new SpecError(
                 "home",

@@ -38,8 +38,23 @@ public static class Standbys
 
     public static bool IsContinuous(ComponentSpec spec) => spec.StandbyMs == Continuous;
 
-    /// <summary>Whether flushes need not wait for a distant mirror, because the file accepts a loss.</summary>
-    public static bool MayRunAhead(ComponentSpec spec) => spec.StandbyMaxLossMs > 0;
+    internal static StandbyKind KindOf(ComponentSpec spec) =>
+        spec switch
+        {
+            { StandbyMs: not Continuous } => StandbyKind.None,
+            { Home: HomePolicy.Move } => StandbyKind.Copy,
+            _ => StandbyKind.Failover,
+        };
+
+    /// <inheritdoc cref="StandbyKind.Copy"/>
+    internal static bool IsCopy(ComponentSpec spec) => KindOf(spec) == StandbyKind.Copy;
+
+    /// <summary>Whether the instance's mirror is meant to be in sync, and is not.</summary>
+    internal static bool IsBehind(Assignment assignment) =>
+        assignment.History.Sync is { IsMirrored: true, InSync: false } && !IsCopy(assignment.Spec);
+
+    /// <summary>Whether flushes need not wait for the mirror, because it is a copy, or is distant and the file accepts a loss.</summary>
+    public static bool MayRunAhead(ComponentSpec spec) => spec.StandbyMaxLossMs > 0 || IsCopy(spec);
 
     public static bool WantsMirror(ComponentSpec spec) => IsContinuous(spec) && AreSupported(spec);
 

@@ -37,11 +37,9 @@ internal sealed class DatabaseSpecs(ClusterState state, IEnumerable<Pryv.V1.Comp
 
         var mayStartAnywhere =
             isCompose
-            && spec is { Home: not HomePolicy.Wait, Parts.Count: > 0, HasDatabases: true, StaysIn: "" }
+            && spec is { Home: not HomePolicy.Wait, HasDatabases: true }
             && spec.DatabaseParts().All(part => part.IsReplicated)
-            && !state.Running.OrphanedHomes.ContainsKey(new InstanceId(spec.Name, 0))
-            && spec.Parts.All(part => part.IsCache || !KeepsData(part, current?.Spec))
-            && !HasUnusedVolumes(current?.Spec, spec);
+            && HasNoFiles(spec);
         return mayStartAnywhere
             ? spec with
             {
@@ -51,6 +49,16 @@ internal sealed class DatabaseSpecs(ClusterState state, IEnumerable<Pryv.V1.Comp
                 StandbyMaxLossMs = null,
             }
             : spec;
+    }
+
+    /// <summary>Whether the main member is known to lose nothing if it starts with an empty data folder.</summary>
+    public bool HasNoFiles(ComponentSpec spec)
+    {
+        var current = state.Running.Components.GetValueOrDefault(spec.Name)?.Spec;
+        return spec is { Parts.Count: > 0, StaysIn: "" }
+            && !state.Running.OrphanedHomes.ContainsKey(new InstanceId(spec.Name, 0))
+            && spec.Parts.All(part => part.IsCache || !KeepsData(part, current))
+            && !HasUnusedVolumes(current, spec);
     }
 
     /// <summary>The command line validates a file with placeholders before it builds or pulls the images.</summary>
@@ -87,6 +95,15 @@ internal sealed class DatabaseSpecs(ClusterState state, IEnumerable<Pryv.V1.Comp
     {
         // A request has no image for a service that it leaves unchanged.
         var isKnownStateless = current is { KeepsData: false } && files.Any(file => file.KeptServices.Contains(part.Name));
+        if (
+            ConfigOf(part) is null
+            && current is { KeepsData: false }
+            && current.Parts.Any(old => old.Image?.Id == part.Image?.Id)
+        )
+        {
+            return !isKnownStateless && (part.Image is not { Data.Count: 0 } || StandIns.WritesData(part));
+        }
+
         return !isKnownStateless
             && (part.Image is not { Data.Count: 0 } || StandIns.WritesData(part) || ConfigOf(part) is not { Volumes.Count: 0 });
     }

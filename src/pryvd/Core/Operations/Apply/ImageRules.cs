@@ -29,6 +29,9 @@ internal sealed class ImageRules(ClusterState state, IEnumerable<ComponentFile> 
         return WithArchitecture(spec, current);
     }
 
+    /// <summary>Whether the image declares a volume that is stored in the data folder. Null if the request does not say.</summary>
+    public bool? HasOwnVolume(PartSpec part) => ContentOf(part)?.Config is null ? null : FindUnmountedVolume(part) is not null;
+
     private string? FindUnmountedVolume(PartSpec part)
     {
         var mounts = part

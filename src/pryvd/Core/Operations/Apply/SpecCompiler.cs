@@ -15,20 +15,20 @@ namespace Pryvd.Operations;
 internal static class SpecCompiler
 {
     /// <summary>Returns the specs from the files, or the spec of a previous version if one is requested.</summary>
-    /// <param name="suitsStandby">Whether a new project gets a standby by default, which only the leader knows. Null means no.</param>
+    /// <param name="offer">See <see cref="DefaultProtection"/>.</param>
     /// <exception cref="Grpc.Core.RpcException">The files are invalid, or that version is no longer retained.</exception>
     public static IReadOnlyList<ComponentSpec> Compile(
         ClusterState state,
         IEnumerable<ComponentFile> files,
         FormerVersion? previous,
         string space = "",
-        Func<ComponentSpec, bool>? suitsStandby = null
+        Func<ComponentSpec, StandbyKind>? offer = null
     )
     {
         space = RequestNames.Namespace(space);
         if (previous is null)
         {
-            return CompileFiles(state, [.. files], space, suitsStandby);
+            return CompileFiles(state, [.. files], space, offer);
         }
 
         var name = RequestNames.Component(space, previous.Component);
@@ -37,7 +37,7 @@ internal static class SpecCompiler
                 $"Version {previous.Version} of {name} is not retained; 'pryvd component history {name}' shows the retained versions."
             );
         var spec = previous.WithData ? retained.Spec : DatabasePasswords.Keep(state, retained);
-        spec = ScaledCounts.Keep(state.Running, retained.Version, spec);
+        spec = DefaultProtection.Keep(state, ScaledCounts.Keep(state.Running, retained.Version, spec));
         return [SeparateParts.Split(state.Running, InNamespace(state, space, spec))];
     }
 
@@ -48,7 +48,7 @@ internal static class SpecCompiler
         ClusterState state,
         List<ComponentFile> files,
         string space,
-        Func<ComponentSpec, bool>? suitsStandby
+        Func<ComponentSpec, StandbyKind>? offer
     )
     {
         var programs = state
@@ -87,14 +87,14 @@ internal static class SpecCompiler
         var converted = compose.Count == files.Count ? specs : Read(compose).Specs;
         var projects = converted.Select(spec => RequestNames.Component(space, spec.Name)).ToList();
         var databases = new DatabaseSpecs(state, files);
-        var choice = compose.Find(file => file.HasDefaultStandby)?.DefaultStandby;
+        var protection = new DefaultProtection(state, compose, offer);
         return
         [
             .. specs
                 .Select(spec => projects.Contains(spec.Name) ? WithKept(state, WithComposeDefaults(state, spec), compose) : spec)
                 .Select(new ImageRules(state, files).Apply)
                 .Select(spec => databases.Complete(spec, projects.Contains(spec.Name)))
-                .Select(spec => projects.Contains(spec.Name) ? WithDefaultStandby(state, spec, choice, suitsStandby) : spec),
+                .Select(spec => projects.Contains(spec.Name) ? protection.Apply(spec) : spec),
         ];
 
         (IReadOnlyList<ComponentSpec> Specs, IReadOnlyList<SpecFault> Faults) Read(IEnumerable<ComponentFile> some) =>
@@ -160,24 +160,4 @@ internal static class SpecCompiler
             Templates = file.Templates,
             InheritsImageChecks = file.FromCompose,
         };
-
-    /// <summary>Completes a compose project whose file names no standby. A deployed project keeps what it has.</summary>
-    /// <param name="choice">What the client has chosen instead, or null.</param>
-    private static ComponentSpec WithDefaultStandby(
-        ClusterState state,
-        ComponentSpec spec,
-        bool? choice,
-        Func<ComponentSpec, bool>? suits
-    )
-    {
-        // The import writes 'home: move' unless the file has something else.
-        if (spec is not { StandbyMs: null, Home: HomePolicy.Move } || !Standbys.AreSupported(spec))
-        {
-            return spec;
-        }
-
-        var deployed = state.Running.Components.GetValueOrDefault(spec.Name) is { Deleting: false } found ? found.Spec : null;
-        var isMirrored = choice ?? (deployed is null ? suits?.Invoke(spec) == true : Standbys.IsContinuous(deployed));
-        return isMirrored ? spec with { StandbyMs = Standbys.Continuous, Home = HomePolicy.Standby } : spec;
-    }
 }

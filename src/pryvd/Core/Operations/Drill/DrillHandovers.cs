@@ -158,10 +158,7 @@ internal static class DrillHandovers
                 ? !state
                     .Running.Assignments.CopiesOf(leg.Instance)
                     .Any(copy => copy.Node == home.Id && DrillPlan.IsReadyFollower(state, copy))
-                : isServing
-                    && sinceLastMs < CatchUpMs
-                    && assignment.Standby == home.Id
-                    && assignment.History.Sync is { IsMirrored: true, InSync: false };
+                : isServing && sinceLastMs < CatchUpMs && assignment.Standby == home.Id && Standbys.IsBehind(assignment);
         if (isCatchingUp)
         {
             return new HandoverState { Wait = $"waiting until the copy of {leg.Instance} on {leg.Home} has caught up" };

@@ -84,9 +84,11 @@ internal static class DrillPlan
             return $"{instance} has no standby";
         }
 
-        var isInSync = assignment.History.Sync.IsMirrored
-            ? assignment.History.Sync.InSync
-            : input.StandbyOf(assignment) is { IsComplete: true, Error: "" } copy && copy.Lineage == assignment.History.Lineage;
+        var isInSync =
+            assignment.History.Sync.IsMirrored && !Model.Components.Standbys.IsCopy(assignment.Spec)
+                ? assignment.History.Sync.InSync
+                : input.StandbyOf(assignment) is { IsComplete: true, Error: "" } copy
+                    && copy.Lineage == assignment.History.Lineage;
         return isInSync && input.IsResponsive(standby) ? null : $"the standby of {instance} is not in sync";
     }
 

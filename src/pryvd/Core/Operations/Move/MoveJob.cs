@@ -219,7 +219,11 @@ public static class MoveJob
         var destination = error is null
             ? input.DestinationOf(ForPlacement(job, assignment), requested?.Id)
             : Destination.None(error);
-        if (destination.Node is { } chosen && !job.Get(Job.Force) && MachineNeeds.FindUnmet(input.State, assignment, chosen) is { } need)
+        if (
+            destination.Node is { } chosen
+            && !job.Get(Job.Force)
+            && MachineNeeds.FindUnmet(input.State, assignment, chosen) is { } need
+        )
         {
             destination = Destination.None($"{need.Explain(chosen.Name)}. --force moves it nevertheless");
         }

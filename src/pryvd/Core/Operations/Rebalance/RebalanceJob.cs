@@ -79,7 +79,7 @@ internal static class RebalanceJob
             ? assignment.Wanted
                 && state.Nodes.Find(assignment.Node) is { State: NodeState.Ready }
                 && !DrillPlan.IsReadyFollower(state, assignment)
-            : assignment.History.Sync is { IsMirrored: true, InSync: false };
+            : Standbys.IsBehind(assignment);
 
     private static StepResult Move(Job job, StepInput input)
     {

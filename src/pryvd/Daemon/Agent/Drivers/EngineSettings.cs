@@ -31,7 +31,7 @@ internal static class EngineSettings
                 values.Select(text => text.Contains('=', StringComparison.Ordinal) ? text.Replace('=', ':') : text)
             ),
         ["dns"] = (_, host, values) => host["Dns"] = ToArray(values),
-        ["machine"] = (_, host, values) => Add(host, values.Select(text => Mount(text.Split(':')))),
+        ["machine"] = (_, host, values) => Add(host, values.Select(text => text.Split(':')).Where(IsRequired).Select(Mount)),
         [ContainerSettings.Shares] = (_, _, _) => { },
         ["tmpfs"] = (_, host, values) => host["Tmpfs"] = Pairs(values, ':'),
         ["shm_size"] = (_, host, values) => host["ShmSize"] = long.Parse(values[0], CultureInfo.InvariantCulture),
@@ -132,6 +132,9 @@ internal static class EngineSettings
                 .DistinctBy(fields => fields[0])
                 .Select(fields => KeyValuePair.Create(fields[0], (JsonNode?)(fields.ElementAtOrDefault(1) ?? "")))
         );
+
+    /// <summary>Newer systems have no /etc/timezone, which must not stop a project that comes from an older one.</summary>
+    private static bool IsRequired(string[] mount) => !MachineNeeds.IsTimeZoneFile(mount[0]) || Path.Exists(mount[0]);
 
     private static JsonObject Mount(string[] fields) =>
         new()

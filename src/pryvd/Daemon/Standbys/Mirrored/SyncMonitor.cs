@@ -66,7 +66,11 @@ internal sealed class SyncMonitor(ClusterSession session)
         foreach (var assignment in wanted)
         {
             var entry = _entries.GetOrAdd(assignment.Instance, _ => new Entry());
-            entry.Time.Observe(assignment.History.Sync, session.Clock.GetElapsedTime(_startedAt));
+
+            // A copy is never recorded as in sync. While it follows the writes, it has all that it can have.
+            var isFollowing = Standbys.IsCopy(assignment.Spec) && entry.Sender is { Error: "", Phase: ReceiverPhase.Ready };
+            var sync = isFollowing ? assignment.History.Sync with { InSync = true } : assignment.History.Sync;
+            entry.Time.Observe(sync, session.Clock.GetElapsedTime(_startedAt));
             if (FindProblem(state, assignment, entry) is not { } problem)
             {
                 entry.Warning = null;
@@ -102,7 +106,11 @@ internal sealed class SyncMonitor(ClusterSession session)
 
         if (entry.Time.IsTooLong)
         {
-            return DescribeCause(state, sender, standby.Name);
+            return DescribeCause(
+                state,
+                Standbys.IsCopy(assignment.Spec) ? sender with { DistantMs = null } : sender,
+                standby.Name
+            );
         }
 
         return entry.Time.KeepsDroppingOut

@@ -155,6 +155,7 @@ internal sealed partial class PatchRestore(AgentContext context, Job job, Assign
         job.Kind == RestoreJob.Kind.Name
         && !RestoreJob.IsNamespaceCopy(job)
         && job.Subjects.Length == 1
+        && !Standbys.IsCopy(assignment.Spec)
         && (source == assignment.Standby || source == context.Self.Node)
         && !RestoreWork.ChecksFolder(assignment)
         && MountTable.Read().IsMirror(Home);

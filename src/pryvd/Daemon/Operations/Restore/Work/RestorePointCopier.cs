@@ -49,7 +49,10 @@ internal sealed class RestorePointCopier(AgentContext context, InstanceId instan
     {
         var (standbys, time) = (context.StandbyManager, context.Session.Time);
         var isStandby = assignment.Standby == context.Self.Node;
-        if (isStandby && CopyPolicy.HistoryMs(state) > 0 && (standbys.HasHistory(instance) || assignment.History.Sync.InSync))
+        var isFilled =
+            assignment.History.Sync.InSync
+            || (Standbys.IsCopy(assignment.Spec) && context.Standbys.Find(instance) is { IsComplete: true });
+        if (isStandby && CopyPolicy.HistoryMs(state) > 0 && (standbys.HasHistory(instance) || isFilled))
         {
             var snapshot = await standbys.KeepPointAsync(instance, await SyncAsync(), cancel)
                 ?? throw Errors.Conflict("no snapshot could be taken; check the free space there");
