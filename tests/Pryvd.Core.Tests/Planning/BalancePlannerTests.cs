@@ -36,6 +36,20 @@ public sealed class BalancePlannerTests
         Assert.Equal(steps, Steps());
     }
 
+    [Theory]
+    [InlineData(1_000, 0)]
+    [InlineData(1_500, 1)]
+    [InlineData(2_000, 2)]
+    public void Projects_move_only_as_far_as_their_measured_memory_fits(int availableMb, int moves)
+    {
+        _world.Memory["n1"] = new() { InstanceMb = { Enumerable.Range(0, 4).ToDictionary(number => $"p{number}/0", _ => 600) } };
+        _world.Memory["n2"] = new() { AvailableMb = availableMb };
+        _world.Memory["n3"] = new() { AvailableMb = 300 };
+        Deploy("n1>n2 n1>n2 n1>n2 n1>n2");
+
+        Assert.Equal(string.Join(", ", Enumerable.Repeat("Swap n1>n2", moves)), Steps());
+    }
+
     [Fact]
     public void Thirty_projects_are_even_after_their_standbys_have_spread_and_ten_swaps()
     {

@@ -42,6 +42,8 @@ internal sealed class PlanWorld
 
     public Dictionary<string, NodeSpace> Space { get; } = [];
 
+    public Dictionary<string, Pryv.Internal.V1.MemoryReport> Memory { get; } = [];
+
     public PlanInput Input =>
         new()
         {
@@ -362,6 +364,7 @@ internal sealed class PlanWorld
             Applied = _index,
             Homes = new HomeList(homes.Count, homes),
             Space = Space.GetValueOrDefault(name),
+            Memory = Memory.GetValueOrDefault(name),
             Standbys = State
                 .Running.Assignments.All.Where(assignment =>
                     assignment.Standby == node && Standbys.ContainsKey(assignment.Instance)

@@ -44,6 +44,8 @@ public sealed record NodeReport
     /// <summary>Null until the daemon has looked at its disks.</summary>
     internal NodeSpace? Space { get; init; }
 
+    internal MemoryReport? Memory { get; init; }
+
     public HomeList Homes { get; init; } = HomeList.Empty;
 
     /// <summary>The node has applied everything up to this index.</summary>

@@ -44,6 +44,9 @@ public sealed record NodeView
     /// <inheritdoc cref="NodeReport.Space"/>
     internal NodeSpace? Space { get; init; }
 
+    /// <summary>Null until the node has measured it.</summary>
+    internal Pryv.Internal.V1.MemoryReport? Memory { get; init; }
+
     public required HomeList Homes { get; init; }
 
     public required long Applied { get; init; }
@@ -124,6 +127,7 @@ public sealed record NodeView
                 LacksFuse = report.LacksFuse,
                 LacksStandbySpace = report.LacksStandbySpace,
                 Space = report.Space,
+                Memory = report.Memory,
                 Homes = (previous?.Homes ?? HomeList.Empty).Merge(report.Homes),
                 Applied = report.Applied,
                 RoutingIndex = report.RoutingIndex,

@@ -151,6 +151,7 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
                 Secrets = _secrets,
                 Files = new RenderedFiles(self.Paths),
                 IsService = IsService,
+                Metrics = Metrics,
                 ReplicateArtifacts = stop => ArtifactReplicator.RunAsync(session, artifacts, fetcher, stop),
                 FetchArtifacts = stop => ArtifactReplicator.CopyAsync(session, artifacts, fetcher, stop),
             };

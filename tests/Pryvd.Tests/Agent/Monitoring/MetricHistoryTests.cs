@@ -30,6 +30,22 @@ public sealed class MetricHistoryTests : IDisposable
         Assert.All(day.Values, value => Assert.Equal(2, value));
     }
 
+    [Fact]
+    public void The_leader_gets_the_highest_memory_use_of_the_day_and_the_memory_that_is_available_now()
+    {
+        for (var step = 0; step < 120; step++)
+        {
+            var bytes = (step < 60 ? 512 : 128) << 20;
+            _history.Add(
+                Noon.AddSeconds(10 * step),
+                [new("node/n1", MetricKind.Memory, bytes), new("instance/shop/0", MetricKind.Memory, bytes)],
+                (1, 1 << 30, 1)
+            );
+        }
+
+        Assert.Equal((896, 512), (_history.Memory!.AvailableMb, _history.Memory.InstanceMb["shop/0"]));
+    }
+
     [Theory]
     [InlineData(60, "1 . . . . . 2")]
     [InlineData(-30, "2")]

@@ -9,7 +9,14 @@ namespace Pryvd.Planning;
 /// <summary>Says how an instance could get to another node for the sake of balance, and keeps the room of the chosen moves.</summary>
 internal sealed class MoveRules(PlanBuilder builder)
 {
+    /// <summary>A move leaves this share of its target's memory available.</summary>
+    private const double SpareMemory = 0.1;
+
     private readonly Dictionary<string, SpreadTally> _tallies = new(StringComparer.Ordinal);
+    private readonly HashSet<(string Project, string Node)> _failed = FailedMoves.Find(builder.Input.State);
+
+    /// <summary>The memory that the chosen moves will use on each node.</summary>
+    private readonly Dictionary<NodeId, long> _promisedMb = [];
 
     private ClusterState State => builder.Input.State;
 
@@ -44,7 +51,11 @@ internal sealed class MoveRules(PlanBuilder builder)
     /// <summary>Returns the steps after which all members serve on the node, or null if one of them cannot.</summary>
     public List<BalanceMove>? FindSteps(ServingGroup group, NodeSlot target)
     {
-        if (target.Ineligibility is not null || MachineFaults.Find(target.Node) is not null)
+        if (
+            target.Ineligibility is not null
+            || MachineFaults.Find(target.Node) is not null
+            || _failed.Contains((group.Name, target.Node.Name))
+        )
         {
             return null;
         }
@@ -60,7 +71,9 @@ internal sealed class MoveRules(PlanBuilder builder)
 
         var needed = Arriving(steps).Select(assignment => assignment.Spec.Resources).ToList();
         var total = new Resources(needed.Sum(one => one.CpuMillis), needed.Sum(one => one.MemoryMb));
-        return target.FindShortage(total, Resources.None) is null ? steps : null;
+        return target.FindShortage(total, Resources.None) is null && HasMemory(target, Arriving(steps).Sum(UsedMb))
+            ? steps
+            : null;
     }
 
     /// <summary>Room that a move frees is not used, so the steps fit in any order, and also if some are skipped.</summary>
@@ -72,6 +85,7 @@ internal sealed class MoveRules(PlanBuilder builder)
                 .Spec.Ports.Where(port => port.Fixed is not null)
                 .ToDictionary(port => port.Name, port => port.Fixed!.Value);
             target.Add(assignment.Instance, assignment.Spec.Resources, ports, starting: false);
+            _promisedMb[target.Node.Id] = _promisedMb.GetValueOrDefault(target.Node.Id) + UsedMb(assignment);
             TallyOf(assignment).Move(builder.Pool.Find(assignment.Node)!, target);
             if (assignment.Standby != target.Node.Id)
             {
@@ -90,6 +104,16 @@ internal sealed class MoveRules(PlanBuilder builder)
         && !(assignment.History.Sync.IsMirrored && builder.Input.View.Find(target.Node.Id)!.LacksFuse);
 
     private static bool MayMove(Assignment member) => member.Spec.MayRunElsewhere || MayCopy(member);
+
+    /// <summary>Most compose files reserve no memory, so the measured use counts too. It is 0 if unknown.</summary>
+    private long UsedMb(Assignment assignment) =>
+        builder.Input.View.Find(assignment.Node)?.Memory?.InstanceMb.GetValueOrDefault($"{assignment.Instance}") ?? 0;
+
+    private bool HasMemory(NodeSlot target, long neededMb) =>
+        neededMb <= 0
+        || builder.Input.View.Find(target.Node.Id) is not { Memory: { } memory } view
+        || neededMb + _promisedMb.GetValueOrDefault(target.Node.Id)
+            <= memory.AvailableMb - (SpareMemory * view.Capacity.MemoryMb);
 
     private bool TryAddSteps(ServingGroup group, Assignment member, NodeSlot target, List<BalanceMove> steps)
     {

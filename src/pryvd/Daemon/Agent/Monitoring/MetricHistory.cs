@@ -1,4 +1,5 @@
 using Pryv.V1;
+using MemoryReport = Pryv.Internal.V1.MemoryReport;
 
 namespace Pryvd.Agent.Monitoring;
 
@@ -32,6 +33,9 @@ internal sealed class MetricHistory
     private (double Cpu, double Memory, double Disk) _capacity;
     private long _now;
 
+    /// <summary>Null before the first samples.</summary>
+    public MemoryReport? Memory { get; private set; }
+
     public void Clear()
     {
         lock (_gate)
@@ -64,6 +68,8 @@ internal sealed class MetricHistory
                     ring.Set(now, value);
                 }
             }
+
+            Memory = ReportMemory(samples);
         }
     }
 
@@ -107,6 +113,27 @@ internal sealed class MetricHistory
                 },
             };
         }
+    }
+
+    /// <summary>Projects move at night, when they use least, so the highest value of a day counts.</summary>
+    private MemoryReport ReportMemory(IReadOnlyList<MetricSample> samples)
+    {
+        const int mebibyte = 1 << 20;
+        var report = new MemoryReport();
+        foreach (var (subject, measure, bytes) in samples.Where(one => one.Measure == MetricKind.Memory))
+        {
+            if (subject.StartsWith(NodePrefix, StringComparison.Ordinal))
+            {
+                report.AvailableMb = (int)((_capacity.Memory - bytes) / mebibyte);
+            }
+            else if (subject.StartsWith(InstancePrefix, StringComparison.Ordinal))
+            {
+                var day = _rings.GetValueOrDefault((subject, measure))?.Day(_now) ?? [];
+                report.InstanceMb[subject[InstancePrefix.Length..]] = (int)(day.Append((float)bytes).Max() / mebibyte);
+            }
+        }
+
+        return report;
     }
 
     private IEnumerable<float> ValuesOf(MetricRingBuffer ring, bool isCurrent, bool isDay)

@@ -75,6 +75,7 @@ internal sealed record AgentContext
     public required WorkJournal Work { get; init; }
 
     /// <summary>Whether the daemon runs under systemd and is therefore started again after a reboot.</summary>
+    public required Monitoring.MetricHistory Metrics { get; init; }
     public required bool IsService { get; init; }
 
     public required RestartHistory Restarts { get; init; }
@@ -141,6 +142,7 @@ internal sealed record AgentContext
         report.Standbys.Add(Standbys.Reports());
         MirrorReadiness.AddTo(report);
         report.Space = StandbyManager.Context.Space.Report;
+        report.Memory = Metrics.Memory;
         report.BackupMs.MergeFrom(Backups.Report(Session.Store.Read().State));
         report.HistoryMs.Add(HistoryMs);
         var sentAt = Session.Clock.GetTimestamp();

@@ -40,7 +40,7 @@ public sealed class TinyRegistry : IDisposable
     /// <summary>Whether the registry refuses manifests, as one does whose rate limit is reached.</summary>
     public bool IsLimited { get; set; }
 
-    /// <summary>The number of requests for layers and configurations.</summary>
+    /// <summary>The number of requests for layers.</summary>
     public int Downloads { get; private set; }
 
     /// <summary>Moves a tag to another image, and returns its manifest.</summary>
@@ -78,7 +78,7 @@ public sealed class TinyRegistry : IDisposable
         var path = call.Request.Url!.AbsolutePath;
         var isAuthorized = call.Request.Headers["Authorization"] == _login;
         var manifest = _tags.GetValueOrDefault(path.Split('/')[^1], _manifest);
-        Downloads += path.Contains("/blobs/", StringComparison.Ordinal) ? 1 : 0;
+        Downloads += _blobs.GetValueOrDefault(path.Split('/')[^1]) is [not (byte)'{', ..] ? 1 : 0;
         byte[]? body;
         if (!isAuthorized)
         {
