@@ -3,6 +3,7 @@
 # - gRPC clients, a YAML 1.1 parser, dig, promtool, collectd, sshd and chromium, to test the daemon's interfaces and the dashboard;
 # - redis-server, PostgreSQL, pgbouncer, MariaDB, LMDB, LevelDB, nginx and gdnsd, which run as components;
 # - unbound and BIND, which resolve and delegate a name;
+# - dnf, rpmbuild and createrepo_c, for the security updates of Red Hat systems;
 # - podman for containers, restic for backups, and rsync for the imports in the manual.
 set -eu
 
@@ -29,6 +30,9 @@ command -v curl >/dev/null || packages="$packages curl"
 command -v openssl >/dev/null || packages="$packages openssl"
 command -v runc >/dev/null || packages="$packages runc"
 [ -x /bin/busybox ] && ! ldd /bin/busybox >/dev/null 2>&1 || packages="$packages busybox-static"
+command -v dnf >/dev/null || packages="$packages dnf"
+command -v rpmbuild >/dev/null || packages="$packages rpm"
+command -v createrepo_c >/dev/null || packages="$packages createrepo-c"
 command -v restic >/dev/null || packages="$packages restic"
 command -v rsync >/dev/null || packages="$packages rsync"
 command -v mkfs.btrfs >/dev/null || packages="$packages btrfs-progs"

@@ -122,8 +122,10 @@ class Handler(BaseHTTPRequestHandler):
             super().handle()
 
     def do_GET(self) -> None:
-        self.server.registry.downloads += "/blobs/" in self.path
-        self.answer(self.server.registry.contents.get(self.path.split("/")[-1], b""))
+        content = self.server.registry.contents.get(self.path.split("/")[-1], b"")
+        is_layer = "/blobs/" in self.path and not content.startswith(b"{")
+        self.server.registry.downloads += is_layer
+        self.answer(content)
 
     do_HEAD = do_GET
 

@@ -40,6 +40,12 @@ public sealed class ImageUpdateTests(ITestOutputHelper output) : ClusterTest(out
 
         Assert.Contains("0 changed", (await ApplyAsync("shop")).Out, StringComparison.Ordinal);
         Assert.DoesNotContain("image", await RunWindowAsync(DateTime.UtcNow.AddMinutes(-30)), StringComparison.Ordinal);
+        Assert.Equal(0, await CountAsync("image_unchecked"));
+
+        // Without its record, the daily check runs again.
+        _registry.IsLimited = true;
+        (await Nodes[0].Cli("var", "delete", "updates.image_tags")).Ok();
+        await Until.Holds("the failed checks are shown", async () => await CountAsync("image_unchecked") == 2);
         (await Nodes[0].Cli("var", "set", "pryvd.updates.check_images=0")).Ok();
         (await Nodes[0].Cli("maintenance", "off")).Ok();
         Assert.Contains("window    none", (await Nodes[0].Cli("maintenance", "show")).Ok().Out, StringComparison.Ordinal);
@@ -110,6 +116,19 @@ public sealed class ImageUpdateTests(ITestOutputHelper output) : ClusterTest(out
     {
         var before = $"{await LastRunAsync()}";
         await SetWindowAsync(opening);
+        await Until.Holds(
+            "the run has ended, or watches the updated projects",
+            async () =>
+                $"{await LastRunAsync()}" != before
+                || (await Nodes[0].Cli("maintenance", "show"))
+                    .Ok()
+                    .Out.Contains("watching the newer images", StringComparison.Ordinal),
+            TimeSpan.FromMinutes(3),
+            TimeSpan.FromSeconds(2)
+        );
+
+        // Closing the window ends the ten minutes of that watch.
+        await SetWindowAsync(opening.AddDays(2));
         await Until.Holds(
             "the run has ended",
             async () => $"{await LastRunAsync()}" != before,

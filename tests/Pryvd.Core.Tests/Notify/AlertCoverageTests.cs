@@ -19,6 +19,8 @@ public sealed class AlertCoverageTests
         // These two alerts begin after a week or more.
         AlertCode.SecurityUpdatesOverdue,
         AlertCode.MaintenanceSkipped,
+        // Only a daemon that owns its machine runs the package manager.
+        AlertCode.PatchingIncomplete,
     ];
 
     [Fact]

@@ -61,7 +61,8 @@ internal sealed class AptRoot : IDisposable
 
     /// <param name="fields">Further lines of the control file.</param>
     /// <param name="script">The package's postinst.</param>
-    public void Offer(string suite, string name, int version, string fields = "", string script = "")
+    /// <param name="origin">The publisher of the suite.</param>
+    public void Offer(string suite, string name, int version, string fields = "", string script = "", string origin = "Test")
     {
         var file = Build(name, version, fields, script);
         var content = File.ReadAllBytes($"{Root}/repository/{file}");
@@ -71,13 +72,27 @@ internal sealed class AptRoot : IDisposable
         Write($"repository/dists/{suite}/main/binary-all/Packages", _indexes[suite]);
         Write(
             $"repository/dists/{suite}/Release",
-            $"Codename: {suite}\nDate: Sat, 01 Jan 2022 00:00:00 UTC\nArchitectures: all\nComponents: main\nSHA256:\n {Hash(index)} {index.Length} main/binary-all/Packages\n"
+            $"Origin: {origin}\nCodename: {suite}\nDate: Sat, 01 Jan 2022 00:00:00 UTC\nArchitectures: all\nComponents: main\nSHA256:\n {Hash(index)} {index.Length} main/binary-all/Packages\n"
         );
         Write($"etc/apt/sources.list.d/{suite}.list", $"deb [trusted=yes arch=all] file:{Root}/repository {suite} main\n");
     }
 
+    /// <summary>Adds a copy of a file to a version of a package that is yet to be built.</summary>
+    public void Include(string name, int version, string source, string path) =>
+        Shell($"install -D {source} {Root}/build/{name}-{version}/{path}");
+
+    /// <summary>Sets the time of the last boot.</summary>
+    public void Boot(DateTimeOffset time)
+    {
+        Write("proc/stat", $"btime {time.ToUnixTimeSeconds()}\n");
+        Write("proc/1/stat", $"1 (init){string.Concat(Enumerable.Repeat(" 0", 20))}\n");
+    }
+
     /// <summary>Returns the installed packages, as in "a=1 b=2".</summary>
-    public string Versions() => Shell($"dpkg-query --admindir={Root}/var/lib/dpkg -W -f '${{Package}}=${{Version}} '");
+    public string Versions() =>
+        Shell(
+            $"dpkg-query --admindir={Root}/var/lib/dpkg -W -f '${{db:Status-Status}} ${{Package}}=${{Version}}\\n' | awk '$1 != \"config-files\" {{ printf \"%s \", $2 }}'"
+        );
 
     public Process Start(string action) => StartProgram(PackageManager.CommandOf(action));
 

@@ -1,8 +1,10 @@
 using System.Formats.Tar;
 using System.Security.Cryptography;
 using System.Text;
+using System.Text.Json;
 using Pryv.V1;
 using Pryvd.Agent.Images;
+using Pryvd.Guard.Containers;
 using Pryvd.Model.Components;
 using Pryvd.Operations;
 
@@ -56,6 +58,50 @@ public sealed class NewerImageTests : IDisposable
         };
 
         Assert.Equal(change, ImageCompatibility.FindChange(Database, isDatabase: true, old, next));
+    }
+
+    [Theory]
+    [InlineData("'User':''", "'User':'1000'", true, true)]
+    [InlineData("'User':''", "'User':'0:0'", false, false)]
+    [InlineData("'Env':['MARIADB_VERSION=1:10.11.9+maria']", "'Env':['MARIADB_VERSION=1:11.8.3+maria']", true, false)]
+    [InlineData("'Env':['MARIADB_VERSION=1:10.11.9+maria']", "'Env':['MARIADB_VERSION=1:10.11.10+maria']", false, false)]
+    [InlineData("'Env':['MYSQL_MAJOR=8.0']", "'Env':['MYSQL_MAJOR=8.4']", true, false)]
+    [InlineData(
+        "'Labels':{'org.opencontainers.image.version':'v1.9'}",
+        "'Labels':{'org.opencontainers.image.version':'v2.0'}",
+        true,
+        false
+    )]
+    [InlineData(
+        "'Labels':{'org.opencontainers.image.version':'2026.12'}",
+        "'Labels':{'org.opencontainers.image.version':'2027.1'}",
+        false,
+        false
+    )]
+    public void Another_user_or_a_major_version_with_data_is_left_to_a_person(
+        string old,
+        string next,
+        bool withData,
+        bool withoutData
+    )
+    {
+        Assert.Equal((withData, withoutData), (IsLeft("/var/lib/data"), IsLeft()));
+
+        bool IsLeft(params string[] volumes) =>
+            ImageReleases.FindChange(Database with { Image = new ImageSpec("app", "sha256:1", volumes) }, Parse(old), Parse(next))
+                is not null;
+
+        static JsonElement Parse(string fields) => JsonElement.Parse($"{{'config':{{{fields}}}}}".Replace('\'', '"'));
+    }
+
+    [Fact]
+    public void A_pull_has_failed_if_the_engine_sends_only_the_details_of_an_error()
+    {
+        var failure = Assert.Throws<EngineException>(() =>
+            EngineProgress.EnsureSuccess("""{"errorDetail":{"message":"no space"}}""")
+        );
+
+        Assert.Contains("no space", failure.Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -1,10 +1,13 @@
+using System.Diagnostics;
+using Pryvd.Agent.Drivers;
+using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
 using Pryvd.Operations.Work;
 using static Pryvd.Tests.Maintenance.AptRoot;
 
 namespace Pryvd.Tests.Maintenance;
 
-/// <summary>apt and dpkg are the real programs. dnf is a stand-in that answers as dnf 4 does.</summary>
+/// <summary>apt and dpkg are the real programs.</summary>
 [Trait("Length", "Slow")]
 public sealed class PackageManagerTests : IDisposable
 {
@@ -24,6 +27,7 @@ public sealed class PackageManagerTests : IDisposable
 
         var found = Refresh();
         Assert.Equal(("fixed replaced", false), (string.Join(' ', found.Updates.Order()), found.NeedsDrain));
+        Assert.StartsWith("held: apt keeps", Assert.Single(found.Omissions), StringComparison.Ordinal);
         Assert.Equal("fixed=1 held=1 other=1 pryvd=1 replaced=1", _system.Versions());
 
         Assert.Equal("", Install());
@@ -77,9 +81,9 @@ public sealed class PackageManagerTests : IDisposable
         _system.Offer(Security, "linux-image-6.2", 2);
 
         Assert.True(Refresh().NeedsDrain);
-        Assert.Equal((PackageCodes.Reboot, PackageCodes.Reboot, true), (Install(), Install(), Refresh().NeedsDrain));
+        Assert.Equal((PackageCodes.Reboot, PackageCodes.Reboot), (Install(), Install()));
         File.Delete($"{_system.Root}/run/reboot-required");
-        Assert.False(Refresh().NeedsDrain);
+        Assert.Equal("", Refresh().Code);
     }
 
     [AptFact]
@@ -93,7 +97,7 @@ public sealed class PackageManagerTests : IDisposable
         Refresh();
         var failure = _system.Run("install");
 
-        Assert.Null(PackageManager.ReadInstallation(failure.ExitCode));
+        Assert.Equal(1, failure.ExitCode);
         Assert.Contains("error processing package broken", failure.LastLine, StringComparison.Ordinal);
     }
 
@@ -122,36 +126,146 @@ public sealed class PackageManagerTests : IDisposable
 
         _system.Offer(Security, "fixed", 3);
         Directory.Delete($"{_system.Root}/repository/dists/alpha", recursive: true);
-        Assert.Equal(["fixed"], Refresh().Updates);
+        var found = Refresh();
+        Assert.Equal(["fixed"], found.Updates);
+        Assert.EndsWith("could not be downloaded", Assert.Single(found.Omissions), StringComparison.Ordinal);
 
         Directory.Delete($"{_system.Root}/repository/dists/{Security}", recursive: true);
         Assert.Contains("could not be downloaded", Assert.Throws<WorkException>(Refresh).Message, StringComparison.Ordinal);
     }
 
     [AptFact]
-    public void Dnf_installs_the_security_updates_without_pryvd()
+    public void A_failed_installation_stays_a_failure_until_a_repair_succeeds()
     {
-        _system.Write(
-            "bin/dnf",
-            """
-            #!/bin/sh
-            case $* in
-                *check-update*) printf '\nkernel-core.x86_64  5.14.0-2  baseos\nopenssl.x86_64  1:3.0.7-2  baseos\n'; exit 100 ;;
-                *--assumeno*) printf 'Upgrading:\n kernel-core  x86_64  5.14.0-2  baseos  20 M\n\nTransaction Summary\n'; exit 1 ;;
-                *upgrade*) echo "$*" >"$DPKG_ROOT/upgraded" ;;
-            esac
-            """
+        _system.Install("other", "server");
+        _system.Offer(Security, "server", 2, script: "test -e \"${DPKG_ROOT:?}/run/repaired\"");
+        Refresh();
+        Assert.Equal(1, _system.Run("install").ExitCode);
+        _system.Offer(Security, "other", 2);
+
+        var found = Refresh();
+        Assert.Equal(
+            (PackageCodes.Repair, "the installation of server has not finished"),
+            (found.Code, found.DescribeProblems())
         );
-        _system.Shell(
-            $"cd {_system.Root}/bin; chmod 755 dnf; for name in awk grep sort tail tee; do ln -s $(command -v $name); done"
-        );
-        _system.SearchPath = $"{_system.Root}/bin";
+        Assert.Equal((1, "other=1 server=2"), (_system.Run("install").ExitCode, _system.Versions()));
+
+        _system.Write("run/repaired", "");
+        Assert.Equal(("", "other=2 server=2"), (Install(), _system.Versions()));
+    }
+
+    [AptFact]
+    public void A_newer_version_repairs_a_package_that_cannot_be_configured()
+    {
+        _system.Install("server");
+        _system.Offer(Security, "server", 2, script: "exit 1");
+        Refresh();
+        Assert.Equal(1, _system.Run("install").ExitCode);
+        _system.Offer(Security, "server", 3);
+        Refresh();
+
+        Assert.Equal(("", "server=3"), (Install(), _system.Versions()));
+    }
+
+    [AptFact]
+    public void An_installation_whose_dpkg_was_killed_is_completed_and_an_engine_only_on_a_drained_node()
+    {
+        _system.Install("runc");
+        _system.Offer(Security, "runc", 2, script: "! mkdir \"${DPKG_ROOT:?}/run/killed\" || kill -9 $PPID");
+        Refresh();
+        Assert.Equal(1, _system.Run("install-drained").ExitCode);
+
+        Assert.Equal((PackageCodes.Repair, PackageCodes.Drain, ""), (Refresh().Code, Install(), Install("install-drained")));
+    }
+
+    [AptFact]
+    public void Updates_that_are_kept_back_or_come_from_a_vendor_are_named()
+    {
+        _system.Install("containerd.io", "driver", "feature", "library", "tool");
+        _system.Shell("apt-mark hold driver");
+        Array.ForEach(["containerd.io", "driver", "feature"], name => _system.Offer("alpha", name, 2));
+        _system.Offer(Security, "library", 2, "Breaks: driver (<< 2)\n");
+        _system.Offer("stable", "tool", 2, origin: "Vendor");
 
         var found = Refresh();
 
-        Assert.Equal(("kernel-core openssl", true), (string.Join(' ', found.Updates), found.NeedsDrain));
-        Assert.Equal(PackageCodes.Reboot, Install());
-        Assert.Equal("-y --exclude=pryvd upgrade --security\n", File.ReadAllText($"{_system.Root}/upgraded"));
+        Assert.Equal("", found.Code);
+        Assert.Equal(["library", "containerd.io, tool"], found.Omissions.Select(text => text.Split(':')[0]));
+    }
+
+    [AptFact]
+    public void A_kernel_from_after_the_boot_needs_a_reboot_but_only_one()
+    {
+        _system.Install("fixed");
+        _system.Offer(Security, "fixed", 1);
+        _system.Write("boot/vmlinuz-99.1.0-2-amd64", "");
+        _system.Boot(DateTimeOffset.UtcNow.AddHours(-1));
+        Assert.Equal(PackageCodes.Reboot, Refresh().Code);
+
+        _system.Boot(DateTimeOffset.UtcNow.AddHours(1));
+
+        Assert.True(Refresh() is { Code: "", UnbootedKernel: not null });
+    }
+
+    [AptFact]
+    public void Old_kernels_are_removed_and_other_unused_packages_stay()
+    {
+        _system.Install("linux-image-amd64", "unused");
+        _system.Shell("apt-mark auto unused");
+        _system.Write("etc/apt/apt.conf.d/kernels", "APT::VersionedKernelPackages { \"linux-.*\"; };\n");
+        _system.Boot(DateTimeOffset.UtcNow.AddHours(-1));
+        for (var number = 2; number <= 5; number++)
+        {
+            var name = $"linux-image-99.1.0-{number}-amd64";
+            _system.Include(name, number, "/etc/hostname", $"boot/vmlinuz-99.1.0-{number}-amd64");
+            _system.Offer(Security, name, number);
+            _system.Offer(Security, "linux-image-amd64", number, $"Depends: {name}\n");
+            Refresh();
+            Assert.Equal(PackageCodes.Reboot, Install());
+        }
+
+        Assert.Equal(
+            "linux-image-99.1.0-3-amd64=3 linux-image-99.1.0-4-amd64=4 linux-image-99.1.0-5-amd64=5 linux-image-amd64=5 unused=1",
+            _system.Versions()
+        );
+    }
+
+    [AptFact]
+    public void An_instance_whose_program_was_replaced_needs_a_restart() => WithReplacedProgram("server", (found, pid) =>
+        {
+            var run = new DriverInstance(new InstanceId("proxy", 0), 1, 1, 1, 0, pid, 0, null, null);
+
+            var assigned = OutdatedPrograms.Assign(found, [run], _ => true);
+
+            Assert.Equal((PackageCodes.Restart, run.Instance), (assigned.Code, Assert.Single(assigned.OutdatedInstances)));
+            Assert.Equal("", OutdatedPrograms.Assign(found, [run with { IsContainer = true }], _ => true).Code);
+        });
+
+    [AptFact]
+    public void An_engine_whose_program_was_replaced_needs_a_reboot() =>
+        WithReplacedProgram("conmon", (found, _) => Assert.Equal(PackageCodes.Reboot, found.Code));
+
+    /// <param name="check">Gets the findings after the update, and the parent of the process that still runs the old program.</param>
+    private void WithReplacedProgram(string package, Action<PackageFindings, int> check)
+    {
+        _system.Include(package, 1, "/bin/cat", "usr/sbin/cat");
+        _system.Include(package, 2, "/bin/cat", "usr/sbin/cat");
+        _system.Install(package);
+        _system.Offer(Security, package, 2);
+        using var parent = Process.Start(
+            new ProcessStartInfo("/bin/sh", ["-c", $"{_system.Root}/usr/sbin/cat; exit"])
+            {
+                RedirectStandardInput = true,
+                RedirectStandardOutput = true,
+            }
+        )!;
+        using var input = parent.StandardInput;
+        input.WriteLine("started");
+        Assert.Equal("started", parent.StandardOutput.ReadLine());
+        Assert.Empty(Refresh().OutdatedPids);
+        Assert.Equal(0, _system.Run("install-drained").ExitCode);
+
+        check(Refresh(), parent.Id);
     }
 
     private void RequireRefusal(string fields, string reason)
@@ -164,7 +278,7 @@ public sealed class PackageManagerTests : IDisposable
         Assert.Equal(["fixed"], Refresh().Updates);
         var outcome = _system.Run("install-drained");
 
-        Assert.Null(PackageManager.ReadInstallation(outcome.ExitCode));
+        Assert.Equal(1, outcome.ExitCode);
         Assert.Contains(reason, outcome.LastLine, StringComparison.Ordinal);
         Assert.Equal("fixed=1 other=1 pryvd=1 spare=1", _system.Versions());
     }
@@ -174,6 +288,11 @@ public sealed class PackageManagerTests : IDisposable
     private string Install(string action = "install")
     {
         var outcome = _system.Run(action);
-        return PackageManager.ReadInstallation(outcome.ExitCode) ?? outcome.Output;
+        return outcome.ExitCode switch
+        {
+            0 => PackageManager.ReadFindings(_system.Run("list")).Code,
+            PackageManager.NeedsDrain => PackageCodes.Drain,
+            _ => outcome.Output,
+        };
     }
 }

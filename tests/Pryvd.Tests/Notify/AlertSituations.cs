@@ -155,6 +155,13 @@ internal static class AlertSituations
                 Warnings = NodeWarnings.From([new NodeWarning(NodeWarningKind.SecurityUpdates, "2", Make.StartMs)]),
             }
         ),
+        ["patching_incomplete"] = Warn(NodeWarningKind.SecurityUpdates, ""),
+        ["image_unchecked"] = With(world =>
+        {
+            var tag = new TagState([], []) { Failure = RegistryFailure.Denied };
+            world.PutComponent(TestSpec.Create("web", 0) with { Image = new ImageSpec("nginx:1", "sha256:1", []) });
+            world.Set(ImageTags.Variable.Key, ImageTags.ToJson(new Dictionary<string, TagState> { ["nginx:1"] = tag }));
+        }),
         ["newer_image"] = With(world =>
         {
             world.PutComponent(TestSpec.Create("web", 0) with { Image = new ImageSpec("nginx:1", "sha256:1", []) });

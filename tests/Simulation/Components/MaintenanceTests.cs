@@ -94,6 +94,57 @@ public sealed class MaintenanceTests
         RequireAllReady();
     }
 
+    [Theory]
+    [InlineData("Fails")]
+    [InlineData("Damaged")]
+    public void No_other_node_gets_an_update_until_the_failed_one_is_repaired(string patch)
+    {
+        var failed = _run.Nodes.Last(node => node != _run.Leader);
+        Updates.Waiting[failed] = Enum.Parse<SimPatch>(patch);
+        if (Updates.Waiting[failed] == SimPatch.Fails)
+        {
+            RunWindow();
+        }
+
+        _run.Nodes.ToList().ForEach(node => Updates.Waiting.TryAdd(node, SimPatch.Plain));
+
+        Assert.Equal((JobState.Failed, JobState.Failed, 0), (RunWindow().State, RunWindow().State, Updates.Installed.Count));
+        Updates.Waiting[failed] = SimPatch.Plain;
+        Assert.Equal((JobState.Done, 3, failed), (RunWindow().State, Updates.Installed.Count, Updates.Installed[0]));
+        Assert.Empty(MaintenanceRuns.Last(State)!.Get(PatchSteps.Failed));
+    }
+
+    [Fact]
+    public void Instances_whose_program_was_replaced_restart_in_their_nodes_turn()
+    {
+        var node = _run.Nodes[1];
+        Updates.Waiting[node] = SimPatch.Program;
+
+        var job = RunWindow();
+
+        var restarted = Assert.Single(State.Running.Assignments.All, assignment => assignment.Restart > 0);
+        Assert.Equal((JobState.Done, 0, node.Id), (job.State, Reboots, restarted.Node));
+        Assert.True(State.Running.IsHealthyAndCurrent(restarted));
+        Assert.Contains($"a restart of {restarted.Instance}.", job.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_drain_waits_for_a_scheduled_run_up_to_the_limit_and_reports_it()
+    {
+        Deploy(Spec("invoices") with { Schedule = new ScheduleSpec("* * * * *", "UTC"), Checks = [RunOnce.Check] });
+        Until(() => State.Running.Assignments.ForComponent("invoices").Any(assignment => assignment.Wanted));
+        var running = State.Running.Assignments.ForComponent("invoices").Single();
+        Updates.Waiting[_run.Nodes.Single(node => node.Id == running.Node)] = SimPatch.Kernel;
+        Updates.OpenWindow("2h");
+        Until(() => Roll is not null);
+
+        _run.Advance(60_000);
+        Assert.Equal("next", Roll!.Step);
+        Updates.Skip(RunningWork.MaxWaitMs);
+
+        Assert.Contains("run or backup of invoices/0 had not ended", Finish().Message, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void No_further_node_starts_after_the_window_has_closed()
     {
@@ -232,8 +283,62 @@ public sealed class MaintenanceTests
             other is { State: JobState.Done } && other.Values.ContainsValue(RestoreJob.PreUpdate)
         );
         Assert.Contains(
-            "lone did not get the newer lone:1: it has data",
+            "lone was not updated: the newer lone:1 needs a deploy by hand",
             MaintenanceReport.SentencesOf(job)[^1],
+            StringComparison.Ordinal
+        );
+    }
+
+    [Fact]
+    public void The_update_of_a_service_without_volumes_covers_the_data_of_its_project()
+    {
+        var database = Part("db") with
+        {
+            UpdatesAutomatically = false,
+            Folders = new Dictionary<string, string> { ["/data"] = "data" },
+        };
+        Deploy(Spec("shop") with { Command = [], Home = HomePolicy.Standby, Parts = [database, Part("app")] });
+        Updates.Publish("app:1", isBroken: false);
+
+        Updates.OpenWindow("2h");
+        Until(() => State.Running.Components["shop"].Version == 2);
+
+        Assert.True(State.Running.Components["shop"].RollsBackData);
+    }
+
+    [Fact]
+    public void A_project_gets_all_its_newer_images_or_none()
+    {
+        Deploy(Spec("shop") with { Command = [], Parts = [Part("server"), Part("worker")] });
+        Updates.Publish("server:1", isBroken: false);
+        Updates.Publish("worker:1", isBroken: false);
+        Updates.Unavailable.Add("worker:1");
+
+        Assert.Contains("shop was not updated: worker:1: no space.", RunWindow().Message, StringComparison.Ordinal);
+        Assert.Equal(1, State.Running.Components["shop"].Version);
+
+        Updates.Unavailable.Clear();
+        Assert.Contains("The images of shop/server, shop/worker were updated.", RunWindow().Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void An_image_that_fails_after_minutes_is_not_reported_as_updated()
+    {
+        Deploy(Container("shop"));
+        var id = Updates.Publish("shop:1", isBroken: false);
+        Updates.SkipToWindow();
+        Until(() => MaintenanceRuns.Last(State) is { } run && UpdateWatch.HasBegun(run));
+        Updates.Skip(UpdateWatch.DurationMs / 2);
+
+        Updates.Break(id);
+        var host = _run.Nodes.Single(node => node.Id == State.Running.Assignments.ForComponent("shop").Single().Node);
+        var process = host.Alive.Single(item => item.Instance.Component == "shop");
+        host.Crash(process.Instance, process.Run);
+        Until(() => MaintenanceRuns.Last(State) is { IsOpen: false });
+
+        Assert.StartsWith(
+            "The maintenance has finished. shop has failed after its update",
+            Finish().Message,
             StringComparison.Ordinal
         );
     }
@@ -261,6 +366,8 @@ public sealed class MaintenanceTests
             Checks = [new CheckSpec("check", CheckKind.Command, "", "", ["true"], 1_000, 1_000, 1, 1, 0)],
             Update = UpdatePolicy.Default with { DeadlineMs = 20_000 },
         };
+
+    private static PartSpec Part(string name) => new(Container(name));
 
     private string ImageOf(string name) => State.Running.Components[name].Spec.Image!.Id;
 
@@ -300,8 +407,15 @@ public sealed class MaintenanceTests
         return Finish();
     }
 
+    /// <summary>Skips the time for which updated projects are watched.</summary>
     private Job Finish()
     {
+        Until(() => MaintenanceRuns.Last(State) is { } run && (!run.IsOpen || UpdateWatch.HasBegun(run)));
+        if (MaintenanceRuns.Last(State)!.IsOpen)
+        {
+            Updates.Skip(UpdateWatch.DurationMs);
+        }
+
         Until(() => MaintenanceRuns.Last(State) is { IsOpen: false });
         return MaintenanceRuns.Last(State)!;
     }

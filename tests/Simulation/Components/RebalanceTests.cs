@@ -109,6 +109,18 @@ public sealed class RebalanceTests
         Assert.Equal((JobState.Failed, "3 3 0"), (State.Jobs[id].State, Projects));
         Assert.Contains("It is back on n", State.Jobs[id].Message, StringComparison.Ordinal);
         Assert.All(State.Running.Assignments.All, assignment => Assert.True(State.Running.IsServing(assignment)));
+
+        // The move is not planned again, and a maintenance run remembers it when all other jobs are gone.
+        var failed = (State.Jobs[id].Get(RebalanceJob.Steps)[0].Project, "n3");
+        _run.Advance(10_000);
+        Assert.DoesNotContain(
+            failed,
+            BalancePlanner.Plan(_run.Leader!.LeaderLoop.Input!).Moves.Select(move => (move.Project, move.To))
+        );
+        _run.Updates.OpenWindow("1h");
+        Until(() => MaintenanceRuns.Last(State) is not null);
+        var run = MaintenanceRuns.Last(State)!;
+        Assert.Equal([failed], FailedMoves.Find(State with { Jobs = State.Jobs.Clear().Add(run.Id, run) }));
     }
 
     [Theory]

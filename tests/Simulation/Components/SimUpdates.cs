@@ -20,6 +20,12 @@ internal enum SimPatch
     Kernel,
     Engine,
     Fails,
+
+    /// <summary>An earlier installation has not finished, and its repair fails.</summary>
+    Damaged,
+
+    /// <summary>The update replaces the program of the instances on the node.</summary>
+    Program,
 }
 
 /// <summary>The package managers of the simulated machines, and the registry.</summary>
@@ -34,6 +40,9 @@ internal sealed class SimUpdates(ComponentRun run)
     public Dictionary<SimNode, SimPatch> Waiting { get; } = [];
 
     public List<SimNode> Installed { get; } = [];
+
+    /// <summary>The images that cannot be pulled.</summary>
+    public HashSet<string> Unavailable { get; } = [];
 
     /// <summary>Returns the spec as a container that asks for automatic updates.</summary>
     public static ComponentSpec WithImage(ComponentSpec spec, string name)
@@ -89,6 +98,8 @@ internal sealed class SimUpdates(ComponentRun run)
         return id;
     }
 
+    public void Break(string id) => _broken.Add(id);
+
     public bool IsBroken(ComponentSpec process) => process.Image is { } image && _broken.Contains(image.Id);
 
     public void OnRebooted(SimNode node)
@@ -101,6 +112,11 @@ internal sealed class SimUpdates(ComponentRun run)
 
     public (WorkState State, string Detail, string Code) Do(SimNode node, JobWork work)
     {
+        if (work.Action == JobWork.Pull && Unavailable.Contains(work.Command))
+        {
+            return (WorkState.Failed, "no space", "");
+        }
+
         if (work.Action == JobWork.Pull)
         {
             var hash = _registry.GetValueOrDefault(work.Command) ?? ReplacedSecrets.HashOf(work.Command);
@@ -110,6 +126,20 @@ internal sealed class SimUpdates(ComponentRun run)
         if (!Waiting.TryGetValue(node, out var patch))
         {
             return (WorkState.Done, "", "");
+        }
+
+        if (patch == SimPatch.Damaged)
+        {
+            return work.Action == JobWork.Inspect
+                ? (WorkState.Done, "", PackageCodes.Repair)
+                : (WorkState.Failed, "exit code 1", "");
+        }
+
+        if (patch == SimPatch.Program && work.Action == JobWork.Patch)
+        {
+            var instances = node.State.Running.Assignments.On(node.Id).Select(assignment => assignment.Instance);
+            Install(node, patch, work);
+            return (WorkState.Done, string.Join(' ', instances), PackageCodes.Restart);
         }
 
         if (work.Action == JobWork.Inspect)

@@ -1,6 +1,7 @@
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
+using Pryvd.Operations;
 using Pryvd.Planning;
 using Simulation.Components;
 using Xunit.Abstractions;
@@ -179,6 +180,12 @@ public sealed class YearTests(ITestOutputHelper output) : IDisposable
             _run.Pass(5_000 + _run.Cluster.Next(20_000));
             Await(() => _run.HasLeader && _run.Machines.All(_run.Faults.IsAvailable));
             _run.Faults.KillDaemon(_run.MachineOf(_run.Cluster.Leader!.Id), 2_000);
+        }
+
+        Await(() => MaintenanceRuns.Last(State) is { } run && (!run.IsOpen || UpdateWatch.HasBegun(run)));
+        if (MaintenanceRuns.Last(State)!.IsOpen)
+        {
+            _run.Cluster.SkipTime(TimeSpan.FromMilliseconds(UpdateWatch.DurationMs));
         }
 
         Await(() => !MaintenanceRuns.Last(State)!.IsOpen);

@@ -15,7 +15,10 @@ internal static class MaintenanceAlerts
     private const long MaxReportAgeMs = 24 * 3_600_000L;
 
     public static IEnumerable<Notice> Collect(ClusterState state, long nowMs) =>
-        SecurityUpdates(state, nowMs).Concat(NewerImages(state)).Concat(SkippedWindows(state, nowMs));
+        SecurityUpdates(state, nowMs)
+            .Concat(IncompletePatching(state))
+            .Concat(NewerImages(state))
+            .Concat(SkippedWindows(state, nowMs));
 
     /// <summary>Returns the report of the last run, unless it is already recorded.</summary>
     public static IEnumerable<Incident> FindUnrecordedReport(ClusterState state, long nowMs)
@@ -35,7 +38,10 @@ internal static class MaintenanceAlerts
         var hasWindow = MaintenanceWindow.FindSetting(state.Vars) is not null;
         foreach (var node in state.Nodes.Active.Where(node => !node.IsUnresponsive))
         {
-            if (node.Warnings.FirstOrDefault(item => item.Kind == NodeWarningKind.SecurityUpdates) is not { } waiting)
+            if (
+                node.Warnings.FirstOrDefault(item => item is { Kind: NodeWarningKind.SecurityUpdates, Subject.Length: > 0 })
+                is not { } waiting
+            )
             {
                 continue;
             }
@@ -51,6 +57,18 @@ internal static class MaintenanceAlerts
         }
     }
 
+    /// <summary>A node in its turn has instances to restart, or a reboot to come.</summary>
+    private static IEnumerable<Notice> IncompletePatching(ClusterState state) =>
+        from node in state.Nodes.Active
+        where !node.IsUnresponsive && !RollJob.WillReboot(state, node)
+        from warning in node.Warnings
+        where warning is { Kind: NodeWarningKind.SecurityUpdates, Subject: "" }
+        select new Notice(
+            AlertCode.PatchingIncomplete,
+            $"node/{node.Name}",
+            Sentence.WithPeriod($"{node.Name} is not fully patched: {warning.Detail}")
+        );
+
     private static IEnumerable<Notice> NewerImages(ClusterState state)
     {
         var tags = ImageTags.Read(state);
@@ -62,8 +80,27 @@ internal static class MaintenanceAlerts
         return from deployed in ImageTags.Deployed(state)
             let image = deployed.Service.Image!
             let tag = tags.GetValueOrDefault(image.Name)
-            where tag?.Outdated.Contains(image.Id) == true
-            select NewerImage(state, deployed.Project, deployed.Service, tag);
+            where tag is not null && (tag.Outdated.Contains(image.Id) || tag.Failure is not null)
+            select tag.Outdated.Contains(image.Id)
+                ? NewerImage(state, deployed.Project, deployed.Service, tag)
+                : UncheckedImage(deployed.Project, image, tag.Failure);
+    }
+
+    private static Notice UncheckedImage(Component project, ImageSpec image, RegistryFailure? failure)
+    {
+        var reason = failure switch
+        {
+            RegistryFailure.Denied => "its registry denies access",
+            RegistryFailure.Missing => "its registry lacks the tag for the nodes' processors",
+            RegistryFailure.Limited => "its registry has reached a rate limit",
+            RegistryFailure.Invalid => "the answer of its registry is invalid",
+            _ => "the leader does not reach its registry",
+        };
+        return new Notice(
+            AlertCode.ImageUnchecked,
+            $"component/{project.Name}",
+            $"{image.Name} could not be checked, because {reason}."
+        );
     }
 
     private static Notice NewerImage(ClusterState state, Component project, ProcessSpec service, TagState tag)

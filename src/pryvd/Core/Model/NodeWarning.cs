@@ -160,7 +160,8 @@ public enum NodeWarningKind
 
     /// <summary>
     /// Security updates wait for their installation. <c>Subject</c> contains their number and <c>Detail</c> some names. From
-    /// <c>ExpiresMs</c> on, the oldest one is overdue.
+    /// <c>ExpiresMs</c> on, the oldest one is overdue. Without a <c>Subject</c>, <c>Detail</c> says what else keeps the machine
+    /// from being fully patched.
     /// </summary>
     SecurityUpdates,
 

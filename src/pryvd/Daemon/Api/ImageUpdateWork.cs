@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using System.Text.Json;
 using Grpc.Core;
 using Pryv.V1;
@@ -9,6 +10,7 @@ using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Operations;
 using Pryvd.Operations.Work;
+using Pryvd.Specs.Compose;
 using JobWork = Pryvd.Model.Jobs.JobWork;
 
 namespace Pryvd.Api;
@@ -67,18 +69,20 @@ internal sealed class ImageUpdateWork(NodeHost host, LeaderCalls leader, Artifac
     )
     {
         var images = new DeployedImages(host, store);
-        if (await images.ReadAsync(service, cancel) is not var (old, created))
+        if (await images.ReadAsync(service, cancel) is not var (old, _))
         {
             return "no node has the deployed image, which a rollback would need";
         }
 
         var archive = store.Find(next.Sha256) ?? throw new WorkException("the pulled image is no longer stored");
-        if (DeployedImages.CreationTimeOf(JsonElement.Parse(ImageArchive.ConfigOf(archive))) < created)
+        var deployed = ImageArchive.ConfigOf(store.Find(old.Sha256)!);
+        if (await IsBuiltAsync(group, service, deployed, cancel))
         {
-            return "it is older than the deployed one";
+            return "the deployed image is not in that registry, so it may be a build of your own";
         }
 
-        var change = ImageCompatibility.FindChange(service, group.IsDatabases, old, next);
+        var change = ImageCompatibility.FindChange(service, group.IsDatabases, old, next)
+            ?? ImageReleases.FindChange(service, JsonElement.Parse(deployed), JsonElement.Parse(ImageArchive.ConfigOf(archive)));
         if (change is not null || !group.IsDatabases)
         {
             return change;
@@ -89,6 +93,20 @@ internal sealed class ImageUpdateWork(NodeHost host, LeaderCalls leader, Artifac
             cancel
         );
         return before.Length > 0 && before == now ? null : "it may sort text differently";
+    }
+
+    /// <summary>A service with 'build' may have the name of a vendor's image. A build that was pushed is the registry's own.</summary>
+    private async Task<bool> IsBuiltAsync(ImageGroup group, ProcessSpec service, byte[] config, CancellationToken cancel)
+    {
+        var image = service.Image!;
+        var login = await new RegistryLogins(host, leader).GetAuthAsync(
+            image.Name,
+            RegistryLogins.GrantOf(group.Project),
+            cancel
+        );
+        using var registry = new RegistryClient(ImageName.WithTag(image.Name), login);
+        string[] digests = [$"sha256:{Convert.ToHexStringLower(SHA256.HashData(config))}", image.Id];
+        return await registry.LacksAllAsync(digests.Distinct(), cancel);
     }
 
     private async Task<string> TakeRestorePointAsync(WorkRequest request, CancellationToken cancel)

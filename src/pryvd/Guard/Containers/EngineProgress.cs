@@ -14,9 +14,16 @@ internal static class EngineProgress
     {
         foreach (var line in output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Where(line => line.StartsWith('{')))
         {
-            if (JsonElement.Parse(line).TryGetProperty("error", out var error))
+            var progress = JsonElement.Parse(line);
+            if (progress.TryGetProperty("error", out var error))
             {
                 throw new EngineException(error.GetString() ?? line);
+            }
+
+            // The field 'error' is deprecated, and newer engines omit it.
+            if (progress.TryGetProperty("errorDetail", out var detail) && detail.ValueKind == JsonValueKind.Object)
+            {
+                throw new EngineException(detail.TryGetProperty("message", out var message) ? $"{message}" : line);
             }
         }
     }

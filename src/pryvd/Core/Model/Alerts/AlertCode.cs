@@ -784,6 +784,24 @@ public sealed record AlertCode(
         "pryvd maintenance show"
     );
 
+    public static readonly AlertCode PatchingIncomplete = Register(
+        "patching_incomplete",
+        NoticeKind.Machine,
+        AlertSeverity.Warning,
+        "An update of a machine has failed, is left out or is not active, or its updates are unknown.",
+        "{name} may run programs with known vulnerabilities.",
+        "pryvd maintenance show"
+    );
+
+    public static readonly AlertCode ImageUnchecked = Register(
+        "image_unchecked",
+        NoticeKind.Update,
+        AlertSeverity.Info,
+        "A registry could not be asked about a deployed tag.",
+        "A newer image for {name} gets no notice.",
+        "pryvd component show {name}"
+    );
+
     public static readonly AlertCode NewerImage = Register(
         "newer_image",
         NoticeKind.Update,

@@ -52,8 +52,8 @@ internal sealed record ImageGroup(string Project, bool IsDatabases)
                 .Where(service => pulled.Any(image => image.Name == service.Image!.Name && image.Id != service.Image.Id)),
         ];
 
-    /// <summary>Returns why a failure of the service's new image could not be undone, or null.</summary>
-    public string? FindObstacle(ClusterState state, ProcessSpec service)
+    /// <summary>Returns why a failure of the new images could not be undone, or null.</summary>
+    public string? FindObstacle(ClusterState state)
     {
         var project = state.Running.Components[Project];
         if (IsDatabases)
@@ -66,18 +66,18 @@ internal sealed record ImageGroup(string Project, bool IsDatabases)
             return "its update policy needs a person for a promotion or a rollback";
         }
 
-        if (!HasData(project.Spec, service))
+        if (!HasData(project.Spec))
         {
             return null;
         }
 
         if (project.Spec.HasDatabases || !Standbys.AreSupported(project.Spec))
         {
-            return "it has data, which cannot be rolled back together with replicas";
+            return "the project has data, which cannot be rolled back together with replicas";
         }
 
         return state.Running.Assignments.ForComponent(Project).Any(assignment => assignment.Standby is null)
-            ? "it has data, and only a project with a standby can roll that back"
+            ? "the project has data, which only a standby can roll back"
             : null;
     }
 
@@ -85,7 +85,7 @@ internal sealed record ImageGroup(string Project, bool IsDatabases)
     public JobDeploy? CreateDeploy(ClusterState state, IReadOnlyList<PulledImage> pulled)
     {
         var outdated = FindOutdated(state, pulled);
-        if (outdated.Count == 0 || outdated.Any(service => FindObstacle(state, service) is not null))
+        if (outdated.Count == 0 || FindObstacle(state) is not null)
         {
             return null;
         }
@@ -94,7 +94,7 @@ internal sealed record ImageGroup(string Project, bool IsDatabases)
         var whole = project.Spec.WithAllParts();
         var updated = whole.Parts.Count == 0 ? WithImage(whole) : whole with { Parts = [.. whole.Parts.Select(WithImage)] };
         var spec = SeparateParts.Split(state.Running, updated);
-        var rollsBackData = !IsDatabases && outdated.Any(service => HasData(project.Spec, service));
+        var rollsBackData = !IsDatabases && HasData(project.Spec);
         return SpecRules.Validate(spec).Count == 0 && ComponentCommands.FindObstacle(state, spec) is null
             ? new JobDeploy(spec, project.Version, rollsBackData)
             : null;
@@ -116,7 +116,10 @@ internal sealed record ImageGroup(string Project, bool IsDatabases)
         }
     }
 
-    /// <summary>A container that is a component of its own always has its data folder mounted.</summary>
-    private static bool HasData(ComponentSpec project, ProcessSpec service) =>
-        project.KeepsData && (service is not PartSpec || DataSet.WritesFiles(service));
+    /// <summary>
+    /// Any service may migrate the data of another one, so all services count. A container that is a component of its own always
+    /// has its data folder mounted.
+    /// </summary>
+    private static bool HasData(ComponentSpec project) =>
+        project.HasDatabases || (project.KeepsData && (project.Parts.Count == 0 || DataSet.HasFiles(project)));
 }

@@ -9,7 +9,21 @@ namespace Pryvd.Operations;
 /// <summary>What a registry has answered for a tag.</summary>
 /// <param name="Digests">The tag's digest, followed by the other digests that an engine may use as the id of its image.</param>
 /// <param name="Outdated">The ids of the deployed images that the tag did not mean. A later deploy is not judged by this answer.</param>
-internal sealed record TagState(IReadOnlyList<string> Digests, IReadOnlyList<string> Outdated);
+internal sealed record TagState(IReadOnlyList<string> Digests, IReadOnlyList<string> Outdated)
+{
+    /// <summary>Why the last check has failed. The other values are then those of an earlier check, if any.</summary>
+    public RegistryFailure? Failure { get; init; }
+}
+
+/// <summary>The names are stored.</summary>
+internal enum RegistryFailure
+{
+    Unreachable,
+    Denied,
+    Missing,
+    Limited,
+    Invalid,
+}
 
 /// <summary>The results of the daily check of the deployed tags, in a variable whose time is that of the check.</summary>
 internal static class ImageTags
@@ -38,7 +52,10 @@ internal static class ImageTags
     public static string ToJson(IReadOnlyDictionary<string, TagState> tags)
     {
         var entries = tags.OrderBy(tag => tag.Key, StringComparer.Ordinal)
-            .Select(tag => $"{tag.Key}={string.Join(',', tag.Value.Digests)}={string.Join(',', tag.Value.Outdated)}");
+            .Select(tag =>
+                $"{tag.Key}={string.Join(',', tag.Value.Digests)}={string.Join(',', tag.Value.Outdated)}"
+                + (tag.Value.Failure is { } failure ? $"={failure}" : "")
+            );
         return $"\"{string.Join(' ', entries)}\"";
     }
 
@@ -46,10 +63,16 @@ internal static class ImageTags
         ImmutableDictionary<string, TagState>.Empty.SetItems(
             from entry in text.Split(' ')
             let fields = entry.Split('=')
-            where fields.Length == 3
+            where fields.Length >= 3
             select KeyValuePair.Create(
                 fields[0],
-                new TagState(fields[1].Split(','), fields[2].Split(',', StringSplitOptions.RemoveEmptyEntries))
+                new TagState(
+                    fields[1].Split(',', StringSplitOptions.RemoveEmptyEntries),
+                    fields[2].Split(',', StringSplitOptions.RemoveEmptyEntries)
+                )
+                {
+                    Failure = Enum.TryParse<RegistryFailure>(fields.ElementAtOrDefault(3), out var failure) ? failure : null,
+                }
             )
         );
 }

@@ -6,14 +6,12 @@ using Pryvd.Model.Projects;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// The steps of a maintenance window that deploy newer images, one <see cref="ImageGroup"/> after another. An image that cannot be
-/// pulled or is rolled back gets a note in the report, and the run continues, because its project is as it was.
+/// The steps of a maintenance window that deploy newer images, one <see cref="ImageGroup"/> after another. A group gets all its newer
+/// images or none. One that is left out or rolled back gets a note in the report, and the run continues.
 /// </summary>
 internal static class ImageUpdateSteps
 {
     public const string PullStep = "pull";
-
-    public static readonly JobField<bool> HasBegun = JobField.Flag("updates_images");
 
     private static readonly JobField<IReadOnlyList<string>> Groups = JobField.List("groups");
 
@@ -31,7 +29,7 @@ internal static class ImageUpdateSteps
     private static readonly TimeSpan StallTimeout = TimeSpan.FromMinutes(10);
 
     public static Job Begin(Job job, ClusterState state) =>
-        job.With(HasBegun, true).With(Groups, [.. ImageGroup.All(state).Select(group => group.Format())]);
+        job.With(Groups, [.. ImageGroup.All(state).Select(group => group.Format())]);
 
     public static ImageGroup GroupOf(Job job) => ImageGroup.Parse(job.Get(Groups)[0]);
 
@@ -42,7 +40,7 @@ internal static class ImageUpdateSteps
     {
         if (job.Get(Groups).Count == 0)
         {
-            return StepResult.Done() with { NextStep = MaintenanceJob.RebalanceStep };
+            return UpdateWatch.Continue(job, input) ?? StepResult.Done() with { NextStep = MaintenanceJob.RebalanceStep };
         }
 
         var group = GroupOf(job);
@@ -77,20 +75,28 @@ internal static class ImageUpdateSteps
 
         var next = job.With(Asked, [.. job.Get(Asked), name]) with { Work = null };
         var answer = input.ResultOf(job.Work!);
-        if (answer is { State: WorkState.Done } && PulledImage.Parse(answer.Detail) is { } image)
-        {
-            next = WithImage(next, input.State, image);
-        }
-        else
+        if (answer is not { State: WorkState.Done } || PulledImage.Parse(answer.Detail) is not { } image)
         {
             var reason = answer is { State: not WorkState.Running } ? answer.Detail : result.Message;
-            next = MaintenanceReport.Add(next, $"{name} in {group.Project} was not updated: {reason}");
+            return Skip(job, $"{name}: {reason}");
         }
 
-        return StepResult.Wait(job.Message) with
+        if (group.FindOutdated(input.State, [image]).Count == 0)
         {
-            Job = next,
-        };
+            return StepResult.Wait(job.Message) with { Job = next };
+        }
+
+        if (RejectedImages.Contains(input.State.Running, input.State.Running.Components[group.Project], image.Id))
+        {
+            return Skip(job, $"the registry's {name} was rolled back before");
+        }
+
+        return group.FindObstacle(input.State) is { } obstacle
+            ? Skip(job, $"the newer {name} needs a deploy by hand, because {obstacle}")
+            : StepResult.Wait(job.Message) with
+            {
+                Job = next.With(Pulled, [.. job.Get(Pulled), image.Format()]),
+            };
     }
 
     public static StepResult TakeRestorePoint(Job job, StepInput input)
@@ -109,6 +115,11 @@ internal static class ImageUpdateSteps
         if (NodeOf(input.State, group) is not { } node)
         {
             return Continue(job);
+        }
+
+        if (job.Work is null && RunningWork.Await(job, input, InstancesOf(input.State, group), group.Project) is { } busy)
+        {
+            return busy;
         }
 
         // A backup may be the restore point, and only the window limits its time.
@@ -142,29 +153,30 @@ internal static class ImageUpdateSteps
             return Continue(MaintenanceReport.Add(job, $"{group.Project} was not updated, because it has changed meanwhile"));
         }
 
+        var instances = InstancesOf(input.State, group);
+        if (RunningWork.Await(job, input, instances, group.Project) is { } busy)
+        {
+            return MaintenanceJob.IsClosed(input) ? EndEarly(job) : busy;
+        }
+
+        var next = RunningWork.Find(input.State, instances) is { Count: > 0 } running
+            ? MaintenanceReport.Add(job, RunningWork.DescribeCutOff(running))
+            : job;
         return StepResult.Wait($"updating {group.Project}") with
         {
-            Job = job.With(Deployed, [.. group.FindOutdated(input.State, PulledOf(job)).Select(group.NameOf)]),
+            Job = next.With(Deployed, [.. group.FindOutdated(input.State, PulledOf(job)).Select(group.NameOf)]),
             Deploy = deploy,
         };
     }
 
-    private static Job WithImage(Job job, ClusterState state, PulledImage image)
-    {
-        var group = GroupOf(job);
-        var outdated = group.FindOutdated(state, [image]);
-        if (outdated.Count == 0 || RejectedImages.Contains(state.Running, state.Running.Components[group.Project], image.Id))
+    private static StepResult Skip(Job job, string reason) =>
+        StepResult.Wait(job.Message) with
         {
-            return job;
-        }
+            Job = NextGroup(MaintenanceReport.Add(job, $"{GroupOf(job).Project} was not updated: {reason}")),
+        };
 
-        var skipped = outdated
-            .Select(service => (Name: group.NameOf(service), Obstacle: group.FindObstacle(state, service)))
-            .FirstOrDefault(service => service.Obstacle is not null);
-        return skipped.Obstacle is null
-            ? job.With(Pulled, [.. job.Get(Pulled), image.Format()])
-            : MaintenanceReport.Add(job, $"{skipped.Name} did not get the newer {image.Name}: {skipped.Obstacle}");
-    }
+    private static List<Assignment> InstancesOf(ClusterState state, ImageGroup group) =>
+        [.. Target.Resolve(state.Running, group.Project)?.Assignments ?? []];
 
     private static StepResult Watch(Job job, StepInput input, Component project)
     {
@@ -212,7 +224,7 @@ internal static class ImageUpdateSteps
     private static StepResult Continue(Job job) => StepResult.Done() with { Job = NextGroup(job), NextStep = PullStep };
 
     private static Job NextGroup(Job job) =>
-        job.With(Groups, [.. job.Get(Groups).Skip(1)]).With(Asked, []).With(Pulled, []).With(Deployed, []) with
+        RunningWork.Reset(job).With(Groups, [.. job.Get(Groups).Skip(1)]).With(Asked, []).With(Pulled, []).With(Deployed, []) with
         {
             Work = null,
         };

@@ -22,7 +22,11 @@ internal static class MaintenanceChildren
 
         var child = run.Step switch
         {
-            MaintenanceJob.PatchStep => RollJob.CreatePatching(run.Get(MaintenanceJob.Outdated), run.Get(MaintenanceJob.Drained)),
+            MaintenanceJob.PatchStep => RollJob.CreatePatching(
+                run.Get(PatchSteps.Outdated),
+                run.Get(PatchSteps.Drained),
+                run.Get(PatchSteps.Failed)
+            ),
             MaintenanceJob.RebalanceStep => RebalanceJob.Create(),
             _ => null,
         };
@@ -51,7 +55,7 @@ internal static class MaintenanceChildren
 
         if (job.State == JobState.Halted)
         {
-            return JobRules.Cancel(job.With(Failure, job.Message), stopNow: true);
+            return JobRules.Cancel(RollJob.WithFailedNode(job).With(Failure, job.Message), stopNow: true);
         }
 
         var isOrphaned = input.State.Jobs.GetValueOrDefault(id) is not { State: JobState.Running };

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Jobs;
 
@@ -14,32 +13,20 @@ internal static class MaintenanceJob
     public const string PatchStep = "patch";
     public const string RebalanceStep = "rebalance";
 
-    /// <summary>The nodes that need updates or a reboot, and those of them that must be drained.</summary>
-    public static readonly JobField<IReadOnlyList<string>> Outdated = JobField.List("outdated");
-    public static readonly JobField<IReadOnlyList<string>> Drained = JobField.List("drained");
-
     private static readonly JobField<long> OpenedMs = JobField.Integer("opened_ms");
 
     /// <summary>When the last earlier run started that was neither skipped nor stopped.</summary>
     private static readonly JobField<long> EarlierSuccessMs = JobField.Integer("earlier_success_ms");
 
-    private static readonly JobField<IReadOnlyList<string>> Uninspected = JobField.List("uninspected");
-    private static readonly JobField<long> InspectUntilMs = JobField.Integer("inspect_until_ms");
-
-    /// <summary>In a large cluster, the inspection must leave time for the installation.</summary>
-    private const long MaxInspectionMs = 30 * 60_000;
-
     /// <summary>The leader's time can step back a little, just after it has started a run.</summary>
     private const long ClockToleranceMs = 60_000;
-
-    private static readonly TimeSpan InspectTimeout = TimeSpan.FromMinutes(15);
 
     public static readonly JobKind Kind = new(
         MaintenanceRuns.Kind,
         [
             new("check", Check, Cancel),
-            new("inspect", Inspect),
-            new(PatchStep, Patch),
+            new(PatchSteps.InspectStep, PatchSteps.Inspect),
+            new(PatchStep, PatchSteps.Patch),
             new(ImageUpdateSteps.PullStep, ImageUpdateSteps.Pull),
             new("restore-point", ImageUpdateSteps.TakeRestorePoint),
             new("update", ImageUpdateSteps.Update),
@@ -61,7 +48,7 @@ internal static class MaintenanceJob
             return null;
         }
 
-        return new Job
+        var run = new Job
         {
             Kind = MaintenanceRuns.Kind,
             Subjects = [MaintenanceRuns.Kind],
@@ -69,7 +56,12 @@ internal static class MaintenanceJob
             Step = Kind.Steps[0].Name,
         }
             .With(OpenedMs, openedMs)
-            .With(EarlierSuccessMs, LastSuccessMs(state));
+            .With(EarlierSuccessMs, LastSuccessMs(state))
+            .With(
+                PatchSteps.Failed,
+                [.. (last?.Get(PatchSteps.Failed) ?? []).Where(name => state.Nodes.FindActive(name) is not null)]
+            );
+        return FailedMoves.CarryOn(run, state);
     }
 
     /// <summary>Returns when the last run started that was neither skipped nor stopped, or 0.</summary>
@@ -109,112 +101,10 @@ internal static class MaintenanceJob
             return StepResult.Wait(obstacle);
         }
 
-        var nodes = input.State.Nodes.Active.OrderBy(UrgencyOf).ThenBy(node => node.Name, StringComparer.Ordinal);
         return StepResult.Done() with
         {
-            Job = job.With(Uninspected, [.. nodes.Select(node => node.Name).Take(Limits.JobSubjects - 1)])
-                .With(InspectUntilMs, input.NowMs + MaxInspectionMs),
+            Job = PatchSteps.Begin(job, input),
         };
-    }
-
-    /// <summary>A reboot that is due sorts first, and then the updates that have waited longest.</summary>
-    private static long UrgencyOf(Node node) =>
-        node
-            .Warnings.Where(warning => warning.Kind is NodeWarningKind.RebootRequired or NodeWarningKind.SecurityUpdates)
-            .Select(warning => warning.ExpiresMs)
-            .DefaultIfEmpty(long.MaxValue)
-            .Min();
-
-    private static StepResult Inspect(Job job, StepInput input)
-    {
-        var remaining = job.Get(Uninspected);
-        if (IsClosed(input))
-        {
-            return EndEarly(job, "the machines were inspected");
-        }
-
-        if (remaining.Count == 0)
-        {
-            return StepResult.Done();
-        }
-
-        if (job.Work is null && input.NowMs > job.Get(InspectUntilMs))
-        {
-            var rest = MaintenanceReport.Add(job, $"There was no time to inspect {JobMessages.Names(remaining)}");
-            return StepResult.Done() with { Job = rest.With(Uninspected, []) };
-        }
-
-        var next = job.With(Uninspected, [.. remaining.Skip(1)]);
-        if (input.State.Nodes.FindActive(remaining[0]) is not { } node)
-        {
-            return StepResult.Wait(job.Message) with { Job = next with { Work = null } };
-        }
-
-        var task = new JobWork { Node = node.Id, Action = JobWork.Inspect };
-        var result = WorkStep.Do(job, input, task, "the search for security updates", InspectTimeout);
-        return result.Outcome switch
-        {
-            StepOutcome.Halt => MaintenanceReport.Fail(job, result.Message),
-            StepOutcome.Done => StepResult.Wait(job.Message) with
-            {
-                Job = WithFindings(next, node.Name, input.ResultOf(job.Work!)!) with { Work = null },
-            },
-            _ => result,
-        };
-    }
-
-    private static Job WithFindings(Job job, string node, WorkResult result) =>
-        result.Code switch
-        {
-            PackageCodes.Updates => job.With(Outdated, [.. job.Get(Outdated), node]),
-            PackageCodes.Drain => job.With(Outdated, [.. job.Get(Outdated), node]).With(Drained, [.. job.Get(Drained), node]),
-            PackageCodes.Unmanaged => MaintenanceReport.Add(job, $"{node} gets no security updates: {result.Detail}"),
-            _ => job,
-        };
-
-    private static StepResult Patch(Job job, StepInput input)
-    {
-        if (job.Get(Outdated).Count == 0)
-        {
-            return StepResult.Done() with { Job = ImageUpdateSteps.Begin(job, input.State) };
-        }
-
-        var roll = MaintenanceChildren.Find(input.State, job, RollJob.Kind);
-        if (roll is null)
-        {
-            return IsClosed(input)
-                ? EndEarly(job, $"the updates of {JobMessages.Names(job.Get(Outdated))}")
-                : StepResult.Wait("waiting until no other job uses the nodes");
-        }
-
-        if (roll.IsOpen)
-        {
-            return StepResult.Wait($"job {roll.Id} installs the security updates of {JobMessages.Names(job.Get(Outdated))}");
-        }
-
-        var next = WithProgress(job, roll);
-        if (roll.Get(MaintenanceChildren.Failure) is { Length: > 0 } failure)
-        {
-            return MaintenanceReport.Fail(next, failure);
-        }
-
-        if (roll.State == JobState.Done)
-        {
-            return StepResult.Done() with { Job = ImageUpdateSteps.Begin(next, input.State) };
-        }
-
-        return IsClosed(input)
-            ? EndEarly(next, $"the updates of {JobMessages.Names(RollJob.ProgressOf(roll).Remaining)}")
-            : MaintenanceReport.Fail(next, $"job {roll.Id} was cancelled");
-    }
-
-    private static Job WithProgress(Job job, Job roll)
-    {
-        var (updated, rebooted, _) = RollJob.ProgressOf(roll);
-        var reboots = rebooted.Count > 0 ? $", with a reboot of {JobMessages.Names(rebooted)}" : "";
-        return updated.Count > 0
-            ? MaintenanceReport.Add(job, $"Security updates were installed on {JobMessages.Names(updated)}{reboots}")
-            : job;
     }
 
     private static StepResult Rebalance(Job job, StepInput input)
@@ -228,7 +118,7 @@ internal static class MaintenanceJob
             { IsOpen: true } => StepResult.Wait($"job {rebalance.Id} evens out the projects"),
             { State: JobState.Done } => MaintenanceReport.End(WithRebalance(), StepOutcome.End, Finished),
             { State: JobState.Cancelled } when IsClosed(input) => EndEarly(WithRebalance(), "the end of the rebalance"),
-            _ => MaintenanceReport.Fail(job, $"job {rebalance.Id}: {rebalance.Message}"),
+            _ => MaintenanceReport.Fail(FailedMoves.CarryOn(job, input.State), $"job {rebalance.Id}: {rebalance.Message}"),
         };
 
         Job WithRebalance() => MaintenanceReport.Add(job, $"Rebalance: {rebalance.Message}");
@@ -244,10 +134,8 @@ internal static class MaintenanceJob
             return StepResult.Wait($"waiting until job {child.Id} has ended");
         }
 
-        var isUnreported = !job.Get(ImageUpdateSteps.HasBegun);
-        var roll = isUnreported ? MaintenanceChildren.Find(input.State, job, RollJob.Kind) : null;
         return MaintenanceReport.End(
-            roll is null ? job : WithProgress(job, roll),
+            PatchSteps.WithResultOfRoll(job, input.State),
             StepOutcome.Done,
             "The maintenance was cancelled"
         );

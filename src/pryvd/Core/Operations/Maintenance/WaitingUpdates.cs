@@ -42,6 +42,12 @@ internal sealed record WaitingUpdates(long CheckedMs, ImmutableSortedDictionary<
                 Detail = JobMessages.Names([.. SinceMs.Keys]),
             };
 
+    /// <summary>Returns the warning for what else keeps a machine from being patched, or null if that text is empty.</summary>
+    public static NodeWarning? ToWarning(string problems) =>
+        problems.Length == 0
+            ? null
+            : new NodeWarning(NodeWarningKind.SecurityUpdates) { Detail = Clip.AtWord(problems, NodeWarning.MaxDetailLength) };
+
     private static long Number(string text) => long.TryParse(text, CultureInfo.InvariantCulture, out var number) ? number : 0;
 
     private static string Text(long number) => number.ToString(CultureInfo.InvariantCulture);

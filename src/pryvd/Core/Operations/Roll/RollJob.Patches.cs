@@ -1,5 +1,7 @@
 using Pryvd.Model;
+using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
+using Pryvd.Model.Networking;
 
 namespace Pryvd.Operations;
 
@@ -17,6 +19,15 @@ public static partial class RollJob
     private static readonly JobField<IReadOnlyList<string>> Rebooted = JobField.List("rebooted");
     private static readonly JobField<bool> NeedsReboot = JobField.Flag("needs_reboot");
 
+    /// <summary>The nodes that get their turns before all others, and the node whose turn has failed.</summary>
+    private static readonly JobField<IReadOnlyList<string>> First = JobField.List("first");
+    private static readonly JobField<IReadOnlyList<string>> Failed = JobField.List("failed_node");
+
+    /// <summary>The instances on the current node that still use replaced files.</summary>
+    private static readonly JobField<IReadOnlyList<InstanceId>> Outdated = JobField.InstanceList("outdated");
+    private static readonly JobField<IReadOnlyList<string>> Restarted = JobField.List("restarted");
+    private static readonly JobField<IReadOnlyList<string>> CutOff = JobField.List("cut_off");
+
     /// <summary>The node whose second turn is next.</summary>
     private static readonly JobField<string> Repeated = JobField.Text("repeated");
 
@@ -24,12 +35,16 @@ public static partial class RollJob
     private static readonly TimeSpan OutageTimeout = TimeSpan.FromMinutes(10);
 
     /// <param name="drained">The nodes that are known to need a drain.</param>
-    internal static Job CreatePatching(IReadOnlyList<string> nodes, IReadOnlyList<string> drained) =>
-        Create(nodes, "", reboot: false, needsApproval: false, []).With(Patches, true).With(Drained, drained);
+    /// <param name="first">The nodes on which an update has failed before.</param>
+    internal static Job CreatePatching(IReadOnlyList<string> nodes, IReadOnlyList<string> drained, IReadOnlyList<string> first) =>
+        Create(nodes, "", reboot: false, needsApproval: false, []).With(Patches, true).With(Drained, drained).With(First, first);
 
-    internal static (IReadOnlyList<string> Updated, IReadOnlyList<string> Rebooted, IReadOnlyList<string> Remaining) ProgressOf(
-        Job job
-    ) => (job.Get(Updated), job.Get(Rebooted), job.Get(Remaining));
+    internal static PatchProgress ProgressOf(Job job) =>
+        new(job.Get(Updated), job.Get(Rebooted), job.Get(Remaining), job.Get(Failed), job.Get(Restarted), job.Get(CutOff));
+
+    /// <summary>Records the node of a halted roll, unless the halt came before the node's machine was touched.</summary>
+    internal static Job WithFailedNode(Job job) =>
+        job.Kind == Name && (job.Work is not null || job.Step == "verify") ? job.With(Failed, [job.Get(Node)]) : job;
 
     internal static bool IsBeforeNode(Job job) => job is { Kind: Name, Step: "next" } && job.Get(Remaining).Count > 0;
 
@@ -77,13 +92,60 @@ public static partial class RollJob
                 return result;
             }
 
-            var code = input.ResultOf(job.Work!)!.Code;
-            var isRepeated = !isDrained && code is PackageCodes.Drain or PackageCodes.Reboot;
+            // A drain switches a primary over, whereas a restart would interrupt its clients.
+            var answer = input.ResultOf(job.Work!)!;
+            var listed = answer.Code == PackageCodes.Restart ? answer.Detail.Split(' ') : [];
+            var outdated = input
+                .State.Running.Assignments.On(node.Id)
+                .Where(item => listed.Contains($"{item.Instance}"))
+                .ToList();
+            var needsDrain =
+                answer.Code is PackageCodes.Drain or PackageCodes.Reboot
+                || outdated.Exists(item => item.Role == InstanceRole.Primary);
+            var isRepeated = needsDrain && !isDrained;
             var next = result
-                .Job!.With(NeedsReboot, isDrained && code == PackageCodes.Reboot)
-                .With(Repeated, isRepeated ? node.Name : "");
+                .Job!.With(NeedsReboot, isDrained && answer.Code == PackageCodes.Reboot)
+                .With(Repeated, isRepeated ? node.Name : "")
+                .With(Outdated, isRepeated ? [] : [.. outdated.Select(item => item.Instance)]);
             return result with { Job = next };
         });
+
+    /// <summary>Restarts the instances that use replaced files. One that may not stop stays, and the run's report names it.</summary>
+    private static StepResult RestartOutdated(Job job, StepInput input)
+    {
+        if (job.Get(Outdated) is not [var instance, ..] || input.State.Nodes.FindActive(job.Get(Node)) is not { } node)
+        {
+            return StepResult.Done();
+        }
+
+        var rest = job.With(Outdated, [.. job.Get(Outdated).Skip(1)]);
+        var skipped = StepResult.Wait(job.Message) with { Job = rest };
+        if (
+            input.State.Running.Assignments.Find(instance) is not { Wanted: true } assignment
+            || assignment.Node != node.Id
+            || input.IsBeingRemoved(assignment)
+            || input.State.Running.Components[instance.Component].Stopped
+        )
+        {
+            return skipped;
+        }
+
+        if (ServingNodes.FindWithdrawalWait(input.State, node, input.Waited) is { } wait)
+        {
+            return StepResult.Wait(wait);
+        }
+
+        if (input.HoldOf(assignment, StopKind.Interruption) is { } hold)
+        {
+            return hold.NeedsOperator || input.Waited > StepTimeout ? skipped : StepResult.Wait(job.Message);
+        }
+
+        return StepResult.Wait($"restarting {instance}") with
+        {
+            Job = rest.With(Restarted, [.. job.Get(Restarted), $"{instance}"]),
+            Instances = [input.Decide(assignment, JobDecision.Restart, $"job {job.Id} has updated a file that it uses")],
+        };
+    }
 
     /// <summary>Returns the job after a node has passed its verification.</summary>
     private static Job AfterTurn(Job job, string node)

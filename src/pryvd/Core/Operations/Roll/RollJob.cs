@@ -186,6 +186,7 @@ public static partial class RollJob
             .Select(input.State.Nodes.FindActive)
             .OfType<Node>()
             .OrderBy(node => node.Name != repeated)
+            .ThenBy(node => !job.Get(First).Contains(node.Name))
             .ThenBy(node => drained.Contains(node.Name) && !job.Get(NeedsApproval) ? CountInterruptions(input.State, node) : 0)
             .ThenBy(node => node.Id == input.Leader)
             .ToList();
@@ -218,8 +219,14 @@ public static partial class RollJob
             );
         }
 
-        // A stopped instance could not start elsewhere while a new leader waits for the leases of the previous one.
         var reboots = drained.Contains(node.Name);
+        var stopped = reboots && job.Get(Patches) ? input.State.Running.Assignments.On(node.Id).ToList() : [];
+        if (RunningWork.Await(job, input, stopped, node.Name) is { } busy)
+        {
+            return busy;
+        }
+
+        // A stopped instance could not start elsewhere while a new leader waits for the leases of the previous one.
         if (
             reboots
             && CountInterruptions(input.State, node) > 0
@@ -236,7 +243,12 @@ public static partial class RollJob
 
         return StepResult.Done() with
         {
-            Job = job.With(Node, node.Name).With(Before, PreviousNodeState.Capture(node)).With(JobRules.Approved, false),
+            Job = RunningWork
+                .Reset(job)
+                .With(Node, node.Name)
+                .With(Before, PreviousNodeState.Capture(node))
+                .With(JobRules.Approved, false)
+                .With(CutOff, [.. job.Get(CutOff).Union(RunningWork.Find(input.State, stopped))]),
             Nodes =
                 PreviousNodeState.Desired(node) == NodeState.Maintenance
                     ? []
@@ -344,7 +356,7 @@ public static partial class RollJob
 
     private static StepResult Restart(Job job, StepInput input) =>
         !job.Get(Reboot) && !job.Get(NeedsReboot)
-            ? StepResult.Done()
+            ? RestartOutdated(job, input)
             : InMaintenance(job, input, node =>
                 AwaitBudget(job, input, node)
                 ?? WorkStep.Do(job, input, new JobWork { Node = node.Id, Action = JobWork.Reboot }, "the reboot", StepTimeout)

@@ -63,19 +63,15 @@ internal sealed class RegistryWatch(NodeHost host, MemberSession session, Leader
         {
             var (project, service) = users.First();
             var earlier = known.GetValueOrDefault(service.Image!.Name);
-            if (await FindLoginAsync(service.Image.Name, project.Name, cancel) is not { } login)
+            var login = await FindLoginAsync(service.Image.Name, project.Name, cancel);
+            using var registry = new RegistryClient(users.Key, login ?? "");
+            var ids = users.Select(item => item.Service.Image!.Id).Distinct().ToList();
+            var tag = login is null
+                ? new TagState([], []) { Failure = RegistryFailure.Denied }
+                : await registry.CheckAsync(ids, architectures, earlier ?? new TagState([], []), cancel);
+            foreach (var name in users.Select(item => item.Service.Image!.Name))
             {
-                continue;
-            }
-
-            using var registry = new RegistryClient(users.Key, login);
-            var digests = await registry.FindDigestsAsync(architectures, earlier?.Digests ?? [], cancel);
-            foreach (var same in users.Select(item => item.Service.Image!).GroupBy(image => image.Name, image => image.Id))
-            {
-                if ((digests is null ? earlier : new TagState(digests, [.. same.Except(digests)])) is { } tag)
-                {
-                    found[same.Key] = tag;
-                }
+                found[name] = tag;
             }
         }
 

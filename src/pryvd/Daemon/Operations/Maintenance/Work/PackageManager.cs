@@ -1,24 +1,19 @@
 using System.ComponentModel;
+using System.Globalization;
 using Pryvd.Agent.Drivers;
 using Pryvd.Agent.HostInfo;
 using Pryvd.Agent.Runner;
-using Pryvd.Model.Jobs;
 
 namespace Pryvd.Operations.Work;
-
-/// <summary>The waiting security updates of a machine.</summary>
-/// <param name="NeedsDrain">Whether they restart the container engine, or the machine needs a reboot.</param>
-/// <param name="Unmanaged">Why pryvd cannot update the machine, or null.</param>
-internal sealed record PackageFindings(IReadOnlyList<string> Updates, bool NeedsDrain, string? Unmanaged = null);
 
 /// <summary>Runs packages.sh and interprets its results.</summary>
 internal static class PackageManager
 {
-    private const int NeedsReboot = 10;
-    private const int NeedsDrain = 11;
+    /// <summary>The exit code of an installation that has not begun, because it would restart the container engine.</summary>
+    public const int NeedsDrain = 11;
+
     private const int IsUnmanaged = 12;
     private const int MaxOutput = 1 << 20;
-    private const string UpdatePrefix = "update ";
 
     /// <summary>Longer than the script waits for a lock, and shorter than a job waits for an inspection.</summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(14);
@@ -56,32 +51,27 @@ internal static class PackageManager
     /// <exception cref="WorkException">The script has failed.</exception>
     public static PackageFindings ReadFindings(CommandOutcome outcome)
     {
-        var lines = outcome.Output.Split('\n');
+        var lines = outcome
+            .Output.Split('\n')
+            .Select(line => line.Split(' ', 2))
+            .ToLookup(words => words[0], words => words.ElementAtOrDefault(1) ?? "");
         return outcome.ExitCode switch
         {
-            0 => new PackageFindings(
-                [
-                    .. lines
-                        .Where(line => line.StartsWith(UpdatePrefix, StringComparison.Ordinal))
-                        .Select(line => line[UpdatePrefix.Length..]),
-                ],
-                lines.Contains("drain")
-            ),
-            IsUnmanaged => new PackageFindings([], NeedsDrain: false, outcome.LastLine),
+            0 => new PackageFindings
+            {
+                Updates = [.. lines["update"]],
+                NeedsDrain = lines.Contains("drain"),
+                Damage = lines["damaged"].FirstOrDefault(),
+                Reboot = lines["reboot"].FirstOrDefault(),
+                UnbootedKernel = lines["unbooted"].FirstOrDefault(),
+                Omissions = [.. lines["omitted"]],
+                OutdatedPids = [.. lines["replaced"].Select(pid => int.Parse(pid, CultureInfo.InvariantCulture))],
+            },
+            IsUnmanaged => new PackageFindings { Unmanaged = outcome.LastLine },
             null => throw new WorkException($"the package manager did not finish within {Timeout.TotalMinutes:0} minutes"),
             _ => throw new WorkException(outcome.LastLine),
         };
     }
-
-    /// <summary>Returns the result code of an installation, or null if it has failed.</summary>
-    public static string? ReadInstallation(int? exitCode) =>
-        exitCode switch
-        {
-            0 => "",
-            NeedsReboot => PackageCodes.Reboot,
-            NeedsDrain => PackageCodes.Drain,
-            _ => null,
-        };
 
     private static string ReadScript()
     {

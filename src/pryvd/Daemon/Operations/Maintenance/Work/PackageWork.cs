@@ -1,6 +1,8 @@
 using System.Text;
-using Microsoft.Extensions.Logging;
+using Grpc.Core;
+using Pryvd.Agent.Drivers;
 using Pryvd.Agent.Runner;
+using Pryvd.Commands;
 using Pryvd.Hosting;
 using Pryvd.Membership;
 using Pryvd.Model;
@@ -16,14 +18,27 @@ namespace Pryvd.Operations.Work;
 internal sealed class PackageWork(AgentContext context, LocalStore local, JobProcess processes)
 {
     private const string Key = "security-updates";
+    private const string ProblemsKey = "patching";
     private const string NoService = "its daemon is not a systemd service";
 
     private static readonly string[] Databases = ["/var/lib/dpkg/status", "/var/lib/rpm/rpmdb.sqlite"];
 
+    /// <summary>An installation that an operator has started looks damaged while it runs.</summary>
+    private static readonly TimeSpan QuietTime = TimeSpan.FromSeconds(30);
+
+    /// <summary>Problems also end without the package manager, for example with a restart of an instance.</summary>
+    private static readonly TimeSpan RecheckInterval = TimeSpan.FromMinutes(15);
+
     private readonly AsyncLock _lock = new();
     private readonly long _started = context.Session.Clock.GetTimestamp();
-    private NodeWarning? _warning;
+    private readonly Dictionary<string, NodeWarning?> _published = [];
     private DateTime _listedChange;
+    private long _listedAt;
+
+    private string _problems = "";
+
+    /// <summary>Why the last download of the package lists has failed. A listing of the old lists does not end this.</summary>
+    private string? _refreshError;
 
     public IEnumerable<WorkKind> Kinds =>
         [new(JobWork.Inspect, InspectAsync), new(JobWork.Patch, InstallAsync) { After = processes.ForgetAsync }];
@@ -49,7 +64,8 @@ internal sealed class PackageWork(AgentContext context, LocalStore local, JobPro
     {
         if (!context.IsService || !UpdateChecks.IsOn(State, SettingRule.CheckPackages))
         {
-            Publish(null);
+            Publish(Key, null);
+            Publish(ProblemsKey, null);
             return;
         }
 
@@ -61,34 +77,45 @@ internal sealed class PackageWork(AgentContext context, LocalStore local, JobPro
             {
                 await FindAsync(refreshes: true, cancel);
             }
-            else if (!Waiting.SinceMs.IsEmpty && LastChange != _listedChange)
+            else if (Waiting.CheckedMs > 0 && IsListingOutdated())
             {
-                // The updates may have been installed since.
                 await FindAsync(refreshes: false, cancel);
             }
         }
-        catch (WorkException failure)
+        catch (WorkException)
         {
-            context.Session.Context.Logger.LogWarning("The waiting security updates are unknown: {Reason}", failure.Message);
+            // FindAsync has recorded the failure as a problem.
         }
 
-        Publish(Waiting.ToWarning());
+        // A leader of 0.10 would word the problems as waiting updates.
+        var isSupported = CommandVersions.FindNodeBehind(State, CommandVersions.Known) is null;
+        Publish(Key, Waiting.ToWarning());
+        Publish(ProblemsKey, isSupported ? WaitingUpdates.ToWarning(_refreshError ?? _problems) : null);
+    }
+
+    private bool IsListingOutdated()
+    {
+        var (clock, change) = (context.Session.Clock, LastChange);
+        return (clock.GetUtcNow().UtcDateTime - change).Duration() > QuietTime
+            && (change != _listedChange || (_problems.Length > 0 && clock.GetElapsedTime(_listedAt) > RecheckInterval));
     }
 
     private async Task<string> InspectAsync(WorkRequest request, CancellationToken cancel)
     {
         using var held = await _lock.AcquireAsync();
         var found = context.IsService
-            ? await FindAsync(refreshes: true, cancel)
-            : new PackageFindings([], NeedsDrain: false, NoService);
-        request.ResultCode = found switch
+            ? await FindAsync(refreshes: request.Work.Command != PackageCodes.AfterTurn, cancel)
+            : new PackageFindings { Unmanaged = NoService };
+        if (
+            request.Work.Command == PackageCodes.AfterFailure
+            && found is { UnbootedKernel: { } kernel, NeedsDrain: false, Damage: null }
+        )
         {
-            { Unmanaged: not null } => PackageCodes.Unmanaged,
-            { NeedsDrain: true } => PackageCodes.Drain,
-            { Updates.Count: > 0 } => PackageCodes.Updates,
-            _ => "",
-        };
-        return found.Unmanaged ?? "";
+            throw new WorkException($"its last update has failed, and {kernel}. Boot or remove that kernel");
+        }
+
+        request.ResultCode = found.Code;
+        return found.DescribeProblems();
     }
 
     private async Task<string> InstallAsync(WorkRequest request, CancellationToken cancel)
@@ -106,37 +133,63 @@ internal sealed class PackageWork(AgentContext context, LocalStore local, JobPro
             start => Task.FromResult(start with { Command = [.. command, reasonFile] }),
             cancel
         );
-        if (PackageManager.ReadInstallation(end.ExitCode) is { } code)
+        if (end.ExitCode == PackageManager.NeedsDrain)
         {
-            request.ResultCode = code;
+            request.ResultCode = PackageCodes.Drain;
             return "";
         }
 
-        var reason = File.Exists(reasonFile) ? (await File.ReadAllTextAsync(reasonFile, request.Shutdown)).Trim() : "";
-        return reason.Length > 0 ? throw new WorkException(reason) : JobProcess.DescribeOrThrow(end);
+        if (end.ExitCode != 0)
+        {
+            var reason = File.Exists(reasonFile) ? (await File.ReadAllTextAsync(reasonFile, request.Shutdown)).Trim() : "";
+            return reason.Length > 0 ? throw new WorkException(reason) : JobProcess.DescribeOrThrow(end);
+        }
+
+        var found = await FindAsync(refreshes: false, cancel);
+        if (found.Reboot is not null)
+        {
+            request.ResultCode = PackageCodes.Reboot;
+            return "";
+        }
+
+        request.ResultCode = found.OutdatedInstances.Count > 0 ? PackageCodes.Restart : "";
+        return string.Join(' ', found.OutdatedInstances);
     }
 
     private async Task<PackageFindings> FindAsync(bool refreshes, CancellationToken cancel)
     {
-        _listedChange = LastChange;
+        (_listedChange, _listedAt) = (LastChange, context.Session.Clock.GetTimestamp());
         if (refreshes)
         {
             Waiting = Waiting with { CheckedMs = context.Session.Time.NowMs };
+            _refreshError = null;
         }
 
-        var found = await PackageManager.FindAsync(context.Driver, refreshes, cancel);
-        Waiting = Waiting.With(found.Updates, context.Session.Time.NowMs);
-        return found;
+        try
+        {
+            var listed = await PackageManager.FindAsync(context.Driver, refreshes, cancel);
+            var (runs, running) = (await context.Driver.ListAsync(cancel), State.Running);
+            var found = OutdatedPrograms.Assign(listed, runs, process => OutdatedPrograms.RunsContinuously(running, process));
+            Waiting = Waiting.With(found.Updates, context.Session.Time.NowMs);
+            _problems = found.DescribeProblems();
+            return found;
+        }
+        catch (Exception failure) when (failure is WorkException or DriverException or GuardLostException or RpcException)
+        {
+            _problems = $"its updates could not be checked: {failure.Message}";
+            _refreshError = refreshes ? _problems : _refreshError;
+            throw new WorkException(failure.Message);
+        }
     }
 
-    private void Publish(NodeWarning? warning)
+    private void Publish(string key, NodeWarning? warning)
     {
-        if (warning != _warning)
+        if (warning != _published.GetValueOrDefault(key))
         {
             // A problem keeps its first text while it lasts.
-            context.Session.Problems.Set(Key, null);
-            context.Session.Problems.Set(Key, warning);
-            _warning = warning;
+            context.Session.Problems.Set(key, null);
+            context.Session.Problems.Set(key, warning);
+            _published[key] = warning;
         }
     }
 }

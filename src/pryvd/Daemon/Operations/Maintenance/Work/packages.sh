@@ -1,15 +1,23 @@
 #!/bin/sh
 # Finds and installs the security updates of the running release, with apt or dnf.
-#   list             prints 'update NAME' for each waiting update, and 'drain' if they restart the container engine or need a reboot
+#   list             prints the state of the machine, in the lines below
 #   refresh          downloads the package lists first
-#   install          installs them, unless they include the container engine
-#   install-drained  installs them all
+#   install          repairs an unfinished installation and installs the updates, unless either includes the container engine
+#   install-drained  does so in any case
+# The lines of a list:
+#   update NAME      an update waits
+#   drain            the installation restarts the container engine, or will need a reboot
+#   damaged REASON   the package manager needs a repair
+#   reboot [REASON]  the machine needs a reboot; without a reason, it has /run/reboot-required
+#   unbooted REASON  the machine has been rebooted, but not with its newest kernel
+#   omitted REASON   an update waits that will not be installed, or a repository could not be checked
+#   replaced PID     the process runs a program or a library that a package has replaced
 # A second argument names a file that gets the reason of a failure. PackageManager.cs knows the exit codes.
 # Like dpkg, the script works below DPKG_ROOT if that is set.
 set -fu
 export LC_ALL=C DEBIAN_FRONTEND=noninteractive APT_LISTCHANGES_FRONTEND=none UCF_FORCE_CONFFOLD=1
 action=$1 reason_file=${2:-/dev/null} root=${DPKG_ROOT:-}
-needs_reboot=10 needs_drain=11 is_unmanaged=12 has_failed=1
+needs_drain=11 is_unmanaged=12 has_failed=1
 max_lock_attempts=600
 
 engines='^(docker(\.io|-ce)?|moby-engine|containerd(\.io)?|runc|crun|conmon|podman|netavark|aardvark-dns)(:.*)?$'
@@ -22,6 +30,12 @@ fail() {
 }
 
 includes() { echo "$1" | grep -Eq "$2"; }
+
+# Joins the first lines of the input.
+some() { awk 'NR <= 3 { text = text (NR > 1 ? ", " : "") $0 } END { print text (NR > 3 ? " and " NR - 3 " more" : "") }'; }
+
+# omit NAMES REASON
+omit() { [ -z "$1" ] || echo "omitted $(echo "$1" | some): $2"; }
 
 last_error() { echo "$output" | grep -E '^(E|Error):' | tail -n 1; }
 
@@ -42,6 +56,36 @@ apt_refresh() {
     when_free apt-get -q update
     problem=$(echo "$output" | grep -E '^(Err:|E:|W: Failed).*security' | tail -n 1)
     [ -z "$problem" ] || fail $has_failed "the package lists could not be downloaded: $problem"
+    omit "$(echo "$output" | awk '/^Err:/ { print $2, $3 }' | sort -u)" "the package lists could not be downloaded"
+}
+
+apt_query() { dpkg-query --admindir="$root/var/lib/dpkg" "$@" 2>/dev/null; }
+
+apt_owns() { apt_query -S "$1" >/dev/null; }
+
+# shellcheck disable=SC2016 # dpkg expands this
+apt_engine_files() { apt_query -W -f '${Package}\n' | grep -E "$engines" | while read -r name; do apt_query -L "$name"; done; }
+
+# Sets $damage to the reason why a repair is needed, and $damaged to the packages whose installation has not finished.
+apt_audit() {
+    # shellcheck disable=SC2016 # dpkg expands these
+    damaged=$(apt_query -W -f '${Package} ${db:Status-Eflag} ${db:Status-Status}\n' |
+        awk '$2 != "ok" || $3 !~ /^(installed|config-files|not-installed)$/ { print $1 }')
+    damage=''
+    if [ -n "$damaged" ]; then
+        damage="the installation of $(echo "$damaged" | some) has not finished"
+    elif [ -n "$(find "$root/var/lib/dpkg/updates" -name '[0-9]*')" ]; then
+        damage="dpkg was interrupted"
+    elif ! output=$(apt-get -qs check 2>&1); then
+        damage="apt reports: $(last_error)"
+    fi
+}
+
+apt_repair() {
+    # shellcheck disable=SC2046 # one word for each option
+    dpkg $(apt-config dump --format '%v%n' DPkg::Options) --force-confold --configure -a </dev/null
+    when_free apt-get -qy --fix-broken --no-remove -o Dpkg::Options::=--force-confold install
+    echo "$output"
 }
 
 # Prints 'KIND|DESCRIPTION' for each package list of the running release. KIND is 'security' or 'other'.
@@ -52,9 +96,19 @@ apt_lists() {
         is_own($1) || is_own($2) { print (($1 $2) ~ /-security/ ? "security" : "other") "|" $3 }'
 }
 
-# Prints 'NAME VERSION KIND' for the versions of these packages that the running release has, the newest first.
+# Prints 'vendor|DESCRIPTION' for each package list whose origin has no security repository.
+apt_vendor_lists() {
+    # shellcheck disable=SC2016 # apt expands these
+    apt-get indextargets --format '$(CODENAME)$(SUITE)|$(ORIGIN)|$(DESCRIPTION)' 'Identifier: Packages' | awk -F '|' '
+        { origin[$3] = $2 } $1 ~ /-security/ { is_covered[$2] = 1 }
+        END { for (list in origin) if (!(origin[list] in is_covered)) print "vendor|" list }'
+}
+
+# apt_versions LISTS NAME...: prints 'NAME VERSION KIND' for the versions of the packages in those lists, the newest first.
 apt_versions() {
-    apt-cache madison "$@" | LISTS=$lists awk -F ' [|] ' '
+    searched=$1
+    shift
+    apt-cache madison "$@" | LISTS=$searched awk -F ' [|] ' '
         BEGIN { count = split(ENVIRON["LISTS"], lines, "\n"); for (i = 1; i <= count; i++) { split(lines[i], list, "|"); kind[list[2]] = list[1] } }
         $3 in kind { gsub(/ /, "", $1); gsub(/ /, "", $2); print $1, $2, kind[$3] }'
 }
@@ -62,24 +116,60 @@ apt_versions() {
 # Turns the output of a simulation into lines of 'NAME NEW_VERSION [OLD_VERSION]'.
 apt_changes() { echo "$output" | tr -d '[]' | awk '$1 == "Inst" { print $2, ($3 ~ /^\(/ ? substr($3, 2) : substr($4, 2) " " $3) }'; }
 
+# Prints 'NAME VERSION' for each installed package of which the security repository has a newer version.
+apt_fixes() {
+    # shellcheck disable=SC2016 # dpkg expands these
+    installed=$(apt_query -W -f '${db:Status-Status} ${binary:Package} ${Version}\n' |
+        awk -v native=":$(dpkg --print-architecture)$" '$1 !~ /^(config-files|not-installed)$/ && $2 != "pryvd" { sub(native, "", $2); print $2, $3 }')
+    # shellcheck disable=SC2046 # one word for each package
+    { echo "$installed"; apt_versions "$lists" $(echo "$installed" | cut -d ' ' -f 1); } |
+        awk 'NF == 2 { present[$1] = $2 } $3 == "security" && $1 in present && !seen[$1]++ && $2 "" != present[$1] { print $1, $2, present[$1] }' |
+        while read -r name fixed present; do
+            ! dpkg --compare-versions "$fixed" gt "$present" || echo "$name $fixed"
+        done
+}
+
 # A point release may have replaced a security update. apt's own choice is then right, unless it belongs to another release.
 apt_find() {
     # shellcheck disable=SC1091 # provided by the machine
     release=$(. "$root/etc/os-release" && echo "${VERSION_CODENAME:-}")
     lists=$(apt_lists)
     includes "$lists" '^security' || fail $is_unmanaged "apt has no security repository for its release${release:+ $release}"
-    output=$(apt-get -s dist-upgrade 2>&1) || fail $has_failed "apt cannot plan an upgrade: $(last_error)"
-    upgrades=$(apt_changes | awk 'NF == 3 && $1 != "pryvd"')
-    [ -n "$upgrades" ] || return 0
+    output=$(apt-get -s dist-upgrade 2>&1) || [ -n "$damage" ] || fail $has_failed "apt cannot plan an upgrade: $(last_error)"
+    upgrades=$(apt_changes | awk 'NF == 3 && $1 != "pryvd" { print $1, $2 }')
+    fixes=$(apt_fixes)
     # shellcheck disable=SC2046 # one word for each package
-    versions=$(apt_versions $(echo "$upgrades" | cut -d ' ' -f 1))
-    updates=$(echo "$upgrades" | while read -r name chosen installed; do
-        fixed=$(echo "$versions" | awk -v name="$name" '$1 == name && $3 == "security" { print $2; exit }')
-        if [ -n "$fixed" ] && dpkg --compare-versions "$fixed" gt "$installed"; then
-            echo "$versions" | cut -d ' ' -f 1,2 | grep -Fxq "$name $chosen" || chosen=$fixed
-            echo "$name=$chosen"
-        fi
+    versions=$([ -z "$fixes" ] || apt_versions "$lists" $(echo "$fixes" | cut -d ' ' -f 1) | cut -d ' ' -f 1,2)
+    updates=$(echo "$fixes" | while read -r name fixed; do
+        chosen=$(echo "$upgrades" | awk -v name="$name" '$1 == name { print $2 }')
+        [ -n "$chosen" ] || continue
+        echo "$versions" | grep -Fxq "$name $chosen" || chosen=$fixed
+        echo "$name=$chosen"
     done)
+}
+
+apt_omissions() {
+    planned=$(echo "$updates" | cut -d = -f 1; echo "$changed")
+    omit "$(echo "$fixes" | cut -d ' ' -f 1 | grep -Fxv "$planned")" \
+        "apt keeps the security update back, because of a hold, a pin or a conflict"
+    others=$(echo "$upgrades" | cut -d ' ' -f 1 | grep -Fxv "$planned")
+    [ -n "$others" ] || return 0
+    # shellcheck disable=SC2086 # one word for each package
+    vendors=$(apt_versions "$(apt_vendor_lists)" $others | cut -d ' ' -f 1,2 | grep -Fx "$upgrades" | cut -d ' ' -f 1)
+    omit "$({ echo "$others" | grep -E "$engines"; echo "$vendors"; } | grep . | sort -u)" \
+        "the update is in no security repository, so it must be installed by hand"
+}
+
+# Removes the kernels that 'apt autoremove' would, which spares the running one and the newest ones.
+apt_remove_old_kernels() {
+    unused=$(apt-get -s autoremove 2>/dev/null | awk '$1 == "Remv" { print $2 }')
+    old=$(kernels | while read -r kernel; do
+        version=$(without_flavour "$kernel")
+        [ "$version" = "$(without_flavour "$(uname -r)")" ] ||
+            echo "$unused" | awk -v version="-$version-" 'index($0 "-", version)'
+    done)
+    # shellcheck disable=SC2086 # one word for each package
+    [ -z "$old" ] || { when_free apt-get -qy remove $old; echo "$output"; }
 }
 
 # Sets $changed to the packages that the installation would touch, or $refusal.
@@ -93,11 +183,11 @@ apt_simulate() {
 
     changed=$(apt_changes | cut -d ' ' -f 1)
     # shellcheck disable=SC2086 # one word for each package
-    foreign=$(apt_changes | cut -d ' ' -f 1,2 | grep -Fxv "$(apt_versions $changed | cut -d ' ' -f 1,2)" | head -n 1)
+    foreign=$(apt_changes | cut -d ' ' -f 1,2 | grep -Fxv "$(apt_versions "$lists" $changed | cut -d ' ' -f 1,2)" | head -n 1)
     [ -z "$foreign" ] || refusal="they need $foreign, which is not part of $release"
 }
 
-apt_wait() { when_free apt-get -q check || fail $has_failed "apt needs a repair: $(last_error)"; }
+apt_wait() { when_free apt-get -q check || :; }
 
 # apt marks the packages that a command names as installed by hand, which would keep autoremove from removing them.
 apt_install() {
@@ -108,7 +198,36 @@ apt_install() {
     [ -z "$automatic" ] || apt-mark auto $automatic >/dev/null || :
 }
 
-dnf_refresh() { output=$(dnf -qy --refresh makecache 2>&1) || fail $has_failed "the package lists could not be downloaded: $(last_error)"; }
+dnf_refresh() {
+    output=$(dnf -y --refresh makecache 2>&1) || fail $has_failed "the package lists could not be downloaded: $(last_error)"
+    omit "$(echo "$output" | sed -n 's/^Ignoring repositories: //p')" "the package lists could not be downloaded"
+}
+
+dnf_owns() { rpm --root "$root/" -qf "$1" >/dev/null 2>&1; }
+
+dnf_engine_files() { rpm --root "$root/" -qa --qf '%{NAME}\n' | grep -E "$engines" | xargs -r rpm --root "$root/" -ql; }
+
+# An interrupted transaction leaves both versions of a package installed.
+dnf_audit() {
+    damaged=$(dnf -q check --duplicates 2>&1 | awk '/ is a duplicate with / { sub(/-[^-]*-[^-]*$/, "", $1); print $1 }' | sort -u)
+    damage=${damaged:+"the installation of $(echo "$damaged" | some) has not finished"}
+}
+
+dnf_repair() { dnf -y remove --duplicates </dev/null; }
+
+# dnf knows a security update only from an advisory, and some repositories publish none.
+dnf_omissions() {
+    others=$(dnf -qy --exclude=pryvd check-update 2>/dev/null | awk '
+        /^Obsoleting/ { exit } /^[^ ]+\.[a-z0-9_]+( |$)/ { name = $1; sub(/\.[^.]*$/, "", name) } name && NF > 1 { print name, $NF; name = "" }')
+    for repository in $(echo "$others" | cut -d ' ' -f 2 | sort -u); do
+        [ -n "$(dnf -qy --repo="$repository" updateinfo list --all 2>/dev/null)" ] ||
+            omit "$(echo "$others" | awk -v repository="$repository" '$2 == repository { print $1 }')" \
+                "the repository $repository has no security advisories, so the update must be installed by hand"
+    done
+}
+
+# dnf removes old kernels by itself.
+dnf_remove_old_kernels() { :; }
 
 dnf_find() {
     output=$(dnf -qy --exclude=pryvd check-update --security 2>&1) || [ $? = 100 ] || fail $has_failed "dnf cannot list the updates: $(last_error)"
@@ -127,6 +246,54 @@ dnf_wait() { :; }
 
 dnf_install() { output=$(dnf -y --exclude=pryvd upgrade --security 2>&1 </dev/null); }
 
+# Prints the releases of the installed kernels, the newest last.
+kernels() { find "$root/boot" -maxdepth 1 -type f -name 'vmlinuz-[1-9]*' 2>/dev/null | sed 's|.*/vmlinuz-||' | sort -V; }
+
+without_flavour() { echo "$1" | sed 's/-[a-z].*//'; }
+
+# A kernel's file may be replaced without a new release number, so its time counts. The first process also dates a container's boot.
+report_kernel() {
+    newest=$(kernels | tail -n 1)
+    [ -n "$newest" ] || return 0
+    ticks=$(sed 's/.*) //' "$root/proc/1/stat" | cut -d ' ' -f 20)
+    boot_time=$(($(awk '$1 == "btime" { print $2 }' "$root/proc/stat") + ticks / $(getconf CLK_TCK)))
+    running=$(without_flavour "$(uname -r)")
+    if [ "$(stat -c %Z "$root/boot/vmlinuz-$newest")" -gt $boot_time ]; then
+        echo "reboot the kernel $newest was installed after the last boot"
+    elif ! printf '%s\n' "$(without_flavour "$newest")" "$running" | sort -CV; then
+        echo "unbooted the machine has booted the kernel $(uname -r), although $newest is installed"
+    fi
+}
+
+# Prints 'PID FILE' for the deleted code in the memory of all processes.
+deleted_code() {
+    find /proc -maxdepth 1 -name '[0-9]*' 2>/dev/null | sed 's|$|/maps|' | xargs grep -sH ' r-xp .* (deleted)$' |
+        awk '{ split($1, path, "/"); sub(/(;[0-9a-f]+|\.dpkg-new)$/, "", $6); print path[3], $6 }' | sort -u
+}
+
+# Programs also run code from temporary files. A library's file may have its version in its name, and then has no successor.
+was_replaced() {
+    folder=${1%/*}
+    case $1 in "$root"/*) ;; *) return 1 ;; esac
+    { [ -e "$1" ] || includes "$1" '\.so(\.|$)'; } && [ ! -k "$folder" ] && "${manager}_owns" "${folder#"$root"}"
+}
+
+# The parent of this script is the guard. Like the engine, it cannot restart without its instances.
+report_processes() {
+    code=$(deleted_code)
+    files=$(echo "$code" | cut -d ' ' -f 2 | sort -u | while read -r file; do ! was_replaced "$file" || echo "$file"; done)
+    [ -n "$files" ] || return 0
+    engine_files=$("${manager}_engine_files")
+    for pid in $(printf '%s\n' "$files" "$code" | awk 'NF == 1 { is_replaced[$1] = 1 } NF == 2 && $2 in is_replaced { print $1 }' | sort -u); do
+        program=$(readlink "/proc/$pid/exe") || continue
+        program=${program% (deleted)}
+        echo "replaced $pid"
+        if [ "$pid" = $PPID ] || echo "$engine_files" | grep -Fxq "${program#"$root"}"; then
+            echo "reboot ${program##*/} uses a file that an update has replaced"
+        fi
+    done
+}
+
 if command -v apt-get >/dev/null; then
     manager=apt
 elif command -v dnf >/dev/null; then
@@ -135,10 +302,16 @@ else
     fail $is_unmanaged "it has neither apt nor dnf"
 fi
 
-case $action in
-    refresh) "${manager}_refresh" ;;
-    install*) "${manager}_wait" ;;
-esac
+[ "$action" = list ] || "${manager}_wait"
+[ "$action" != refresh ] || "${manager}_refresh"
+"${manager}_audit"
+if [ -n "$damage" ] && includes "$action" '^install'; then
+    [ "$action" = install-drained ] || ! includes "$damaged" "$engines" || exit $needs_drain
+    repaired=$damaged
+    "${manager}_repair"
+    "${manager}_audit"
+    [ -n "$damage" ] || ! includes "$repaired" "$booted" || : >>"$root/run/reboot-required"
+fi
 
 updates='' changed='' refusal=''
 "${manager}_find"
@@ -147,18 +320,28 @@ updates='' changed='' refusal=''
 
 if [ "$action" = list ] || [ "$action" = refresh ]; then
     for update in $updates; do echo "update ${update%%=*}"; done
-    if [ -e "$root/run/reboot-required" ] || { [ -z "$refusal" ] && includes "$changed" "$engines|$booted"; }; then echo drain; fi
+    if [ -z "$refusal" ] && includes "$changed" "$engines|$booted"; then echo drain; fi
+    [ -z "$damage" ] || echo "damaged $damage"
+    [ ! -e "$root/run/reboot-required" ] || echo reboot
+    "${manager}_omissions"
+    report_kernel
+    report_processes
     exit 0
 fi
 
-[ -z "$refusal" ] || fail $has_failed "the updates are not installed: $refusal"
-if [ -n "$updates" ]; then
-    [ "$action" = install-drained ] || ! includes "$changed" "$engines" || exit $needs_drain
-    "${manager}_install"
-    code=$?
-    echo "$output"
-    [ $code = 0 ] || fail $has_failed "$(echo "$output" | grep -m 1 -A 1 '^dpkg: error' | tr -d '\r\n')$(last_error | sed 's/^/ /')"
-    ! includes "$changed" "$booted" || : >>"$root/run/reboot-required"
+# Only a newer version of the damaged package may still help.
+if [ -n "$damage" ] && ! { [ -n "$damaged" ] && echo "$changed" | cut -d : -f 1 | grep -Fxq "$damaged"; }; then
+    fail $has_failed "$damage, and the repair has failed"
 fi
 
-[ ! -e "$root/run/reboot-required" ] || exit $needs_reboot
+[ -z "$refusal" ] || fail $has_failed "the updates are not installed: $refusal"
+[ -n "$updates" ] || exit 0
+[ "$action" = install-drained ] || ! includes "$changed" "$engines" || exit $needs_drain
+[ -n "$damage" ] || "${manager}_remove_old_kernels"
+"${manager}_install"
+code=$?
+echo "$output"
+[ $code = 0 ] || fail $has_failed "$(echo "$output" | grep -m 1 -A 1 '^dpkg: error' | tr -d '\r\n')$(last_error | sed 's/^/ /')"
+! includes "$changed" "$booted" || : >>"$root/run/reboot-required"
+"${manager}_audit"
+[ -z "$damage" ] || fail $has_failed "$damage"
