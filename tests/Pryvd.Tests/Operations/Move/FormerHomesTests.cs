@@ -141,6 +141,28 @@ public sealed class FormerHomesTests : IDisposable
         Assert.Empty(CleanUp(state, Now.AddDays(29)));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void By_default_writes_that_were_left_behind_stay_until_an_operator_deletes_them(bool hadExpiry)
+    {
+        Folders.Ensure(InitialAssignment);
+        File.WriteAllText($"{Home}/data", "newest");
+        var state = State(MovedAssignment with { Node = Other }, JobState.Done);
+        state = state with
+        {
+            Jobs = state.Jobs.SetItem(JobId, RehomeJob.Create(Make.Core0, null) with { Id = JobId, State = JobState.Done }),
+        };
+        var byDefault = state with { Settings = ClusterState.Empty.Settings };
+
+        CleanUp(hadExpiry ? state : byDefault, Now);
+        CleanUp(byDefault, Now.AddDays(31));
+
+        Assert.Empty(CleanUp(byDefault, Now.AddYears(3)));
+        Assert.Equal("newest", File.ReadAllText($"{Home}.moved-17/data"));
+        Assert.Single(CopyRetention.LeftBehind(Catalog.Scan()));
+    }
+
     [Fact]
     public void A_home_stays_unless_the_cluster_records_a_newer_one_elsewhere()
     {
@@ -451,6 +473,7 @@ public sealed class FormerHomesTests : IDisposable
     private static ClusterState Unreported(Assignment assignment, JobState job) =>
         ClusterState.Empty with
         {
+            Settings = ClusterState.Empty.Settings with { LeftBehindHours = 720 },
             Nodes = Nodes,
             Jobs = ClusterState.Empty.Jobs.Add(
                 JobId,
