@@ -223,6 +223,7 @@ public sealed partial class BackupCatalogTests : IDisposable
                 Vars = { StoredVar(BackupSettings.ToKey, _folder.In("place")), StoredVar(BackupSettings.PasswordKey, "right") },
             })
             .On<ListNodesRequest>(_ => new ListNodesReply { Nodes = { new Node { Name = node } } })
+            .On<GetComponentHistoryRequest>(_ => throw FakeDaemon.Rejection(Grpc.Core.StatusCode.NotFound, "none"))
             .On<StatusRequest>(_ => new StatusReply { Cluster = "prod", ClusterId = "0a1b2c3d4e5f" })
             .On<ListComponentsRequest>(_ => new ListComponentsReply());
         try
@@ -236,6 +237,35 @@ public sealed partial class BackupCatalogTests : IDisposable
         {
             DirectoryTree.Delete(Path.GetFullPath(node));
         }
+    }
+
+    [ResticFact]
+    public async Task A_folder_gets_the_backup_of_a_purged_project_only_for_a_time_of_that_project()
+    {
+        await PrepareAsync();
+        await ShellAsync("echo one >data");
+        await SaveAsync("core/1");
+        var purged = Assert.Single(await new BackupCatalog(Open()).ListAsync(default)) with { IsOfOtherLife = true };
+        var created = DateTimeOffset.UtcNow.AddHours(2);
+        await using var daemon = await FakeDaemon.Started();
+        daemon
+            .On<ListVarsRequest>(_ => new ListVarsReply
+            {
+                Vars = { StoredVar(BackupSettings.ToKey, _folder.In("place")), StoredVar(BackupSettings.PasswordKey, "right") },
+            })
+            .On<StatusRequest>(_ => new StatusReply { Cluster = "prod", ClusterId = "0a1b2c3d4e5f" })
+            .On<TakeBackupRequest>(_ => new TakeBackupReply())
+            .On<ListBackupsRequest>(_ => new ListBackupsReply { Backups = { Pryvd.Operations.BackupMessages.ToProto(purged) } })
+            .On<GetComponentHistoryRequest>(_ => new GetComponentHistoryReply
+            {
+                Versions = { new Pryv.V1.ComponentVersion { TimeMs = created.ToUnixTimeMilliseconds() } },
+            });
+        string[] restore = ["backup", "restore", "core/1", "--to", RestoreFolder];
+
+        Assert.NotEqual(0, (await CliRun.RunAsync(daemon, restore)).ExitCode);
+        Assert.NotEqual(0, (await CliRun.RunAsync(daemon, [.. restore, "--at", $"{created.AddHours(1):u}"])).ExitCode);
+        Assert.False(Directory.Exists(RestoreFolder));
+        Assert.Equal(0, (await CliRun.RunAsync(daemon, [.. restore, "--at", $"{created.AddHours(-1):u}"])).ExitCode);
     }
 
     /// <summary>Both clusters may have instances with the same names.</summary>
@@ -255,6 +285,7 @@ public sealed partial class BackupCatalogTests : IDisposable
             {
                 Vars = { StoredVar(BackupSettings.ToKey, _folder.In("place")), StoredVar(BackupSettings.PasswordKey, "right") },
             })
+            .On<GetComponentHistoryRequest>(_ => throw FakeDaemon.Rejection(Grpc.Core.StatusCode.NotFound, "none"))
             .On<StatusRequest>(_ => new StatusReply { Cluster = "prod", ClusterId = "0a1b2c3d4e5f" })
             .On<TakeBackupRequest>(_ => new TakeBackupReply())
             .On<ListBackupsRequest>(_ => new ListBackupsReply
@@ -522,6 +553,7 @@ public sealed partial class BackupCatalogTests : IDisposable
             {
                 Vars = { StoredVar(BackupSettings.ToKey, _folder.In("place")), StoredVar(BackupSettings.PasswordKey, "right") },
             })
+            .On<GetComponentHistoryRequest>(_ => throw FakeDaemon.Rejection(Grpc.Core.StatusCode.NotFound, "none"))
             .On<StatusRequest>(_ => new StatusReply { Cluster = "prod", ClusterId = "0a1b2c3d4e5f" });
 
         Assert.Equal(0, (await CliRun.RunAsync(daemon, "backup", "restore", "core/1", "--to", RestoreFolder)).ExitCode);

@@ -39,7 +39,7 @@ internal sealed class BackupChoice
     public StoredBackup Choose(Call call, BackupListing backups, string subject)
     {
         var candidates = backups.All.Where(backup => backup.Subject == subject);
-        if (backups.Direct is not null && AtMs(call) is null)
+        if (backups is { Direct: not null, ProjectSinceMs: null } && AtMs(call) is null)
         {
             // Without the cluster's state, the newest backup shows which project has the name now.
             candidates = candidates
@@ -50,6 +50,7 @@ internal sealed class BackupChoice
         var query = new RestoreQuery(call.Terminal.Clock.GetUtcNow().ToUnixTimeMilliseconds(), AtMs(call), call.Value(From) ?? "")
         {
             ReplaysLog = false,
+            PredatesProject = AtMs(call) < backups.ProjectSinceMs,
         };
         var choice = CopyPolicy.ChooseForRestore([.. candidates], backups.OwnCluster, onNodes: [], query);
         var codes = choice.Codes;

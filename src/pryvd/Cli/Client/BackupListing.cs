@@ -10,6 +10,9 @@ namespace Pryvd.Cli.Client;
 /// <param name="Direct">The repository, if this machine has opened it itself.</param>
 internal sealed record BackupListing(IReadOnlyList<StoredBackup> All, string? OwnCluster, IBackupCatalog? Direct)
 {
+    /// <summary>When the project that has the name now was first deployed, if the cluster has told.</summary>
+    public long? ProjectSinceMs { get; private init; }
+
     /// <summary>Pruning rewrites parts of the repository, which can take hours.</summary>
     private static readonly TimeSpan DeleteTimeout = TimeSpan.FromDays(1);
 
@@ -31,6 +34,34 @@ internal sealed record BackupListing(IReadOnlyList<StoredBackup> All, string? Ow
     {
         var catalog = BackupLocationOptions.CatalogOf(call, await location.OpenAsync(call, mayRunOnNode));
         return new BackupListing(await catalog.ListAsync(call.Stop), await location.ClusterAsync(call), catalog);
+    }
+
+    /// <summary>Marks the backups of earlier projects with the subject's name, which only the cluster can tell from the current one.</summary>
+    public async Task<BackupListing> OfCurrentProjectAsync(Call call, string subject)
+    {
+        if (StoredBackup.ComponentOf(subject) is not { } component)
+        {
+            return this;
+        }
+
+        try
+        {
+            var history = await Versions.Read(call, component, new ReadMode { Stale = true });
+            var marked = await call.Once(
+                options => call.Daemon.Backups.ListBackupsAsync(new ListBackupsRequest { Subject = subject }, options),
+                Call.DefaultLongTimeout
+            );
+            var earlier = marked.Backups.Where(backup => backup.OfDeletedProject).Select(backup => backup.Id).ToHashSet();
+            return this with
+            {
+                All = [.. All.Select(backup => backup with { IsOfOtherLife = earlier.Contains(backup.Id) })],
+                ProjectSinceMs = history.Deleted is null ? history.Versions.LastOrDefault()?.TimeMs : null,
+            };
+        }
+        catch (RpcException failure) when (failure.StatusCode == StatusCode.NotFound)
+        {
+            return this;
+        }
     }
 
     /// <summary>Deletes backups. The last good copy of an instance needs --accept-loss, or a second confirmation.</summary>

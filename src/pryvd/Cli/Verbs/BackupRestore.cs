@@ -69,7 +69,8 @@ internal static class BackupRestore
             )
             {
                 var stored = await BackupListing.ReadDirectlyAsync(call, location, mayRunOnNode: false);
-                var backup = choice.Choose(call, stored, user.SubjectOr(call, target, stored.All));
+                var subject = user.SubjectOr(call, target, stored.All);
+                var backup = choice.Choose(call, isDirect ? stored : await stored.OfCurrentProjectAsync(call, subject), subject);
                 return await FetchAsync(call, stored.Direct!, backup, Path.GetFullPath(destination), isOfCluster: !isDirect);
             }
 
