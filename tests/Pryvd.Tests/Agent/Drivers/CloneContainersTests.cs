@@ -27,7 +27,15 @@ public sealed class CloneContainersTests : IDisposable
         using var server = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         server.Bind(new UnixDomainSocketEndPoint($"{_folder}/db/run/control"));
         File.CreateSymbolicLink($"{_folder}/films/link", $"{_folder}/db/run/control");
-        string[] sources = [$"{_folder}/db", $"{_folder}/db/run/control", $"{_folder}/films", $"{_folder}/films/link", "/dev"];
+        string[] sources =
+        [
+            $"{_folder}/db",
+            $"{_folder}/db/run/control",
+            $"{_folder}/films",
+            $"{_folder}/films/link",
+            "/dev",
+            "/dev/hidden",
+        ];
 
         var mounts = Confine("machine", [.. sources.Select(source => $"{source}:/mounted")]);
 

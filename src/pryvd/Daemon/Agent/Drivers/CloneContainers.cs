@@ -20,11 +20,12 @@ internal static class CloneContainers
         confined.Remove(ContainerSettings.Shares);
         if (confined.TryGetValue(ContainerSettings.Machine, out var mounts))
         {
+            // A path that seems to be missing may be a device, which the daemon's sandbox hides.
             confined[ContainerSettings.Machine] =
             [
                 .. mounts
                     .Select(mount => mount.Split(':'))
-                    .Where(fields => !HasSpecialFile(fields[0]))
+                    .Where(fields => Path.Exists(fields[0]) && !HasSpecialFile(fields[0]))
                     .Select(fields => $"{fields[0]}:{fields[1]}:ro"),
             ];
         }
@@ -37,7 +38,7 @@ internal static class CloneContainers
     {
         try
         {
-            var target = Path.Exists(path) ? File.ResolveLinkTarget(path, returnFinalTarget: true)?.FullName ?? path : path;
+            var target = File.ResolveLinkTarget(path, returnFinalTarget: true)?.FullName ?? path;
             return FileStat.FromPath(target) is { IsFolder: true }
                 ? EntriesOf(target).Take(MaxEntries).Any(IsSpecial)
                 : IsSpecial(target);

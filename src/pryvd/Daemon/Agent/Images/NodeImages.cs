@@ -140,7 +140,15 @@ internal sealed class NodeImages(string? enginePath)
 
         return request with
         {
-            Container = container with { Engine = Engine.Path, Image = image.Id, Mounts = mounts },
+            Container = container with
+            {
+                Engine = Engine.Path,
+                Image = image.Id,
+                Mounts = mounts,
+                Settings = CloneIsolation.AppliesTo(request.Environment)
+                    ? container.Settings
+                    : NodeMounts.Resolve(container.Settings, Engine.Path),
+            },
         };
     }
 
