@@ -17,8 +17,11 @@ internal sealed record AppliedProject(ImportedProject Imported, ExistingProject 
 
     public FolderSync Folders { get; init; } = FolderSync.None;
 
-    /// <summary>The keys of the passwords that are new in a namespace, and that the project also has in production.</summary>
+    /// <summary>The names of the possible keys that are new in a namespace, and that the project also has in production.</summary>
     public IReadOnlyList<string> SharedSecrets { get; init; } = [];
+
+    /// <summary>The local files that were fetched from another namespace, and that the deploy would send.</summary>
+    public IReadOnlyList<string> PulledFiles { get; init; } = [];
 
     /// <summary>Whether the project was last deployed from another checkout, or another project has its name.</summary>
     public bool HasOtherOrigin => IsOtherProject || Existing.IsFromElsewhere(Imported.Record.Machine, Imported.Record.Folder);
@@ -71,6 +74,15 @@ internal sealed record AppliedProject(ImportedProject Imported, ExistingProject 
             );
         }
 
+        if (DescribePulled() is { } pulled && !consent.WithPersonalData)
+        {
+            throw new CliException(
+                ExitCode.Conflict,
+                $"Nothing was changed, because {pulled}.",
+                "delete them here, or deploy from another checkout. To send them, add --with-personal-data"
+            );
+        }
+
         Warn(call, changed);
         if (HasOtherOrigin)
         {
@@ -81,7 +93,7 @@ internal sealed record AppliedProject(ImportedProject Imported, ExistingProject 
     /// <inheritdoc cref="ConfirmAsync" path="/param"/>
     public void Warn(Call call, IEnumerable<string> changed)
     {
-        string?[] risks = [HasOtherOrigin ? OriginWarning : null, DescribeUnset(changed), DescribeShared()];
+        string?[] risks = [HasOtherOrigin ? OriginWarning : null, DescribeUnset(changed), DescribeShared(), DescribePulled()];
         foreach (var warning in Imported.MissingData.Select(note => note.ToString()).Concat(risks.OfType<string>()))
         {
             call.Terminal.Error.WriteLine($"warning: {Visible.Sanitize(warning)}");
@@ -96,7 +108,12 @@ internal sealed record AppliedProject(ImportedProject Imported, ExistingProject 
 
     public string? DescribeShared() =>
         SharedSecrets.Count > 0
-            ? $"the namespace would get passwords or keys of production: {string.Join(", ", SharedSecrets)}"
+            ? $"the namespace would get values of production that may be passwords or keys: {string.Join(", ", SharedSecrets)}"
+            : null;
+
+    public string? DescribePulled() =>
+        PulledFiles.Count > 0
+            ? $"the namespace would get files that were fetched from production or another namespace: {Visible.Sanitize(Lines.Names([.. PulledFiles]))}"
             : null;
 
     /// <exception cref="CliException">The stored project record is damaged.</exception>

@@ -19,9 +19,7 @@ internal static class ComposeFolder
     /// <param name="file">The compose file, or - for standard input, in which case paths are relative to the current
     /// directory.</param>
     /// <param name="components">The folder for the component files.</param>
-    /// <param name="others">
-    /// The compose override files. If empty, the override files that Docker Compose would find by default are used.
-    /// </param>
+    /// <param name="others">The further compose files. As with 'docker compose -f', no other override file is read.</param>
     public static ComposeEnvironment CreateEnvironment(
         Func<string, string?> variable,
         string file,
@@ -55,7 +53,7 @@ internal static class ComposeFolder
                     ? FileSpec.FormatMode((int)File.GetUnixFileMode(In(path)) & PermissionMask)
                     : "0644",
             Architecture = RuntimeInformation.ProcessArchitecture == Architecture.X64 ? "amd64" : "arm64",
-            OverrideFiles = others.Count > 0 ? [.. others.Select(other => ToComposePath(Path.GetFullPath(other)))] : null,
+            OverrideFiles = [.. others.Select(other => ToComposePath(Path.GetFullPath(other)))],
             FromComponent = path => ToComposePath(Path.GetRelativePath(Path.GetFullPath(components), In(path))),
         };
 

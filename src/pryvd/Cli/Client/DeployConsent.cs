@@ -11,6 +11,7 @@ internal sealed record DeployConsent(
     bool Replace,
     bool UnsetSecrets,
     bool ShareSecrets,
+    bool WithPersonalData,
     bool ClosePorts
 )
 {
@@ -33,12 +34,17 @@ internal sealed record DeployConsent(
         {
             Description = "Give a namespace passwords and keys that production also has",
         };
+        private readonly Option<bool> _withPersonalData = new("--with-personal-data")
+        {
+            Description = "Send a namespace files that 'data pull' has fetched from elsewhere",
+        };
         private readonly Option<bool> _closePorts = new("--close-ports")
         {
             Description = "Close the ports that the proxy serves, and those that the networks of the file do not open",
         };
 
-        public IEnumerable<Option> All => [_withoutData, _replace, _unsetSecrets, _shareSecrets, _closePorts, _yes];
+        public IEnumerable<Option> All =>
+            [_withoutData, _replace, _unsetSecrets, _shareSecrets, _withPersonalData, _closePorts, _yes];
 
         public DeployConsent Read(Call call) =>
             new(
@@ -47,6 +53,7 @@ internal sealed record DeployConsent(
                 call.Value(_replace),
                 call.Value(_unsetSecrets),
                 call.Value(_shareSecrets),
+                call.Value(_withPersonalData),
                 call.Value(_closePorts)
             );
     }

@@ -107,6 +107,20 @@ internal sealed record ProjectFile(string Project, ComponentSpec Spec, Component
         var space = await FindNamespaceAsync(call);
         var local = selection?.CreateEnvironment(call.Terminal.Environment, others)
             ?? ComposeFolder.CreateEnvironment(call.Terminal.Environment, path, folder, others);
+        if (running is not null && others.Length == 0)
+        {
+            // A running project was most likely started without -f.
+            local = local with { OverrideFiles = null };
+        }
+        else if (
+            selection is null
+            && others.Length == 0
+            && Array.Find(ProjectDocument.DefaultOverrideNames, name => local.IsFile(name) == true) is { } unread
+        )
+        {
+            Report.Note(call.Terminal, $"{unread} is not read. To deploy it too, name it after {Visible.Sanitize(file)}.");
+        }
+
         var environment = local with
         {
             IsTakenOver = running is not null,

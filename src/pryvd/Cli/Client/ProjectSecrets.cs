@@ -80,6 +80,7 @@ internal sealed record ProjectSecrets(string Component, IReadOnlyDictionary<stri
         var applied = new AppliedProject(project, known)
         {
             Folders = folders,
+            PulledFiles = choice is null || project.Fault is not null ? [] : await PulledFiles.FindAsync(call, project, folders),
             SharedSecrets = await FindInProductionAsync(call, project.Name, added),
         };
         return (project, new ProjectSecrets(call.Qualify(project.Name), added) { Project = applied });
@@ -157,11 +158,11 @@ internal sealed record ProjectSecrets(string Component, IReadOnlyDictionary<stri
             },
         ]);
 
-    /// <summary>Returns the names of the passwords and keys that the project of this name in the default namespace has too.</summary>
+    /// <summary>Returns the names of the possible keys that the project of this name in the default namespace has too.</summary>
     private static async Task<List<string>> FindInProductionAsync(Call call, string project, Dictionary<string, string> secrets)
     {
         var hashes = secrets
-            .Where(secret => !SealedKeys.Includes(secret.Key) && secret.Value.Trim().Length > 0)
+            .Where(secret => SealedKeys.MayGrantAccess(secret.Key, secret.Value))
             .ToDictionary(secret => secret.Key, secret => ReplacedSecrets.HashOf(secret.Value));
 
         // A credential for another namespace must not be able to test guesses of production's passwords.
@@ -174,8 +175,8 @@ internal sealed record ProjectSecrets(string Component, IReadOnlyDictionary<stri
         {
             var request = new CompareSecretsRequest { Component = project, Hashes = { hashes.Values } };
             var reply = await call.Read(options => call.Daemon.Components.CompareSecretsAsync(request, options));
-            var equal = hashes.IntersectBy(reply.Matches.Values, secret => secret.Value);
-            return [.. equal.Select(secret => SecretNames.WithoutSuffix(secret.Key)).Distinct()];
+            var equal = hashes.Where(secret => reply.Matches.Values.Contains(secret.Value));
+            return [.. equal.Select(secret => SealedKeys.VariableOf(secret.Key)).Distinct()];
         }
         catch (RpcException failure) when (failure.StatusCode == StatusCode.PermissionDenied)
         {

@@ -114,7 +114,12 @@ internal sealed class FileRefresher
             return "the project was last deployed from another folder, and --yes is not given";
         }
 
-        if ((converted.Applied.DescribeUnset(named) ?? converted.Applied.DescribeShared()) is { } risk)
+        if (
+            (
+                converted.Applied.DescribeUnset(named) ?? converted.Applied.DescribeShared() ?? converted.Applied.DescribePulled()
+            ) is
+            { } risk
+        )
         {
             return risk;
         }

@@ -9,7 +9,7 @@ namespace Pryvd.Cli.Folders;
 
 /// <summary>
 /// A checkout's record of the files that it has fetched from, or pushed to, one project of one cluster. For any other project,
-/// those files are ordinary local files.
+/// those files are local files, which <see cref="PulledFiles"/> keeps out of namespaces.
 /// </summary>
 /// <param name="Checkout">The folder of the compose file.</param>
 /// <param name="Owner">Identifies the cluster and the project.</param>
@@ -29,6 +29,13 @@ internal sealed partial record FetchRecord(string Checkout, string Owner)
     }
 
     public static bool ExistsIn(string checkout) => Directory.Exists(Path.Combine(checkout, FolderName));
+
+    /// <summary>Returns the checkout's records of all other projects, namespaces and clusters.</summary>
+    public IEnumerable<FetchRecord> Others() =>
+        Directory
+            .EnumerateFiles(Path.Combine(Checkout, FolderName), "*.json")
+            .Select(path => this with { Owner = Path.GetFileNameWithoutExtension(path) })
+            .Where(other => other != this);
 
     public static string NewId() => RandomNumberGenerator.GetHexString(12, lowercase: true);
 
@@ -98,6 +105,9 @@ internal sealed record FetchedFile(string Fingerprint, string Id)
 
     /// <summary>What the cluster had recorded before that. A rollback returns to it.</summary>
     public string? SentOver { get; init; }
+
+    /// <summary>Whether the content came to the cluster from a checkout, and so is not data that the project has written.</summary>
+    public bool IsFromCheckout { get; init; }
 
     /// <summary>The owner in the cluster, which only root can give the local file.</summary>
     public int? User { get; init; }

@@ -104,6 +104,7 @@ internal sealed class FolderPush(LocalProject project, ExistingProject existing,
             var (local, known) = (states.Local.GetValueOrDefault(path), states.Fetched.GetValueOrDefault(path));
             var state = new FetchedFile(local?.Fingerprint ?? MountedFile.Absent, id)
             {
+                IsFromCheckout = known?.IsFromCheckout ?? true,
                 User = known?.User,
                 Group = known?.Group,
             };

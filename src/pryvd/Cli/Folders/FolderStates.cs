@@ -55,14 +55,14 @@ internal sealed record FolderStates(
             )
         )
         {
-            yield return (path, new FetchedFile(file.Fingerprint, FetchRecord.NewId()));
+            yield return (path, new FetchedFile(file.Fingerprint, FetchRecord.NewId()) { IsFromCheckout = true });
         }
 
         foreach (var edit in edits.Where(edit => FetchOf(edit.Path) is not null))
         {
             var (sent, known) = (
                 SentOf(edit.Path),
-                Fetched.GetValueOrDefault(edit.Path) ?? new FetchedFile(edit.Before, edit.Record.Fetch)
+                Fetched.GetValueOrDefault(edit.Path) ?? new FetchedFile(edit.Before, edit.Record.Fetch) { IsFromCheckout = true }
             );
             yield return (
                 edit.Path,

@@ -27,7 +27,11 @@ internal sealed record FolderSync(IReadOnlyList<OutgoingFolder> Folders)
                     .Select(names => $"- delete {names}")
             );
 
-    /// <summary>Compares, and changes nothing. A folder outside the project's folder is never sent.</summary>
+    /// <summary>A folder outside the project's folder is never sent.</summary>
+    public static bool IsSent(ImportedFolder folder) =>
+        folder is { IsPath: true, IsUnsent: false } && (folder.IsFile || folder.Source.StartsWith('.'));
+
+    /// <summary>Compares, and changes nothing.</summary>
     public static async Task<FolderSync> CompareAsync(
         Call call,
         AppliedProject project,
@@ -35,9 +39,7 @@ internal sealed record FolderSync(IReadOnlyList<OutgoingFolder> Folders)
         ConflictChoice choice
     )
     {
-        var mounts = project.Imported.Folders.Where(item =>
-            item is { IsPath: true, IsUnsent: false } && (item.IsFile || item.Source.StartsWith('.'))
-        );
+        var mounts = project.Imported.Folders.Where(IsSent);
         var deployed = project.Existing.Versions.Take(1).SelectMany(version => version.Parts).SelectMany(part => part.Bundles);
         var packer = new BundlePacker(call, call.Qualify(project.Imported.Name), [.. deployed]);
         if (project.Existing.Versions.Count == 0 || !mounts.Any())

@@ -141,6 +141,7 @@ internal sealed class IncomingFolder(string localPath, DownloadedFolder download
 
         return new FetchedFile(live, id)
         {
+            IsFromCheckout = states.SentOf(path) is { IsAdopted: false } sent && sent.Fingerprint == live,
             User = (int)Math.Min(metadata.User, int.MaxValue),
             Group = (int)Math.Min(metadata.Group, int.MaxValue),
         };

@@ -209,6 +209,10 @@ internal sealed partial class ComposeInterpolator
             ? source.Seal(text, (name, value) => Variable(ClusterVariables.Prefix + KeyOf(SealedKeys.Prefix + name, value)))
             : text;
 
+    /// <summary>Replaces the text that the compose file itself gives a variable with placeholders.</summary>
+    public string SealWritten(string name, string text) =>
+        TextSource.SealAll(text, value => Variable(ClusterVariables.Prefix + KeyOf(SealedKeys.WrittenPrefix + name, value)));
+
     /// <summary>Finds the variables that a setting of the compose file reads.</summary>
     public TextSource Trace(string name, YamlNode? setting)
     {

@@ -37,6 +37,9 @@ internal sealed class ComposeSection(YamlMap? map, ComposeInterpolator interpola
     /// <inheritdoc cref="ComposeInterpolator.Seal(TextSource, string)"/>
     public string Seal(TextSource source, string text) => interpolator.Seal(source, text);
 
+    /// <inheritdoc cref="ComposeInterpolator.SealWritten"/>
+    public string SealWritten(string name, string text) => interpolator.SealWritten(name, text);
+
     /// <summary>Finds the variables that a setting of this service reads, and adds the result to <see cref="Sources"/>.</summary>
     public TextSource Trace(string name, YamlNode? setting) => AddSource(interpolator.Trace(name, setting));
 

@@ -140,16 +140,9 @@ internal sealed class ServicePart(
         ];
     }
 
-    /// <summary>The cluster reads two variables of PostgreSQL.</summary>
-    private string ValueOf(ServiceVariable variable) =>
-        variable.Name is "PGDATA" or "POSTGRES_USER" ? variable.Value : service.Keys.Seal(variable.Source, variable.Value);
-
     private void Environment()
     {
-        var variables = service
-            .Environment.Select(variable => (variable.Name, Value: ValueOf(variable)))
-            .Concat(PartSettings.Variables(service))
-            .ToList();
+        var variables = PartEnvironment.Seal(service, environment).Concat(PartSettings.Variables(service)).ToList();
         if (variables.Count > 0)
         {
             component.Group("environment", () =>

@@ -113,7 +113,10 @@ internal sealed partial record TextSource(
             left is [.., var last] && right is [var first, ..] && char.IsLetterOrDigit(last) && char.IsLetterOrDigit(first);
     }
 
-    private static IEnumerable<string> LiteralsOf(string text) =>
+    /// <summary>Replaces all text between the placeholders.</summary>
+    public static string SealAll(string text, Func<string, string> store) => None.ReplaceForeign(text, store);
+
+    public static IEnumerable<string> LiteralsOf(string text) =>
         Piece().Matches(text).Select(piece => piece.Value).Where(piece => !ComposeInterpolator.HasVariable(piece));
 
     [GeneratedRegex(ComposeInterpolator.AnyVariable + "|[^\ue000]+", RegexOptions.CultureInvariant)]

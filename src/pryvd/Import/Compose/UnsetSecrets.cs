@@ -44,7 +44,7 @@ internal sealed partial class UnsetSecrets(
         var lost = ClusterVariables
             .KeysOf(spec)
             .Union(TemplateVariables.RequiredBy(spec))
-            .Where(key => environment.StoredVariables.ContainsKey(key) && !kept.Contains(key))
+            .Where(key => environment.StoredVariables.ContainsKey(key) && !kept.Contains(key) && !SealedKeys.IsWritten(key))
             .ToHashSet(StringComparer.Ordinal);
         var successors = kept.Where(secrets.ContainsKey).ToLookup(SecretNames.WithoutSuffix, StringComparer.Ordinal);
         bool IsSupplied(string key) =>

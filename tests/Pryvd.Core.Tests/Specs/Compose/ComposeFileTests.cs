@@ -434,7 +434,9 @@ public sealed class ComposeFileTests
         Assert.Equal(hosts, string.Join(' ', routes));
         Assert.Equal(
             hosts.Length == 0,
-            imported.Notes.Any(note => note.Key == "labels" && note.Advice.StartsWith("a.example", StringComparison.Ordinal))
+            imported.Notes.Any(note =>
+                note.Key == "labels" && note.Advice.Contains("no route was created", StringComparison.Ordinal)
+            )
         );
     }
 

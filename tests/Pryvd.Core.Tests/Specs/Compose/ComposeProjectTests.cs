@@ -347,7 +347,12 @@ public sealed class ComposeProjectTests
     {
         var project = Import(Service("environment: ['A=${GONE}', 'B=x${GONE_TOKEN}', 'C=${NEEDED:?why}']"), isApplied: true);
 
-        Assert.Contains("A: \"\"\n      B: x\n      C: \"${var.NEEDED}\"\n", project.Yaml, StringComparison.Ordinal);
+        Assert.Contains(
+            "A: \"\"\n      B: \"${var.sealed.compose.B}\"\n      C: \"${var.NEEDED}\"\n",
+            project.Yaml,
+            StringComparison.Ordinal
+        );
+        Assert.Equal("x", project.Secrets["sealed.compose.B"]);
         Assert.Equal(["GONE", "GONE_TOKEN", "NEEDED"], project.Notes.Select(note => note.Key));
     }
 

@@ -14,7 +14,7 @@ public sealed class NamespaceVariableTests
     {
         var project = Import($"x-pryvd: {{ routes: {{ {routes} }} }}", "${PRYVD_URL:-none} ${PRYVD_HOST:-none}", domain: domain);
 
-        Assert.Contains(expected, project.Yaml, StringComparison.Ordinal);
+        Assert.Contains(expected, Revealed(project), StringComparison.Ordinal);
     }
 
     [Theory]
@@ -25,9 +25,14 @@ public sealed class NamespaceVariableTests
     {
         var project = Import("", value, env);
 
-        Assert.Contains(expected, project.Yaml, StringComparison.Ordinal);
+        Assert.Contains(expected, Revealed(project), StringComparison.Ordinal);
         Assert.Empty(project.Unset);
     }
+
+    private static string Revealed(ImportedProject project) =>
+        project.Secrets.Aggregate(project.Yaml, (text, secret) =>
+            text.Replace($"${{var.{secret.Key}}}", secret.Value, StringComparison.Ordinal)
+        );
 
     private static ImportedProject Import(string head, string value, string env = "", string domain = "") =>
         ComposeProject.Import(

@@ -13,6 +13,9 @@ public sealed class SuppliedValueTests
     [Theory]
     [InlineData("environment: { A: '${V}' }", "V=marker", "marker")]
     [InlineData("environment: [V]", "V=marker", "marker")]
+    [InlineData("environment: { SALT: 'marker $$1' }", "", "marker $1")]
+    [InlineData("environment: { A: '${V:-marker}' }", "", "marker")]
+    [InlineData("environment: { A: 'db://marker:${DB_PASSWORD}@marker' }", "DB_PASSWORD=one-1", "db://marker:one-1@marker")]
     [InlineData("environment: ['A=x${V}y $$$V']", "V=marker", "xmarkery $marker")]
     [InlineData("environment: ['${PAIR}']", "PAIR=A=marker", "marker")]
     [InlineData("env_file: .env", "A=https://marker@sentry/1", "https://marker@sentry/1")]
@@ -92,9 +95,46 @@ public sealed class SuppliedValueTests
     [Theory]
     [InlineData("environment: { A: '${API_KEY}' }", "", "")]
     [InlineData("command: redis --port ${PORT:-1} --requirepass ${API_KEY}", "command: redis --port ${PORT:-1}", "")]
+    [InlineData("environment: { A: '${A:-one}' }", "environment: { A: '${A:-two}' }", "")]
+    [InlineData("environment: { A: one }", Optional, "")]
     [InlineData("environment: { DB_PASSWORD: one-1 }", "environment: { DB_PASSWORD: '${NEW}' }", "NEW")]
     public void Removing_a_reference_is_deliberate(string before, string now, string expected) =>
         Assert.Equal(expected, string.Join(' ', Import(now, "", Import(before, "API_KEY=one-1")).UnsetSecrets["web"]));
+
+    [Fact]
+    public void Readable_values_of_a_deployed_service_are_sealed_only_when_it_restarts_anyway()
+    {
+        const string settings = "environment: { SALT: marker, MODE: fast }";
+        var readable = ComposeProject.Import(
+            "compose.yaml",
+            FileOf(settings),
+            new(_ => null, _ => null, _ => null) { Folder = "/srv/shop" }
+        );
+        var changed = settings.Replace("fast", "slow", StringComparison.Ordinal);
+
+        Assert.Equal(readable.Yaml, Import(settings, "", readable).Yaml);
+        var deployed = Import(changed, "", readable);
+        Assert.DoesNotContain("marker", deployed.Yaml, StringComparison.Ordinal);
+        Assert.Equal(deployed.Yaml, Import(changed, "", deployed).Yaml);
+    }
+
+    [Theory]
+    [InlineData("STRIPE_SK=sk_live_4711", "STRIPE_SK")]
+    [InlineData("HOOK=https://hooks.example/T0/B0/x", "HOOK")]
+    [InlineData("ACCOUNT=4711471147114711|SEED=/Zk9qX2w/aB3dE5fG7h", "ACCOUNT SEED")]
+    [InlineData("URL=postgres://shop:one-1@db:5432/shop", "URL_PASSWORD")]
+    [InlineData("PORT=8080|MODE=production|TZ=Europe/Berlin|FILES=/var/lib/files|DEBUG=true|LIMIT=10737418240", "")]
+    public void Every_supplied_value_that_could_be_a_key_is_compared_with_production(string env, string expected)
+    {
+        var secrets = Import("env_file: .env\n    environment: { WRITTEN: 'http://search:9200' }", env).Secrets;
+
+        var compared = secrets.Where(secret => Pryvd.Model.SealedKeys.MayGrantAccess(secret.Key, secret.Value));
+
+        Assert.Equal(
+            expected,
+            string.Join(' ', compared.Select(secret => Pryvd.Model.SealedKeys.VariableOf(secret.Key)).Order())
+        );
+    }
 
     [Fact]
     public void The_env_file_of_another_checkout_must_have_the_deployed_passwords()
