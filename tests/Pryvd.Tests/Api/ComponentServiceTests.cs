@@ -81,6 +81,32 @@ public sealed class ComponentServiceTests(OneNode cluster) : IClassFixture<OneNo
         await Components.DeleteComponentAsync(new DeleteComponentRequest { Name = "shared-a" }, TestCalls.WithDeadline);
     }
 
+    [Theory]
+    [InlineData("owned-1.example: http", "owned-1.example: http", true)]
+    [InlineData("owned-2.example: http", "owned-2.example: { port: http, shared: true }", true)]
+    [InlineData("owned-3.example: { port: http, shared: true }", "owned-3.example: { port: http, shared: true }", false)]
+    [InlineData("owned-4.example: http", "owned-4.example/api: http", false)]
+    public async Task A_compose_project_cannot_take_the_route_of_another(string owned, string wanted, bool isRefused)
+    {
+        const string settings = "count: 0\ncommand: [x]\nports: { http: auto }";
+        var owner = $"owner-{owned[6]}";
+        await Apply($"component: {owner}\n{settings}\nroutes: {{ {owned} }}");
+        var file = new ComponentFile
+        {
+            Name = "test.yaml",
+            Yaml = $"component: taker\n{settings}\nroutes: {{ {wanted} }}",
+            FromCompose = true,
+        };
+
+        var failure = await Record.ExceptionAsync(async () =>
+            await Components.PlanComponentsAsync(new PlanComponentsRequest { Files = { file } }, TestCalls.WithDeadline)
+        );
+
+        Assert.Equal(isRefused, failure is not null);
+        Assert.Contains(isRefused ? $"project {owner}" : "", failure?.Message ?? "", StringComparison.Ordinal);
+        await Components.DeleteComponentAsync(new DeleteComponentRequest { Name = owner }, TestCalls.WithDeadline);
+    }
+
     [Fact]
     public async Task A_plan_shows_only_the_waits_of_its_own_components()
     {

@@ -5,6 +5,7 @@ using Pryvd.Model.Components;
 using Pryvd.Model.Namespaces;
 using Pryvd.Model.Postgres;
 using Pryvd.Model.Projects;
+using Pryvd.Rpc;
 using Pryvd.Specs;
 
 namespace Pryvd.Api;
@@ -36,6 +37,19 @@ internal static partial class DeployLimits
             {
                 throw Permit.Denied(grant, obstacle);
             }
+        }
+    }
+
+    /// <summary>Refuses a compose project that would take the requests of another project.</summary>
+    public static void RequireOwnRoutes(
+        ClusterState state,
+        IEnumerable<Pryv.V1.ComponentFile> files,
+        IReadOnlyList<ComponentSpec> specs
+    )
+    {
+        if (files.Any(file => file.FromCompose) && Alerts.SharedHosts.FindConflict(state.Running, specs) is { } conflict)
+        {
+            throw Errors.Conflict(conflict);
         }
     }
 

@@ -34,7 +34,7 @@ internal sealed class ContainerLog(Container container, LogDestination destinati
     /// <exception cref="GuardException">The engine rejected the request or did not answer.</exception>
     public void Follow()
     {
-        if (container.Attachment is not null)
+        if (container.Attachment is not null || (container.LastState ?? container.Read()) is { HasLog: false })
         {
             _stopped.Wait();
             return;

@@ -30,6 +30,9 @@ internal sealed record ContainerState(string Id, string Status, int Pid, int Exi
     /// <summary>The file in which the engine keeps the container's output, or empty.</summary>
     public string LogPath { get; private init; } = "";
 
+    /// <summary>Whether the engine keeps the container's output.</summary>
+    public bool HasLog { get; private init; }
+
     /// <summary>Null unless the container has a network of its own.</summary>
     public NameFiles? NameFiles { get; private init; }
 
@@ -67,10 +70,18 @@ internal sealed record ContainerState(string Id, string Status, int Pid, int Exi
             Volumes = ContainerVolumes.NamesIn(container),
             NameFiles = NameFiles.Parse(container),
             LogPath = container.TryGetProperty("LogPath", out var logPath) ? logPath.GetString() ?? "" : "",
+            HasLog = LogDriverOf(container) != "none",
             HasTerminal =
                 container.GetProperty("Config").TryGetProperty("Tty", out var tty) && tty.ValueKind == JsonValueKind.True,
         };
     }
+
+    private static string? LogDriverOf(JsonElement container) =>
+        container.TryGetProperty("HostConfig", out var host)
+        && host.ValueKind == JsonValueKind.Object
+        && host.TryGetProperty("LogConfig", out var log)
+            ? LabelOf(log, "Type")
+            : null;
 
     private static string? LabelOf(JsonElement labels, string name) =>
         labels.ValueKind == JsonValueKind.Object && labels.TryGetProperty(name, out var value) ? value.GetString() : null;

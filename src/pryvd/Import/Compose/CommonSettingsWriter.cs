@@ -119,7 +119,7 @@ internal sealed class CommonSettingsWriter(Service service, ComponentFileWriter 
             });
         }
 
-        if (logging.Text("driver") is not (null or "json-file" or "local" or "journald"))
+        if (logging.Text("driver") is not (null or "none" or "json-file" or "local" or "journald"))
         {
             logging.NoteUnsupported("driver", "logging.driver");
         }

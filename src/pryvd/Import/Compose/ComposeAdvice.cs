@@ -37,6 +37,10 @@ internal static class ComposeAdvice
             "instances are updated one at a time, and a failed version is rolled back automatically; no action is needed"
         ),
         ("driver_opts mac_address network_mode networks", Network),
+        (
+            "deploy.placement.preferences deploy.placement.max_replicas_per_node",
+            "is not applied; 'nodes' and 'spread' under x-pryvd distribute a service"
+        ),
         ("extends", MissingService),
         ("external_links links", "service names do not resolve as host names in pryvd; see the notes on 'environment'"),
         ("healthcheck.start_interval", "pryvd uses one interval for a health check; set it with 'every'"),
@@ -44,6 +48,12 @@ internal static class ComposeAdvice
             "logging.driver logging.options",
             "the container's output is kept on the node and shown by 'pryvd logs'; no action is needed"
         ),
+        (
+            "jobs",
+            "jobs are not deployed, and never run. Define each as a service, with 'x-pryvd: { schedule: ... }' or with a profile "
+                + "for 'pryvd compose run'"
+        ),
+        ("umask", "is not applied: the program has the container engine's umask. Set it in the command or in the image"),
         ("models provider", "define the other service as a separate component, and pass its address under 'environment'"),
         (
             "post_start pre_start pre_stop",

@@ -11,7 +11,7 @@ internal static class ComposeSchema
     /// </summary>
     internal static readonly Dictionary<string, string> Keys = new(StringComparer.Ordinal)
     {
-        [""] = "configs include models name networks secrets services version volumes",
+        [""] = "configs include jobs models name networks secrets services version volumes",
         ["services.*"] =
             "annotations attach blkio_config build cap_add cap_drop cgroup cgroup_parent command configs container_name "
             + "cpu_count cpu_percent cpu_period cpu_quota cpu_rt_period cpu_rt_runtime cpu_shares cpus cpuset "
@@ -21,7 +21,7 @@ internal static class ComposeSchema
             + "mem_swappiness memswap_limit models network_mode networks oom_kill_disable oom_score_adj pid pids_limit "
             + "platform ports post_start pre_start pre_stop privileged profiles provider pull_policy pull_refresh_after "
             + "read_only restart runtime scale secrets security_opt shm_size stdin_open stop_grace_period stop_signal "
-            + "storage_opt sysctls tmpfs tty ulimits use_api_socket user userns_mode uts volumes volumes_from working_dir",
+            + "storage_opt sysctls tmpfs tty ulimits umask use_api_socket user userns_mode uts volumes volumes_from working_dir",
         ["services.*.deploy"] =
             "endpoint_mode labels mode placement replicas resources restart_policy rollback_config update_config",
         ["services.*.deploy.resources"] = "limits reservations",
@@ -39,7 +39,7 @@ internal static class ComposeSchema
         ["services.*.healthcheck"] = "disable interval retries start_interval start_period test timeout",
         ["services.*.logging"] = "driver options",
         ["services.*.networks.*"] =
-            "aliases driver_opts gw_priority interface_name ipv4_address ipv6_address link_local_ips mac_address priority",
+            "aliases driver_opts gw_priority interface_name ipv4_address ipv6_address link_local_ips mac_address priority use_service_name_alias",
         ["services.*.ports"] = "app_protocol host_ip mode name protocol published target",
         ["services.*.secrets"] = "gid mode source target uid",
         ["services.*.ulimits.*"] = "hard soft",

@@ -14,8 +14,7 @@ internal static class PartAdvice
         .. """
             annotations labels attach container_name develop pull_policy expose links networks network_mode profiles scale
             deploy.labels deploy.mode deploy.endpoint_mode deploy.placement deploy.update_config deploy.rollback_config
-            deploy.placement.constraints deploy.placement.preferences deploy.placement.max_replicas_per_node
-            deploy.restart_policy.max_attempts deploy.restart_policy.window logging.driver logging.options
+                deploy.restart_policy.max_attempts deploy.restart_policy.window logging.driver logging.options
             deploy.resources.reservations.devices
             """.Split([' ', '\n'], StringSplitOptions.RemoveEmptyEntries),
     ];

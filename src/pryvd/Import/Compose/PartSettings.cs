@@ -129,6 +129,8 @@ internal sealed class PartSettings(
             _ when volumeSettings.TryGetValue(name, out var values) => values,
             "labels" => isLabelled ? Labels() : [],
             "gpus" => Gpus(),
+            ContainerSettings.Logging => service.Keys.Child(name).Text("driver") == "none" ? ["none"] : [],
+            ContainerSettings.NoCopy => service.Volumes.Where(volume => volume.StartsEmpty).Select(volume => volume.Target),
             "tmpfs" =>
             [
                 .. service.Keys.Strings(name),

@@ -43,6 +43,7 @@ internal sealed class ProjectComponent(
             component.Add("home", "move");
         }
 
+        ServiceResources.Constraints(services.Select(service => service.Keys.Child("deploy")), component);
         var ports = new ProjectPorts(services);
         ports.AddExposed(ExtensionKeys.UndeclaredRoutePorts(document));
         PublishesRoutedPort =

@@ -46,7 +46,7 @@ internal sealed class ServiceComponent(Service service, ServiceGraph others, Pro
             "as in compose; remove this line to restart the instance when its health checks fail"
         );
         ServiceResources.Write(service, _deploy, _component);
-        ServiceResources.Constraints(_deploy, _component);
+        ServiceResources.Constraints([_deploy], _component);
         new PartSettings(
             service,
             ServiceData.Write(service, others, _component, environment),

@@ -59,37 +59,45 @@ internal static partial class ServiceResources
     /// <summary>-1 and 0 mean no limit, so they become the kernel's maximum. Without a value, the engine's default applies.</summary>
     private static string? Tasks(string? pids) => pids is "0" or "-1" ? $"{Model.Components.SpecLimits.MaxTasks}" : pids;
 
-    public static void Constraints(ComposeSection deploy, ComponentFileWriter component)
+    /// <summary>Writes the placement constraints of services that run on the same node.</summary>
+    public static void Constraints(IEnumerable<ComposeSection> deploys, ComponentFileWriter component)
     {
-        var placement = deploy.Child("placement");
-        var known = placement.Strings("constraints").Select(text => (Text: text, Match: Constraint().Match(text))).ToList();
-        if (known.Any(item => item.Match.Success))
+        var known = deploys.SelectMany(deploy => ReadConstraints(deploy.Child("placement"))).Distinct().ToList();
+        if (known.Count > 0)
         {
-            component.Group("constraints", () => known
-                    .Where(item => item.Match.Success)
-                    .ToList()
-                    .ForEach(item =>
-                        component.Item(() =>
-                        {
-                            component.Add("tag", item.Match.Groups["tag"] is { Success: true } tag ? tag.Value : "node");
-                            component.Add(
-                                item.Match.Groups["sign"].Value == "==" ? "is" : "not",
-                                item.Match.Groups["value"].Value
-                            );
-                        })
-                    ));
+            component.Group("constraints", () => known.ForEach(constraint => component.Item(() => Write(constraint))));
         }
 
-        foreach (var (text, _) in known.Where(item => !item.Match.Success))
+        void Write((string Tag, string Key, string Value) constraint)
         {
-            placement.AddNote(
-                "constraints",
-                $"'{Model.Clip.To(text, 64)}' has no equivalent in pryvd; tag the nodes with 'pryvd node tag', and "
-                    + "require that tag under 'constraints'"
-            );
+            component.Add("tag", constraint.Tag);
+            component.Add(constraint.Key, constraint.Value);
+        }
+    }
+
+    private static List<(string Tag, string Key, string Value)> ReadConstraints(ComposeSection placement)
+    {
+        var known = new List<(string Tag, string Key, string Value)>();
+        foreach (var text in placement.Strings("constraints"))
+        {
+            var match = Constraint().Match(text);
+            if (match.Success)
+            {
+                var tag = match.Groups["tag"].Success ? match.Groups["tag"].Value : "node";
+                known.Add((tag, match.Groups["sign"].Value == "==" ? "is" : "not", match.Groups["value"].Value));
+            }
+            else
+            {
+                placement.AddNote(
+                    "constraints",
+                    $"'{Model.Clip.To(text, 64)}' has no equivalent in pryvd; tag the nodes with 'pryvd node tag', and "
+                        + "require that tag with 'node.labels.KEY == VALUE'"
+                );
+            }
         }
 
         placement.NoteUnusedKeys("deploy.placement.");
+        return known;
     }
 
     [GeneratedRegex(

@@ -34,6 +34,9 @@ internal sealed record ServiceVolume(string Source, string Target, bool IsPath, 
     /// <summary>The mount propagation mode, such as rslave; empty for none.</summary>
     public string Propagation { get; private init; } = "";
 
+    /// <summary>Whether a new volume does not get the files that the image has at its path.</summary>
+    public bool StartsEmpty { get; private init; }
+
     /// <summary>The subfolder of the volume that is mounted; empty for the whole volume.</summary>
     public string Subpath { get; init; } = "";
 
@@ -139,6 +142,7 @@ internal sealed record ServiceVolume(string Source, string Target, bool IsPath, 
                 && Propagations.Contains(propagation, StringComparer.Ordinal)
                     ? propagation
                     : "",
+            StartsEmpty = volume.Child("volume").IsTrue("nocopy"),
             Subpath = volume.Child("volume").Text("subpath")?.Trim('/') ?? "",
         };
     }
@@ -166,6 +170,7 @@ internal sealed record ServiceVolume(string Source, string Target, bool IsPath, 
             at
         )
         {
+            StartsEmpty = options.Contains("nocopy"),
             Propagation = options.LastOrDefault(option => Propagations.Contains(option, StringComparer.Ordinal)) ?? "",
         };
     }

@@ -9,7 +9,6 @@ internal static class UnappliedKeys
     private const string Labels = "pryvd keeps no such labels, so tools that ask the container engine do not see them";
     private const string Interface = "the container has one network interface, with the container engine's defaults";
     private const string Store = "the content comes only from 'file', 'environment' or 'content', and is used as it is";
-    private const string Placement = "all services run on one node; choose it with 'constraints' under x-pryvd";
 
     /// <summary>The paths are those of <see cref="ComposeSchema"/>.</summary>
     private static readonly (string Path, string Keys, string Advice)[] Table =
@@ -18,13 +17,11 @@ internal static class UnappliedKeys
         ("services.*", "pull_refresh_after", "pryvd does not pull at intervals; deploy with --pull"),
         ("services.*.build", "platforms", "only the platform of the nodes, or that under 'platform', is built"),
         ("services.*.build", "provenance sbom", "the cluster stores no attestations"),
-        ("services.*.deploy", "placement", Placement),
         ("services.*.configs", "uid gid", Owner),
         ("services.*.secrets", "uid gid", Owner),
         ("services.*.networks.*", "driver_opts gw_priority interface_name priority", Interface),
         ("services.*.volumes.bind", "recursive selinux", "the mount has the container engine's defaults"),
         ("services.*.volumes.volume", "labels", Labels),
-        ("services.*.volumes.volume", "nocopy", "a new volume always starts with the files that the image has at its path"),
         ("networks.*", "labels", Labels),
         ("volumes.*", "labels", Labels),
         ("secrets.*", "driver driver_opts template_driver", Store),
@@ -59,6 +56,14 @@ internal static class UnappliedKeys
             bind.AddNote("create_host_path", "is not applied: a folder that is missing here starts empty in the cluster");
         }
 
+        foreach (var network in SectionsAt(document, services, "services.*.networks.*"))
+        {
+            if (network.Flag("use_service_name_alias") == false)
+            {
+                network.AddNote("use_service_name_alias", "is not applied: the service's name always resolves in its networks");
+            }
+        }
+
         foreach (var service in services.Where(service => service.Keys.Flag("attach") == false))
         {
             service.Keys.AddNote("attach", "is not applied: 'up' without -d shows the output of every service");
@@ -66,7 +71,7 @@ internal static class UnappliedKeys
 
         foreach (var logging in SectionsAt(document, services, "services.*.logging"))
         {
-            if (logging.Text("driver") is not (null or "json-file" or "local" or "journald"))
+            if (logging.Text("driver") is not (null or "none" or "json-file" or "local" or "journald"))
             {
                 logging.AddNote("driver", "is not applied: pryvd keeps the output itself, and 'pryvd logs' shows it");
             }

@@ -157,12 +157,25 @@ public sealed class ComposeKeyTests
 
     [Theory]
     [InlineData("labels: [saver.include=yes]", "saver.include")]
-    [InlineData("deploy: { placement: { constraints: [node.role == manager] } }", "'constraints' under x-pryvd")]
+    [InlineData("deploy: { placement: { constraints: [node.role == manager] } }", "node.labels.KEY")]
     [InlineData("logging: { driver: syslog }", "'pryvd logs' shows it")]
     [InlineData("environment: [DEBUG=1, DEBUG]", "DEBUG has no value")]
     [InlineData("expose: [80], volumes: ['/run/docker.sock:/run/docker.sock']", "does not list these ports")]
     public void A_setting_that_other_programs_would_miss_gets_a_note(string setting, string note) =>
         Assert.Contains(note, Outcome($"services: {{ web: {{ image: web, {setting} }} }}"), StringComparison.Ordinal);
+
+    [Theory]
+    [InlineData("logging: { driver: none }", "logging: none")]
+    [InlineData("volumes: ['files:/files:nocopy']", "no_copy: [/files]")]
+    [InlineData("deploy: { placement: { constraints: [node.labels.region == eu] } }", "- tag: region\n    is: eu")]
+    public void A_key_that_protects_data_is_applied(string setting, string written)
+    {
+        var project = Import(Web(setting));
+
+        Assert.Null(project.Fault);
+        Assert.Empty(project.Notes);
+        Assert.Contains(written, project.Yaml, StringComparison.Ordinal);
+    }
 
     [Fact]
     public void A_missing_quote_is_not_blamed_on_anchors()

@@ -17,6 +17,11 @@ public static class ContainerSettings
     /// </summary>
     public const string ReadOnlyData = "read_only_data";
 
+    /// <summary>The setting that lists data paths whose new folders do not get the image's files.</summary>
+    public const string NoCopy = "no_copy";
+
+    public const string Logging = "logging";
+
     /// <summary>Bind mounts of host paths.</summary>
     public const string Machine = "machine";
 
@@ -287,6 +292,14 @@ public static class ContainerSettings
             "^[a-z_.]+=",
             "NAME=VALUE",
             "Storage options for the container's writable layer, such as size=10G."
+        ),
+        new(Logging, ContainerSettingKind.Text, "^none$", "none", "none: the container's output is discarded."),
+        new(
+            NoCopy,
+            ContainerSettingKind.List,
+            "^/",
+            "a path such as /srv/files",
+            "Data paths that start empty, and not with the image's files."
         ),
     ];
 }

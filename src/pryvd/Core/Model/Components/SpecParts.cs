@@ -289,6 +289,9 @@ public sealed record RouteSpec(string Host, string Port, bool ToFollowers = fals
     /// <summary>If true, the host name exists only in the private network and is not published to proxies or DNS.</summary>
     public bool IsPrivate { get; init; }
 
+    /// <summary>Whether other projects may have the same route, and then get some of its requests.</summary>
+    public bool IsShared { get; init; }
+
     /// <summary>Whether a cookie keeps each visitor on one target.</summary>
     public bool IsSticky { get; init; }
 

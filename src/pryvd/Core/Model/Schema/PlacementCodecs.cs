@@ -61,6 +61,7 @@ internal static class PlacementCodecs
             ),
             new SchemaKey("sticky", new BooleanSchema(), "Whether a cookie keeps each visitor on one copy (default false)."),
             new SchemaKey("redirect", new StringSchema("a host name"), "The host name to which visitors are redirected."),
+            new SchemaKey("shared", new BooleanSchema(), "Whether other projects may serve the same route (default false)."),
             new SchemaKey("private", new BooleanSchema(), "Whether the name exists only in the private network (default false).")
         )
     );
@@ -174,18 +175,20 @@ internal static class PlacementCodecs
                 isReleased: true
             )
             .AddStored("sticky", Codecs.Flag, r => r.IsSticky, (r, isSticky) => r with { IsSticky = isSticky }, isReleased: true)
-            .AddStored("redirect", Codecs.Word, r => r.Redirect, (r, host) => r with { Redirect = host }, isReleased: true),
+            .AddStored("redirect", Codecs.Word, r => r.Redirect, (r, host) => r with { Redirect = host }, isReleased: true)
+            .AddStored("shared", Codecs.Flag, r => r.IsShared, (r, isShared) => r with { IsShared = isShared }),
         new MapSchema(Route, "a map of host names to port names"),
         ReadRoute,
         route => (route.Host + route.Path, WriteRoute(route))
     );
 
     private static YamlNode WriteRoute(RouteSpec route) =>
-        route is { ToFollowers: false, IsPrivate: false, IsSticky: false, Redirect: "" }
+        route is { ToFollowers: false, IsPrivate: false, IsSticky: false, IsShared: false, Redirect: "" }
             ? YamlNodes.From(route.Port)
             : YamlNodes.Map(
                 ("port", route.Port.Length > 0 ? YamlNodes.From(route.Port) : null),
                 ("sticky", route.IsSticky ? YamlNodes.From(true) : null),
+                ("shared", route.IsShared ? YamlNodes.From(true) : null),
                 ("redirect", route.Redirect.Length > 0 ? YamlNodes.From(route.Redirect) : null),
                 ("role", route.ToFollowers ? YamlNodes.From(InstanceRole.Follower.Word()) : null),
                 ("private", route.IsPrivate ? YamlNodes.From(true) : null)
@@ -270,6 +273,7 @@ internal static class PlacementCodecs
                 Path = path,
                 IsPrivate = map.Flag("private") == true,
                 IsSticky = map.Flag("sticky") == true,
+                IsShared = map.Flag("shared") == true,
                 Redirect = map.Text("redirect"),
             }
             : new RouteSpec(host, ((YamlText)node).Value) { Path = path };

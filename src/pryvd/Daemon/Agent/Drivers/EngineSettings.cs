@@ -49,6 +49,9 @@ internal static class EngineSettings
         ["ipc"] = (_, host, values) => host["IpcMode"] = values[0],
         ["pid"] = (_, host, values) => host["PidMode"] = values[0],
         [ContainerSettings.ReadOnlyData] = (_, _, _) => { },
+        [ContainerSettings.NoCopy] = (_, _, _) => { },
+        [ContainerSettings.Logging] = (_, host, values) =>
+            host["LogConfig"] = new JsonObject { ["Type"] = values[0], ["Config"] = null },
         [ContainerSettings.Terminal] = (body, _, _) => body["Tty"] = true,
         [Attached] = (_, _, _) => { },
         [SessionUser] = (body, _, values) => body["User"] = values[0],

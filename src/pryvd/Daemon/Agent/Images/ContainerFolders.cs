@@ -72,7 +72,8 @@ internal sealed partial class ContainerFolders(ContainerRequest container, Image
         }
 
         var isNew = !Directory.Exists(container.Home + homePath);
-        var folder = NodeImages.FolderOf(located, target, image, isFilled: bundle is null);
+        var isFilled = bundle is null && !container.Settings.GetValueOrDefault(ContainerSettings.NoCopy, []).Contains(target);
+        var folder = NodeImages.FolderOf(located, target, image, isFilled);
         MountedContent.Update(located, homePath, isNew, isFile: false, rule =>
             bundle is not null
             && new BundleCopy(container.Home, homePath, image.Account).Update(PathOf(bundle), bundle.Sha256, rule)
