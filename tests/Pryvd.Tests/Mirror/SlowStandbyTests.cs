@@ -27,6 +27,19 @@ public sealed class SlowStandbyTests
         Assert.InRange(link.Received, 0.9 * 20_000 * link.BytesPerMs, double.MaxValue);
     }
 
+    [Theory]
+    [InlineData(5, 15)]
+    [InlineData(25, 50)]
+    public void A_reply_behind_the_gate_waits_little_for_an_upload_that_fills_the_link(int roundTripMs, int maxReplyMs)
+    {
+        var link = new SimulatedLink(uploads: 1, roundTripMs) { BytesPerMs = 125_000, HoldsReplies = true };
+
+        link.Run(milliseconds: 20_000);
+
+        Assert.InRange(link.MaxCommitMs, 1, maxReplyMs);
+        Assert.InRange(link.Received, 0.9 * 20_000 * link.BytesPerMs, double.MaxValue);
+    }
+
     [Fact]
     public void Many_uploads_that_queue_for_seconds_do_not_end_the_protection()
     {
@@ -99,6 +112,9 @@ public sealed class SlowStandbyTests
 
         public long BytesPerMs { get; set; }
 
+        /// <summary>Whether a packet waits for each commit.</summary>
+        public bool HoldsReplies { get; init; }
+
         public long Received { get; private set; }
 
         public long MaxCommitMs { get; private set; }
@@ -133,6 +149,10 @@ public sealed class SlowStandbyTests
                 MaxCommitMs = Math.Max(MaxCommitMs, _nowMs - _commit.SinceMs);
                 _commit = (Append(8_192), _nowMs);
                 _flow.RequestFlush(_commit.Position, _nowMs);
+                if (HoldsReplies)
+                {
+                    _flow.OnPacketHeld(_nowMs);
+                }
             }
         }
 

@@ -144,6 +144,8 @@ internal sealed class FlowControl(long stream)
     public bool TryPass(Barrier barrier, long nowMs) =>
         TryConfirm(WaitFor.Receipt, barrier.Received, nowMs) && TryConfirm(WaitFor.Flush, barrier.Durable, nowMs);
 
+    public void OnPacketHeld(long nowMs) => _window.OnPacketHeld(nowMs);
+
     public void OnAppended(long end, long nowMs)
     {
         _progressMs = Standby?.Received >= _end && _unflushed.AgeMs(nowMs) == 0 ? nowMs : _progressMs;

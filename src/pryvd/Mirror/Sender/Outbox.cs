@@ -232,6 +232,7 @@ internal sealed class Outbox(long stream)
         {
             var barrier = _flow.Barrier;
             _held.Enqueue((barrier, Stopwatch.GetTimestamp(), release));
+            _flow.OnPacketHeld(NowMs);
             _flow.RequestFlush(barrier.Durable, NowMs);
             (_flushAwaited, isUnsent) = (Math.Max(_flushAwaited, barrier.Durable), _sent < barrier.Received);
         });

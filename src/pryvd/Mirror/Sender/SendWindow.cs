@@ -13,13 +13,23 @@ internal sealed class SendWindow
 
     private const long TargetDelayMs = 50;
 
+    /// <summary>While replies wait behind the window, it holds half a round trip, or this much, beside the bytes on the wire.</summary>
+    private const long MinTargetDelayMs = 4;
+
+    /// <summary>After a held packet, further ones are expected for this long.</summary>
+    private const long HoldMemoryMs = 1_000;
+
     /// <summary>The throughput is the mean of several periods, so that one flush of the standby does not close the window.</summary>
     private const int Periods = 8;
 
     private readonly (long Number, long Bytes)[] _periods = new (long, long)[Periods];
 
+    private long _shortUntilMs;
+
     /// <summary>The shortest round trip to the standby. The bytes on the wire delay no commit, so the window holds them too.</summary>
     public long RoundTripMs { get; set; }
+
+    public void OnPacketHeld(long nowMs) => _shortUntilMs = nowMs + HoldMemoryMs;
 
     public void OnReceived(long bytes, long nowMs)
     {
@@ -41,6 +51,7 @@ internal sealed class SendWindow
             received += nowMs / TargetDelayMs - period.Number < Periods ? period.Bytes : 0;
         }
 
-        return bytes <= Math.Min(received / Periods * (TargetDelayMs + RoundTripMs) / TargetDelayMs, MaxBytes);
+        var delayMs = nowMs < _shortUntilMs ? Math.Clamp(RoundTripMs / 2, MinTargetDelayMs, TargetDelayMs) : TargetDelayMs;
+        return bytes <= Math.Min(received / Periods * (delayMs + RoundTripMs) / TargetDelayMs, MaxBytes);
     }
 }
