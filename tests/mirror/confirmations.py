@@ -215,6 +215,20 @@ def standby_is_lost_too(ledger: Ledger) -> None:
     ledger.standby.power_on()
 
 
+def home_crashes_out_of_sync(ledger: Ledger) -> None:
+    """The standby cannot take over, so confirmed writes may be lost. An alert must say so, and the standby must keep what it had."""
+    ledger.standby.shell("nft 'table inet cut { chain input { type filter hook input priority -300; tcp dport 7414 drop; }; }'")
+    until("the standby leaves sync", lambda: not ledger.instance(ledger.third)["standby"].get("inSync"))
+    ledger.await_confirmations("row")
+    ledger.cut_power()
+    ledger.standby.shell("nft delete table inet cut")
+    ledger.home.power_on()
+    for names in ledger.clients.told.values():
+        names.clear()
+    ledger.await_alert("unflushed_writes_lost")
+    until("the standby's state is kept", lambda: "diverged" in ledger.third.pryvd("data", "list", "ledger"), interval=1)
+
+
 def silences(ledger: Ledger) -> None:
     """A container may start again only on another machine."""
 
@@ -239,7 +253,7 @@ def silences(ledger: Ledger) -> None:
 
 
 FAULTS = [power, home_returns_first, standby_reboots_first, firewall_is_reloaded, engine_restarts, sender_is_killed, daemon_is_killed, container_has_the_nodes_network]
-STEPS = {step.__name__: step for step in [*FAULTS, standby_is_lost_too, silences]}
+STEPS = {step.__name__: step for step in [*FAULTS, standby_is_lost_too, home_crashes_out_of_sync, silences]}
 
 
 def main() -> None:

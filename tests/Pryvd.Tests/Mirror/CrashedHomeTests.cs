@@ -1,4 +1,5 @@
 using Pryvd.Mirror.Control;
+using Pryvd.Model.Components;
 using Pryvd.Operations;
 
 namespace Pryvd.Tests.Mirror;
@@ -53,6 +54,37 @@ public sealed class CrashedHomeTests
         Record(inSync, isGated: false);
 
         Assert.Equal(CrashVerdict.Start, Judge(seconds: 0));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_standby_that_has_kept_running_may_be_ahead_without_any_promise(bool inSync)
+    {
+        Record(inSync, isGated: false);
+
+        _home.StandbyHasReceipts = true;
+
+        Assert.Equal(CrashVerdict.StartBehind, Judge(seconds: 0));
+    }
+
+    [Fact]
+    public void A_project_with_a_gate_may_be_behind_a_silent_standby_that_has_left_sync()
+    {
+        Record(inSync: false, isGated: false);
+        var web = new PartSpec
+        {
+            Name = "web",
+            Command = [],
+            Image = new ImageSpec("web", "sha256:1", []),
+        };
+        var project = _cluster.Assignment with { Spec = _cluster.Assignment.Spec with { Parts = [web] } };
+
+        Assert.Equal(CrashVerdict.StartBehind, _home.Judge(_cluster.State, project, isStateCurrent: true, TimeSpan.Zero));
+
+        _home.StandbyHasReceipts = false;
+
+        Assert.False(_home.MayBeBehind);
     }
 
     [Theory]

@@ -17,7 +17,7 @@ internal enum CrashVerdict
 }
 
 /// <summary>
-/// Decides what a gated instance does after its machine has crashed and returned before a failover. Its disk may lack writes that
+/// Decides what a mirrored instance does after its machine has crashed and returned before a failover. Its disk may lack writes that
 /// were confirmed but never flushed, and a new sender would delete them on the standby.
 /// </summary>
 internal sealed class CrashedHome
@@ -27,18 +27,24 @@ internal sealed class CrashedHome
 
     private TimeSpan? _waitsSince;
 
+    /// <summary>Whether users expect unflushed writes to survive, as of the last verdict.</summary>
+    private bool _hasGate;
+
     /// <summary>Whether the standby has been running since it was last connected. Null until it has introduced itself.</summary>
     public bool? StandbyHasReceipts { get; set; }
 
-    /// <summary>Whether a start on this disk may have lost confirmed writes, as of the last verdict.</summary>
-    public bool MayBeBehind { get; private set; }
+    /// <summary>
+    /// Whether a start on this disk may have lost writes that the standby has. A running standby may have them also when it is not in
+    /// sync.
+    /// </summary>
+    public bool MayBeBehind => StandbyHasReceipts ?? _hasGate;
 
     /// <param name="isStateCurrent">Whether this node has heard from a leader. No failover can happen before that.</param>
     /// <param name="now">The time of a monotonic clock.</param>
     public CrashVerdict Judge(ClusterState state, Assignment assignment, bool isStateCurrent, TimeSpan now)
     {
         var isAhead = assignment.History.Sync is { IsGated: true, HasAllWrites: true };
-        MayBeBehind = StandbyHasReceipts != false && (isAhead || _waitsSince is not null);
+        _hasGate = isAhead || _waitsSince is not null || Gates.FindObstacle(assignment.Spec) is null;
         if (!isAhead || !MayBeBehind)
         {
             return MayBeBehind ? CrashVerdict.StartBehind : CrashVerdict.Start;
