@@ -182,6 +182,7 @@ class Kernel(OnMachines):
         self.addCleanup(writer.wait)
         self.addCleanup(writer.kill)
         until("writes are confirmed", lambda: len(confirmed()) > 100)
+        self.assertNotIn("sends more slowly", self.vm.sh("cat /var/lib/pryvd/mirrors/*/log").stdout)
         self.save_journal()
         for machine in self.others:
             machine.run("nft", f"table inet cut {{ chain input {{ type filter hook input priority -300; ip saddr {self.vm.address} drop; }}; }}")

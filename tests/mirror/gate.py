@@ -22,6 +22,8 @@ from rules import FLUSHES
 
 WRITES = FLUSHES | {"write": "os.write(file, b'new')", "rename": "os.rename(path, path + '.new')"}
 PORT = 9000
+# The job's socket takes this much, and that of its peer does not.
+JOB_BYTES = 2 << 20
 # Each way of telling starts after the write, on a connection that exists before it.
 WAYS = {
     "data": "stream.sendall(b'done')",
@@ -150,6 +152,15 @@ def test_a_flood_beyond_the_bound_of_held_packets_waits_in_its_socket(base: Path
         assert teller.has_returned(30) and all(port.recv(1200) for _ in range(4000))
 
 
+def test_send_buffers_may_grow_for_held_data_unless_the_container_limits_them(base: Path, _: int) -> None:
+    sizes = Path("/proc/sys/net/ipv4/tcp_wmem")
+    with Pair(base) as pair, Network(1) as ordinary, Network(2) as limited:
+        run(*limited.inside, "sh", "-c", f"echo 4096 16384 65536 >{sizes}")
+        order_gate(pair, ordinary, limited)
+        limits = [int(run(*network.inside, "cat", sizes).split()[-1]) for network in (ordinary, limited)]
+        assert limits == [2 * int(sizes.read_text().split()[-1]), 65536], limits
+
+
 def test_packets_wait_also_without_the_rules_that_copy_them(base: Path, _: int) -> None:
     with gated(base) as (pair, network), Teller(network, pair.home / "file") as teller:
         run(*network.inside, "nft", "delete table ip pryvd_gate")
@@ -158,6 +169,61 @@ def test_packets_wait_also_without_the_rules_that_copy_them(base: Path, _: int) 
             await_request_to_continue_alone(pair)
             assert not teller.has_told()
         assert teller.has_told(30)
+
+
+@contextlib.contextmanager
+def exited_job(base: Path, last_words: str) -> Iterator[tuple[Pair, dict[str, object], subprocess.Popen[bytes], socket.socket]]:
+    """A job with a pid namespace of its own has written, sent and ended, while the standby hangs. Its peer has read nothing."""
+    force_send_buffer = 32
+    script = f"""import socket
+stream = socket.create_connection(('{NODE}', {PORT})); stream.setsockopt(socket.SOL_SOCKET, {force_send_buffer}, 4 << 20)
+input(); open('{{}}', 'w').close(); stream.sendall(bytes({JOB_BYTES})); {last_words}"""
+    with Pair(base) as pair, Network(1) as network, socket.create_server((NODE, PORT)) as listener:
+        container = ["unshare", "--pid", "--fork", "--kill-child", "setpriv", "--bounding-set=-sys_ptrace"]
+        engine = network.start(*container, sys.executable, "-Sc", script.format(pair.home / "file"), stdin=subprocess.PIPE, bufsize=0)
+        with listener.accept()[0] as stream:
+            stream.settimeout(30)
+            pid = int(Path(f"/proc/{engine.pid}/task/{engine.pid}/children").read_text())
+            job: dict[str, object] = {"Pid": pid, "IsCovered": True, "IsJob": True}
+            order_job(pair, job)
+            with stalled(pair):
+                engine.stdin.write(b"\n")
+                until("the job has ended", lambda: not Path(f"/proc/{pid}/ns/net").exists())
+                yield pair, job, engine, stream
+
+
+def order_job(pair: Pair, job: dict[str, object]) -> None:
+    assert not pair.sender.call(Gate={"IsWanted": True, "IsStarting": False, "Containers": [job]}).get("GateError")
+
+
+def test_the_exit_of_a_job_waits_until_its_data_has_arrived(base: Path, _: int) -> None:
+    with exited_job(base, "raise SystemExit(3)") as (pair, job, engine, stream):
+        order_job(pair, job)
+        await_request_to_continue_alone(pair)
+        assert engine.poll() is None and not select.select([stream], [], [], 0)[0]
+        pair.receiver.process.send_signal(signal.SIGCONT)
+        assert len(stream.makefile("rb").read()) == JOB_BYTES and engine.wait(30) == 3
+
+
+def test_the_exit_of_a_job_waits_for_no_peer_that_takes_nothing(base: Path, _: int) -> None:
+    with exited_job(base, "") as (pair, _job, engine, _stream):
+        pair.receiver.process.send_signal(signal.SIGCONT)
+        assert engine.wait(30) == 0 and "its peers have not taken" in pair.sender.log.read_text()
+
+
+def test_a_signal_a_stop_and_the_senders_death_let_a_job_exit(base: Path, _: int) -> None:
+    with exited_job(base, "import ctypes; ctypes.string_at(0)") as (_pair, _job, engine, _stream):
+        assert engine.wait(30) != 0
+    with exited_job(base, "") as (pair, job, engine, _stream):
+        await_request_to_continue_alone(pair)
+        assert engine.poll() is None
+        order_job(pair, job | {"IsStopping": True})
+        assert engine.wait(30) == 0
+    with exited_job(base, "") as (pair, _job, engine, _stream):
+        await_request_to_continue_alone(pair)
+        assert engine.poll() is None
+        pair.sender.kill()
+        assert engine.wait(30) == 0
 
 
 def test_what_was_told_survives_the_standbys_power_cut_if_it_was_flushed(base: Path, _: int) -> None:

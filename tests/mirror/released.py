@@ -9,7 +9,9 @@ import random
 from pathlib import Path
 
 from folders import grow, shuffle, shuffling
+from gate import WAYS, WRITES, Teller, await_request_to_continue_alone, stalled
 from model import fail_over, operate
+from networks import Network, order_gate
 from pair import MIRROR, Pair, Process, Tree, assert_equal, enter, run, until
 from returns import Machines, slow_link
 
@@ -37,9 +39,29 @@ def catch_up(pair: Pair, dice: random.Random) -> None:
             shuffle(pair.home, dice, with_links=True)
 
 
+def keep_gate(base: Path, first: str, second: str) -> None:
+    """A container keeps the rules of one release, and gets a sender of the other."""
+    with Pair(base) as pair, Network(1) as network:
+        pair.unmount()
+        restart(pair.sender, first)
+        order_gate(pair, network)
+        pair.sync()
+        with Teller(network, pair.home / "file") as teller:
+            with stalled(pair):
+                teller.do(f"{WRITES['fsync']}; {WAYS['data']}")
+                restart(pair.sender, second)
+                order_gate(pair, network)
+                teller.do(WAYS["datagram"])
+                await_request_to_continue_alone(pair)
+                assert not teller.has_told(), "the project has told of a write that the standby lacks"
+            assert teller.has_told(30)
+
+
 def main() -> None:
     base, released, dice = enter(), os.path.abspath(os.environ["RELEASED"]), random.Random(1)
     old = os.path.abspath(os.environ["HISTORY_OF"])
+    keep_gate(base, released, MIRROR)
+    keep_gate(base, MIRROR, released)
     with Machines(base) as pair:
         restart(pair.receiver, released)
         catch_up(pair, dice)
@@ -71,7 +93,7 @@ def main() -> None:
         until("the base is saved", Path(f"{pair.former}.mirror/base/index").exists)
         run("rm", "-rf", pair.home / "copy", pair.home / "table")
         check(pair, points)
-    print("4 passed, 0 failed, 0 skipped")
+    print("6 passed, 0 failed, 0 skipped")
 
 
 main()

@@ -32,7 +32,9 @@ internal sealed record StandbyTarget(
 
 /// <param name="IsCovered">Whether the container is known to have no way out but its own network.</param>
 /// <param name="Lease">The path of its <see cref="Gate.SharedLease"/>, or null.</param>
-internal sealed record GatedContainer(int Pid, bool IsCovered, string? Lease = null);
+/// <param name="IsJob">Whether its exit means that its work is done, and so waits for what it has sent.</param>
+/// <param name="IsStopping">Whether it was asked to stop, which ends that wait.</param>
+internal sealed record GatedContainer(int Pid, bool IsCovered, string? Lease = null, bool IsJob = false, bool IsStopping = false);
 
 /// <param name="IsWanted">Whether the gate can cover the project's services.</param>
 /// <param name="IsStarting">Whether a container may run that is not listed yet.</param>

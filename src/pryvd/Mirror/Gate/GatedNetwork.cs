@@ -1,3 +1,4 @@
+using System.Globalization;
 using Pryvd.Mirror.Control;
 using Pryvd.Mirror.Files;
 using Pryvd.Mirror.Sender;
@@ -8,6 +9,9 @@ namespace Pryvd.Mirror.Gate;
 internal sealed class GatedNetwork : IDisposable
 {
     private const string OwnNamespace = "/proc/thread-self/ns/net";
+
+    /// <summary>The least, first and greatest size of a TCP socket's send buffer, in the network of the calling thread.</summary>
+    private const string SendBufferSizes = "/proc/sys/net/ipv4/tcp_wmem";
 
     private readonly Lock _gate = new();
     private readonly Dictionary<int, SharedLease> _leases = [];
@@ -25,13 +29,14 @@ internal sealed class GatedNetwork : IDisposable
             throw new IOException("a container has the network of the node");
         }
 
+        var nodeSizes = File.ReadAllText(SendBufferSizes);
         Posix.Check(Posix.setns(space.Number, 0), "entering a container's network");
         try
         {
             using var rules = NetlinkWriter.OpenSocket();
             using var packets = NetlinkWriter.OpenSocket();
             Address = ReadAddress();
-            LoadDetaching(rules);
+            PrepareForDelays(rules, nodeSizes);
 
             // The queue's thread inherits this namespace, which it needs for nothing.
             _queue = new PacketQueue(packets, outbox, () => HasLease, FollowLease);
@@ -48,6 +53,9 @@ internal sealed class GatedNetwork : IDisposable
 
     /// <summary>The IPv4 address in the project's network, in the byte order of packets.</summary>
     public uint? Address { get; }
+
+    /// <summary>Null unless the network is that of a job.</summary>
+    public JobDelivery? Delivery { get; private set; }
 
     public bool HasRules => _siblings is not null;
 
@@ -71,6 +79,9 @@ internal sealed class GatedNetwork : IDisposable
             return HasLease ? _lapseBootMs : Posix.BootTimeMs;
         }
     }
+
+    /// <summary>Keeps the network until the job's last packets have left. Call this before <see cref="LoadRules"/>.</summary>
+    public void DelayExit(int pid, Descriptor space) => Delivery = JobDelivery.Start(pid, space, () => _queue.Count > 0);
 
     /// <param name="siblings">The addresses to which packets pass at once.</param>
     public void LoadRules(uint[] siblings)
@@ -130,17 +141,24 @@ internal sealed class GatedNetwork : IDisposable
         }
     }
 
-    private static void LoadDetaching(Descriptor socket)
+    /// <summary>
+    /// A held segment stays in its send buffer until it is acknowledged, so the buffer may grow to twice the node's limit. A limit
+    /// that the container has set stays.
+    /// </summary>
+    private static void PrepareForDelays(Descriptor socket, string nodeSizes)
     {
         try
         {
             GateRules.LoadDetaching(socket);
+            if (File.ReadAllText(SendBufferSizes) == nodeSizes && nodeSizes.Split('\t') is [var least, var first, var greatest])
+            {
+                var doubled = Math.Min(2 * long.Parse(greatest, CultureInfo.InvariantCulture), int.MaxValue);
+                File.WriteAllText(SendBufferSizes, $"{least} {first} {doubled}");
+            }
         }
-        catch (PosixException failure)
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            MirrorLog.Write(
-                $"A container sends slowly while the project writes, because its packets cannot be copied: {failure.Message}."
-            );
+            MirrorLog.Write($"A container sends more slowly while the project writes: {failure.Message}.");
         }
     }
 

@@ -45,6 +45,9 @@ internal sealed unsafe class PacketQueue : IDisposable
     private uint _cleared,
         _released;
 
+    /// <summary>The id of the last held packet that the queue's thread has read.</summary>
+    private uint _held;
+
     private bool _isDisposed;
 
     /// <param name="socket">Belongs to the namespace. The queue shares it.</param>
@@ -61,6 +64,16 @@ internal sealed unsafe class PacketQueue : IDisposable
         _ = Posix.setsockopt(socket.Number, socketLevel, receiveTimeout, timeout, 2 * sizeof(long));
         (_socket, _outbox, _hasLease, _followLease) = (socket.Share(), outbox, hasLease, followLease);
         Threads.Start("gate", Run);
+    }
+
+    /// <summary>The number of held packets.</summary>
+    public uint Count
+    {
+        get
+        {
+            using var gate = _gate.EnterScope();
+            return _held - _released;
+        }
     }
 
     public void Dispose()
@@ -118,11 +131,10 @@ internal sealed unsafe class PacketQueue : IDisposable
             headers[index] = new MessageHeader { Ranges = (nint)(ranges + index), RangeCount = 1 };
         }
 
-        var mayHaveUnreadHeld = false;
-        for (uint last = 0; TryRelease(_cleared, out var released); )
+        for (var mayHaveUnreadHeld = false; TryRelease(_cleared); )
         {
             _followLease();
-            if (released != last && !Posix.WaitUntilReadable(_socket, RetryIntervalMs))
+            if (Count > 0 && !Posix.WaitUntilReadable(_socket, RetryIntervalMs))
             {
                 continue;
             }
@@ -132,13 +144,13 @@ internal sealed unsafe class PacketQueue : IDisposable
             mayHaveUnreadHeld &= count == MessagesPerRead;
             if (FindLast(buffers, count, HeldQueue) is { } held)
             {
-                Hold(last = held);
+                Hold(_held = held);
             }
 
             if (FindLast(buffers, count, NewQueue) is { } packet)
             {
                 // No packet may overtake a held one.
-                var waiting = CountWaiting(last);
+                var waiting = Count;
                 if (waiting == 0 && !mayHaveUnreadHeld && _hasLease() && _outbox.TryPass())
                 {
                     _ = TryAccept(NewQueue, packet);
@@ -154,16 +166,10 @@ internal sealed unsafe class PacketQueue : IDisposable
         _socket.Dispose();
     }
 
-    private void Hold(uint packet) => _outbox.Hold(() => TryRelease(packet, out _));
-
-    private uint CountWaiting(uint lastHeld)
-    {
-        using var gate = _gate.EnterScope();
-        return lastHeld - _released;
-    }
+    private void Hold(uint packet) => _outbox.Hold(() => TryRelease(packet));
 
     /// <summary>Lets all held packets up to this one leave, now or once the lease allows it. Returns false after the queue was closed.</summary>
-    private bool TryRelease(uint packet, out uint released)
+    private bool TryRelease(uint packet)
     {
         using var gate = _gate.EnterScope();
         _cleared = (int)(packet - _cleared) > 0 ? packet : _cleared;
@@ -172,7 +178,6 @@ internal sealed unsafe class PacketQueue : IDisposable
             _released = _cleared;
         }
 
-        released = _released;
         return !_isDisposed;
     }
 

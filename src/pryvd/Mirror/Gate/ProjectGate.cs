@@ -60,6 +60,14 @@ internal sealed class ProjectGate(Outbox outbox)
             Error = failure.Message;
         }
 
+        foreach (var delivery in _networks.Values.Select(network => network.Delivery).OfType<JobDelivery>())
+        {
+            if (containers.Exists(container => container.IsStopping && container.Pid == delivery.Pid))
+            {
+                delivery.Cancel();
+            }
+        }
+
         var coverage = order.IsStarting || containers.Count < order.Containers.Count ? Coverage.Partial : Coverage.Full;
         outbox.SetCoverage(order.IsWanted && Error is null ? coverage : Coverage.None);
     }
@@ -103,12 +111,19 @@ internal sealed class ProjectGate(Outbox outbox)
             if (!_networks.ContainsKey(inode))
             {
                 _networks = new(_networks) { [inode] = new GatedNetwork(space, outbox) };
+                if (container.IsJob)
+                {
+                    _networks[inode].DelayExit(container.Pid, space);
+                }
             }
 
             members[inode] = [.. members.GetValueOrDefault(inode) ?? [], container];
         }
 
-        var ended = _networks.Where(item => !members.ContainsKey(item.Key)).ToList();
+        // The process of a job that still delivers its last packets has no namespace any more.
+        var ended = _networks
+            .Where(item => !members.ContainsKey(item.Key) && item.Value.Delivery is not { HasEnded: false })
+            .ToList();
         _networks = new(_networks.Except(ended));
         ended.ForEach(item => item.Value.Dispose());
 
@@ -122,7 +137,10 @@ internal sealed class ProjectGate(Outbox outbox)
         foreach (var (inode, network) in _networks)
         {
             network.LoadRules(siblings);
-            network.EnforceLeases(members[inode]);
+            if (members.TryGetValue(inode, out var running))
+            {
+                network.EnforceLeases(running);
+            }
         }
     }
 }

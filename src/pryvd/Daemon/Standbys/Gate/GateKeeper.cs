@@ -49,7 +49,8 @@ internal sealed class GateKeeper(ClusterSession session, AgentPaths paths, IDriv
 
         var (entry, run) = (_entries.GetOrAdd(instance, _ => new Entry()), (request.Instance, request.Run));
         var isCovered = request.Container is { Network: not null } container && Gates.FindWayOut(container.Settings) is null;
-        entry.Starts[run] = new Start(isCovered, IsListed: false);
+        var isJob = request.Container is { Part: { } part, Network.Mode: "" } && RunOnce.AppliesTo(part.Spec);
+        entry.Starts[run] = new Start(isCovered, isJob, IsListed: false);
         try
         {
             await PrepareStartAsync(instance, entry, cancel);
@@ -57,7 +58,7 @@ internal sealed class GateKeeper(ClusterSession session, AgentPaths paths, IDriv
         }
         finally
         {
-            entry.Starts[run] = new Start(isCovered, IsListed: true);
+            entry.Starts[run] = new Start(isCovered, isJob, IsListed: true);
             Update(instance, cancel);
         }
     }
@@ -86,6 +87,16 @@ internal sealed class GateKeeper(ClusterSession session, AgentPaths paths, IDriv
     /// <summary>Whether a packet of the project has waited unusually long since the given time.</summary>
     public async Task<bool> HasHeldSinceAsync(InstanceId instance, long bootMs, CancellationToken cancel) =>
         HasGate(instance) && (await TryCallAsync(instance, new SenderRequest(), cancel))?.Waits?.LongHoldBootMs >= bootMs;
+
+    /// <summary>A job that is being stopped no longer waits for its last packets.</summary>
+    public void OnStopping(InstanceId process, long run)
+    {
+        if (_entries.TryGetValue(process.Parent, out var entry) && entry.Stops.GetValueOrDefault(process, -1) != run)
+        {
+            entry.Stops[process] = run;
+            Update(process.Parent, CancellationToken.None);
+        }
+    }
 
     /// <summary>Sends the next order in the background. Call this when a process of the instance has started or ended.</summary>
     public void Update(InstanceId instance, CancellationToken cancel)
@@ -184,7 +195,7 @@ internal sealed class GateKeeper(ClusterSession session, AgentPaths paths, IDriv
             var order = new GateOrder(
                 isWanted,
                 starts.Values.Any(start => !start.IsListed) || runs.Exists(run => run.IsStarting),
-                [.. runs.Where(run => !run.IsStarting).Select(run => new GatedContainer(run.Pid, IsCovered(run), run.LeaseCell))]
+                [.. runs.Where(run => !run.IsStarting).Select(Describe)]
             );
             var status = await sender.CallAsync(new SenderRequest(Gate: order), cancel);
             foreach (
@@ -200,6 +211,15 @@ internal sealed class GateKeeper(ClusterSession session, AgentPaths paths, IDriv
             entry.NextRepeat = Deadline.In(RepeatInterval);
             entry.OrderedFor = order.IsStarting || basis is null ? null : basis with { Stream = status.Stream };
             return true;
+
+            GatedContainer Describe(DriverInstance run) =>
+                new(
+                    run.Pid,
+                    IsCovered(run),
+                    run.LeaseCell,
+                    IsJob: starts.GetValueOrDefault((run.Instance, run.Run)) is { IsJob: true },
+                    IsStopping: entry.Stops.GetValueOrDefault(run.Instance, -1) == run.Run
+                );
 
             // What an earlier daemon has started counts as covered only if it has the present settings.
             bool IsCovered(DriverInstance run) =>
@@ -234,7 +254,7 @@ internal sealed class GateKeeper(ClusterSession session, AgentPaths paths, IDriv
     }
 
     /// <param name="IsListed">Whether the guard lists the process by now, unless it has ended.</param>
-    private sealed record Start(bool IsCovered, bool IsListed);
+    private sealed record Start(bool IsCovered, bool IsJob, bool IsListed);
 
     /// <summary>What an order depends on, besides the processes.</summary>
     private sealed record Basis(long Stream, long SpecVersion, bool IsWanted);
@@ -246,6 +266,9 @@ internal sealed class GateKeeper(ClusterSession session, AgentPaths paths, IDriv
         public SemaphoreSlim Ordering { get; } = new(1);
 
         public ConcurrentDictionary<(InstanceId Instance, long Run), Start> Starts { get; } = new();
+
+        /// <summary>The last run of each process that was asked to stop.</summary>
+        public ConcurrentDictionary<InstanceId, long> Stops { get; } = new();
 
         /// <summary>Null while the sender needs another order.</summary>
         public Basis? OrderedFor { get; set; }

@@ -71,8 +71,11 @@ internal sealed class GatedDriver(IDriver inner, GateKeeper gates, LapsedLeases 
         return inner.ForgetAsync(instance, run, ct);
     }
 
-    public Task StopAsync(InstanceId instance, long run, StopPolicy stop, CancellationToken ct) =>
-        inner.StopAsync(instance, run, stop, ct);
+    public Task StopAsync(InstanceId instance, long run, StopPolicy stop, CancellationToken ct)
+    {
+        gates.OnStopping(instance, run);
+        return inner.StopAsync(instance, run, stop, ct);
+    }
 
     public Task SetLeaseAsync(InstanceId instance, long run, long leaseEndBootMs, CancellationToken ct) =>
         inner.SetLeaseAsync(instance, run, leaseEndBootMs, ct);
