@@ -66,6 +66,7 @@ internal sealed partial class Runs
     /// <param name="pid">The pid of its main process, or 0 if that has already exited.</param>
     public void ContainerStarted(Run run, int pid)
     {
+        run.Record.Run.Address = run.Supervisor?.Container.Address ?? "";
         if (pid == 0)
         {
             return;
@@ -89,6 +90,7 @@ internal sealed partial class Runs
     public void ContainerFailed(Run run, string reason)
     {
         run.Supervisor?.Container.Attachment?.Fail(reason);
+        run.Record.Run.Address = run.Supervisor?.Container.Address ?? "";
         run.Record.IsDiscarded |= run.Supervisor is { Container.IsReused: false };
         ReleaseContainerOutput(run);
         End(

@@ -33,6 +33,7 @@ public sealed class NoGapTests(ITestOutputHelper output) : ClusterTest(output)
             depends_on: { migrate: { condition: service_completed_successfully } }
             stop_grace_period: 100ms
             restart: always
+            deploy: { update_config: { order: start-first } }
             x-pryvd: { restart: { loop_crashes: 2 } }
             @CHECK
           worker:

@@ -20,16 +20,19 @@ public sealed class UpdateOrderTests
     public UpdateOrderTests() => _world.AddNode("n1", new NodeCapacity(4_000, 8_000));
 
     [Fact]
-    public void A_routed_service_without_data_starts_first_only_in_a_new_project_and_from_then_on()
+    public void A_new_service_stops_first_unless_it_runs_several_times_and_a_deployed_one_keeps_its_order()
     {
-        var first = UpdateOrders.WithComposeDefaults(Project(Web), current: null);
+        Assert.False(StartsFirst(Web));
+        var first = UpdateOrders.WithComposeDefaults(Project(Web with { Nodes = 3 }), current: null);
         Assert.True(first.Parts[0].StartsFirst);
         Assert.True(StartsFirst(Web, current: first));
         Assert.False(StartsFirst(Web, current: Project(Web)));
         Assert.True(StartsFirst(Web with { UpdateOrder = UpdateOrder.StartFirst }, current: Project(Web)));
-        Assert.False(StartsFirst(Web with { UpdateOrder = UpdateOrder.StopFirst }));
-        Assert.False(StartsFirst(Web with { Folders = new Dictionary<string, string> { ["/uploads"] = "uploads" } }));
-        Assert.False(UpdateOrders.WithComposeDefaults(Project(Web) with { Routes = [] }, null).Parts[0].StartsFirst);
+        Assert.False(StartsFirst(Web with { UpdateOrder = UpdateOrder.StopFirst }, current: first));
+        Assert.False(
+            StartsFirst(Web with { Folders = new Dictionary<string, string> { ["/uploads"] = "uploads" } }, current: first)
+        );
+        Assert.False(UpdateOrders.WithComposeDefaults(Project(Web) with { Routes = [] }, first).Parts[0].StartsFirst);
     }
 
     [Fact]

@@ -70,7 +70,7 @@ internal sealed class ShopCluster
     /// <summary>Whether the compose file itself sets 'home'. Null for the client of an older release.</summary>
     public bool? NamesHome { get; set; } = false;
 
-    public ComponentSpec Read(string yaml, string space = "", bool? defaultStandby = null)
+    public ComponentSpec Read(string yaml, string space = "")
     {
         var file = new Pryv.V1.ComponentFile
         {
@@ -81,11 +81,6 @@ internal sealed class ShopCluster
         if (NamesHome is { } namesHome)
         {
             file.NamesHome = namesHome;
-        }
-
-        if (defaultStandby is { } choice)
-        {
-            file.DefaultStandby = choice;
         }
 
         foreach (var image in SpecFiles.Contents(yaml).Select(content => content.Name))

@@ -393,6 +393,19 @@ internal sealed class SimNode
             case AgentEffect.ReadSockets read:
                 Later(MeasuredMs, () => ToAgent(new AgentEvent.SocketsRead(read.Run.Instance, read.Run.Run, read.Ports, [])));
                 break;
+            case AgentEffect.MeasureActivity measure:
+                var idle = new AgentEvent.ActivityMeasured(
+                    measure.Assignment.Instance,
+                    measure.Run.Run,
+                    0,
+                    HasWritten: false,
+                    IsConnected: false
+                );
+                Later(MeasuredMs, () => ToAgent(idle));
+                break;
+            case AgentEffect.InspectData inspect:
+                Later(MeasuredMs, () => ToAgent(new AgentEvent.DataInspected(inspect.Instance, inspect.Index, Finding: null)));
+                break;
             case AgentEffect.Forward { Processes.Count: > 0 } forward:
                 var instances = forward.Processes.Select(process => process.Assignment.Instance.Parent).ToHashSet();
                 Later(MeasuredMs, () => ToAgent(new AgentEvent.Forwarded(forward.Sequence, instances)));

@@ -88,22 +88,23 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
             .Components.Where(diff => diff.Change == "new" && Start is not { StartsNothing: true })
             .Select(diff => diff.Name)
             .ToHashSet(StringComparer.Ordinal);
-        var wait = CreateWait();
+        var wait = new HealthyWait(call)
+        {
+            ByService = report is not null,
+            Dependencies = files.Secrets.Project is { } applied ? new DependencyWatch(call, applied.Imported.Details) : null,
+            MinHealthyTime = reply.Components.Any(IsReportedLater) ? ReportDelay : TimeSpan.Zero,
+            New = created,
+        };
         IReadOnlyList<Component> found;
         try
         {
             found = isDetached ? [] : await WaitAsync(wait, reply);
         }
-        catch (CliException failure)
-            when (plan.AddsDefaultStandby && files.Files.Count == 1 && failure.ExitCode == ExitCode.Failed)
+        catch (CliException failure) when (plan.AddsDefaultStandby && failure.ExitCode == ExitCode.Failed)
         {
-            var fallback = new PlainFolderFallback(call, reply.Components[0].Name, ApplyAgainAsync);
-            if (await fallback.TryAsync(() => WaitAsync(wait = CreateWait(), reply)) is not { } onPlainFolder)
-            {
-                throw;
-            }
-
-            found = onPlainFolder;
+            const string remedy =
+                "If a service refuses the file system of the standby's mirror, set 'x-pryvd: { standby: none }'.";
+            throw CliException.Failed($"{failure.Message} {remedy}", failure.Hint).WithCode(failure.Code);
         }
 
         var isRunning = found.Any(component => !component.Stopped);
@@ -141,21 +142,6 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
                     + $"{call.Output.Time(component.Instances.Where(instance => instance.NextRunMs > 0).Min(instance => instance.NextRunMs))}; "
                     + $"'pryvd component trigger {component.Name}' runs it now."
             );
-        }
-
-        HealthyWait CreateWait() =>
-            new(call)
-            {
-                ByService = report is not null,
-                Dependencies = files.Secrets.Project is { } applied ? new DependencyWatch(call, applied.Imported.Details) : null,
-                MinHealthyTime = reply.Components.Any(IsReportedLater) ? ReportDelay : TimeSpan.Zero,
-                New = created,
-            };
-
-        async Task ApplyAgainAsync(bool withStandby)
-        {
-            files.Files[0].DefaultStandby = withStandby;
-            reply = await Apply(new PlanComponentsReply { Versions = { reply.Versions } }, ifVersion: null, project: null);
         }
     }
 

@@ -73,8 +73,8 @@ internal sealed class DataRollbackFlow(Call call, string project, ComponentVersi
             .. plan.Copies.Select(copy =>
                 $"The data of {copy.Instance} is replaced with {new CopyListing(call).Describe(copy)}."
             ),
-            $"This undoes all writes since {call.Output.Time(oldestMs)}, {Age.Format(target.RestorePointMs - oldestMs)} before version {target.Version} was replaced. "
-                + "The current data is kept for a day.",
+            $"This undoes all writes since {call.Output.Time(oldestMs)}, {Age.Format(target.RestorePointMs - oldestMs)} before the next version was deployed, "
+                + $"also those that version {target.Version} made while the next one was being loaded. The current data is kept for a day.",
         ];
     }
 

@@ -68,7 +68,8 @@ internal sealed class DependencyWatch(Call call, IReadOnlyList<ImportedService> 
         (
             from need in NeedsOf(component)
             from waiting in ProjectServices.ContainersOf(component, [need.Service])
-            where !waiting.Instance.Outdated && waiting.Container.State == "starting"
+            where
+                waiting.Instance is { Outdated: false, Note: not StuckInstances.Working } && waiting.Container.State == "starting"
             from failed in ProjectServices.ContainersOf(component, [need.Needed])
             where HasFailed(component, need.Needed, failed.Container)
             select CliException.Failed(
@@ -76,7 +77,7 @@ internal sealed class DependencyWatch(Call call, IReadOnlyList<ImportedService> 
                 $"'pryvd logs {component.Name}/{need.Needed}' shows its output. The cluster keeps trying"
                     + (
                         component.Update?.State == "updating"
-                            ? $" until it rolls the update back, which 'pryvd component rollback {component.Name}' does now"
+                            ? $" until the update fails, and 'pryvd component rollback {component.Name}' ends it now"
                             : ""
                     )
             )

@@ -79,7 +79,7 @@ internal sealed class FailedUpdate(Call call, IReadOnlyDictionary<string, long> 
         {
             "used" => $"The new version was started on the data of {name}, and {remedy}",
             "unknown" => $"The new version may have run on the data of {name}, and {remedy}",
-            "untouched" => $"The new version has not started, so it has not changed the data of {name}.",
+            "untouched" => $"The new version has not changed the data of {name}.",
             _ => "",
         };
     }

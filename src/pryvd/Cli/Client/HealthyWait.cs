@@ -14,6 +14,9 @@ internal sealed class HealthyWait(Call call)
     /// <summary>Delay before telling the user why the command is still waiting.</summary>
     private static readonly TimeSpan NoticeDelay = TimeSpan.FromSeconds(3);
 
+    /// <summary>Most programs compute for some seconds when they start.</summary>
+    private static readonly TimeSpan WorkNoticeDelay = TimeSpan.FromSeconds(20);
+
     /// <summary>A halted update counts as failed only after it has stayed halted for this long.</summary>
     private static readonly TimeSpan HaltGracePeriod = TimeSpan.FromSeconds(5);
 
@@ -55,6 +58,7 @@ internal sealed class HealthyWait(Call call)
     private Deadline? _halted;
     private Deadline? _healthyDeadline;
     private Deadline? _confirmNoticeDeadline;
+    private Deadline? _workNoticeDeadline;
 
     /// <summary>For each component whose update needs an action from the operator, a hint that says what to do.</summary>
     public SortedDictionary<string, string> AwaitingOperator { get; } = new(StringComparer.Ordinal);
@@ -178,6 +182,7 @@ internal sealed class HealthyWait(Call call)
             .Where(instance => instance.Missing != "")
             .ToList();
         ThrowIfStuck(missing);
+        ReportWorking(components);
         if (missing.Count > 0 && Dependencies is not null && components is [var only])
         {
             await Dependencies.CheckAsync(only);
@@ -200,11 +205,11 @@ internal sealed class HealthyWait(Call call)
 
     /// <summary>
     /// Restarts the default timeout whenever an instance becomes ready, because rolling updates are slow. Also extends it while a
-    /// 'release' hook runs, because the hook has its own timeout. A timeout set by the user is never extended.
+    /// 'release' hook runs or a new version works, which have limits of their own. A timeout set by the user is never extended.
     /// </summary>
     private void ExtendDeadline(List<Instance> missing)
     {
-        if (missing.Count < _fewestMissing || missing.Exists(instance => instance.Note == "releasing"))
+        if (missing.Count < _fewestMissing || missing.Exists(instance => instance.Note is "releasing" or StuckInstances.Working))
         {
             _fewestMissing = Math.Min(_fewestMissing, missing.Count);
             _deadline = call.Timeout is null ? Deadline.In(Call.DefaultLongTimeout) : _deadline;
@@ -255,6 +260,20 @@ internal sealed class HealthyWait(Call call)
         {
             _lines.Leave();
             Report.Note(call.Terminal, "all instances are healthy; waiting to confirm that they stay healthy.");
+        }
+    }
+
+    private void ReportWorking(List<Component> components)
+    {
+        var working = components.Find(component => component.Instances.Any(instance => instance.Note == StuckInstances.Working));
+        _workNoticeDeadline = working is null ? null : _workNoticeDeadline ?? Deadline.In(WorkNoticeDelay);
+        if (_workNoticeDeadline is { IsExpired: true } && _reported.Add($"{working!.Name}/{StuckInstances.Working}"))
+        {
+            _lines.Leave();
+            Report.Note(
+                call.Terminal,
+                $"the new version is still computing or writing, and is not stopped. 'pryvd logs {working.Name} -f' shows its output."
+            );
         }
     }
 

@@ -9,6 +9,9 @@ namespace Pryvd.Cli.Client;
 /// </summary>
 internal sealed class StuckInstances(TimeProvider clock)
 {
+    /// <summary>The note of an instance whose new version still computes or writes, and for which its other services may be waiting.</summary>
+    public const string Working = "working";
+
     private const string TemplateRefused = "template_refused";
 
     /// <summary>
@@ -28,6 +31,7 @@ internal sealed class StuckInstances(TimeProvider clock)
     /// unhealthy.</param>
     public void Update(List<Instance> missing)
     {
+        missing = missing.FindAll(instance => instance.Note != Working);
         _since
             .Keys.Except(missing.Where(instance => !instance.Outdated).Select(instance => instance.Id))
             .ToList()

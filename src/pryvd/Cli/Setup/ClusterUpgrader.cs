@@ -25,6 +25,9 @@ internal sealed class ClusterUpgrader(
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
+    /// <summary>Until then, a node that does not answer and an instance without a report need no advice.</summary>
+    private static readonly TimeSpan UsualRestartTime = TimeSpan.FromSeconds(20);
+
     /// <summary>How long the cluster must stay healthy after a restart. This gives the new daemon time to report a fault.</summary>
     private static readonly TimeSpan HealthyFor = TimeSpan.FromSeconds(3);
 
@@ -198,6 +201,7 @@ internal sealed class ClusterUpgrader(
     {
         var deadline = Deadline.In(call.LongTimeout);
         var confirmed = Deadline.In(HealthyFor);
+        var quiet = Deadline.In(UsualRestartTime);
         string? reported = null;
         while (true)
         {
@@ -214,12 +218,12 @@ internal sealed class ClusterUpgrader(
                     throw CliException.Failed(blocker);
                 }
 
-                if (blocker != reported)
+                if (blocker != reported && quiet.IsExpired)
                 {
                     setup.Report(node.Machine.Host, $"waiting: {blocker}");
+                    reported = blocker;
                 }
 
-                reported = blocker;
                 confirmed = Deadline.In(HealthyFor);
             }
 

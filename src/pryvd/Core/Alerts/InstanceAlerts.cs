@@ -82,7 +82,13 @@ internal static class InstanceAlerts
                     AlertCode.UpdateStopped,
                     $"component/{item.Name}",
                     $"The update of {item.Name} is {item.Story.Phase.Word().Replace('_', ' ')}: {item.Story.Detail}"
-                ),
+                )
+                {
+                    Severity =
+                        state.Running.Components[item.Name].Update.Failure == FailureStage.Kept
+                            ? AlertSeverity.Critical
+                            : AlertCode.UpdateStopped.Severity,
+                },
                 StringComparer.Ordinal
             );
 

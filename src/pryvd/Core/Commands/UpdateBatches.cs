@@ -64,7 +64,20 @@ internal static class UpdateBatches
             .ToList();
         foreach (var other in others)
         {
-            if (transaction.State.Running.Versions.LastThatRan(other) is { } previous)
+            if (transaction.State.Running.Versions.LastThatRan(other) is not { } previous)
+            {
+                continue;
+            }
+
+            if (
+                transaction.State.Cluster!.ClusterVersion >= FeatureVersions.InspectedUpgrades
+                && Upgrades.NeedsInspection(transaction.State, other, previous.Spec)
+            )
+            {
+                // This is refused for an update that has finished, whose version then stays.
+                _ = UpdateSteps.RecordFailure(transaction, other, FailureStage.Inspecting, reason);
+            }
+            else
             {
                 UpdateSteps.Restore(transaction, other, previous, reason);
             }

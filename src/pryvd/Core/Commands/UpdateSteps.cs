@@ -33,6 +33,8 @@ internal static class UpdateSteps
             BlockAction => Block(transaction, component, step, reason),
             UnblockAction => Record(transaction, component with { Blocked = null }, "component.unblocked", reason),
             EndForceAction => Record(transaction, component with { IsForced = false }, "component.force_ended", reason),
+            "inspect" => RecordFailure(transaction, component, FailureStage.Inspecting, reason),
+            "keep" => RecordFailure(transaction, component, FailureStage.Kept, reason),
             "roll_back" => RollBack(transaction, component, step.ToVersion, reason),
             _ => $"'{Clip.To(step.Action, 32)}' is not a valid update step; expected promote, finish or roll_back",
         };
@@ -103,6 +105,19 @@ internal static class UpdateSteps
         }
     }
 
+    /// <summary>Moves a failed update to its next stage. Returns null on success.</summary>
+    public static string? RecordFailure(StateTransaction transaction, Component component, FailureStage stage, string reason)
+    {
+        if (!component.Update.IsTrial || component.Update.Failure >= stage)
+        {
+            return $"no update of {component.Name} is being tested, or its failure is recorded already";
+        }
+
+        var kind = stage == FailureStage.Kept ? "component.update_kept" : "component.update_failed";
+        Change(transaction, component, component.Update with { Failure = stage, Reason = reason }, kind, reason);
+        return null;
+    }
+
     private static string? Block(StateTransaction transaction, Component component, UpdateStep step, string reason)
     {
         if (!ComponentEnumNames.TryParse<BlockedOperation>(step.Operation, out var operation))
@@ -143,6 +158,11 @@ internal static class UpdateSteps
 
         transaction.SetOutcome(component, VersionOutcome.Ran, "");
         var update = component.Update with { Stage = UpdateStage.None };
+        if (update.Failure != FailureStage.None)
+        {
+            update = update with { Failure = FailureStage.None, Reason = "" };
+        }
+
         DerivedComponents.Follow(
             transaction,
             Change(transaction, component with { Approved = 0, ApprovedRunVersion = 0 }, update, "component.updated", reason),

@@ -47,6 +47,12 @@ public enum UpdateAction
 
     /// <summary>The new version failed, so the component is rolled back to an earlier version.</summary>
     RollBack,
+
+    /// <summary>The new version failed, and the nodes must find out whether it has touched data.</summary>
+    Inspect,
+
+    /// <summary>The new version failed, and stays because it has touched data.</summary>
+    Keep,
 }
 
 /// <summary>A step in the update of a whole component.</summary>

@@ -166,7 +166,7 @@ internal static class RollingUpdate
             .OfType<Trial>()
             .ToList();
         trials = RequestWatch.Review(builder.Input, component, trials);
-        if (pending.Count == 0 && trials.Count == 0)
+        if (pending.Count == 0 && trials.Count == 0 && component.Update.Failure != FailureStage.Inspecting)
         {
             // There is nothing to update: all instances are stopped or on unavailable nodes.
             return false;

@@ -19,6 +19,9 @@ internal enum TrialResult
 /// <param name="ByTime">True if the update only has to wait for some time to pass.</param>
 internal sealed record Trial(ClassifiedInstance Item, TrialResult Result, string Reason, bool ByTime = false)
 {
+    /// <summary>Whether the version is still working after its deadline. Only a user may end that.</summary>
+    public bool IsOverdue { get; private init; }
+
     /// <summary>Checks how far one instance has got with its update.</summary>
     /// <param name="isChecksOnly">
     /// True if the update changed only the health checks. The instance then does not restart, so its status may come from the old
@@ -105,6 +108,11 @@ internal sealed record Trial(ClassifiedInstance Item, TrialResult Result, string
         var (isTrial, version) = (item.Component.Update.IsTrial, item.Component.Version);
         var isCurrentStatus =
             status is { Reason: not StatusReason.PortTaken } && (!isTrial || status.SpecVersion == assignment.RunVersion);
+        if (isTrial && status?.Reason == StatusReason.Working)
+        {
+            return EvaluateWorking(builder, item, assignment);
+        }
+
         if (isCurrentStatus && item.Component.Update.IsFailedBy(status!.State))
         {
             return new Trial(
@@ -132,6 +140,24 @@ internal sealed record Trial(ClassifiedInstance Item, TrialResult Result, string
                     + $"it was updated to version {version}{DetailSuffix(status)}"
             )
             : new Trial(item, TrialResult.Trying, $"waiting until {item.Instance} is healthy with version {version}");
+    }
+
+    /// <summary>A rollback could cut a migration off. The other services often fail only because they wait for it.</summary>
+    private static Trial EvaluateWorking(PlanBuilder builder, ClassifiedInstance item, Assignment assignment)
+    {
+        var (component, working) = (item.Component, $"version {item.Component.Version} is still computing or writing");
+        return IsPastDeadline(builder, component, assignment)
+            ? new Trial(
+                item,
+                TrialResult.Trying,
+                $"{working} after {Seconds(component.Spec.EffectiveUpdatePolicy.DeadlineMs)}, and is not stopped, because it "
+                    + $"may be converting its data. 'pryvd logs {component.Name}' shows its output, and 'pryvd rollback "
+                    + $"{component.Name} --data' ends it"
+            )
+            {
+                IsOverdue = true,
+            }
+            : new Trial(item, TrialResult.Trying, $"waiting for {item.Instance}, on which {working}");
     }
 
     private static bool IsPastDeadline(PlanBuilder builder, Component component, Assignment assignment) =>

@@ -25,9 +25,19 @@ internal sealed record UpdateGate(int Free, string Reason, bool ByTime = false)
         List<ClassifiedInstance> skipped
     )
     {
+        if (component.Update.Failure == FailureStage.Inspecting)
+        {
+            return new UpdateGate(0, FailedUpgrades.Decide(builder, component), ByTime: true);
+        }
+
         if (trials.FirstOrDefault(trial => trial.Result == TrialResult.Failed) is { } failed)
         {
             return OnFailure(builder, component, failed);
+        }
+
+        if (trials.FirstOrDefault(trial => trial.IsOverdue) is { } overdue)
+        {
+            return new UpdateGate(0, overdue.Reason) { AwaitsOperator = true, IsBlocked = true };
         }
 
         var policy = component.Spec.EffectiveUpdatePolicy;
@@ -63,7 +73,7 @@ internal sealed record UpdateGate(int Free, string Reason, bool ByTime = false)
 
     private static UpdateGate OnFailure(PlanBuilder builder, Component component, Trial failed)
     {
-        if (component is not { Update.IsTrial: true, Spec.EffectiveUpdatePolicy.Rollback: true })
+        if (component is not { Update: { IsTrial: true, Failure: FailureStage.None }, Spec.EffectiveUpdatePolicy.Rollback: true })
         {
             return Halt(builder, component, failed.Reason);
         }
@@ -75,6 +85,17 @@ internal sealed record UpdateGate(int Free, string Reason, bool ByTime = false)
                 component,
                 $"{failed.Reason}. It is not rolled back automatically, because no earlier version is known to have run"
             );
+        }
+
+        if (FailedUpgrades.FindObstacle(builder.Input.State, component, previous) is { } obstacle)
+        {
+            return Halt(builder, component, $"{failed.Reason}. It is not rolled back automatically, because {obstacle}");
+        }
+
+        if (Upgrades.NeedsInspection(builder.Input.State, component, previous.Spec))
+        {
+            builder.Step(component, UpdateAction.Inspect, failed.Reason);
+            return new UpdateGate(0, failed.Reason);
         }
 
         builder.Step(component, UpdateAction.RollBack, failed.Reason, previous.Version);

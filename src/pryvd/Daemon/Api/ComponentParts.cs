@@ -98,6 +98,18 @@ internal sealed class ComponentParts(NodeHost host)
             return "";
         }
 
+        var component = state.Running.Components[project];
+        if (component.Update.Failure != FailureStage.None)
+        {
+            // The state of the update says what is known.
+            return "";
+        }
+
+        if (component.Update.Failed > 0 && Upgrades.IsProvenHarmless(state, version.Spec, component.Spec))
+        {
+            return Upgrades.ChangedServices(component.Spec, version.Spec).Any() ? "untouched" : "";
+        }
+
         var nodes = Target
             .Resolve(state.Running, project)!
             .Assignments.Select(assignment => assignment.Node)

@@ -195,6 +195,7 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop, NodeHost host
         }
 
         reply.Notes.AddRange(specs.SelectMany(spec => Model.Components.UpdateOrders.FindGaps(input.Running, spec)));
+        reply.Notes.AddRange(specs.Where(_ => request.Former is null).SelectMany(spec => UpgradeNotes.For(input.State, spec)));
         var loss = new MachineLoss(input.State, session.Voters)
         {
             Fitness = fitness,

@@ -36,7 +36,9 @@ internal static class VersionMessages
             reply.RollbackTo = state.Running.Versions.DefaultRollbackTarget(component)?.Version ?? 0;
             if (RestorePoints.LastDeploy(versions) is { } deploy && RestorePoints.AppliesTo(deploy.Spec))
             {
-                reply.DataRollbackTo = versions.Last(item => item.Version < deploy.Version).Version;
+                // A second deploy after a failed one has found the data as the first left it.
+                var proven = component.Update.Failure == FailureStage.Kept ? state.Running.Versions.LastThatRan(component) : null;
+                reply.DataRollbackTo = (proven ?? versions.Last(item => item.Version < deploy.Version)).Version;
             }
         }
         else if (versions.Count > 0)

@@ -46,6 +46,9 @@ internal sealed class Container(Engine engine, string name, string guard = "", s
     /// <summary>Null unless the container's streams belong to a session.</summary>
     public ContainerAttachment? Attachment { get; init; }
 
+    /// <summary>The address with which the container was last started, or an empty string.</summary>
+    public string Address { get; private set; } = "";
+
     /// <summary>
     /// Whether this is the container of an earlier run. After a failed start it stays true only if that container certainly does
     /// not run.
@@ -82,6 +85,7 @@ internal sealed class Container(Engine engine, string name, string guard = "", s
         {
             var kept = FindKept(ContainerRequests.InstanceOf(request));
             var body = ContainerRequests.Json(WithProcessLimit(request), guard, marker, shared, network, name);
+            Address = NetworkSettings.AddressIn(body);
             var fingerprint = ContainerFingerprint.Create(body, request);
             if (kept is not null)
             {

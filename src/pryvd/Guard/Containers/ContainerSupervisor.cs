@@ -172,6 +172,7 @@ internal sealed class ContainerSupervisor(
         }
         catch (GuardException failure) when (container.IsReused)
         {
+            ReportError(failure is EngineUnresponsiveException ? failure.Message : "");
             inbox.Invoke(() => runs.ContainerFailed(run, failure.Message));
         }
         catch (EngineUnresponsiveException silence)

@@ -39,6 +39,10 @@ internal static class NetworkSettings
         }
     }
 
+    /// <summary>Returns the address that a create request gives to its container, or an empty string.</summary>
+    public static string AddressIn(byte[] body) =>
+        $"{JsonNode.Parse(body)!["NetworkingConfig"]?["EndpointsConfig"]![0]!["IPAMConfig"]!["IPv4Address"]}";
+
     /// <summary>
     /// Removes generated hosts entries for names that the component defines itself. The first entry in a hosts file wins, but as
     /// in compose the component's entry must take precedence.

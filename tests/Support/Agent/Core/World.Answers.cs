@@ -114,6 +114,14 @@ internal sealed partial class World
                     }
                 );
                 break;
+            case AgentEffect.MeasureActivity { Run: var run } measure:
+                Deliver(
+                    new AgentEvent.ActivityMeasured(measure.Assignment.Instance, run.Run, CpuMsOf(run), IsWriting, IsConnected)
+                );
+                break;
+            case AgentEffect.InspectData inspect:
+                Deliver(new AgentEvent.DataInspected(inspect.Instance, inspect.Index, DataUse()));
+                break;
             case AgentEffect.Forward forward:
                 Deliver(new AgentEvent.Forwarded(forward.Sequence, _assignments.Keys.Where(_ => CanForward).ToHashSet()));
                 break;

@@ -134,6 +134,15 @@ internal sealed partial class World
 
     public ImmutableHashSet<InstanceId> SucceededSteps { get; set; } = [];
 
+    public ImmutableDictionary<InstanceId, UpgradeTrial> Trials { get; set; } =
+        ImmutableDictionary<InstanceId, UpgradeTrial>.Empty;
+
+    /// <summary>Whether the runs keep writing to their volumes.</summary>
+    public bool IsWriting { get; set; }
+
+    /// <summary>How the services at risk have touched data, or null.</summary>
+    public Func<string?> DataUse { get; set; } = () => null;
+
     public string? VersionFault { get; set; }
 
     /// <summary>The stage at which <see cref="VersionFault"/> occurs.</summary>
@@ -242,6 +251,7 @@ internal sealed partial class World
 
             Unverified = Unverified,
             SucceededSteps = SucceededSteps,
+            Trials = Trials,
         };
 
     public void Deliver(AgentEvent agentEvent)
@@ -326,6 +336,14 @@ internal sealed partial class World
     }
 
     public void Crash(DriverInstance run, int exitCode) => End(run, new RunEnd(RunEndCause.Exited, exitCode, 0, Now));
+
+    /// <summary>Simulates that the engine has not answered a request about a container.</summary>
+    public void FreezeEngine(InstanceId instance)
+    {
+        var run = Run(instance)! with { Error = "the engine does not answer" };
+        _runs[_runs.FindIndex(r => r.Instance == instance && r.Run == run.Run)] = run;
+        Deliver(new AgentEvent.RunChanged(run));
+    }
 
     /// <summary>Simulates that the engine has started the container.</summary>
     public void FinishContainerStart(InstanceId instance)

@@ -22,13 +22,46 @@ public sealed partial class AgentCore
 
     private const int MaxKnownPorts = 4;
 
+    private const int MaxKnownPublishedPorts = 16;
+
     /// <summary>Whether a part has no route, but may serve the parts that have one.</summary>
     private static bool IsBehindRoutes(Assignment assignment) =>
-        assignment is { Spec.Routes.Count: > 0, IsAuxiliary: false, IsScheduledPart: false, PartCopy: 1 }
+        assignment.Spec.Routes.Count > 0 && IsObservable(assignment) && !HasRoutes(assignment);
+
+    private static bool IsObservable(Assignment assignment) =>
+        assignment is { IsAuxiliary: false, IsScheduledPart: false, PartCopy: 1 }
         && PartNetworks.HasOwnAddress(assignment)
         && ContainerSettings.UseNodeKernel(assignment.Spec.Container)
-        && !RunOnce.AppliesTo(assignment.Spec)
-        && !HasRoutes(assignment);
+        && !RunOnce.AppliesTo(assignment.Spec);
+
+    /// <summary>
+    /// Returns the TCP ports that a container publishes without a route. A container whose network others share has none, because
+    /// those may open them only after it is healthy.
+    /// </summary>
+    private static IEnumerable<int> PublishedPorts(Assignment assignment) =>
+        from port in assignment.Spec.Ports
+        where port is { Inside: not null, Protocol: not PortProtocol.Udp } and ({ IsPublic: true } or { Fixed: not null })
+        where port.Part == assignment.Instance.Part && !IsRouted(assignment, port)
+        where IsObservable(assignment) && assignment.Parent!.Spec.Parts.All(other => other.Network != port.Part)
+        select port.Inside!.Value;
+
+    private static bool HasKnownPorts(Assignment assignment) => IsBehindRoutes(assignment) || PublishedPorts(assignment).Any();
+
+    /// <summary>Returns a published port on which the previous run listened, and a starting run does not listen. Otherwise null.</summary>
+    private int? FindClosedPublishedPort(InstanceRuntime runtime)
+    {
+        var run = runtime.Current!;
+        var isAwaited = _nowMs < run.StartedBootMs + ReadinessTimeoutMs || run.SpecVersion > TrialOf(runtime)?.ProvenVersion;
+        var wasHealthy =
+            runtime.HealthyRun == run.Run || (runtime.AdoptedRun == run.Run && runtime.Recorded?.State == InstanceState.Healthy);
+        return isAwaited && !wasHealthy
+            ? PublishedPorts(runtime.Assignment!)
+                .Intersect(runtime.ExpectedPorts)
+                .Except(ListenersOf(runtime)?.Ports ?? [])
+                .Cast<int?>()
+                .FirstOrDefault()
+            : null;
+    }
 
     /// <summary>Keeps a container without checks from counting as healthy until it accepts clients as it did in its previous run.</summary>
     private LocalStep RequireExpectedPorts(InstanceRuntime runtime, LocalStep step)
@@ -37,16 +70,29 @@ public sealed partial class AgentCore
             step is not { Action: LocalAction.None, State: InstanceState.Starting or InstanceState.Healthy }
             || runtime is not { Assignment: { } assignment, Current: { IsStarting: false } run }
             || runtime.StopRequested.Contains(run.Run)
-            || !IsBehindRoutes(assignment)
+            || !HasKnownPorts(assignment)
         )
         {
             return step;
         }
 
+        var endMs = run.StartedBootMs + ReadinessTimeoutMs;
+        if (FindClosedPublishedPort(runtime) is { } closed)
+        {
+            ReadSockets(RuntimeOf(runtime.Instance));
+            var closedStatus =
+                _nowMs < endMs
+                    ? LocalStep.Status(InstanceState.Starting, $"does not listen on port {closed} yet", endMs)
+                    : LocalStep.Status(
+                        InstanceState.Unhealthy,
+                        $"does not listen on port {closed}, which it publishes and its previous version opened"
+                    );
+            return step.State == InstanceState.Healthy ? closedStatus : step;
+        }
+
         var listeners = ListenersOf(runtime);
         var missing = runtime.ExpectedPorts.Except(listeners?.Ports ?? []).ToList();
-        var endMs = run.StartedBootMs + ReadinessTimeoutMs;
-        var isReady = missing.Count == 0 && listeners is not { IsRecovering: true };
+        var isReady = (missing.Count == 0 || !IsBehindRoutes(assignment)) && listeners is not { IsRecovering: true };
         if (isReady || _nowMs >= endMs || assignment.Spec.IsProbed || WasHealthy(runtime, run.Run))
         {
             ObservePorts(runtime, listeners, run.StartedBootMs);
@@ -111,12 +157,21 @@ public sealed partial class AgentCore
     {
         var run = runtime.Current!;
         var isStarting = _nowMs < run.StartedBootMs + ReadinessTimeoutMs && runtime.ExpectedPorts.Except(listeners.Ports).Any();
-        if (isStarting || run.HasProcessExited || runtime.StopRequested.Contains(run.Run) || !IsBehindRoutes(runtime.Assignment!))
+        var assignment = runtime.Assignment!;
+        if (
+            isStarting
+            || run.HasProcessExited
+            || runtime.StopRequested.Contains(run.Run)
+            || !HasKnownPorts(assignment)
+            || FindClosedPublishedPort(runtime with { Listeners = listeners }) is not null
+        )
         {
             return runtime;
         }
 
-        List<int> ports = [.. listeners.Ports.Where(port => port < FirstEphemeralPort).Distinct().Order().Take(MaxKnownPorts)];
+        var open = listeners.Ports.Distinct().Order().ToList();
+        var others = open.Where(port => port < FirstEphemeralPort && IsBehindRoutes(assignment)).Take(MaxKnownPorts);
+        List<int> ports = [.. open.Intersect(PublishedPorts(assignment)).Take(MaxKnownPublishedPorts).Union(others).Order()];
         return !ports.SequenceEqual(runtime.ExpectedPorts) ? runtime with { ObservedPorts = ports } : runtime;
     }
 

@@ -202,9 +202,9 @@ public sealed partial class AgentCore
             && ContainerSettings.UseNodeKernel(assignment.Spec.Container);
     }
 
-    /// <summary>A container with a closed routed port is not healthy, but its other routes keep working.</summary>
+    /// <summary>A container with a closed routed or published port is not healthy, but its other routes keep working.</summary>
     private bool ServesOtherRoutes(InstanceRuntime runtime) =>
-        runtime.ListeningRun != runtime.Current!.Run
+        (runtime.ListeningRun != runtime.Current!.Run || FindClosedPublishedPort(runtime) is not null)
         && ListenersOf(runtime) is { HasOpenRoute: true }
         && LocalDiff.Running(runtime, runtime.Current, _nowMs).State == InstanceState.Healthy;
 

@@ -28,6 +28,7 @@ public sealed partial class AgentCore
         // First decide which programs can keep running while their instance restarts. All later steps depend on this.
         _instances.Values.ToList().ForEach(SkipUnneededRestart);
         _instances.Values.ToList().ForEach(SkipUnneededRerun);
+        AdvanceInspections();
         foreach (var instance in _instances.Keys.ToList())
         {
             var steps = 0;
@@ -50,6 +51,7 @@ public sealed partial class AgentCore
                 ShortenLease(RuntimeOf(instance));
                 SyncStopPolicy(RuntimeOf(instance));
                 StartChecks(RuntimeOf(instance));
+                MeasureActivity(RuntimeOf(instance));
                 NotifyReload(RuntimeOf(instance));
                 CountRestart(RuntimeOf(instance));
                 RecordFinishedTask(RuntimeOf(instance));
@@ -100,7 +102,7 @@ public sealed partial class AgentCore
     {
         var step = _stopsAtMs is { } stopsAt
             ? ShutdownSteps.StepOf(runtime, stopsAt, _nowMs)
-            : StepOfStandIn(runtime) ?? RegularStep(runtime);
+            : StopForInspection(runtime) ?? StepOfStandIn(runtime) ?? RegularStep(runtime);
         runtime = RuntimeOf(runtime.Instance);
         step = step.Action switch
         {
@@ -113,7 +115,7 @@ public sealed partial class AgentCore
                     Detail = "the run has not finished yet",
                     ReasonCode = StatusReason.None,
                 },
-            LocalAction.Start => AwaitedDisk(runtime) ?? WaitForParts(runtime) ?? step,
+            LocalAction.Start => AwaitInspection(runtime) ?? AwaitedDisk(runtime) ?? WaitForParts(runtime) ?? step,
             LocalAction.None when HasLostNetwork(runtime) => RestartForLostNetwork(runtime),
             LocalAction.None when IsRestartRequested(runtime) => LocalStep.Status(
                 InstanceState.Starting,
@@ -201,7 +203,7 @@ public sealed partial class AgentCore
         }
 
         var stamp = runtime.Assignment is { } assignment ? StampOf(assignment) : AssignmentStamp.None;
-        return RequireReachable(runtime, LocalDiff.NextStep(runtime, version, stamp, _nowMs));
+        return WithoutEarlyFailure(runtime, RequireReachable(runtime, LocalDiff.NextStep(runtime, version, stamp, _nowMs)));
     }
 
     private void UpdateStatus(InstanceRuntime runtime, LocalStep step)
@@ -332,6 +334,7 @@ public sealed partial class AgentCore
     /// </summary>
     private bool IsUnhealthy(InstanceRuntime runtime, long run) =>
         _stopsAtMs is null
+        && !StopsForInspection(runtime)
         && runtime is { Assignment.Wanted: true, Current: { } current, Health: { } health }
         && current.Run == run
         && health.Run == run
@@ -342,6 +345,7 @@ public sealed partial class AgentCore
         runtime switch
         {
             _ when _stopsAtMs is not null => ShutdownSteps.Reason,
+            _ when StopsForInspection(runtime) => AwaitingInspection,
             _ when IsUnhealthy(runtime, run) => $"the instance's checks failed: {runtime.Health!.Detail}",
             { Assignment: null } => "the instance is no longer assigned to this node",
             { Assignment.Wanted: false } => "the instance is configured to be stopped",
@@ -471,7 +475,7 @@ public sealed partial class AgentCore
                 _measure,
                 _assignments,
                 _isListed,
-                PartAggregator.Aggregate(_instances.Values)
+                PartAggregator.Aggregate(_instances.Values).Select(WithTrialReason)
             );
             report.NonExclusive.Add(ReportSchedule.NonExclusive(_instances.Values));
             AddPromises(report);

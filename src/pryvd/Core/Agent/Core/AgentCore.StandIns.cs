@@ -174,7 +174,8 @@ public sealed partial class AgentCore
         // holds even if the temporary process runs an outdated version.
         if (standIn.IsUpToDate(run) && standIn.StandIn.Failure is null && (NeedsStandIn(owner) || !OwnerServes(owner)))
         {
-            return NoteFailure(standIn, RequireReachable(standIn, LocalDiff.Running(standIn, run, _nowMs)));
+            var running = RequireReachable(standIn, LocalDiff.Running(standIn, run, _nowMs));
+            return NoteFailure(standIn, WithoutEarlyFailure(standIn, running));
         }
 
         return !standIn.IsUpToDate(run) && IsProven(standIn) && !OwnerServes(owner)
@@ -195,7 +196,7 @@ public sealed partial class AgentCore
         var failure = step.State is InstanceState.CrashLoop or InstanceState.Unhealthy
             ? new FailedAttempt(step.Detail, 1, 0)
             : standIn.StartFailure;
-        if (failure is null || (standIn.Current is not null && step.State == InstanceState.Starting))
+        if (failure is null || IsEngineLate(standIn) || (standIn.Current is not null && step.State == InstanceState.Starting))
         {
             return step;
         }

@@ -154,6 +154,12 @@ public sealed partial class AgentCore
             case AgentEvent.SocketsRead read:
                 OnSocketsRead(read);
                 break;
+            case AgentEvent.ActivityMeasured measured:
+                OnActivityMeasured(measured);
+                break;
+            case AgentEvent.DataInspected inspected:
+                OnDataInspected(inspected);
+                break;
             case AgentEvent.VersionFailed failed:
                 UpdateVersion(failed.Key, v => v.Failed(failed.Reason, failed.IsPermanent, _nowMs));
                 break;

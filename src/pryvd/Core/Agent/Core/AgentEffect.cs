@@ -157,6 +157,13 @@ public abstract record AgentEffect
         public bool HasOwnNetwork { get; init; }
     }
 
+    /// <summary>Finds out whether a process computes, is connected, or has written to its volumes since the given time.</summary>
+    public sealed record MeasureActivity(Assignment Assignment, DriverInstance Run, long SinceBootMs) : AgentEffect;
+
+    /// <summary>Finds out whether the services at risk have touched data since the last version that succeeded.</summary>
+    /// <param name="AreStopped">Whether none of them runs or starts any more.</param>
+    public sealed record InspectData(InstanceId Instance, long Index, bool AreStopped) : AgentEffect;
+
     /// <summary>
     /// Directs the names and ports of each part to its serving containers. A later effect replaces this one. The result is
     /// <see cref="AgentEvent.Forwarded"/>.

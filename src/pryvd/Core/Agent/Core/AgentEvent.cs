@@ -76,6 +76,15 @@ public abstract record AgentEvent
         public bool IsRecovering { get; init; }
     }
 
+    /// <summary>The result of <see cref="AgentEffect.MeasureActivity"/>.</summary>
+    /// <param name="CpuMs">The CPU time that the process and its descendants have used since their start.</param>
+    public sealed record ActivityMeasured(InstanceId Instance, long Run, long CpuMs, bool HasWritten, bool IsConnected)
+        : AgentEvent;
+
+    /// <summary>The result of <see cref="AgentEffect.InspectData"/>.</summary>
+    /// <param name="Finding">How data was touched, or why that is unknown. Null if none was.</param>
+    public sealed record DataInspected(InstanceId Instance, long Index, string? Finding) : AgentEvent;
+
     /// <summary>The result of <see cref="AgentEffect.Forward"/>.</summary>
     /// <param name="Supported">The instances whose containers can run in their alternate slots.</param>
     internal sealed record Forwarded(long Sequence, IReadOnlySet<InstanceId> Supported) : AgentEvent;

@@ -62,6 +62,8 @@ public sealed partial record InstanceRuntime(InstanceId Instance)
 
     internal RunListeners? Listeners { get; init; }
 
+    internal RunActivity? Activity { get; init; }
+
     /// <summary>The runs of a stand-in that the driver knows under the owner's id; see <see cref="PermanentStandIns"/>.</summary>
     internal ImmutableList<long> PermanentRuns { get; init; } = [];
 

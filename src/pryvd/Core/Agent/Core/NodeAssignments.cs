@@ -51,6 +51,9 @@ public sealed record NodeAssignments(
     /// <summary>The release steps that have already succeeded in their current version.</summary>
     public ImmutableHashSet<InstanceId> SucceededSteps { get; init; } = [];
 
+    public ImmutableDictionary<InstanceId, UpgradeTrial> Trials { get; init; } =
+        ImmutableDictionary<InstanceId, UpgradeTrial>.Empty;
+
     /// <summary>For each node, the guards that may extend its leases without a leader.</summary>
     public ImmutableDictionary<NodeId, PromiseGroup> PromiseGroups { get; init; } = [];
 
@@ -85,6 +88,11 @@ public sealed record NodeAssignments(
         )
         {
             All = state.Running.Assignments,
+            Trials = state
+                .Running.Assignments.On(self)
+                .Select(assignment => (assignment.Instance, Trial: UpgradeTrial.Find(state, assignment)))
+                .Where(item => item.Trial is not null)
+                .ToImmutableDictionary(item => item.Instance, item => item.Trial!),
             PromiseGroups = state.Running.PromiseGroups,
             UsesPromises =
                 state.Running.Assignments.On(self).Any(assignment => assignment.Spec.IsLeased)
@@ -150,6 +158,8 @@ public sealed record NodeAssignments(
         && ReferenceEquals(PromiseGroups, other.PromiseGroups)
         && Unverified.SetEquals(other.Unverified)
         && SucceededSteps.SetEquals(other.SucceededSteps)
+        && Trials.Count == other.Trials.Count
+        && Trials.All(other.Trials.Contains)
         && Awaited.Count == other.Awaited.Count
         && Awaited.All(other.Awaited.Contains)
         && Mine.Count == other.Mine.Count

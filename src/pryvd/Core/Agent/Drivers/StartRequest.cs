@@ -243,6 +243,9 @@ public sealed record DriverInstance(
 
     /// <summary>The <see cref="ContainerRequest.Keep"/> of a container that the driver keeps, or empty.</summary>
     public string Kept { get; init; } = "";
+
+    /// <summary>The container's address in its instance's network. Empty without one, and from a guard of 0.10.</summary>
+    public string Address { get; init; } = "";
 }
 
 /// <summary>Describes how a process ended.</summary>

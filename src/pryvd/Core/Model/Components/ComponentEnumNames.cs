@@ -11,6 +11,8 @@ public static class ComponentEnumNames
 
     public static string Word(this UpdateStage stage) => EnumCache<UpdateStage>.All[(int)stage];
 
+    public static string Word(this FailureStage stage) => EnumCache<FailureStage>.All[(int)stage];
+
     public static string Word(this UpdatePhase phase) => EnumCache<UpdatePhase>.All[(int)phase];
 
     public static string Word(this VersionOutcome outcome) => EnumCache<VersionOutcome>.All[(int)outcome];

@@ -67,4 +67,13 @@ public enum StatusReason
 
     /// <summary>The instance cannot start until its data has been copied from the compose project that it replaces.</summary>
     AwaitingTakeOver,
+
+    /// <summary>A new version has not been healthy yet, and still computes or writes. It may be converting its data.</summary>
+    Working,
+
+    /// <summary>The services at risk of a failed update have stopped, and have touched no data.</summary>
+    DataUntouched,
+
+    /// <summary>A service at risk of a failed update has touched data, or that cannot be ruled out.</summary>
+    DataTouched,
 }

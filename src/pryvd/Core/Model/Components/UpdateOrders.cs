@@ -7,8 +7,8 @@ namespace Pryvd.Model.Components;
 public static class UpdateOrders
 {
     /// <summary>
-    /// Makes compose services that have a route and write no data start their new version before the old one stops. An existing
-    /// service that stops first is left as it is, because it may not tolerate two processes at once.
+    /// A deployed service keeps its order. A new one stops first, as under compose, because two versions would both run its timers.
+    /// A routed service that writes no data starts first only if its file runs it several times anyway.
     /// </summary>
     /// <param name="current">The spec stored in the cluster, or null for a new project.</param>
     public static ComponentSpec WithComposeDefaults(ComponentSpec spec, ComponentSpec? current)
@@ -20,13 +20,15 @@ public static class UpdateOrders
             var before = current?.ProcessSpecs.FirstOrDefault(other => other.Name == process.Name);
             var startsFirst =
                 process is { UpdateOrder: UpdateOrder.Default, Image: not null, Network: "" }
-                && before is not { UpdateOrder: UpdateOrder.Default }
+                && (before?.StartsFirst == true || (before is not { UpdateOrder: UpdateOrder.Default } && RunsSeveral(process)))
                 && HostsOf(spec, process).Any()
                 && !StandIns.WritesData(process)
                 && SpecRules.FindStartFirstObstacle(spec, process) is null;
             return startsFirst ? process with { UpdateOrder = UpdateOrder.StartFirst } : process;
         }
     }
+
+    private static bool RunsSeveral(PartSpec service) => service.Nodes > 1 || service.Count > 1;
 
     /// <summary>Returns a message for each process whose update would leave a host name without a healthy instance.</summary>
     public static IEnumerable<string> FindGaps(ComponentTables running, ComponentSpec spec)

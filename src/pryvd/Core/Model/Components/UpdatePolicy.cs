@@ -16,6 +16,9 @@ public sealed record UpdatePolicy(int Parallel, int Canary, int HealthyForMs, in
     /// <summary>Whether a rollback also restores the pre-update data of instances that had the new version.</summary>
     public bool RollsBackData { get; init; }
 
+    /// <summary>Whether a compose file has said <c>rollback: true</c>, so that its old code may return to any data.</summary>
+    public bool AllowsOldCode { get; init; }
+
     /// <summary>How long a replaced process may finish its open requests. Some requests, such as WebSockets, never end.</summary>
     public int DrainMs { get; init; } = StandIns.MaxFinishMs;
 
@@ -31,7 +34,12 @@ public sealed record UpdatePolicy(int Parallel, int Canary, int HealthyForMs, in
                 return RollbackScope.Data;
             }
 
-            return Rollback ? RollbackScope.Version : RollbackScope.Nothing;
+            if (!Rollback)
+            {
+                return RollbackScope.Nothing;
+            }
+
+            return AllowsOldCode ? RollbackScope.Version : RollbackScope.Default;
         }
     }
 
@@ -43,6 +51,9 @@ public sealed record UpdatePolicy(int Parallel, int Canary, int HealthyForMs, in
 public enum RollbackScope
 {
     Nothing,
+
+    /// <summary>The version is rolled back. In a compose project, <see cref="Upgrades"/> may forbid that.</summary>
+    Default,
     Version,
 
     /// <summary>Both the component version and its data are rolled back to their state before the update.</summary>

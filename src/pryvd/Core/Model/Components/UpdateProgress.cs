@@ -88,6 +88,11 @@ public sealed record UpdateProgress(UpdatePhase Phase, string Detail)
             return failed.Length > 0 ? new UpdateProgress(UpdatePhase.RolledBack, $"{failed}. {remedy}") : None;
         }
 
+        if (component.Update.Failure == FailureStage.Kept)
+        {
+            return new UpdateProgress(UpdatePhase.Halted, DescribeKept(component));
+        }
+
         var tried = updated.Where(assignment => assignment.Spec.Checks.SequenceEqual(component.Spec.Checks));
         if (HaltReason(running, component, tried) is { } haltReason && !WillRollBack(running, component))
         {
@@ -194,6 +199,11 @@ public sealed record UpdateProgress(UpdatePhase Phase, string Detail)
         return $"version {failed} failed ({reason.TrimEnd('.')}){current}";
     }
 
+    private static string DescribeKept(Component component) =>
+        $"version {component.Version} failed ({component.Update.Reason.TrimEnd('.')}). It stays, because the previous version may "
+        + $"misread its data. 'pryvd rollback {component.Name} --data' returns the code and the data, and sets aside all writes "
+        + $"since the deploy. 'pryvd rollback {component.Name}' starts the old code on the present data";
+
     private static string CountText(List<Assignment> subset, List<Assignment> all) =>
         string.Create(CultureInfo.InvariantCulture, $"{subset.Count} of {all.Count} instances have");
 
@@ -212,6 +222,7 @@ public sealed record UpdateProgress(UpdatePhase Phase, string Detail)
                     : null
             )
             .OfType<InstanceStatus>()
+            .Where(status => status.Reason != StatusReason.Working)
             .Where(status =>
                 status.Reason == StatusReason.GivenUp
                 || (status.SpecVersion == component.RunVersion && component.Update.IsFailedBy(status.State))

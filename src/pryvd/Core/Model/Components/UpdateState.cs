@@ -24,13 +24,27 @@ public enum UpdateStage
     Returning,
 }
 
+/// <summary>What follows the failure of a version whose old code may be unable to read its data (<see cref="Upgrades"/>).</summary>
+public enum FailureStage
+{
+    None,
+
+    /// <summary>The nodes find out whether the version has touched data, and start none of the services at risk.</summary>
+    Inspecting,
+
+    /// <summary>The version stays, until it becomes healthy or a user replaces it.</summary>
+    Kept,
+}
+
 /// <summary>The stored state of a component's update. The planner reads it to decide the next step.</summary>
 /// <param name="IsPaused">If true, no instance gets another version until an operator resumes the update.</param>
 /// <param name="Failed">The version whose failure caused the rollback to the current one, or 0.</param>
-/// <param name="Reason">Why that version failed.</param>
+/// <param name="Reason">Why that version failed, or the current one if it has a <see cref="Failure"/>.</param>
 public sealed record UpdateState(UpdateStage Stage, bool IsPaused, long Failed, string Reason)
 {
     public static readonly UpdateState None = new(UpdateStage.None, IsPaused: false, 0, "");
+
+    public FailureStage Failure { get; init; }
 
     /// <summary>True if the update is monitored, so that the update policy reacts if the new version fails.</summary>
     public bool IsTrial => Stage is UpdateStage.Canary or UpdateStage.Rolling or UpdateStage.Promoted;

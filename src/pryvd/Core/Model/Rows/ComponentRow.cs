@@ -82,11 +82,15 @@ public static class ComponentRow
             .Text("stage", update.Stage.Word())
             .Flag("paused", update.IsPaused)
             .OptionalNumber("failed", update.Failed)
-            .OptionalText("reason", update.Reason);
+            .OptionalText("reason", update.Reason)
+            .OptionalText("failure", update.Failure == FailureStage.None ? "" : update.Failure.Word());
 
     private static Blockage ReadBlockage(RowReader row) =>
         new(row.Choice<BlockedOperation>("operation"), row.Instance(), row.Text("reason"));
 
     private static UpdateState ReadUpdate(RowReader row) =>
-        new(row.Choice<UpdateStage>("stage"), row.Flag("paused"), row.OptionalNumber("failed"), row.OptionalText("reason"));
+        new(row.Choice<UpdateStage>("stage"), row.Flag("paused"), row.OptionalNumber("failed"), row.OptionalText("reason"))
+        {
+            Failure = row.Has("failure") ? row.Choice<FailureStage>("failure") : FailureStage.None,
+        };
 }

@@ -51,10 +51,10 @@ internal static class Codecs
             scope switch
             {
                 Components.RollbackScope.Data => "data",
-                Components.RollbackScope.Version => "true",
-                _ => "false",
+                Components.RollbackScope.Nothing => "false",
+                _ => "true",
             },
-        (row, name) => row.Flag(name) ? Components.RollbackScope.Version : Components.RollbackScope.Nothing,
+        (row, name) => row.Flag(name) ? Components.RollbackScope.Default : Components.RollbackScope.Nothing,
         (row, name, scope) => row.Flag(name, scope != Components.RollbackScope.Nothing)
     )
     {

@@ -270,9 +270,16 @@ internal static class PolicyCodecs
             "rollback",
             Codecs.Rollback,
             u => u.RollbackScope,
-            (u, scope) => u with { Rollback = scope != RollbackScope.Nothing, RollsBackData = scope == RollbackScope.Data },
+            (u, scope) =>
+                u with
+                {
+                    Rollback = scope != RollbackScope.Nothing,
+                    RollsBackData = scope == RollbackScope.Data,
+                    AllowsOldCode = scope == RollbackScope.Version,
+                },
             "whether a failed update is rolled back automatically; `data` also restores the data from before the "
                 + "update, which needs a [standby](standbys.md)",
+            "`true`; for a compose project, only [while no data was touched](updates.md#failed-updates)",
             isAlwaysStored: true
         )
         .Add(
@@ -307,5 +314,6 @@ internal static class PolicyCodecs
             u => u.RollsBackData,
             (u, data) => u with { RollsBackData = data },
             isReleased: true
-        );
+        )
+        .AddStored("allows_old_code", Codecs.Flag, u => u.AllowsOldCode, (u, allows) => u with { AllowsOldCode = allows });
 }

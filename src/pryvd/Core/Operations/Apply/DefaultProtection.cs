@@ -47,11 +47,7 @@ internal sealed class DefaultProtection(ClusterState state, List<ComponentFile> 
         var deployed = FindDeployed(state, spec);
         var kind = deployed is null ? StandbyKind.None : Standbys.KindOf(deployed);
         var namesHome = files.Exists(file => file.NamesHome);
-        if (files.Find(file => file.HasDefaultStandby) is { } chosen)
-        {
-            kind = chosen.DefaultStandby ? StandbyKind.Failover : StandbyKind.None;
-        }
-        else if (offer is not null && (deployed is null || IsWholeProject))
+        if (offer is not null && (deployed is null || IsWholeProject))
         {
             kind = Choose(spec, namesHome ? StandbyKind.None : offer(spec), kind, isNew: deployed is null);
             var mustStay = namesHome || !spec.Exclusive || MachineNeeds.FindTie(spec) is not null;

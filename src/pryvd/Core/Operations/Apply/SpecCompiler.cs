@@ -92,6 +92,7 @@ internal static class SpecCompiler
         [
             .. specs
                 .Select(spec => projects.Contains(spec.Name) ? WithKept(state, WithComposeDefaults(state, spec), compose) : spec)
+                .Select(spec => WithRollbackChoice(state, spec, projects.Contains(spec.Name)))
                 .Select(new ImageRules(state, files).Apply)
                 .Select(spec => databases.Complete(spec, projects.Contains(spec.Name)))
                 .Select(spec => projects.Contains(spec.Name) ? protection.Apply(spec) : spec),
@@ -123,6 +124,20 @@ internal static class SpecCompiler
         var current = stored?.WithAllParts();
         var routed = ComposeRouting.WithDefaults(spec, stored);
         return ImageChecks.WithoutHarmful(UpdateOrders.WithComposeDefaults(routed, current), current);
+    }
+
+    /// <summary>'rollback: true' differs from the default only in a compose project, and older nodes cannot store that.</summary>
+    private static ComponentSpec WithRollbackChoice(ClusterState state, ComponentSpec spec, bool isFromCompose)
+    {
+        var isStored =
+            (isFromCompose || Upgrades.IsComposeProject(state, spec.Name))
+            && Commands.CommandVersions.FindNodeBehind(state, Commands.FeatureVersions.InspectedUpgrades) is null;
+        return spec.Update is { AllowsOldCode: true } policy && !isStored
+            ? spec with
+            {
+                Update = policy with { AllowsOldCode = false },
+            }
+            : spec;
     }
 
     private static ComponentSpec WithKept(ClusterState state, ComponentSpec spec, List<ComponentFile> files)

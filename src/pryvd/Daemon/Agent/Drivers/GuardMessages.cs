@@ -170,6 +170,7 @@ internal static class GuardMessages
             LeaseCell = run.LeaseCell.Length > 0 ? run.LeaseCell : null,
             Lapse = run.LapsedUntilBootMs > 0 ? (run.LapsedFromBootMs, run.LapsedUntilBootMs) : null,
             Error = run.Trouble,
+            Address = run.Address,
             HasProcessExited = run.ProgramEnded,
             Slot = (ContainerSlot)run.Slot,
             FrozenUntilBootMs = run.HeldUntilBootMs,

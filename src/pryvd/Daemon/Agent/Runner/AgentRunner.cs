@@ -231,6 +231,7 @@ internal sealed class AgentRunner(
         while (_inbox.Reader.WaitToReadAsync(_stop.Token).AsTask().GetAwaiter().GetResult())
         {
             var events = ReadBatch();
+            events.ForEach(effectRunner.Trials.Observe);
             var effects = core.Step(events, BootClock.NowMs());
             effectRunner.Execute(effects);
             TrackShutdown(core, events);

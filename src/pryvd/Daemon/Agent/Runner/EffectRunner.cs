@@ -11,6 +11,7 @@ using Pryvd.Agent.Images;
 using Pryvd.Agent.Logs;
 using Pryvd.Agent.Replicas;
 using Pryvd.Agent.Storage;
+using Pryvd.Agent.Upgrades;
 using Pryvd.Guard.Native;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
@@ -49,6 +50,7 @@ internal sealed class EffectRunner : IAsyncDisposable
         (_context, _post, _stop) = (context, post, stop);
         _removedUsers = RemovedUserCleaner.Create(context);
         _subvolumes = new SubvolumeConverter(context);
+        Trials = new TrialMonitor(context, stop);
         _keptContainers = new KeptContainers(context.Session.Store, context.Driver);
         _configurationWatcher = new ConfigurationWatcher(
             context.Session.Store,
@@ -63,6 +65,8 @@ internal sealed class EffectRunner : IAsyncDisposable
     /// <summary>This task fails when one of the agent's actions throws an unexpected exception.</summary>
     public TaskCompletionSource Fault { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
+    public TrialMonitor Trials { get; }
+
     /// <summary>Keeps the instances' configuration up to date until cancelled.</summary>
     public Task ConfigureAsync() => _configurationWatcher.RunAsync(_stop);
 
@@ -75,6 +79,7 @@ internal sealed class EffectRunner : IAsyncDisposable
             await TryPruneAsync(PruneVersionsAsync, "Unused unpacked versions");
             await TryPruneAsync(CleanUpConversionsAsync, "The leftovers of a conversion to a Btrfs subvolume");
             await TryPruneAsync(() => _keptContainers.DiscardOutdatedAsync(_stop), "Outdated containers");
+            await TryPruneAsync(Trials.PruneAsync, "The firewall tables of finished updates");
         }
     }
 
@@ -213,6 +218,12 @@ internal sealed class EffectRunner : IAsyncDisposable
                 break;
             case AgentEffect.ReadSockets read:
                 RunInBackground(effect, () => _post(ProcessSockets.Read(read)).AsTask());
+                break;
+            case AgentEffect.MeasureActivity measure:
+                RunInBackground(effect, async () => await _post(await Trials.MeasureAsync(measure)));
+                break;
+            case AgentEffect.InspectData inspect:
+                RunInBackground(effect, async () => await _post(await Trials.InspectAsync(inspect)));
                 break;
             case AgentEffect.Forward forward:
                 _context.Network.Forwarder.Request(forward);
@@ -377,6 +388,14 @@ internal sealed class EffectRunner : IAsyncDisposable
             ),
             AgentEffect.Thaw thaw => new AgentEvent.Thawed(thaw.Run.Instance, thaw.Run.Run, reason),
             AgentEffect.ReadSockets read => ProcessSockets.Unknown(read),
+            AgentEffect.MeasureActivity measure => new AgentEvent.ActivityMeasured(
+                measure.Assignment.Instance,
+                measure.Run.Run,
+                0,
+                HasWritten: true,
+                IsConnected: false
+            ),
+            AgentEffect.InspectData inspect => new AgentEvent.DataInspected(inspect.Instance, inspect.Index, reason),
             AgentEffect.SetPromises => new AgentEvent.PromisesSet(null, reason),
             AgentEffect.Report report => new AgentEvent.ReportFailed(report.Message.Sequence),
             _ => new AgentEvent.DriverFailed(reason),
@@ -718,10 +737,9 @@ internal sealed class EffectRunner : IAsyncDisposable
                 request.Instance.Component,
                 request.SpecVersion
             );
-            var run = await _context.Driver.StartAsync(
-                request.Container is null ? OnMachine(request) : await CompleteAsync(_keptContainers.Stamp(request)),
-                _stop
-            );
+            request = request.Container is null ? OnMachine(request) : await CompleteAsync(_keptContainers.Stamp(request));
+            await Trials.RecordStartAsync(request);
+            var run = await _context.Driver.StartAsync(request, _stop);
             _context.Counts.Started(request.Instance.Component);
             await _post(new AgentEvent.Started(run));
             if (request.Container is null or { OverlapLogFolder: "" })
