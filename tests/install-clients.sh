@@ -4,6 +4,7 @@
 # - redis-server, PostgreSQL, pgbouncer, MariaDB, LMDB, LevelDB, nginx and gdnsd, which run as components;
 # - unbound and BIND, which resolve and delegate a name;
 # - dnf, rpmbuild and createrepo_c, for the security updates of Red Hat systems;
+# - rsyslog, which receives the collected logs;
 # - podman for containers, restic for backups, and rsync for the imports in the manual.
 set -eu
 
@@ -34,6 +35,7 @@ command -v dnf >/dev/null || packages="$packages dnf"
 command -v rpmbuild >/dev/null || packages="$packages rpm"
 command -v createrepo_c >/dev/null || packages="$packages createrepo-c"
 command -v restic >/dev/null || packages="$packages restic"
+[ -x /usr/sbin/rsyslogd ] || packages="$packages rsyslog"
 command -v rsync >/dev/null || packages="$packages rsync"
 command -v mkfs.btrfs >/dev/null || packages="$packages btrfs-progs"
 command -v mkfs.xfs >/dev/null || packages="$packages xfsprogs"

@@ -16,6 +16,7 @@
 #statsd: on                     # accepts metrics from instances (UDP port 8125 on loopback)
 #statsd_forward: metrics:8125   # sends the metrics of the instances and the daemon to a StatsD server
 #otlp: http://localhost:4318    # sends metrics to an OpenTelemetry receiver
+#logs_to: syslog://localhost    # on a log collector: sends its lines to syslog, or with http:// to OpenTelemetry
 
 # With these settings, a machine created from an image joins automatically at its first start:
 #peers:

@@ -76,6 +76,7 @@ public sealed class OptionsValidatorTests
     [InlineData("statsd", "127.0.0.1:8125", "must be on, off or a port")]
     [InlineData("statsd", "0", "must be on, off or a port")]
     [InlineData("statsd_forward", "on", "must be HOST or HOST:PORT")]
+    [InlineData("logs_to", "udp://localhost:514", "must be an address such as syslog://")]
     [InlineData("otlp", "collector:4318", "must be the address of a receiver")]
     [InlineData("otlp", "http://user:password@collector", "must be the address of a receiver")]
     [InlineData("http", "0.0.0.0:7412", "serves only this machine")]

@@ -3,6 +3,7 @@ using Pryv.Internal.V1;
 using Pryv.V1;
 using Pryvd.Membership;
 using Pryvd.Model;
+using Pryvd.Sessions;
 using Node = Pryvd.Model.Node;
 
 namespace Pryvd.LogCollection;
@@ -20,9 +21,25 @@ internal sealed class LogIntake
         _host = host;
         Store = new LogStore(host.Options.DataDir, () => host.RequireSession().Store.Read().State.Vars, host.Clock);
         host.Started += session => _ = session.Faults.RunWithRestartAsync(Store.Retention, session.Ended);
+        if (host.Options.LogsTo is { } receiver)
+        {
+            host.Started += session =>
+                _ = session.Faults.RunWithRestartAsync(CreateForwarder(session, receiver).Periodic, session.Ended);
+        }
     }
 
     public LogStore Store { get; }
+
+    private LogForwarder CreateForwarder(ClusterSession session, Uri receiver) =>
+        new(
+            Store,
+            _host.Options.DataDir,
+            (lines, cancel) =>
+                receiver.Scheme == "syslog"
+                    ? SyslogDelivery.SendAsync(receiver, lines, cancel)
+                    : OtlpLogDelivery.SendAsync(receiver, lines, cancel),
+            warning => session.Problems.Set(LogForwarder.TaskName, warning)
+        );
 
     /// <param name="caller">The sending node, as identified by its certificate.</param>
     public async Task ReceiveAsync(

@@ -90,6 +90,9 @@ public sealed record DaemonOptions
     /// <summary>The OpenTelemetry endpoint to which metrics are sent, or null to disable it.</summary>
     public Uri? Otlp { get; init; }
 
+    /// <summary>The syslog server or OpenTelemetry endpoint to which a log collector sends its lines, or null.</summary>
+    public Uri? LogsTo { get; init; }
+
     /// <summary>Socket of docker or podman, or null to try the default paths.</summary>
     public string? ContainerEngine { get; init; }
 

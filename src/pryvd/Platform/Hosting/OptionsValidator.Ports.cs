@@ -101,6 +101,25 @@ internal sealed partial class OptionsValidator
         return server;
     }
 
+    private Uri? LogsTo()
+    {
+        if (One("logs_to") is not { Text: not "off" } item)
+        {
+            return null;
+        }
+
+        if (
+            Uri.TryCreate(item.Text, UriKind.Absolute, out var address)
+            && address is { Scheme: "syslog" or "http" or "https", Host.Length: > 0, UserInfo: "", Query: "", Fragment: "" }
+        )
+        {
+            return address;
+        }
+
+        Report(item, $"'logs_to' must be an address such as syslog://localhost:514 or http://localhost:4318, not '{item.Text}'.");
+        return null;
+    }
+
     private Uri? Otlp()
     {
         if (One("otlp") is not { Text: not "off" } item)

@@ -88,6 +88,7 @@ internal sealed partial class OptionsValidator
             Statsd = Statsd(),
             StatsdForward = StatsdForward(),
             Otlp = Otlp(),
+            LogsTo = LogsTo(),
             ContainerEngine = FilePath("container_engine"),
             ArtifactSpaceMb = Number("artifact_space_mb", 10_240, 1, 100_000_000),
         };

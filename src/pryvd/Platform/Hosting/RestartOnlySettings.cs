@@ -27,6 +27,7 @@ internal static class RestartOnlySettings
         ("statsd", o => $"{o.Statsd}"),
         ("statsd_forward", o => o.StatsdForward?.ToString()),
         ("otlp", o => o.Otlp?.ToString()),
+        ("logs_to", o => o.LogsTo?.ToString()),
         ("container_engine", o => o.ContainerEngine),
         ("artifact_space_mb", o => $"{o.ArtifactSpaceMb}"),
     ];

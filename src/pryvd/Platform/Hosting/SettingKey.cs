@@ -58,6 +58,11 @@ public sealed record SettingKey(string Key, SettingKind Kind, string Help, strin
             "sends metrics to an OpenTelemetry receiver, for example http://localhost:4318 (default off)"
         ),
         new(
+            "logs_to",
+            SettingKind.Text,
+            "on a log collector: sends its lines to syslog://HOST:PORT over TCP, or to an OpenTelemetry receiver (default off)"
+        ),
+        new(
             "container_engine",
             SettingKind.Path,
             "socket of the container engine (default /run/docker.sock or /run/podman/podman.sock)"
