@@ -162,22 +162,15 @@ public sealed class EventServiceTests(OneNode cluster) : IClassFixture<OneNode>
     }
 
     [Fact]
-    public async Task A_position_that_this_node_has_not_reached_is_waited_for()
+    public async Task A_position_that_the_cluster_has_not_reached_is_refused()
     {
-        var applied = Node.Session.Store.Applied.Value;
-        using var watch = Node.Events.WatchEvents(
-            new WatchEventsRequest { Since = $"1:{applied + 3}:{int.MaxValue}", Subject = "var/group/later/" },
-            TestCalls.WithDeadline
+        var since = $"1:{Node.Session.Store.Applied.Value + 1_000}:1";
+        await TestCalls.AssertRejectedAsync(StatusCode.InvalidArgument, () =>
+            EndAsync(Node.Events.WatchEvents(new WatchEventsRequest { Since = since }, TestCalls.WithDeadline))
         );
-        await watch.ResponseHeadersAsync.WaitAsync(Within.DefaultTimeout);
-        var indexes = new List<long>();
-        for (var i = 0; i < 6; i++)
-        {
-            indexes.Add((await Node.Vars.SetVarsAsync(TestCalls.Set("group/later", "k", $"{i}"), TestCalls.WithDeadline)).Index);
-        }
-
-        var expected = indexes.Where(index => index > applied + 3).ToList();
-        Assert.Equal(expected, (await watch.NextAsync(expected.Count)).Select(item => item.Index));
+        await TestCalls.AssertRejectedAsync(StatusCode.InvalidArgument, async () =>
+            await Node.Events.ListEventsAsync(new ListEventsRequest { Since = since }, TestCalls.WithDeadline)
+        );
     }
 
     [Fact]

@@ -9,8 +9,7 @@ using Pryvd.Store;
 namespace Pryvd.Api;
 
 /// <summary>
-/// Streams the events after a position: first the stored events, in pages, then new events as they arrive. Waits if this node has
-/// not reached the position yet.
+/// Streams the events after a position: first the stored events, in pages, then new events as they arrive.
 /// </summary>
 internal static class EventFeed
 {
@@ -69,6 +68,27 @@ internal static class EventFeed
             : throw Errors.Invalid(
                 $"'{Clip.To(text, 80)}' is not a valid position; expected EPOCH:INDEX:NUMBER, as shown with each event."
             );
+
+    /// <summary>
+    /// Throws if the cluster has not reached the position, because the reader would miss all events up to it. The position may come
+    /// from a node that is ahead, so this node catches up first.
+    /// </summary>
+    public static async Task RequireReachedAsync(ClusterSession session, EventPosition position, ServerCallContext context)
+    {
+        if (position <= session.Store.Read().Now)
+        {
+            return;
+        }
+
+        await Reads.ConfirmPromptlyAsync(session, context);
+        if (position > session.Store.Read().Now)
+        {
+            throw NotReached(position);
+        }
+    }
+
+    public static RpcException NotReached(EventPosition position) =>
+        Errors.Invalid($"This cluster has not reached position {position}. Use the position of one of its events.");
 
     /// <summary>
     /// Throws if events after the position are no longer retained, because the reader would miss them without noticing.

@@ -28,6 +28,11 @@ internal sealed class EventService(Reads reads, Watches watches) : Events.Events
         var sees = Visibility.For(context);
         if (since is { } position)
         {
+            if (position > view.Now && request.Mode is not { Stale: true })
+            {
+                throw EventFeed.NotReached(position);
+            }
+
             var page = VisibleAfter(view, position, request.Subject, sees.IsEverything ? limit : MaxLimit, sees)
                 .Take(limit)
                 .Select(item => ToProto(view.State, item, request.Describe))

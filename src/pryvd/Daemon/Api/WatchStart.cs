@@ -17,14 +17,15 @@ internal sealed record WatchStart(ReadView View, EventPosition Position, bool Is
     /// </summary>
     public static async Task<WatchStart> AtAsync(ClusterSession session, string since, ServerCallContext context)
     {
-        var start = since.Length > 0 ? After(session, since) : await NowAsync(session, context);
+        var start = since.Length > 0 ? await AfterAsync(session, since, context) : await NowAsync(session, context);
         await context.WriteResponseHeadersAsync([]);
         return start;
     }
 
-    private static WatchStart After(ClusterSession session, string since)
+    private static async Task<WatchStart> AfterAsync(ClusterSession session, string since, ServerCallContext context)
     {
         var position = EventFeed.Parse(since);
+        await EventFeed.RequireReachedAsync(session, position, context);
         var view = session.Store.Read();
         EventFeed.ThrowIfEventsLost(view, position);
         return new WatchStart(view, position, IsFromNow: false);
