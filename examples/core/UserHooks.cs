@@ -8,6 +8,9 @@ internal static class UserHooks
 {
     private const int Batch = 500;
 
+    /// <summary>An event belongs to the part in its field "type".</summary>
+    private static readonly string[] Parts = ["diary", "health"];
+
     /// <returns>The exit code.</returns>
     public static int Run(string hook, UserStore users)
     {
@@ -30,6 +33,9 @@ internal static class UserHooks
             case "verify":
                 Console.WriteLine(users.Summary(user));
                 return 0;
+            case "user_parts":
+                Console.WriteLine(string.Join('\n', Parts));
+                return 0;
             case "delete":
                 users.Delete(user);
                 return 0;
@@ -45,10 +51,11 @@ internal static class UserHooks
         var since = Environment.GetEnvironmentVariable("PRYVD_SINCE") is { Length: > 0 } mark
             ? long.Parse(mark, CultureInfo.InvariantCulture)
             : 0;
+        var part = Environment.GetEnvironmentVariable("PRYVD_PART") ?? "";
         Console.WriteLine(since);
         while (users.Events(user, since) is [.., var last] events)
         {
-            foreach (var item in events)
+            foreach (var item in events.Where(item => part.Length == 0 || IsInPart(item, part)))
             {
                 Console.WriteLine(JsonSerializer.Serialize(new MovingEvent(item.Id, item.Body.GetRawText())));
             }
@@ -56,6 +63,12 @@ internal static class UserHooks
             since = last.Id;
         }
     }
+
+    private static bool IsInPart(UserEvent item, string part) =>
+        item.Body.ValueKind == JsonValueKind.Object
+        && item.Body.TryGetProperty("type", out var type)
+        && type.ValueKind == JsonValueKind.String
+        && type.ValueEquals(part);
 
     /// <summary>Imports in batches, because each transaction blocks other users' writes. The user stays frozen until the thaw hook runs.</summary>
     private static void Import(UserStore users, string user)

@@ -19,7 +19,9 @@ hooks:                             # these move a user to another core while it 
   import: { command: [./core, import], timeout: 1h }
   verify: [./core, verify]
   delete: [./core, delete]
+  user_parts: [./core, user_parts] # for `pryvd user replicate ana --to core/1 --part diary`
 routes:
   core.example: http
+  "{user}.read.core.example": { port: http, role: follower }    # leads to the user's replica
 priority: 60
 update: { healthy_for: 2s }        # a failed update is rolled back automatically while the other instance keeps serving

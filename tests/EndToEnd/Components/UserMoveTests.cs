@@ -111,7 +111,7 @@ public sealed class UserMoveTests(ITestOutputHelper output) : ClusterTest(output
         );
         Assert.Equal(System.Net.HttpStatusCode.ServiceUnavailable, await writer.PostAsync(events, 0));
 
-        // Rolling back a move to that instance deletes the copy, so replication starts again from scratch.
+        // Rolling back a move to that instance keeps the copy, and replication starts again from scratch.
         await File.WriteAllTextAsync($"{BlockFile}-verify", "");
         (await Nodes[0].Cli("user", "move", user, "--to", other, "--detach")).Ok();
         await Until.Holds(

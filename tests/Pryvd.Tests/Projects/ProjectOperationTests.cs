@@ -67,6 +67,7 @@ public sealed class ProjectOperationTests
         RebalanceJob.Kind,
         MaintenanceJob.Kind,
         UserMoveJob.Kind,
+        UserTakeoverJob.Kind,
         UserRestoreJob.Kind,
         UserRestoreJob.Verification,
     ];

@@ -35,6 +35,9 @@ internal sealed record JobScenario(string Name, InstanceId Instance, Action<JobC
         OnCore("user move", cluster =>
             UserMoveJob.Create(FindAna(cluster), OtherCore, TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(5))
         ),
+        new("user takeover", OtherCore, DeployReplicaAndKillHome, cluster =>
+            cluster.Put(UserTakeoverJob.Create(cluster.State, [new UserPromotion(FindAna(cluster), OtherCore, 1)]).Single())
+        ),
         OnCore("user erase", cluster => UserEraseJob.Create(cluster.State, Core.Component, Ana, [Core])),
         OnCore("user restore", _ => UserRestoreJob.Create(Ana, Core, AdviceFollower.Backup, isNew: false, isTest: false)),
         OnCore("user verify", _ => UserRestoreJob.Create(Ana, Core, AdviceFollower.Backup, isNew: false, isTest: true)),
@@ -151,6 +154,20 @@ internal sealed record JobScenario(string Name, InstanceId Instance, Action<JobC
     private static void DeployAndKillHome(JobCluster cluster)
     {
         DeployWithStandby(cluster);
+        cluster.Kill(HomeOf(cluster));
+        cluster.Pass(15_000);
+    }
+
+    private static void DeployReplicaAndKillHome(JobCluster cluster)
+    {
+        DeployCore(cluster);
+        var replica = new ReplicateUser
+        {
+            Component = Core.Component,
+            Key = Ana.Key,
+            To = OtherCore.Ordinal,
+        };
+        cluster.Commit(new CommandEnvelope { ReplicateUser = replica });
         cluster.Kill(HomeOf(cluster));
         cluster.Pass(15_000);
     }

@@ -45,6 +45,10 @@ internal static class UserMove
             "How long the user's writes may be blocked. If the limit is exceeded, the move is rolled back [default: 1m]"
         );
         var mayLeave = NodeOperation.MayLeave();
+        var acceptLoss = new Option<bool>("--accept-loss")
+        {
+            Description = "If the user's instance is down, let a replica take over; the writes that it lacks are lost",
+        };
         var detach = new Option<bool>("--detach") { Description = "Do not wait until the user has moved" };
         return new Verb(
             "move",
@@ -52,7 +56,8 @@ internal static class UserMove
                 + "before the user is assigned to the new instance, nothing changes",
             "pryvd user move ana --to core/2",
             "pryvd user move ana --keep 1h --detach",
-            "pryvd user move --from core/2"
+            "pryvd user move --from core/2",
+            "pryvd user move --from core/2 --accept-loss"
         )
         {
             name,
@@ -62,6 +67,7 @@ internal static class UserMove
             keep,
             frozen,
             mayLeave,
+            acceptLoss,
             cause,
             detach,
         }.WithAction(globals, async call =>
@@ -77,6 +83,7 @@ internal static class UserMove
                 Component = call.Value(from) is null ? UserArguments.ComponentOf(call, component) : "",
                 To = call.Value(to) ?? "",
                 MayLeave = call.Value(mayLeave),
+                AcceptLoss = call.Value(acceptLoss),
                 Cause = call.Value(cause) ?? "",
             };
             if (call.Value(keep) is { } retention)
@@ -122,6 +129,14 @@ internal static class UserMove
             throw CliException.Usage($"'{source}' is not an instance, such as core/2.");
         }
 
+        if (settings.AcceptLoss)
+        {
+            return await TakeOverAllAsync(
+                call,
+                new MoveUserRequest(settings) { Component = parsed.Component, FromOrdinal = parsed.Ordinal }
+            );
+        }
+
         var (evacuation, instance, moved) = (new UserEvacuation(call, parsed.Component), $"{parsed.First}", 0L);
         if ((await evacuation.FindAsync(0)).Exists(item => item.Instance == instance))
         {
@@ -135,6 +150,21 @@ internal static class UserMove
         }
 
         call.Output.Print(new JsonObject { ["moved"] = moved }, $"{instance} has no users now; {moved} moved.");
+        return ExitCode.Done;
+    }
+
+    private static async Task<int> TakeOverAllAsync(Call call, MoveUserRequest request)
+    {
+        var reply = await call.Write(request, options => call.Daemon.Users.MoveUserAsync(request, options));
+        VarSet.PrintNotes(call, reply.Notes);
+        foreach (var job in reply.Versions)
+        {
+            await new JobFollow(call, job, isQuiet: true).RunToEnd();
+        }
+
+        var json = JsonViews.Write(reply);
+        json["jobs"] = JsonText.Array(reply.Versions, job => JsonValue.Create(job));
+        call.Output.Print(json, "The replicas have taken over. 'pryvd user replicate' gives their users new ones.");
         return ExitCode.Done;
     }
 
@@ -158,6 +188,7 @@ internal static class UserMove
     private static async Task<int> Follow(Call call, MoveUserRequest request, WriteReply reply, bool isDetached)
     {
         var user = Visible.Sanitize(request.Name);
+        VarSet.PrintNotes(call, reply.Notes);
         if (reply.Versions.Count > 0)
         {
             return await JobStart.FollowAsync(call, reply, isDetached, $"moves {user}", until: MovedStep);

@@ -18,7 +18,7 @@ internal static class UserReplicate
         };
         var part = new Option<string>("--part")
         {
-            Description = "The subset of the user's data to replicate, by a name that the component defines [default: all]",
+            Description = "The subset of the user's data to replicate, by a name that the hook user_parts lists [default: all]",
             HelpName = "PART",
         };
         var end = new Option<bool>("--end") { Description = "Delete the read-only copy" };

@@ -23,15 +23,25 @@ internal static class UserShow
         {
             var reply = await call.Read(options =>
                 call.Daemon.Users.GetUserAsync(
-                    new GetUserRequest { Name = call.Value(name), Component = UserArguments.ComponentOf(call, component) },
+                    new GetUserRequest
+                    {
+                        Name = call.Value(name),
+                        Component = UserArguments.ComponentOf(call, component),
+                        DateReplicas = true,
+                    },
                     options
                 )
             );
-            var table = new TextTable("USER", "INSTANCE", "NODE", "ADDRESS", "PORTS", "HEALTHY", "JOB", "COPY OF");
+            var table = new TextTable("USER", "INSTANCE", "NODE", "ADDRESS", "PORTS", "HEALTHY", "JOB", "COPY OF", "AGE");
+            var nowMs = call.Terminal.Clock.GetUtcNow().ToUnixTimeMilliseconds();
             foreach (var home in reply.Homes)
             {
-                table.Row([.. Cells(home), home.Job == 0 ? "" : $"{home.Job}", ""]);
-                home.Replicas.ToList().ForEach(copy => table.Row([.. Cells(copy), "", copy.Part.Length > 0 ? copy.Part : "all"]));
+                table.Row([.. Cells(home), home.Job == 0 ? "" : $"{home.Job}", "", ""]);
+                foreach (var copy in home.Replicas)
+                {
+                    var age = copy.DataMs > 0 ? Model.Age.Format(Math.Max(0, nowMs - copy.DataMs)) : "unknown";
+                    table.Row([.. Cells(copy), "", copy.Part.Length > 0 ? copy.Part : "all", age]);
+                }
             }
 
             call.Output.Print(
@@ -62,6 +72,7 @@ internal static class UserShow
         json["job"] = home.Job == 0 ? null : home.Job;
         json["replicas"] = JsonText.Array(home.Replicas, ToJson);
         json["part"] = JsonText.OrNull(home.Part);
+        json["data_time"] = home.DataMs > 0 ? Times.Rfc3339(home.DataMs) : null;
         return json;
     }
 }

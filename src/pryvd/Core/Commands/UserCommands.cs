@@ -156,8 +156,16 @@ internal static class UserCommands
             return $"the user is not stored in {from} any more";
         }
 
+        var hasTakeovers = transaction.State.Cluster is { ClusterVersion: >= UserReplicaCommand.TakeoverVersion };
+        var takesOver = hasTakeovers && change.FromGeneration == 0;
+        var replica = transaction.State.UserReplicas.Find(user.Component, user.Key, change.To);
+        if (takesOver && (replica is not { Part: "" } || UserReplicaRules.IsServing(transaction.State, from)))
+        {
+            return $"{from} is running again, or {to} has no replica of all of the user's data";
+        }
+
         if (
-            !IsServingInGeneration(transaction, from, change.FromGeneration)
+            (!takesOver && !IsServingInGeneration(transaction, from, change.FromGeneration))
             || !IsServingInGeneration(transaction, to, change.ToGeneration)
         )
         {
@@ -175,8 +183,14 @@ internal static class UserCommands
             },
             isNew: false
         );
-        transaction.AddTombstone(from, user);
+        transaction.AddTombstone(from, user, isDataPresent: takesOver);
         UserReplicaCommand.RemoveReplicas(transaction, user, onlyAt: change.To);
+        if (replica is not null && hasTakeovers && !takesOver)
+        {
+            // The two instances swap their roles, so that the user keeps a replica.
+            UserReplicaCommand.Put(transaction, replica with { To = change.From, Changed = transaction.Index }, previous: null);
+        }
+
         transaction.AdjustUserCount(from, -1);
         transaction.AdjustUserCount(to, 1);
         transaction.Emit(

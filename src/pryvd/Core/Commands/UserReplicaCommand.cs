@@ -10,6 +10,9 @@ namespace Pryvd.Commands;
 /// </summary>
 internal static class UserReplicaCommand
 {
+    /// <summary>The cluster version from which a replica can take over, and swaps with its source in a move.</summary>
+    public const uint TakeoverVersion = 11;
+
     public static CommandReply Apply(StateTransaction transaction, IRecords records, ReplicateUser command)
     {
         var known = transaction.State.UserReplicas.Find(command.Component, command.Key, command.To);
@@ -39,16 +42,21 @@ internal static class UserReplicaCommand
 
         if (known is null || known.Part != replica.Part)
         {
-            transaction.Put(Tables.UserReplicas, replica);
-            transaction.Emit(
-                "user.replicated",
-                UserEvent.SubjectOf(user.Component, user.Key),
-                known is null ? "" : Show(known),
-                Show(replica)
-            );
+            Put(transaction, replica, known);
         }
 
         return Reply.Ok();
+    }
+
+    public static void Put(StateTransaction transaction, UserReplica replica, UserReplica? previous)
+    {
+        transaction.Put(Tables.UserReplicas, replica);
+        transaction.Emit(
+            UserEvent.Replicated,
+            UserEvent.SubjectOf(replica.Component, replica.Key),
+            previous is null ? "" : Show(previous),
+            Show(replica)
+        );
     }
 
     /// <summary>

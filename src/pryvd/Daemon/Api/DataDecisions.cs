@@ -3,6 +3,8 @@ using Pryv.V1;
 using Pryvd.Hosting;
 using Pryvd.Membership;
 using Pryvd.Model.Components;
+using Pryvd.Model.Users;
+using Pryvd.Operations;
 using Pryvd.Rpc;
 
 namespace Pryvd.Api;
@@ -26,6 +28,7 @@ internal sealed class DataDecisions(NodeHost host, InstanceReassigner rehoming)
         var instance = Validate(request);
         AuditLog.SetSubject(context, $"component/{instance}");
         RequireFolderOfNode(instance, request);
+        RequireNoLastReplicas(instance, request);
         var isNew = await rehoming.EnsureAsync(
             instance,
             request.Node,
@@ -68,6 +71,24 @@ internal sealed class DataDecisions(NodeHost host, InstanceReassigner rehoming)
                 "Specify the data that the instance should use: either a folder to adopt, or an empty folder."
             ),
         };
+
+    /// <summary>The replicas of an instance's users would follow its empty folder.</summary>
+    private void RequireNoLastReplicas(InstanceId instance, DecideDataRequest request)
+    {
+        var session = host.RequireSession();
+        if (
+            request.Forget
+            && !UserReplicaRules.IsServing(session.Store.Read().State, instance.First)
+            && new UserTakeovers(session).UsersWithReplicas(instance.First) is { Count: > 0 } users
+        )
+        {
+            throw Errors.Conflict(
+                $"Nothing was changed: the replicas of {UserPromotion.NamesOf(users)} would be emptied too. "
+                    + $"'pryvd user move --from {instance.First} --accept-loss' lets them take over, and "
+                    + "'pryvd user replicate USER --to INSTANCE --end --accept-loss' deletes one."
+            );
+        }
+    }
 
     private void RequireFolderOfNode(InstanceId instance, DecideDataRequest request)
     {

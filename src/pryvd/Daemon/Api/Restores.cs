@@ -77,12 +77,14 @@ internal sealed class Restores(NodeHost host, LeaderCalls leader, Writes writes,
         var components = state
             .Running.Components.Values.Where(item => request.Lost ? item.Spec.Kind == MemberKind.Main : item.Name == name)
             .Select(item => reports.Add(state, ComponentMessages.ToProto(state, item), reported));
-        return new RestorePlanner(request, onNodes, stored, session.Time.NowMs)
+        var plan = new RestorePlanner(request, onNodes, stored, session.Time.NowMs)
         {
             Running = state.Running,
             RestoredFrom = instance => RestoreJob.RestoredFrom(state, instance),
             MovedInSince = session.Store.Users.MovedInSince,
         }.Plan(components);
+        await new NewerUserReplicas(session, leader).WarnAsync(request, plan, context.CancellationToken);
+        return plan;
     }
 
     public async Task<RestoreDataReply> StartAsync(RestoreDataRequest request, ServerCallContext context)
@@ -100,12 +102,21 @@ internal sealed class Restores(NodeHost host, LeaderCalls leader, Writes writes,
             string.Join(", ", sources.Select(source => $"instance/{source.Instance} from {source.Id}")) + target + mayLeave
         );
         await ValidateAsync(sources, context.CancellationToken);
+        var replicas = new NewerUserReplicas(session, leader);
+        var mayTakeOver =
+            NewerUserReplicas.ArePreferred(request) && sources.Exists(source => replicas.UsersOf(source.Instance).Count > 0);
+        var planned = mayTakeOver ? await PlanAsync(request, context) : new RestorePlan();
 
         // The cluster changes from here on, so the request is completed even if the caller disconnects.
         foreach (var source in sources)
         {
             try
             {
+                if (planned.Copies.FirstOrDefault(item => item.Instance == source.Instance) is { } copy)
+                {
+                    await replicas.TakeOverAsync(copy, CauseOf(request), actor);
+                }
+
                 await PrepareAsync(request, source, actor, prepared: reply.Sources.Count);
                 reply.Sources.Add(source);
             }

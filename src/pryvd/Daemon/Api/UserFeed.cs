@@ -52,6 +52,11 @@ internal sealed class UserFeed(StoredUsers users, string component, bool showsPu
     /// <summary>Converts an event to user changes. Skips users whose change is superseded by a later event.</summary>
     private IEnumerable<UserChange> ChangesFor(Model.Event item)
     {
+        if (item.Kind == UserEvent.Replicated)
+        {
+            yield break;
+        }
+
         var exists = !item.NewValue.IsEmpty;
         var (instance, names) = UserEvent.Read(exists ? item.New : item.Old);
         if ((component.Length > 0 && instance.Component != component) || (item.Kind == PurgedUsers.EventKind && !showsPurged))

@@ -30,7 +30,8 @@ internal static class UserMessages
     }
 
     /// <summary>Returns the node, address and ports that a client needs to reach the user's data.</summary>
-    public static UserHome Home(ClusterState state, User user)
+    /// <param name="dataMs">The times of the replicas' data by their ids, if they were asked for.</param>
+    public static UserHome Home(ClusterState state, User user, IReadOnlyDictionary<string, long>? dataMs = null)
     {
         var home = HomeAt(state, user, user.Instance);
         var subject = UserEvent.SubjectOf(user.Component, user.Key);
@@ -39,6 +40,7 @@ internal static class UserMessages
         {
             var copy = HomeAt(state, user with { Home = replica.To }, replica.Instance);
             copy.Part = replica.Part;
+            copy.DataMs = dataMs?.GetValueOrDefault(replica.Id) ?? 0;
             home.Replicas.Add(copy);
         }
 

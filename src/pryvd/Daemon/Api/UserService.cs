@@ -13,6 +13,7 @@ using Pryvd.Store;
 using Actor = Pryvd.Model.Actor;
 using User = Pryvd.Model.Users.User;
 using UserChange = Pryv.V1.UserChange;
+using UserReplicaRules = Pryvd.Model.Users.UserReplicaRules;
 
 namespace Pryvd.Api;
 
@@ -25,7 +26,7 @@ internal sealed class UserService(NodeHost host, LeaderCalls leader, Reads reads
 {
     private const string AddMethod = "/pryv.v1.Users/AddUsers";
     private const string RemoveMethod = "/pryv.v1.Users/RemoveUsers";
-    private const string MoveMethod = "/pryv.v1.Users/MoveUser";
+    public const string MoveMethod = "/pryv.v1.Users/MoveUser";
     private const string EraseMethod = "/pryv.v1.Users/EraseUser";
     private const string ReplicateMethod = "/pryv.v1.Users/ReplicateUser";
     private const int DefaultPageSize = 1_000;
@@ -127,8 +128,13 @@ internal sealed class UserService(NodeHost host, LeaderCalls leader, Reads reads
 
     public override Task<WriteReply> MoveUser(MoveUserRequest request, ServerCallContext context)
     {
-        UserRequests.Name(request.Name);
-        return writes.SendAsync<WriteReply>(request, $"{Subject(request.Component, [request.Name])} to {request.To}", context);
+        if (request.HasFromOrdinal && request is not { Name: "", AcceptLoss: true, Component.Length: > 0, FromOrdinal: >= 0 })
+        {
+            throw Errors.Invalid("'from_ordinal' needs 'component' and 'accept_loss', and takes the place of 'name'.");
+        }
+
+        var moved = request.HasFromOrdinal ? $"all of instance {request.FromOrdinal}" : UserRequests.Name(request.Name).Text;
+        return writes.SendAsync<WriteReply>(request, $"{Subject(request.Component, [moved])} to {request.To}", context);
     }
 
     public override Task<WriteReply> EraseUser(EraseUserRequest request, ServerCallContext context)
@@ -137,7 +143,7 @@ internal sealed class UserService(NodeHost host, LeaderCalls leader, Reads reads
         return writes.SendAsync<WriteReply>(request, Subject(request.Component, [request.Name]), context);
     }
 
-    public override Task<WriteReply> ReplicateUser(ReplicateUserRequest request, ServerCallContext context)
+    public override async Task<WriteReply> ReplicateUser(ReplicateUserRequest request, ServerCallContext context)
     {
         var command = UserRequests.Replicate(request);
         var assignment = host.RequireSession()
@@ -165,7 +171,16 @@ internal sealed class UserService(NodeHost host, LeaderCalls leader, Reads reads
             );
         }
 
-        return writes.SendAsync<WriteReply>(request, $"{Subject(command.Component, [request.Name])} to {request.To}", context);
+        if (command is { Ends: false, Part.Length: > 0 } && store.Users.Get(command.Component, command.Key) is { } owner)
+        {
+            await new UserReplicaQueries(host.RequireSession()).RequirePartAsync(owner, command.Part, context.CancellationToken);
+        }
+
+        return await writes.SendAsync<WriteReply>(
+            request,
+            $"{Subject(command.Component, [request.Name])} to {request.To}",
+            context
+        );
     }
 
     public override Task<PlanUserMovesReply> PlanUserMoves(PlanUserMovesRequest request, ServerCallContext context) =>
@@ -175,7 +190,12 @@ internal sealed class UserService(NodeHost host, LeaderCalls leader, Reads reads
     {
         var name = UserRequests.Name(request.Name);
         var (view, info) = await reads.GetViewAsync(new ReadMode { Stale = true }, context);
-        var homes = Find(view, request.Component, name).Select(user => UserMessages.Home(view.State, user)).ToList();
+        var users = Find(view, request.Component, name);
+        var replicas = users.SelectMany(user => view.State.UserReplicas.ForUser(user.Component, user.Key));
+        var times = request.DateReplicas
+            ? await new UserReplicaQueries(host.RequireSession()).DateAsync(replicas, context.CancellationToken)
+            : null;
+        var homes = users.ConvertAll(user => UserMessages.Home(view.State, user, times));
         return homes.Count > 0
             ? new GetUserReply { Homes = { homes }, Info = info }
             : throw NotFound(request.Component, name.Text);
@@ -244,6 +264,11 @@ internal sealed class UserService(NodeHost host, LeaderCalls leader, Reads reads
     /// <summary>Starts the job that moves a user to another instance; runs on the leader.</summary>
     private async Task<WriteReply> MoveAsync(MoveUserRequest request, Actor actor, CancellationToken cancel)
     {
+        if (request.HasFromOrdinal)
+        {
+            return await TakeOverAsync(new InstanceId(request.Component, request.FromOrdinal), null, request, actor, cancel);
+        }
+
         var view = host.RequireSession().Store.Read();
         var user = Find(view, request.Component, UserRequests.Name(request.Name)) switch
         {
@@ -253,6 +278,14 @@ internal sealed class UserService(NodeHost host, LeaderCalls leader, Reads reads
                 $"{request.Name} has data in {string.Join(" and ", several.Select(home => home.Instance))}; use --component to choose which data to move."
             ),
         };
+
+        // An instance that was removed still has its data, and the command line starts it for a move that loses nothing.
+        var isAssigned = view.State.Running.Assignments.ServingOf(user.Instance) is not null;
+        if (UserReplicaRules.LastCopies(view.State, user).Count > 0 && (isAssigned || request.AcceptLoss))
+        {
+            return await TakeOverAsync(user.Instance, user, request, actor, cancel);
+        }
+
         if (UserMoveRequest.Start(view.State, user, request) is not { } job)
         {
             return new WriteReply { Index = view.Position.Index.Value };
@@ -262,6 +295,26 @@ internal sealed class UserService(NodeHost host, LeaderCalls leader, Reads reads
         envelope.PutJob = job;
         var reply = await writes.CommitAsync(envelope, cancel);
         return new WriteReply { Index = reply.Index, Versions = { reply.Versions } };
+    }
+
+    private async Task<WriteReply> TakeOverAsync(
+        InstanceId source,
+        User? user,
+        MoveUserRequest request,
+        Actor actor,
+        CancellationToken cancel
+    )
+    {
+        var (command, notes) = await new UserTakeovers(host.RequireSession()).StartAsync(source, user, request, cancel);
+        var envelope = RequestIds.Envelope(request.RequestId, actor, request.Cause.Length > 0 ? request.Cause : "user move");
+        envelope.StartJobs = command;
+        var reply = await writes.CommitAsync(envelope, cancel);
+        return new WriteReply
+        {
+            Index = reply.Index,
+            Versions = { reply.Versions },
+            Notes = { notes },
+        };
     }
 
     /// <param name="component">The component to search, or empty for all components.</param>

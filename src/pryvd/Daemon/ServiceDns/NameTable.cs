@@ -28,6 +28,10 @@ internal sealed class NameTable
 
     /// <summary>Maps each per-user host pattern, such as {user}.example, to its component.</summary>
     private readonly Dictionary<string, string> _components = new(StringComparer.Ordinal);
+
+    /// <summary>The per-user host patterns that lead to the replicas of users.</summary>
+    private readonly HashSet<string> _toReplicas;
+    private readonly ClusterState _state;
     private readonly Dictionary<InstanceId, Entry> _homes = [];
     private readonly Func<string, string, InstanceId?> _homeOf;
 
@@ -40,7 +44,14 @@ internal sealed class NameTable
         Func<string, string, InstanceId?> homeOf
     )
     {
-        _homeOf = homeOf;
+        (_state, _homeOf) = (state, homeOf);
+        _toReplicas =
+        [
+            .. from owner in state.Running.Components.Values
+            from declared in owner.Spec.Routes
+            where UserReplicaRules.IsRouteToReplicas(owner.Spec, declared)
+            select HostPattern.ToWildcard(declared.Host),
+        ];
         var routes = RouteTable.Build(state);
         var txtVariables = state
             .Vars.InScope(VarScope.Cluster)
@@ -155,12 +166,14 @@ internal sealed class NameTable
             return _names.GetValueOrDefault(pattern);
         }
 
-        if (_homeOf(component, UserName.KeyOf(name[..^(pattern.Length - 1)])) is not { } home)
+        var key = UserName.KeyOf(name[..^(pattern.Length - 1)]);
+        if (_homeOf(component, key) is not { } home)
         {
             return null;
         }
 
-        return _homes.GetValueOrDefault(home) ?? new Entry();
+        var instance = _toReplicas.Contains(pattern) ? UserReplicaRules.ReadFrom(_state, home, key) : home;
+        return _homes.GetValueOrDefault(instance) ?? new Entry();
     }
 
     /// <summary>

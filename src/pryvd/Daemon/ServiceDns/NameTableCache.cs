@@ -114,6 +114,7 @@ internal sealed class NameTableCache(NodeHost host) : IDisposable
                     && ReferenceEquals(State.Running, now.Running)
                     && ReferenceEquals(State.Nodes, now.Nodes)
                     && ReferenceEquals(State.Vars, now.Vars)
+                    && ReferenceEquals(State.UserReplicas, now.UserReplicas)
                     && ReferenceEquals(State.Addresses, now.Addresses)
                 )
             );

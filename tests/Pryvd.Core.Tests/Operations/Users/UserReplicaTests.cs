@@ -79,13 +79,54 @@ public sealed class UserReplicaTests
     }
 
     [Fact]
-    public void A_replica_in_the_previous_instance_does_not_wait_for_the_old_copy_to_expire()
+    public void A_move_to_the_instance_of_a_replica_puts_the_replica_in_the_previous_one_without_delay()
     {
         _world.Move(Target);
-        _world.Until(job => job.Step == UserMoveJob.RetentionStep);
-        Replicate(Source);
         _world.Until(job => !job.IsOpen);
+        Assert.Equal((Target, Source), (_world.User.Instance, Replica.Instance));
         Assert.True(_world.Elapsed < Keep);
+    }
+
+    [Theory]
+    [InlineData("", true, true)]
+    [InlineData("", false, false)]
+    [InlineData("diary", true, false)]
+    public void Only_a_complete_replica_of_all_data_takes_over(string part, bool isComplete, bool takesOver)
+    {
+        Replicate(Target, part);
+        var times = isComplete ? new Dictionary<string, long> { [Replica.Id] = 1 } : [];
+        Assert.Null(UserPromotion.Choose(State, _world.User, to: null, times));
+        Decide("stop", Source);
+        Assert.Equal(takesOver, UserPromotion.Choose(State, _world.User, to: null, times) is not null);
+    }
+
+    [Fact]
+    public void A_takeover_ends_without_a_change_if_the_instance_of_the_user_runs()
+    {
+        var job = UserTakeoverJob.Create(State, [new UserPromotion(_world.User, Target, 1)]).Single();
+        _world.Apply(Make.Envelope(envelope => envelope.PutJob = JobRecords.ToProto(new JobChange(job, []))));
+        _world.Until(latest => !latest.IsOpen);
+        Assert.Equal((JobState.Failed, Source), (_world.Job.State, _world.User.Instance));
+    }
+
+    [Fact]
+    public void Reads_go_to_a_replica_while_it_runs_and_else_to_the_instance_of_the_user()
+    {
+        Assert.Equal(Target, UserReplicaRules.ReadFrom(State, Source, "ana"));
+        Decide("stop", Target);
+        Assert.Equal(Source, UserReplicaRules.ReadFrom(State, Source, "ana"));
+    }
+
+    [Fact]
+    public void A_route_to_the_replicas_of_users_needs_the_newest_version()
+    {
+        var spec = ComponentCommandBuilder.Spec("core", 2, new PortSpec("http", null)) with
+        {
+            Routes = [new RouteSpec("{user}.read.example", "http", ToFollowers: true)],
+        };
+        Assert.Empty(SpecRules.Validate(spec));
+        Assert.Equal(CommandVersions.Known, CommandVersions.RequiredBy(ComponentCommandBuilder.Put(spec)));
+        Assert.NotEmpty(SpecRules.Validate(spec with { Routes = [new RouteSpec("read.example", "http", ToFollowers: true)] }));
     }
 
     [Fact]

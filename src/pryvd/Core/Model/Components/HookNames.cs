@@ -12,6 +12,7 @@ public static class HookNames
     public const string Verify = "verify";
     public const string Delete = "delete";
     public const string Users = "users";
+    internal const string UserParts = "user_parts";
     public const string Follow = "follow";
     public const string Promote = "promote";
     public const string Demote = "demote";
@@ -45,6 +46,10 @@ public static class HookNames
             Users,
             "Prints the instance's users, one per line, so that the cluster can locate them. If the hook prints a "
                 + "partial list, the next call must continue after PRYVD_SINCE."
+        ),
+        (
+            UserParts,
+            "Prints the parts of PRYVD_USER's data, one per line, to which 'export' can limit its output with PRYVD_PART."
         ),
         (Follow, "Starts replicating from the primary."),
         (Promote, "Promotes this replica to primary."),

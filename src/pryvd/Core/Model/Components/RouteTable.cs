@@ -93,7 +93,8 @@ public static class RouteTable
         var isFollower = assignment.Role == InstanceRole.Follower;
         var served =
             from route in assignment.Spec.Routes
-            where route.ToFollowers == isFollower && !route.IsPrivate && route.Port.Length > 0
+            where route.ToFollowers == isFollower || Users.UserReplicaRules.IsRouteToReplicas(assignment.Spec, route)
+            where !route.IsPrivate && route.Port.Length > 0
             from number in CopyPorts.Served(state.Running, assignment, route.Port)
             select (route, number);
         foreach (var (route, number) in served)

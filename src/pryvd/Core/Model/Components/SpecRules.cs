@@ -418,7 +418,7 @@ public static partial class SpecRules
                 yield return new SpecError(path, error);
             }
 
-            if (toFollowers && !spec.IsReplicated)
+            if (toFollowers && !spec.IsReplicated && !Users.UserReplicaRules.IsRouteToReplicas(spec, route))
             {
                 yield return new SpecError(
                     path,

@@ -13,6 +13,7 @@ public static class RestoreCodes
     public const string ArchiveBehind = "archive_behind";
     public const string NotAnonymized = "not_anonymized";
     public const string MovedUsers = "moved_users";
+    internal const string UserReplicas = "user_replicas";
     public const string Unlisted = "unlisted";
     public const string NoInstance = "no_instance";
     public const string NoCopy = "no_copy";

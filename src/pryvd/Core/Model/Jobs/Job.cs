@@ -145,7 +145,9 @@ public enum JobState
 /// the step was planned.
 /// </summary>
 /// <param name="Key">The user's normalized name (see <see cref="Users.UserName"/>).</param>
-/// <param name="FromGeneration">The source instance's generation (fencing token).</param>
+/// <param name="FromGeneration">
+/// The source instance's generation (fencing token), or 0 if that instance is down and the user's replica takes over.
+/// </param>
 /// <param name="ToGeneration">The target instance's generation (fencing token).</param>
 public sealed record UserHomeChange(string Key, InstanceId From, long FromGeneration, InstanceId To, long ToGeneration)
 {

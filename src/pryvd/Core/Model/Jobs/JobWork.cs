@@ -42,6 +42,9 @@ public sealed record JobWork
     /// <summary>A job task that runs a hook on one user's data. <see cref="Command"/> names the hook and the instance.</summary>
     public const string UserHook = "user-hook";
 
+    /// <summary>Checks that the replicas of the job's users are complete, and that nothing is writing to them.</summary>
+    internal const string UserReplicaCheck = "user-replica-check";
+
     /// <summary>The task that backs up one user's data. <see cref="Command"/> names the user.</summary>
     public const string UserSave = "user-save";
 

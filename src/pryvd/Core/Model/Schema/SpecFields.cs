@@ -544,6 +544,14 @@ internal static class SpecFields
                 isReleased: true,
                 scope: KeyScope.Part
             )
+            // This flag keeps the spec from nodes of 0.10, which would reject such a route.
+            .AddStored(
+                "routes_to_user_replicas",
+                Codecs.Flag,
+                s => s.Routes.Any(route => Users.UserReplicaRules.IsRouteToReplicas(s, route)),
+                (s, _) => s,
+                isHotReloadable: true
+            )
             .AddStored(
                 "folders",
                 new MapCodec<string>(Codecs.Word, Codecs.Word.Schema),

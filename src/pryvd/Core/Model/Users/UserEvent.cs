@@ -8,6 +8,9 @@ public static class UserEvent
 {
     public const string Subject = "user/";
 
+    /// <summary>The kind of the event for a new replica. The event names the replica's instance, not the user's own.</summary>
+    internal const string Replicated = "user.replicated";
+
     /// <summary>Maximum total length of the names in one event. Event values are truncated beyond 4,096 characters.</summary>
     private const int MaxCharacters = 3_500;
 

@@ -28,6 +28,7 @@ public static class JobRules
         DrillJob.Kind,
         RebalanceJob.Kind,
         UserMoveJob.Kind,
+        UserTakeoverJob.Kind,
         UserEraseJob.Kind,
         BackupJob.Kind,
         RestoreJob.Kind,

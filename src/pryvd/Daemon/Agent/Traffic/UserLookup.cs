@@ -105,15 +105,24 @@ internal sealed class UserLookup(ClusterSession session, string path)
     private InstanceId? Find(string host)
     {
         var owners = Owners();
-        return (
-            from wildcard in HostPattern.MatchingWildcards(host)
-            from component in owners[wildcard]
-            select session.Store.Users.Get(component, UserName.KeyOf(host[..^(wildcard.Length - 1)]))?.Instance
-        ).FirstOrDefault(home => home is not null);
+        foreach (var wildcard in HostPattern.MatchingWildcards(host))
+        {
+            foreach (var owner in owners[wildcard])
+            {
+                if (session.Store.Users.Get(owner.Component, UserName.KeyOf(host[..^(wildcard.Length - 1)])) is { } user)
+                {
+                    return owner.IsForReplicas
+                        ? UserReplicaRules.ReadFrom(session.Store.Read().State, user.Instance, user.Key)
+                        : user.Instance;
+                }
+            }
+        }
+
+        return null;
     }
 
     /// <summary>Returns the components that have per-user routes, keyed by the route's wildcard host name.</summary>
-    private ILookup<string, string> Owners()
+    private ILookup<string, Owner> Owners()
     {
         var components = session.Store.Read().State.Running.Components;
         if (_patterns is not { } patterns || !ReferenceEquals(patterns.Components, components))
@@ -122,12 +131,18 @@ internal sealed class UserLookup(ClusterSession session, string path)
                 from component in components.Values
                 from route in component.Spec.Routes
                 where HostPattern.IsPerUser(route.Host)
-                select (Wildcard: HostPattern.ToWildcard(route.Host), component.Name);
-            _patterns = patterns = new Patterns(components, routes.ToLookup(route => route.Wildcard, route => route.Name));
+                orderby route.Path.Length
+                select (
+                    Wildcard: HostPattern.ToWildcard(route.Host),
+                    Owner: new Owner(component.Name, UserReplicaRules.IsRouteToReplicas(component.Spec, route))
+                );
+            _patterns = patterns = new Patterns(components, routes.ToLookup(route => route.Wildcard, route => route.Owner));
         }
 
         return patterns.Owners;
     }
 
-    private sealed record Patterns(object Components, ILookup<string, string> Owners);
+    private sealed record Owner(string Component, bool IsForReplicas);
+
+    private sealed record Patterns(object Components, ILookup<string, Owner> Owners);
 }

@@ -183,7 +183,8 @@ internal static class UserRequests
         {
             throw Errors.Conflict(
                 $"Nothing was changed: {user.Instance} is down, so the replica in {last.Instance} may be the last copy of "
-                    + $"{user.Name}'s data. --accept-loss deletes it."
+                    + $"{user.Name}'s data. 'pryvd user move {user.Name} --accept-loss' lets a replica of all data take over. "
+                    + "With --accept-loss, this command deletes it."
             );
         }
     }

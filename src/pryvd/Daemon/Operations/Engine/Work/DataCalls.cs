@@ -23,6 +23,8 @@ internal static class DataCalls
             Kind.SyncLast => LastRounds.AnswerAsync(request, cancel),
             Kind.AwaitChange => StandbyStream.AwaitChangeAsync(request, cancel),
             Kind.SetMirrorTarget => StandbyStream.SetMirrorTargetAsync(request, call.SetMirrorTarget, cancel),
+            Kind.DateUserReplicas => Task.FromResult(UserReplicaCalls.Date(request, call.DateUserReplicas)),
+            Kind.ListUserParts => UserReplicaCalls.ListPartsAsync(request, call.ListUserParts, cancel),
             _ => throw Errors.Invalid("This node's version of pryvd does not know the call."),
         };
 

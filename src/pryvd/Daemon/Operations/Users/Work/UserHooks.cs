@@ -34,7 +34,7 @@ internal sealed class UserHooks(AgentContext context)
             LocalAssignment(side),
             hook,
             Variables(move),
-            readsOutput: hook == HookNames.Verify,
+            readsOutput: hook is HookNames.Verify or HookNames.UserParts,
             cancel
         );
         return outcome.Error is { } error ? throw new WorkException(error) : outcome.Output;

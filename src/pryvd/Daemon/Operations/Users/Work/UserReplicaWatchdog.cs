@@ -23,13 +23,6 @@ internal sealed class UserReplicaWatchdog(AgentContext context)
 
     public PeriodicTask Periodic => new("watching the replicas of users", PollInterval, Check);
 
-    /// <summary>Returns the cluster time up to which a replica on this node has the user's writes, or null if it is not complete.</summary>
-    public static long? DataMsOf(AgentContext context, ClusterState state, UserReplica replica) =>
-        state.Running.Assignments.ServingOf(replica.Instance)?.Node == context.Self.Node
-        && context.Session.Store.Users.Get(replica.Component, replica.Key) is { } user
-            ? context.UserReplicas.DataMsOf(replica, UserReplicaOrigin.From(state, user, replica).Target)
-            : null;
-
     private void Check()
     {
         var (state, clock) = (context.Session.Store.Read().State, context.Session.Clock);
@@ -44,7 +37,7 @@ internal sealed class UserReplicaWatchdog(AgentContext context)
                 continue;
             }
 
-            var dataMs = DataMsOf(context, state, replica);
+            var dataMs = UserReplicaCalls.DataMsOf(context, replica);
             var isUnchanged = _progress.TryGetValue(replica.Id, out var last) && (dataMs is null || dataMs == last.DataMs);
             progress[replica.Id] = isUnchanged ? last : (dataMs, clock.GetTimestamp());
             if (isUnchanged && clock.GetElapsedTime(last.Since) >= MaxStandstill && stalled.Add(here.Instance))

@@ -8,7 +8,7 @@ using JobWork = Pryvd.Model.Jobs.JobWork;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>Performs the node-local steps of jobs that move or restore a user.</summary>
+/// <summary>Performs the node-local steps of jobs that move, restore or take over a user.</summary>
 internal sealed class UserWork(AgentContext context)
 {
     private const int MaxAttempts = 10;
@@ -17,7 +17,12 @@ internal sealed class UserWork(AgentContext context)
 
     private readonly UserHooks _hooks = new(context);
 
-    public IEnumerable<WorkKind> Kinds => [new(JobWork.UserCopy, CopyAsync), new(JobWork.UserHook, RunHookAsync)];
+    public IEnumerable<WorkKind> Kinds =>
+        [
+            new(JobWork.UserCopy, CopyAsync),
+            new(JobWork.UserHook, RunHookAsync),
+            new(JobWork.UserReplicaCheck, CheckReplicasAsync),
+        ];
 
     private async Task<string> RunHookAsync(WorkRequest request, CancellationToken cancel)
     {
@@ -25,7 +30,35 @@ internal sealed class UserWork(AgentContext context)
         var side = InstanceId.TryParse(arguments[^1], out var instance)
             ? instance
             : throw new WorkException($"'{request.Work.Command}' does not contain a valid instance id");
-        await _hooks.RunAsync(MoveOf(request.Job), side, arguments[0], () => true, cancel);
+        WorkException? firstFailure = null;
+        foreach (var move in UserTakeoverJob.Read(request.Job) ?? [MoveOf(request.Job)])
+        {
+            try
+            {
+                await _hooks.RunAsync(move, side, arguments[0], () => true, cancel);
+            }
+            catch (WorkException failure)
+            {
+                // One user's failure must not keep the others frozen.
+                firstFailure ??= failure;
+            }
+        }
+
+        return firstFailure is null ? "" : throw firstFailure;
+    }
+
+    /// <summary>The lock waits for a pass that is under way. No further one starts while the job is open.</summary>
+    private async Task<string> CheckReplicasAsync(WorkRequest request, CancellationToken cancel)
+    {
+        foreach (var move in UserTakeoverJob.Read(request.Job) ?? throw new WorkException($"job {request.Job.Id} is no takeover"))
+        {
+            using var userLock = await context.UserLocks.EnterAsync(move.To, move.User, cancel);
+            if (FindReplica(move) is not var (_, replica) || UserReplicaCalls.DataMsOf(context, replica) is null)
+            {
+                throw new WorkException($"the replica of {move.User} is not complete");
+            }
+        }
+
         return "";
     }
 
