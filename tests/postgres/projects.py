@@ -52,7 +52,7 @@ def check_uploads(shop: Shop, project: str, *expected: str) -> None:
 
 
 def create_with_files(shop: Shop) -> None:
-    shop.others = APPLICATION + SECOND_DATABASE.format_map(shop.values)
+    shop.others = APPLICATION + SECOND_DATABASE.format_map(shop.values) + "x-pryvd: { standby: none }\n"
     shop.apply(line="replicas: 3")
     upload(shop, "a")
 
