@@ -103,6 +103,12 @@ public sealed class MachineLoss(ClusterState state, IReadOnlyList<NodeId> voters
             yield return $"Drains leave {spec.Name} where it is, because {tie.Explain("another node")}.";
         }
 
+        if (Standbys.IsCopy(spec) && MachineNeeds.FindTie(spec) is null && voters.Count >= NodesForFailover)
+        {
+            yield return $"The copy of {spec.Name} does not take over by itself. If it is from the time of two machines, "
+                + "'pryvd up' changes that. Otherwise set 'standby: continuous' and no 'home'.";
+        }
+
         if (
             AddsMirror(spec, Find(spec.Name))
             && !Standbys.MayRunAhead(spec)

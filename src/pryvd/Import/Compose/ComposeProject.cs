@@ -125,7 +125,7 @@ public static partial class ComposeProject
             Details = details,
             PublishesRoutedPort = project.PublishesRoutedPort,
             Sources = project.Sources,
-            NamesHome = (document.Find("x-pryvd") as YamlMap)?.Find("home") is not null,
+            NamesHome = ExtensionKeys.NamesHome(root),
             NodeFolders = ExtensionKeys.NodeFoldersOf(root),
             Unset = interpolator.Unset,
             UnsetSecrets = new UnsetSecrets(environment, interpolator, secrets).Find(component, services),

@@ -66,6 +66,8 @@ internal static class ExtensionKeys
     public static IReadOnlyList<string> NodeFoldersOf(ComposeSection project) =>
         [.. project.Child(ExtensionKey).Strings(NodeFolders).Where(path => path.Length > 0).Select(ProjectPath.Clean)];
 
+    public static bool NamesHome(ComposeSection project) => (project.Peek(ExtensionKey) as YamlMap)?.Find("home") is not null;
+
     public static bool HasContinuousStandby(ComposeSection project) =>
         (project.Peek(ExtensionKey) as YamlMap)?.Find("standby") is YamlText { Value: Model.Components.Standbys.ContinuousWord };
 

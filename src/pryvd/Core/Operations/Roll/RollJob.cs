@@ -131,7 +131,7 @@ public static partial class RollJob
         state
             .Running.Assignments.On(node.Id)
             .FirstOrDefault(assignment =>
-                assignment.History.Sync is { IsMirrored: true, InSync: false }
+                Standbys.IsBehind(assignment)
                 && (assignment.Standby is not null || CopyPolicy.FindFormerHome(state, assignment) is not null)
             );
 
