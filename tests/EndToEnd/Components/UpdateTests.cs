@@ -49,7 +49,7 @@ public sealed class UpdateTests(ITestOutputHelper output) : ClusterTest(output)
             StringComparison.Ordinal
         );
         Assert.Contains("rolled back", (await Nodes[0].Cli("status")).Ok().Out, StringComparison.Ordinal);
-        Assert.Contains("had the same settings and failed", (await PlanAsync("exit 3", "true")).Out, StringComparison.Ordinal);
+        Assert.Contains("with the same settings, and failed", (await PlanAsync("exit 3", "true")).Out, StringComparison.Ordinal);
     }
 
     /// <summary>The default behaviour: files without an update policy, and commands without options.</summary>

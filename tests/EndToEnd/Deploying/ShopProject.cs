@@ -24,6 +24,7 @@ internal sealed class ShopProject
               test: [CMD, wget, -qO-, "http://127.0.0.1:8000/healthz"]
               interval: 3s
             restart: unless-stopped
+            deploy: { update_config: { order: start-first } }
             @NODES
           worker:
             build: ./app

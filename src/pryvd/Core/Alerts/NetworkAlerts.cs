@@ -71,7 +71,10 @@ internal static class NetworkAlerts
         }
 
         var ports = spec.Ports.Where(port => !port.IsLocal && port.IsPublic == isOn).ToList();
-        var list = string.Join(", ", ports.Select(port => port.Fixed is { } number ? $"{port.Name} ({number})" : port.Name));
+        var list = string.Join(
+            ", ",
+            ports.Select(port => port.Fixed is { } number ? $"{number} (named {port.Name})" : port.Name)
+        );
         if (ports.Count == 0)
         {
             return null;

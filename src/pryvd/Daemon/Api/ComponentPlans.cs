@@ -283,7 +283,7 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop, NodeHost host
             );
         return failed is null
             ? null
-            : $"Version {failed.Version} of {spec.Name} had the same settings and failed: {failed.Reason}";
+            : $"Version {failed.Version} of {spec.Name} ran the same programs with the same settings, and failed: {failed.Reason}";
     }
 
     private ExplainInstanceReply Explain(ExplainInstanceRequest request, PlanInput input)

@@ -173,7 +173,7 @@ internal sealed class ProjectNetworks(
             {
                 reason =
                     "is shared with other projects. They can reach each other by name only if all of them run in pryvd "
-                    + "and the private network is on ('pryvd network enable')";
+                    + "and the private network is on";
             }
             else if (definition.Text("driver") is "macvlan" or "ipvlan")
             {
