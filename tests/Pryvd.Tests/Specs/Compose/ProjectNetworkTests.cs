@@ -188,7 +188,7 @@ public sealed class ProjectNetworkTests
     [InlineData("""{"name":"a","parts":[{"isolated":true}]}""")]
     [InlineData("""{"name":"a","parts":[{"internal_networks":["b"]}]}""")]
     [InlineData("""{"name":"a","parts":[{"allow_from":["b","project/c"]}]}""")]
-    public void The_new_keys_need_the_new_cluster_version(string json) => Assert.False(SpecJson.IsReleased(json));
+    public void The_previous_release_stores_the_keys(string json) => Assert.True(SpecJson.IsReleased(json));
 
     /// <summary>Returns the plan's notes on connections that close.</summary>
     private List<string> Deploy(string name, string yaml, bool canIsolate = true, bool mayClosePorts = false)
