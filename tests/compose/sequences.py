@@ -39,6 +39,16 @@ def mastodon(pair: Pair) -> None:
     pair.run("compose run --rm --no-deps web sh -c 'exit 7'", code=7)
 
 
+def hooks(pair: Pair) -> None:
+    """Saves its state before each stop, and keeps no output."""
+    steps = {key: [{"command": ["sh", "-c", f"echo {key} >/data/{key}"]}] for key in ("post_start", "pre_stop")}
+    install(pair, worker=service("worker", "1", "files", logging={"driver": "none"}, **steps))
+    pair.run("compose up -d")
+    pair.run("compose stop worker")
+    pair.run("compose up -d")
+    pair.prints("compose exec -T worker cat /data/post_start /data/pre_stop")
+
+
 def synapse(pair: Pair) -> None:
     """Generates its configuration into a mounted folder, and upgrades under a moving tag."""
     install(pair, files="./files", tag="synapse")
@@ -377,4 +387,4 @@ def roles(pair: Pair) -> None:
     assert "hush" not in pair.pryvd.shell("pryvd audit -o json").stdout
 
 
-ALL = (files, mastodon, synapse, zulip, ghost, plausible, immich, profiles, kept, shuffled, regret, streams, bare, options, scaled, built, login, roles, safeguards, failover)
+ALL = (files, mastodon, hooks, synapse, zulip, ghost, plausible, immich, profiles, kept, shuffled, regret, streams, bare, options, scaled, built, login, roles, safeguards, failover)

@@ -112,6 +112,26 @@ public sealed class DeploySafetyTests(ITestOutputHelper output) : ClusterTest(ou
         Assert.Equal("chosen", (await ComposeAsync([.. run, "cat /io/all.sql"])).Ok().Out);
     }
 
+    [ContainerFact]
+    public async Task Hooks_run_around_the_container_and_its_output_is_discarded()
+    {
+        await StartAsync();
+        WriteProject(
+            "web",
+            "command: [sh, -c, 'echo card; exec sleep 1000'], logging: { driver: none }, volumes: ['data:/data'], "
+                + "post_start: [{ command: [sh, -c, 'echo $$WORD >>/data/log'], environment: { WORD: started } }], "
+                + "pre_stop: [{ command: [sh, -c, 'echo saved >>/data/log'] }]",
+            "volumes: { data: {} }"
+        );
+        (await UpAsync()).Ok();
+        await Until.Holds("post_start has run", async () => await ShellAsync("cat /data/log || true") == "started");
+
+        (await ComposeAsync("restart")).Ok();
+
+        await Until.Holds("both hooks have run", async () => await ShellAsync("cat /data/log") == "started\nsaved\nstarted");
+        Assert.DoesNotContain("card", (await ComposeAsync("logs")).Ok().Out, StringComparison.Ordinal);
+    }
+
     private static bool Contains(string path, string text)
     {
         using var search = System.Diagnostics.Process.Start("grep", ["-qaF", "--", text, path]);

@@ -56,7 +56,7 @@ internal static class ComposeAdvice
         ("umask", "is not applied: the program has the container engine's umask. Set it in the command or in the image"),
         ("models provider", "define the other service as a separate component, and pass its address under 'environment'"),
         (
-            "post_start pre_start pre_stop",
+            "pre_start",
             "pryvd has no equivalent. Run the command in the image's start script, or in a 'run: once' part that "
                 + "starts before this one"
         ),

@@ -28,6 +28,8 @@ internal sealed class Service(YamlText key, ComposeSection section)
     /// <summary>The entry point followed by the command.</summary>
     public IEnumerable<string> Arguments => [.. Entrypoint ?? [], .. Command];
 
+    public required IReadOnlyList<ServiceHook> Hooks { get; init; }
+
     public required IReadOnlyList<ServicePort> Ports { get; init; }
 
     public required ServiceRoutes Routes { get; init; }

@@ -54,6 +54,7 @@ internal sealed class ServiceComponent(Service service, ServiceGraph others, Pro
             usesHostNetwork: true,
             environment
         ).Write(_component);
+        ServiceHook.WriteAll(service.Hooks, _component);
         program.Stop();
         program.User();
         program.Logs();

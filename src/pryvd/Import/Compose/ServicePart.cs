@@ -66,6 +66,7 @@ internal sealed class ServicePart(
             NetworkOf(service, all) == PartNetwork.Node,
             environment
         ).Write(component);
+        ServiceHook.WriteAll(service.Hooks, component);
         program.Stop();
         program.User();
         program.Logs();

@@ -27,6 +27,7 @@ internal static class ServiceReader
             Command = ReadArguments(service, "command"),
             Ports = [.. ports, .. routedOnly.Select(port => ServicePort.Inferred(port, key.At))],
             Routes = routes,
+            Hooks = ServiceHook.ReadAll(service, interpolator, composeEnvironment),
             Volumes = VolumesOf(key.Value, service, interpolator, composeEnvironment, project, []),
             DependsOn = DependsOn(service),
             HostNames = HostNames(service, interpolator),
@@ -44,7 +45,7 @@ internal static class ServiceReader
         return service.Text("network_mode")?.Split(':') is ["service", var owner] ? needs.Append(owner) : needs;
     }
 
-    private static IReadOnlyList<string> ReadArguments(ComposeSection service, string key)
+    public static IReadOnlyList<string> ReadArguments(ComposeSection service, string key)
     {
         var arguments = service.Arguments(key);
         if (service.Take(key) is not YamlText)

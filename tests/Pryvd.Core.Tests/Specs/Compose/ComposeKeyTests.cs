@@ -165,6 +165,11 @@ public sealed class ComposeKeyTests
         Assert.Contains(note, Outcome($"services: {{ web: {{ image: web, {setting} }} }}"), StringComparison.Ordinal);
 
     [Theory]
+    [InlineData(
+        "pre_stop: [{ command: save --all, user: root }]",
+        "pre_stop:\n      - command: [save, --all]\n        user: root"
+    )]
+    [InlineData("post_start: [{ command: [warm], environment: { A: b } }]", "${var.sealed.compose.A}")]
     [InlineData("logging: { driver: none }", "logging: none")]
     [InlineData("volumes: ['files:/files:nocopy']", "no_copy: [/files]")]
     [InlineData("deploy: { placement: { constraints: [node.labels.region == eu] } }", "- tag: region\n    is: eu")]
@@ -176,6 +181,10 @@ public sealed class ComposeKeyTests
         Assert.Empty(project.Notes);
         Assert.Contains(written, project.Yaml, StringComparison.Ordinal);
     }
+
+    [Fact]
+    public void A_hook_that_cannot_run_as_written_stops_the_deploy() =>
+        Assert.NotNull(Import(Web("pre_stop: [{ command: save, privileged: true }]")).Fault);
 
     [Fact]
     public void A_missing_quote_is_not_blamed_on_anchors()

@@ -309,6 +309,7 @@ public sealed partial class AgentCore
             {
                 Task = FinishedTasks.IsRecordedInData(assignment) ? assignment : null,
                 MaySkipTask = FinishedTasks.IsUnknown(runtime),
+                PostStart = assignment.Spec.PostStart.Count > 0 ? assignment : null,
                 Releasing = assignment.Spec.Hooks.ContainsKey(HookNames.Release) ? assignment : null,
             }
         );
@@ -321,7 +322,12 @@ public sealed partial class AgentCore
             StopRequested = runtime.StopRequested.Add(run),
             StoppedUnhealthy = isUnhealthy ? runtime.Health : runtime.StoppedUnhealthy,
         };
-        _effects.Add(new AgentEffect.Stop(runtime.DriverIdOf(run), run, StopOf(runtime)));
+        _effects.Add(
+            new AgentEffect.Stop(runtime.DriverIdOf(run), run, StopOf(runtime))
+            {
+                PreStop = runtime.Assignment is { Spec.PreStop.Count: > 0 } ? runtime.Assignment : null,
+            }
+        );
         Log(false, $"{runtime.Instance}: stopping process #{run}: {reason}.");
     }
 

@@ -284,7 +284,12 @@ public sealed partial class AgentCore
         );
         var container = request.Container! with { Slot = slot, OverlapLogFolder = _self.Paths.LogsOf(standIn.Instance) };
         Persist(PermanentStandIns.WithRun(standIn with { NotifiedHashes = StartHashesOf(owner) }, run));
-        _effects.Add(new AgentEffect.Start(request with { Container = container }));
+        _effects.Add(
+            new AgentEffect.Start(request with { Container = container })
+            {
+                PostStart = owner.Assignment!.Spec.PostStart.Count > 0 ? owner.Assignment : null,
+            }
+        );
     }
 
     /// <summary>

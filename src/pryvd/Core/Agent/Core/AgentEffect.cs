@@ -68,6 +68,9 @@ public abstract record AgentEffect
         /// </summary>
         public Assignment? Releasing { get; init; }
 
+        /// <summary>Set if the container has commands for after its start.</summary>
+        public Assignment? PostStart { get; init; }
+
         /// <summary>Set for a task whose end is recorded in the data folder. The start deletes that record.</summary>
         public Assignment? Task { get; init; }
 
@@ -82,7 +85,11 @@ public abstract record AgentEffect
     /// Stops a process. The exit is reported as <see cref="AgentEvent.RunEnded"/>, and a failed call as
     /// <see cref="AgentEvent.DriverFailed"/>.
     /// </summary>
-    public sealed record Stop(InstanceId Instance, long Run, StopPolicy Policy) : AgentEffect;
+    public sealed record Stop(InstanceId Instance, long Run, StopPolicy Policy) : AgentEffect
+    {
+        /// <summary>Set if the container has commands for before its stop.</summary>
+        public Assignment? PreStop { get; init; }
+    }
 
     /// <summary>
     /// Updates the stop policy of a running process. The process driver uses this policy when it stops the process on its own,

@@ -43,6 +43,7 @@ public static class ClusterVariables
             .Concat(spec.Unit.Values.SelectMany(values => values))
             .Concat(spec.Prepare.SelectMany(step => step.Command))
             .Concat(spec.Files.SelectMany(file => file.Command))
+            .Concat(spec.PostStart.Concat(spec.PreStop).SelectMany(step => step.Command.Concat(step.Environment.Values)))
             .Concat(spec.Hooks.Values.SelectMany(hook => hook.Command))
             .Concat(spec.Checks.Where(check => check.Kind == CheckKind.Command).SelectMany(check => check.Command))
             .Concat(spec.Update?.Verify is { Kind: CheckKind.Command } verify ? verify.Command : [])

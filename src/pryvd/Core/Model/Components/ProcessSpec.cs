@@ -53,6 +53,12 @@ public abstract record ProcessSpec
 
     public StopPolicy Stop { get; init; } = StopPolicy.Default;
 
+    /// <summary>The commands that run in the container, in order, after each start.</summary>
+    public IReadOnlyList<LifecycleCommand> PostStart { get; init; } = [];
+
+    /// <summary>The commands that run in the container, in order, before it gets the stop signal.</summary>
+    public IReadOnlyList<LifecycleCommand> PreStop { get; init; } = [];
+
     /// <summary>The user to run as, or null for the daemon's user.</summary>
     public string? User { get; init; }
 

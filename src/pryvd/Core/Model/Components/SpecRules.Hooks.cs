@@ -16,6 +16,13 @@ public static partial class SpecRules
             );
         }
 
+        var lifecycle = LifecycleErrors(spec, LifecycleCommand.PostStart, spec.PostStart, hasVars)
+            .Concat(LifecycleErrors(spec, LifecycleCommand.PreStop, spec.PreStop, hasVars));
+        foreach (var error in lifecycle)
+        {
+            yield return error;
+        }
+
         foreach (var (name, hook) in spec.Hooks)
         {
             if (!HookNames.All.Any(known => known.Name == name))
@@ -44,5 +51,29 @@ public static partial class SpecRules
                 yield return time;
             }
         }
+    }
+
+    private static IEnumerable<SpecError> LifecycleErrors(
+        ComponentSpec spec,
+        string key,
+        IReadOnlyList<LifecycleCommand> steps,
+        bool hasVars
+    )
+    {
+        if (steps.Count > 0 && spec.Image is null)
+        {
+            return [new SpecError(key, $"'{key}' runs in a container, so it belongs beside an 'image'")];
+        }
+
+        return steps.SelectMany(
+            (step, i) =>
+                Command(
+                    spec,
+                    $"{key}[{i}].command",
+                    step.Command,
+                    VariablesOfInstance(spec).Concat(spec.Environment.Keys).Concat(step.Environment.Keys),
+                    hasVars
+                )
+        );
     }
 }

@@ -205,6 +205,35 @@ internal static class PolicyCodecs
             isAlwaysStored: true
         );
 
+    public static readonly RecordCodec<LifecycleCommand> Lifecycle = new RecordCodec<LifecycleCommand>(new LifecycleCommand([]))
+    {
+        HasShortForm = true,
+    }
+        .Add(
+            "command",
+            Codecs.Arguments,
+            c => c.Command,
+            (c, command) => c with { Command = command },
+            "program and arguments",
+            Field<LifecycleCommand>.Required,
+            isAlwaysStored: true
+        )
+        .Add(
+            "user",
+            Codecs.TextOrNone(),
+            c => c.User,
+            (c, user) => c with { User = user },
+            "user in the container",
+            "the container's user"
+        )
+        .Add(
+            "environment",
+            new MapCodec<string>(Codecs.Word, new MapSchema(new StringSchema("a text"), "a map of names to strings")),
+            c => c.Environment,
+            (c, environment) => c with { Environment = environment },
+            "additional environment variables"
+        );
+
     public static readonly RecordCodec<HookSpec> Hook = new RecordCodec<HookSpec>(new HookSpec([], HookSpec.DefaultTimeoutMs))
     {
         HasShortForm = true,

@@ -879,6 +879,22 @@ internal static class SpecFields
                 isReleased: true,
                 isHotReloadable: true,
                 scope: KeyScope.Part
+            )
+            .Add(
+                LifecycleCommand.PostStart,
+                new ListCodec<LifecycleCommand>(PolicyCodecs.Lifecycle, "a list of commands"),
+                s => s.PostStart,
+                (s, commands) => s with { PostStart = commands },
+                "for a container: commands that run in it after each start. Each is a list, or `{ command, user, environment }`",
+                isHotReloadable: true
+            )
+            .Add(
+                LifecycleCommand.PreStop,
+                new ListCodec<LifecycleCommand>(PolicyCodecs.Lifecycle, "a list of commands"),
+                s => s.PreStop,
+                (s, commands) => s with { PreStop = commands },
+                "likewise, before the container gets its stop signal",
+                isHotReloadable: true
             );
     }
 

@@ -270,19 +270,14 @@ internal sealed class EffectRunner : IAsyncDisposable
                 RunInBackground(effect, () => SetPromisesAsync(promises.Settings));
                 break;
             case AgentEffect.Start start:
-                RunInBackground(effect, () => _subvolumes.ExcludeAsync(start.Request.Instance, () => StartAsync(start)));
+                RunInBackground(effect, async () =>
+                {
+                    await _subvolumes.ExcludeAsync(start.Request.Instance, () => StartAsync(start));
+                    await new LifecycleRunner(_context).AfterStartAsync(start, _stop);
+                });
                 break;
             case AgentEffect.Stop stop:
-                RunInBackground(effect, () =>
-                    DriverAsync(() =>
-                        _context.Driver.StopAsync(
-                            stop.Instance,
-                            stop.Run,
-                            _context.ExecSessions.StopTimes.Apply(stop.Instance, stop.Run, stop.Policy),
-                            _stop
-                        )
-                    )
-                );
+                RunInBackground(effect, () => StopAsync(stop));
                 break;
             case AgentEffect.SetStop stop:
                 RunInBackground(effect, () =>
@@ -605,6 +600,13 @@ internal sealed class EffectRunner : IAsyncDisposable
         {
             limiter.Release();
         }
+    }
+
+    private async Task StopAsync(AgentEffect.Stop stop)
+    {
+        var policy = _context.ExecSessions.StopTimes.Apply(stop.Instance, stop.Run, stop.Policy);
+        await new LifecycleRunner(_context).BeforeStopAsync(stop, _stop);
+        await DriverAsync(() => _context.Driver.StopAsync(stop.Instance, stop.Run, policy, _stop));
     }
 
     private async Task StartAsync(AgentEffect.Start start)

@@ -116,6 +116,7 @@ internal sealed class HookRunner(Func<ClusterState> state, Func<AgentSelf> self,
     }
 
     /// <summary>Builds the hook's command without running it, for callers that stream its input or output.</summary>
+    /// <param name="container">The container to run it in, if that may not be the instance's oldest one.</param>
     /// <exception cref="IOException">A variable has no value, the executable is missing, or the container is not
     /// running.</exception>
     /// <exception cref="DriverException">The driver could not list the containers.</exception>
@@ -123,7 +124,8 @@ internal sealed class HookRunner(Func<ClusterState> state, Func<AgentSelf> self,
         Assignment assignment,
         string hook,
         IReadOnlyDictionary<string, string> variables,
-        CancellationToken cancel
+        CancellationToken cancel,
+        (InstanceId Instance, long Run)? container = null
     )
     {
         assignment = PartAssignments.ForHook(assignment, hook);
@@ -173,7 +175,9 @@ internal sealed class HookRunner(Func<ClusterState> state, Func<AgentSelf> self,
             Driver = driver,
             Redactor = redactor,
             Withheld = WithheldOutput.For(current, assignment, node.Paths),
-            Inside = assignment.Spec.Image is null ? null : (assignment.Instance, await RunOfAsync(assignment.Instance, cancel)),
+            Inside = assignment.Spec.Image is null
+                ? null
+                : container ?? (assignment.Instance, await RunOfAsync(assignment.Instance, cancel)),
             PrefersShell = ReplicaHooks.Contains(hook),
             User = assignment.Spec.Image is null ? assignment.Spec.User : null,
             Timeout = TimeSpan.FromMilliseconds(spec.TimeoutMs),
