@@ -42,13 +42,16 @@ http.server.ThreadingHTTPServer(("", 80), http.server.SimpleHTTPRequestHandler).
 # Only these machines get a new kernel.
 REBOOTED = ["n1", "n2"]
 MAX_FAILED_SHARE = 0.01
-WINDOW_TIMEOUT = 1200
+# This includes the ten minutes for which updated projects are watched.
+WINDOW_TIMEOUT = 1800
 
 
 class Window(OnMachines):
     MEASURES = True
     # The leader's daemon is killed once during each of these steps of the run.
     FATAL_STEPS: tuple[str, ...] = ()
+    # Closing the window saves the ten minutes for which updated projects are watched.
+    CLOSES_EARLY = False
 
     def test_a_window_patches_reboots_and_updates_images(self) -> None:
         with contextlib.ExitStack() as cleanup:
@@ -95,6 +98,8 @@ class Window(OnMachines):
         built = "    x-pryvd: { nodes: 3 }\n    build: ./app\n"
         self.assertIn(built, compose.read_text())
         compose.write_text(compose.read_text().replace(built, f"    x-pryvd: {{ nodes: 3, auto_update: true }}\n    image: {HOST}/app:shop\n"))
+        # A replicated database cannot be rolled back with the code, so the file must allow old code on new data.
+        compose.write_text(compose.read_text().replace("\nx-pryvd:\n", "\nx-pryvd:\n  update: { rollback: true }\n"))
         self.laptop.folder = self.stage.project
         self.laptop.pryvd(*manual.FIRST_DEPLOY, "--yes")
         self.laptop.pryvd(*manual.SET_UP_BACKUPS, REPOSITORY)
@@ -131,7 +136,8 @@ class Window(OnMachines):
         self.measured("the window", f"{time.monotonic() - start:.0f} s, {len(outcome.failed)} of {len(outcome.orders)} orders failed")
         print(*run["report"], sep="\n", flush=True)
 
-        self.assertEqual(("done", "The maintenance has finished."), (run["result"], run["report"][0]))
+        result = "window closed before the newer images had run for ten minutes" if self.CLOSES_EARLY else "has finished"
+        self.assertEqual(("done", f"The maintenance {result}."), (run["result"], run["report"][0]))
         self.assertEqual([], self.fatal_steps, "the leader was not killed during these steps")
         self.assertEqual([], outcome.lost)
         self.assertLessEqual(len(outcome.failed), MAX_FAILED_SHARE * len(outcome.orders), outcome.failed)
@@ -149,6 +155,8 @@ class Window(OnMachines):
             return None
         if jobs["maintenance"]["state"] != "running":
             return observer.json("maintenance", "show")["last"]
+        if self.CLOSES_EARLY and jobs["maintenance"]["message"].startswith("watching the newer images"):
+            self.set_window(now() + datetime.timedelta(days=2))
         # Between the two reboots, the cluster can spare its leader.
         is_spare = len(self.rebooted) > 0 and (jobs["roll"]["step"] in ("next", "empty") or jobs["roll"]["state"] == "done")
         if self.fatal_steps and jobs["maintenance"]["step"] == self.fatal_steps[0] and is_spare and (leader := observer.status()["leader"]):
@@ -191,6 +199,7 @@ class Window(OnMachines):
 
 class WindowWithDyingLeader(Window):
     FATAL_STEPS = ("patch", "update")
+    CLOSES_EARLY = True
 
 
 def now() -> datetime.datetime:

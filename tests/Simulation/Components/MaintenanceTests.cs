@@ -306,6 +306,43 @@ public sealed class MaintenanceTests
         Assert.True(State.Running.Components["shop"].RollsBackData);
     }
 
+    [Theory]
+    [InlineData(false, false, false)]
+    [InlineData(true, false, true)]
+    [InlineData(false, true, true)]
+    public void Without_a_standby_an_image_is_tried_only_if_no_old_code_can_misread_the_data(
+        bool isCompose,
+        bool allowsOldCode,
+        bool isTried
+    )
+    {
+        var database = Part("db") with
+        {
+            UpdatesAutomatically = false,
+            Folders = new Dictionary<string, string> { ["/data"] = "data" },
+        };
+        var policy = UpdatePolicy.Default with { AllowsOldCode = allowsOldCode };
+        Deploy(Spec("shop") with { Command = [], Home = HomePolicy.Wait, Parts = [database, Part("app")], Update = policy });
+        if (isCompose)
+        {
+            var record = new VarWrite
+            {
+                Scope = "component/shop",
+                Key = Pryvd.Specs.Compose.ProjectRecord.Key,
+                Json = Google.Protobuf.ByteString.CopyFromUtf8("\"{}\""),
+            };
+            _run.Commit(new CommandEnvelope { SetVars = new SetVars { Writes = { record } } });
+        }
+
+        Updates.Publish("app:1", isBroken: false);
+        RunWindow();
+
+        Assert.Equal(
+            (isTried ? 2L : 1L, false),
+            (State.Running.Components["shop"].Version, State.Running.Components["shop"].RollsBackData)
+        );
+    }
+
     [Fact]
     public void A_project_gets_all_its_newer_images_or_none()
     {

@@ -52,52 +52,70 @@ internal sealed record ImageGroup(string Project, bool IsDatabases)
                 .Where(service => pulled.Any(image => image.Name == service.Image!.Name && image.Id != service.Image.Id)),
         ];
 
-    /// <summary>Returns why a failure of the new images could not be undone, or null.</summary>
-    public string? FindObstacle(ClusterState state)
+    /// <summary>
+    /// Returns why the new images must not be tried while no operator watches, or null. If they fail, the data must return with the
+    /// code, or the new version must stay on the data that it has touched.
+    /// </summary>
+    public string? FindObstacle(ClusterState state, IReadOnlyList<PulledImage> pulled)
     {
-        var project = state.Running.Components[Project];
+        var project = state.Running.Components[Project].Spec;
         if (IsDatabases)
         {
             return null;
         }
 
-        if (project.Spec.EffectiveUpdatePolicy is { Rollback: false } or { Canaries: > 0, Verify: null })
+        if (project.EffectiveUpdatePolicy is { Rollback: false } or { Canaries: > 0, Verify: null })
         {
             return "its update policy needs a person for a promotion or a rollback";
         }
 
-        if (!HasData(project.Spec))
+        if (!HasData(project) || CanRollBackData(state, project))
         {
             return null;
         }
 
-        if (project.Spec.HasDatabases || !Standbys.AreSupported(project.Spec))
+        var cause = project.HasDatabases || !Standbys.AreSupported(project) ? "together with replicas" : "without a standby";
+        if (
+            project.KeepsData
+            && FindOutdated(state, pulled).Any(service => service is not PartSpec || DataSet.WritesFiles(service))
+        )
         {
-            return "the project has data, which cannot be rolled back together with replicas";
+            return $"its data cannot be rolled back {cause}";
         }
 
-        return state.Running.Assignments.ForComponent(Project).Any(assignment => assignment.Standby is null)
-            ? "the project has data, which only a standby can roll back"
-            : null;
+        var remedy = Upgrades.IsComposeProject(state, Project)
+            ? ". If old versions can read new data, set 'update: { rollback: true }'"
+            : "";
+        return project.EffectiveUpdatePolicy.AllowsOldCode || Upgrades.IsProvenHarmless(state, WithImages(state, pulled), project)
+            ? null
+            : $"the project's data cannot be rolled back {cause}{remedy}";
     }
 
     /// <summary>Returns null if no service is outdated, or if the cluster would reject the new version.</summary>
     public JobDeploy? CreateDeploy(ClusterState state, IReadOnlyList<PulledImage> pulled)
     {
-        var outdated = FindOutdated(state, pulled);
-        if (outdated.Count == 0 || FindObstacle(state) is not null)
+        if (FindOutdated(state, pulled).Count == 0 || FindObstacle(state, pulled) is not null)
         {
             return null;
         }
 
-        var project = state.Running.Components[Project];
-        var whole = project.Spec.WithAllParts();
-        var updated = whole.Parts.Count == 0 ? WithImage(whole) : whole with { Parts = [.. whole.Parts.Select(WithImage)] };
-        var spec = SeparateParts.Split(state.Running, updated);
-        var rollsBackData = !IsDatabases && HasData(project.Spec);
+        var (project, spec) = (state.Running.Components[Project], WithImages(state, pulled));
+        var rollsBackData = !IsDatabases && HasData(project.Spec) && CanRollBackData(state, project.Spec);
         return SpecRules.Validate(spec).Count == 0 && ComponentCommands.FindObstacle(state, spec) is null
             ? new JobDeploy(spec, project.Version, rollsBackData)
             : null;
+    }
+
+    private static bool CanRollBackData(ClusterState state, ComponentSpec project) =>
+        !project.HasDatabases
+        && Standbys.AreSupported(project)
+        && state.Running.Assignments.ForComponent(project.Name).All(assignment => assignment.Standby is not null);
+
+    private ComponentSpec WithImages(ClusterState state, IReadOnlyList<PulledImage> pulled)
+    {
+        var (outdated, whole) = (FindOutdated(state, pulled), state.Running.Components[Project].Spec.WithAllParts());
+        var updated = whole.Parts.Count == 0 ? WithImage(whole) : whole with { Parts = [.. whole.Parts.Select(WithImage)] };
+        return SeparateParts.Split(state.Running, updated);
 
         T WithImage<T>(T service)
             where T : ProcessSpec

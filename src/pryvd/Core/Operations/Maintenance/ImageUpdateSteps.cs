@@ -91,11 +91,12 @@ internal static class ImageUpdateSteps
             return Skip(job, $"the registry's {name} was rolled back before");
         }
 
-        return group.FindObstacle(input.State) is { } obstacle
+        next = next.With(Pulled, [.. job.Get(Pulled), image.Format()]);
+        return group.FindObstacle(input.State, PulledOf(next)) is { } obstacle
             ? Skip(job, $"the newer {name} needs a deploy by hand, because {obstacle}")
             : StepResult.Wait(job.Message) with
             {
-                Job = next.With(Pulled, [.. job.Get(Pulled), image.Format()]),
+                Job = next,
             };
     }
 
