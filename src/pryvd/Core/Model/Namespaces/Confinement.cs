@@ -20,7 +20,7 @@ internal static class Confinement
         "after allow_from archive artifact auto_update backup bundles cache checks command component constraints count each_boot each_node "
             + "entrypoint environment exclusive files home hooks image_check internal_networks isolated limits logs mtu name names networks nodes owner postgres_major "
             + "post_start pre_stop priority replicas resources restart routes run schedule spread standby standby_after standby_max_loss stays_in stop "
-            + "disposable_volumes gate preferred_node update update_order user without_follower"
+            + "disposable_volumes gate preferred_node routes_to_user_replicas update update_order user without_follower"
     );
 
     /// <summary>Keys and stored fields whose values <see cref="Check"/> examines.</summary>
