@@ -40,6 +40,24 @@ public sealed class EventTests(ITestOutputHelper output) : ClusterTest(output)
 
     [Fact]
     [Trait("requirement", "O6")]
+    public async Task O6_a_forgotten_machine_and_a_new_leader_have_events()
+    {
+        await Nodes.FormOneAsync();
+        (await Nodes[0].Cli("node", "commission", "never")).Ok();
+        (await Nodes[0].Cli("node", "decommission", "never", "--yes")).Ok();
+        Assert.DoesNotContain("never", (await Nodes[0].Cli("node", "list")).Ok().Out, StringComparison.Ordinal);
+
+        await Nodes[0].TerminateAsync();
+        await Nodes[0].StartAsync();
+        await Until.Holds("both events are listed", async () =>
+            (await Nodes[0].CliJson("event", "list")).Out is var events
+            && events.Contains("source.forgotten", StringComparison.Ordinal)
+            && events.Contains("cluster.leader", StringComparison.Ordinal)
+        );
+    }
+
+    [Fact]
+    [Trait("requirement", "O6")]
     public async Task O6_a_watcher_that_reads_nothing_does_not_block_other_clients()
     {
         await Nodes.FormOneAsync();

@@ -140,6 +140,24 @@ public sealed class MachineCommandTests
         );
     }
 
+    [Fact]
+    public void A_machine_is_forgotten_with_its_commission_once_its_source_no_longer_lists_it()
+    {
+        records.WithLatestVersion();
+        Ok(Record("", new MachineRecord { Name = "m1" }, new MachineRecord { Name = "m2", MissingMs = 7 }));
+        Ok(Make.Envelope(envelope => envelope.CommissionNode = new CommissionNode { Name = "m2" }));
+        Assert.Equal(ReplyCodes.Conflict, records.Apply(Forget("m1")).Code);
+        Assert.Equal(ReplyCodes.Conflict, records.Apply(Forget("n1")).Code);
+
+        Ok(Forget("m2"));
+        Assert.Equal(["m1"], records.State.Machines.Select(found => found.Machine.Name));
+        Assert.False(records.State.Commissioned.ContainsKey("m2"));
+        Assert.Equal(ReplyCodes.NotFound, records.Apply(Forget("m2")).Code);
+
+        static CommandEnvelope Forget(string name) =>
+            Make.Envelope(envelope => envelope.ForgetMachine = new ForgetMachine { Name = name });
+    }
+
     private static CommandEnvelope Record(string error, params MachineRecord[] machines) =>
         Make.Envelope(envelope =>
             envelope.RecordSource = new RecordSource

@@ -145,6 +145,12 @@ internal static class ClusterCommands
         return Reply.Ok();
     }
 
+    public static CommandReply RecordLeader(StateTransaction transaction, string node)
+    {
+        transaction.Emit("cluster.leader", Subject, "", new CanonicalJson().Text("node", Clip.To(node, Names.MaxName)).EndText());
+        return Reply.Ok();
+    }
+
     private static string? Validate(BootstrapCluster command)
     {
         if (!Names.IsName(command.ClusterId) || !Names.IsName(command.Name))

@@ -82,6 +82,8 @@ public static class FeatureVersions
     internal const uint TimeZoneMounts = 10;
 
     // Release 0.11
+    internal const uint LeaderEvents = 11;
+    internal const uint UserReplicaTakeovers = 11;
     internal const uint InspectedUpgrades = 11;
     internal const uint ForwardedPorts = 11;
 }

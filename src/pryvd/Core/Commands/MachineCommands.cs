@@ -62,6 +62,34 @@ internal static class MachineCommands
         return Reply.Ok();
     }
 
+    public static CommandReply Apply(StateTransaction transaction, ForgetMachine command)
+    {
+        var (state, name) = (transaction.State, Clip.To(command.Name, Names.MaxName));
+        if (state.Nodes.FindActive(name) is not null)
+        {
+            return Reply.Conflict($"{name} has joined the cluster in the meantime; run the command again to remove the node");
+        }
+
+        if (state.FindMachine(name) is ({ } listing, { IsMissing: false }))
+        {
+            return Reply.Conflict($"the discovery source {listing.Name} still lists {name}; remove the machine from there first");
+        }
+
+        if (state.FindMachine(name) is null && !state.Commissioned.ContainsKey(name))
+        {
+            return Reply.NotFound($"there is no machine {name}; 'pryvd node list' shows the existing ones");
+        }
+
+        foreach (var source in state.Sources.Values.Where(source => source.Machines.ContainsKey(name)))
+        {
+            transaction.Put(Tables.MachineSources, source with { Machines = source.Machines.Remove(name) });
+        }
+
+        transaction.Remove(Tables.Commissioned, state.Commissioned.GetValueOrDefault(name));
+        transaction.Emit("source.forgotten", "source", "", new CanonicalJson().Texts("machines", [name]).EndText());
+        return Reply.Ok();
+    }
+
     private static string? Validate(RecordSource command, List<Machine> machines)
     {
         if (

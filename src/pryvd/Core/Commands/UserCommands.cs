@@ -156,7 +156,7 @@ internal static class UserCommands
             return $"the user is not stored in {from} any more";
         }
 
-        var hasTakeovers = transaction.State.Cluster is { ClusterVersion: >= UserReplicaCommand.TakeoverVersion };
+        var hasTakeovers = transaction.State.Cluster is { ClusterVersion: >= FeatureVersions.UserReplicaTakeovers };
         var takesOver = hasTakeovers && change.FromGeneration == 0;
         var replica = transaction.State.UserReplicas.Find(user.Component, user.Key, change.To);
         if (takesOver && (replica is not { Part: "" } || UserReplicaRules.IsServing(transaction.State, from)))

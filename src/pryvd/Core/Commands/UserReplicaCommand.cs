@@ -10,9 +10,6 @@ namespace Pryvd.Commands;
 /// </summary>
 internal static class UserReplicaCommand
 {
-    /// <summary>The cluster version from which a replica can take over, and swaps with its source in a move.</summary>
-    public const uint TakeoverVersion = 11;
-
     public static CommandReply Apply(StateTransaction transaction, IRecords records, ReplicateUser command)
     {
         var known = transaction.State.UserReplicas.Find(command.Component, command.Key, command.To);

@@ -62,7 +62,7 @@ internal sealed class UserTakeovers(ClusterSession session)
             throw Errors.Conflict($"{source} is healthy, so its users can move without a loss. Leave out --accept-loss.");
         }
 
-        if (CommandVersions.FindNodeBehind(State, UserReplicaCommand.TakeoverVersion) is { } behind)
+        if (CommandVersions.FindNodeBehind(State, FeatureVersions.UserReplicaTakeovers) is { } behind)
         {
             throw Errors.Conflict(
                 $"{source} is down, and no replica can take over while {behind.Name} has an older pryvd. Upgrade that node, or "

@@ -60,6 +60,7 @@ internal sealed class LeaderDuties(
     private readonly KeyHolders _keys = new(session.LogIdentity.Member);
     private readonly KeyPresenceCheck _keyCheck = new(host, session);
     private AutopilotPolicy? _policy;
+    private Term _recordedTerm;
 
     /// <summary>Runs the leader's housekeeping tasks until this node stops running as a Raft member.</summary>
     public async Task RunAsync()
@@ -114,6 +115,7 @@ internal sealed class LeaderDuties(
         _keys.Update(session.Term, session.Configuration);
         SetPolicy(state);
         await TryAsync("a new epoch", () => BeginEpochAsync(state, cluster));
+        await TryAsync("the event for a new leader", () => RecordLeaderAsync(cluster.ClusterVersion));
         await TryAsync("checking that the voters have the cluster keys", () => _keyCheck.RunAsync(_keys, IsResponsive));
         await TryAsync("sending the cluster keys to new voters", () => SendKeysAsync(state));
         await TryAsync("key rotation", () => _keyRotation.RunAsync(ResendKeysAsync));
@@ -138,6 +140,18 @@ internal sealed class LeaderDuties(
         await TryAsync("spreading stateless instances that share a node", _respreading.RunAsync);
         _discovery.StartDuePolls(state);
         return state.Nodes.Active.All(node => node is { State: NodeState.Ready, Member.IsNone: false });
+    }
+
+    /// <summary>An election must not raise the cluster's version, because that would rule out a downgrade.</summary>
+    private async Task RecordLeaderAsync(uint clusterVersion)
+    {
+        var term = session.Term;
+        if (term != _recordedTerm && clusterVersion >= FeatureVersions.LeaderEvents)
+        {
+            await ProposeAsync("election", e => e.RecordLeader = new RecordLeader());
+        }
+
+        _recordedTerm = term;
     }
 
     private void FollowClocks()

@@ -39,9 +39,26 @@ internal sealed class Members(NodeHost host, QuorumGate quorum)
             DismissAsync(actor.Node, "left", "", actor)
         );
         leader.Register<DecommissionNodeRequest, WriteReply>("/pryv.v1.Nodes/DecommissionNode", (request, actor, _) =>
-            DismissAsync(request.Node, "decommissioned", request.Cause, actor, request.RequestId, request.Force)
+            IsOnlyMachine(host.RequireMember().Store.Read().State, request.Node)
+                ? ForgetAsync(request, actor)
+                : DismissAsync(request.Node, "decommissioned", request.Cause, actor, request.RequestId, request.Force)
         );
         leader.Register<RemoveMemberRequest, WriteReply>("/pryv.v1.Raft/RemoveMember", RemoveAsync);
+    }
+
+    /// <summary>Whether the name is known from a discovery source or a commission, but has never been that of a node.</summary>
+    private static bool IsOnlyMachine(ClusterState state, string name) =>
+        state.Nodes.Find(name) is null && (state.FindMachine(name) is not null || state.Commissioned.ContainsKey(name));
+
+    private async Task<WriteReply> ForgetAsync(DecommissionNodeRequest request, Actor actor)
+    {
+        var envelope = RequestIds.Envelope(
+            request.RequestId,
+            actor,
+            request.Cause.Length > 0 ? request.Cause : "node decommission"
+        );
+        envelope.ForgetMachine = new ForgetMachine { Name = request.Node };
+        return new WriteReply { Index = (await LeaderCalls.ProposeAsync(host.RequireMember(), envelope)).Index };
     }
 
     /// <summary>
