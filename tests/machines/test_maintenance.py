@@ -155,7 +155,7 @@ class Window(OnMachines):
             return None
         if jobs["maintenance"]["state"] != "running":
             return observer.json("maintenance", "show")["last"]
-        if self.CLOSES_EARLY and jobs["maintenance"]["message"].startswith("watching the newer images"):
+        if self.CLOSES_EARLY and (jobs["maintenance"]["message"] or "").startswith("watching the newer images"):
             self.set_window(now() + datetime.timedelta(days=2))
         # Between the two reboots, the cluster can spare its leader.
         is_spare = len(self.rebooted) > 0 and (jobs["roll"]["step"] in ("next", "empty") or jobs["roll"]["state"] == "done")

@@ -247,6 +247,20 @@ internal sealed record JobScenario(string Name, InstanceId Instance, Action<JobC
     {
         cluster.Run.Updates.OpenWindow("10m");
         cluster.PassUntil(() => cluster.OpenJobs.Any(), 5_000);
+        SkipWatch(cluster);
+    }
+
+    /// <summary>Skips the minutes for which a window only watches its updated projects.</summary>
+    private static void SkipWatch(JobCluster cluster)
+    {
+        if (cluster.OpenJobs.Any(UpdateWatch.HasBegun))
+        {
+            cluster.Run.Updates.Skip(UpdateWatch.DurationMs);
+        }
+        else if (cluster.OpenJobs.Any())
+        {
+            cluster.Run.Scheduler.After(5_000, () => SkipWatch(cluster));
+        }
     }
 
     private static JobChange CreateClone(JobCluster cluster) =>
