@@ -46,7 +46,7 @@ public sealed class PortForwardingTests(ITestOutputHelper output) : NetworkTest(
         var home = 3 - HostOf((await InstancesAsync("mail"))[0].Node);
         (await Nodes[0].Cli("component", "move", "mail/0", "--to", Nodes[home].Name, "--timeout", "60s")).Ok();
         await ExpectClientAddressAsync();
-        await WaitForOutputAsync("10.74", () => Task.FromResult(Prefix(Visit(home, AddressOf(0), "tcp"))));
+        await WaitForOutputAsync("10.74", () => Task.FromResult(Prefix(Visit(home, AddressOf(0)))));
 
         var address = (await InstancesAsync("mail"))[0].Address;
         string[] visit = [.. InContainer, .. Tool, "visit", address, Port, "tcp"];
@@ -90,7 +90,9 @@ public sealed class PortForwardingTests(ITestOutputHelper output) : NetworkTest(
             $$"""
             component: shop
             home: move
-            ports: { door: { part: cache, port: 6379, node: {{Port}} } }
+            ports:
+              door: { part: cache, port: 6379, node: {{Port}} }
+              game: { part: cache, port: 7000, node: 7000, protocol: udp }
             parts:
               cache:
                 image: localhost/programs:1
@@ -106,9 +108,16 @@ public sealed class PortForwardingTests(ITestOutputHelper output) : NetworkTest(
         Task<string> AskAddressAsync() => Task.FromResult(Lab.TryRun(Stranger, "sh", "-c", askAddress).Text);
         await WaitForOutputAsync($"addr={AddressOf(Stranger)}", AskAddressAsync);
 
+        // The first large datagram in each direction only teaches its sender the MTU.
+        var container = Lab.Run(1 - first, "sh", "-c", "ls /run/netns | grep ^netns-");
+        using var game = Lab.Start(1 - first, ["ip", "netns", "exec", container, .. Tool, "mirror", "7000"]);
+        string[] play = [.. Tool, "visit", AddressOf(first), "7000", "udp"];
+        await WaitForOutputAsync(AddressOf(Stranger), () => Task.FromResult(Lab.TryRun(Stranger, play).Text));
+        game.Kill();
+
         using (var own = Lab.Start(first, [.. Tool, "mirror", Port]))
         {
-            await WaitForOutputAsync(AddressOf(Stranger), () => Task.FromResult(Visit(Stranger, AddressOf(first), "tcp")));
+            await WaitForOutputAsync(AddressOf(Stranger), () => Task.FromResult(Visit(Stranger, AddressOf(first))));
             own.Kill();
             await own.WaitForExitAsync();
         }
@@ -157,14 +166,13 @@ public sealed class PortForwardingTests(ITestOutputHelper output) : NetworkTest(
             Task.FromResult(Lab.TryRun(host, "sh", "-c", "redis-cli -p 7000 info clients | grep ^blocked").Text);
     }
 
-    private string Visit(int from, string address, string protocol) =>
-        Lab.TryRun(from, [.. Tool, "visit", address, Port, protocol]).Text;
+    private string Visit(int from, string address) => Lab.TryRun(from, [.. Tool, "visit", address, Port, "tcp"]).Text;
 
     private async Task ExpectClientAddressAsync()
     {
         for (var host = 0; host < 3; host++)
         {
-            await WaitForOutputAsync(AddressOf(Stranger), () => Task.FromResult(Visit(Stranger, AddressOf(host), "tcp")));
+            await WaitForOutputAsync(AddressOf(Stranger), () => Task.FromResult(Visit(Stranger, AddressOf(host))));
         }
     }
 }

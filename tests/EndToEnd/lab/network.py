@@ -7,7 +7,7 @@ network.py mirror PORT            answers each TCP or UDP client with its addres
 network.py visit HOST PORT KIND   sends a large request over tcp or udp, and prints the address in the complete answer
 network.py inject HOST            sends a frame to the VXLAN port of a node, with the highest TTL
 """
-import contextlib, errno, os, resource, select, socket, sys, threading, time
+import contextlib, errno, resource, select, socket, sys, threading, time
 
 WORD = "confidential-diary"
 
@@ -126,7 +126,7 @@ def mirror(port: str) -> None:
             datagrams.sendto(peer[0].encode().ljust(len(request)), peer)
 
     datagrams = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
-    datagrams.bind((os.environ.get("PRYVD_BIND", ""), int(port)))
+    datagrams.bind(("", int(port)))
     threading.Thread(target=answer_datagrams, daemon=True).start()
     server = socket.create_server(("", int(port)))
     while True:
@@ -137,7 +137,7 @@ def mirror(port: str) -> None:
 
 
 def visit(host: str, port: str, kind: str) -> None:
-    size = 2 << 20 if kind == "tcp" else 4000
+    size = 2 << 20 if kind == "tcp" else 1450
     link = socket.socket(socket.AF_INET, socket.SOCK_STREAM if kind == "tcp" else socket.SOCK_DGRAM)
     link.settimeout(5)
     link.connect((host, int(port)))

@@ -1,6 +1,5 @@
 using Pryvd.Commands;
 using Pryvd.Model;
-using Pryvd.Model.Components;
 using Pryvd.Network;
 using Pryvd.Specs;
 using Pryvd.Tests.Commands;

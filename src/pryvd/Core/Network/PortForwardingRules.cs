@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text;
-using Pryvd.Model.Networking;
 
 namespace Pryvd.Network;
 

@@ -1,6 +1,7 @@
 using System.Text;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Networking;
 using Pryvd.Operations;
 
 namespace Pryvd.Planning;
@@ -35,6 +36,7 @@ internal sealed class NodePool
             {
                 AwaitsReboot = toReboot.Contains(node.Name),
                 ArchitecturesInUse = ArchitecturesInUse,
+                Assignments = input.Running.Assignments,
                 MissingHardware = hardware.Count == 0 ? [] : [.. hardware.Except(NodeHardware.Of(node))],
             };
         }
@@ -50,6 +52,14 @@ internal sealed class NodePool
                     assignment.AllPorts,
                     IsStarting(input, assignment)
                 );
+            }
+
+            if (item.Assignment is { PortNode: { } portNode } away)
+            {
+                foreach (var port in FollowingPorts.Of(away.Spec))
+                {
+                    Find(portNode)?.ReserveForwarded(port.Fixed!.Value, away.Instance);
+                }
             }
         }
 

@@ -11,6 +11,7 @@ internal sealed class NodeSlot(Node node, NodeView? view, TagSet tags, string? i
 
     private readonly Dictionary<int, InstanceId> _ports = [];
     private readonly Dictionary<InstanceId, InstanceId> _copies = [];
+    private readonly Dictionary<int, InstanceId> _forwardedPorts = [];
     private int _cpuMillis;
     private int _memoryMb;
 
@@ -47,6 +48,9 @@ internal sealed class NodeSlot(Node node, NodeView? view, TagSet tags, string? i
 
     /// <summary>The hardware that other nodes have and this one lacks. If no node reports a kind, only a start can tell.</summary>
     public IReadOnlyList<string> MissingHardware { get; init; } = [];
+
+    /// <summary>The assignments of the whole cluster, or null if only the node's tags matter.</summary>
+    public AssignmentTable? Assignments { get; init; }
 
     /// <summary>Whether a running roll will still reboot the node.</summary>
     public bool AwaitsReboot { get; init; }
@@ -116,6 +120,15 @@ internal sealed class NodeSlot(Node node, NodeView? view, TagSet tags, string? i
 
     /// <summary>Whether the node has another replica of the same instance.</summary>
     public bool HasOtherCopyOf(InstanceId instance) => _copies.TryGetValue(instance.First, out var copy) && copy != instance;
+
+    public void ReserveForwarded(int port, InstanceId instance) => _forwardedPorts[port] = instance;
+
+    /// <summary>
+    /// Returns the instance elsewhere to which the node forwards the port. The reservation stops only a new instance, so that it
+    /// never blocks a failover or an update.
+    /// </summary>
+    public InstanceId? ForwardedTo(int port, InstanceId wanting) =>
+        _forwardedPorts.TryGetValue(port, out var target) && Assignments?.Find(wanting) is null ? target : null;
 
     /// <summary>Returns the other instance that uses the port, if any.</summary>
     public InstanceId? HolderOf(int port, InstanceId except) =>

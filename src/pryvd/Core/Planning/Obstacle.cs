@@ -54,6 +54,13 @@ internal static class Obstacle
                     ? $"port {number} is taken by an instance of {holder.Component}"
                     : $"port {number} is taken by another namespace";
             }
+
+            if (spec.Ports[i].Fixed is { } wanted && slot.ForwardedTo(wanted, instance) is { } target)
+            {
+                return NamespaceName.IsQualified(instance.Component)
+                    ? $"port {wanted} is taken by another namespace"
+                    : $"port {wanted} is forwarded to {target.Component} until you move that project";
+            }
         }
 
         return slot.Starting >= parallel ? $"the node is already starting {parallel} instances" : null;

@@ -333,7 +333,7 @@ internal sealed class PlanBuilder
 
         var key = string.Create(
             CultureInfo.InvariantCulture,
-            $"{search.RequirementsKey}/{parallel}/{(item.Component.Spec.IsReplicated ? item.Instance.First : default)}"
+            $"{search.RequirementsKey}/{parallel}/{item.Assignment is null}/{(item.Component.Spec.IsReplicated ? item.Instance.First : default)}"
         );
         if (_misses.TryGetValue(key, out var miss))
         {
