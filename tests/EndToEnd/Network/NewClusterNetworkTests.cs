@@ -24,6 +24,27 @@ public sealed class NewClusterNetworkTests(ITestOutputHelper output) : NetworkTe
         Assert.False(System.Text.Json.Nodes.JsonNode.Parse(status)!["enabled"]!.GetValue<bool>());
     }
 
+    [NetworkFact]
+    public async Task An_alert_stands_while_the_proxy_passes_requests_unencrypted()
+    {
+        await Nodes.FormAsync(Lab.HabitatOf(0), Lab.HabitatOf(1), Lab.HabitatOf(2));
+        await ApplyAsync(
+            """
+            component: proxy
+            command: [redis-server, --port, "${PRYVD_PORT_HTTP}", --save, ""]
+            ports: { http: auto }
+            routes: { shop.example: http }
+            """
+        );
+        await Until.Holds("the alert begins", HasAlertAsync, Timeout, Poll);
+
+        await EnableAsync();
+
+        await Until.Holds("the alert ends", async () => !await HasAlertAsync(), Timeout, Poll);
+
+        async Task<bool> HasAlertAsync() => (await Nodes[0].StatusAsync()).Needs.Any(need => need.Code == "network_off");
+    }
+
     /// <summary>The daemon ends with its host.</summary>
     private async Task<string> InitAsync(int host, params string[] options)
     {

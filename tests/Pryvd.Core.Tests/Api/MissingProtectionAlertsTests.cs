@@ -99,6 +99,19 @@ public sealed class MissingProtectionAlertsTests
         Assert.Contains("no_receiver", Codes);
     }
 
+    [Fact]
+    public void Unencrypted_requests_are_reported_once_the_proxy_can_pass_them_to_another_machine()
+    {
+        Put(TestSpec.Create(ServingNodes.Proxy, 1) with { Routes = [new RouteSpec("shop.example", "http")] });
+        Assert.DoesNotContain("network_off", Codes);
+
+        AddNode("n2");
+
+        Assert.Contains("network_off", Codes);
+        Assert.Null(AcceptedAlerts.Validate("\"network_off\""));
+        Assert.NotNull(AcceptedAlerts.Validate("\"network_off\"", hasNetworkOff: false));
+    }
+
     private static ComponentSpec Project(string name, Dictionary<string, string> volumes) =>
         TestSpec.Create(name, 1, HomePolicy.Move) with
         {

@@ -138,6 +138,12 @@ internal static class AlertSituations
             world.Settle();
             AcceptAllBut(world, AlertCode.NoHostFailover.Name);
         }),
+        ["network_off"] = With(world =>
+        {
+            world.PutComponent(TestSpec.Create("proxy", 2) with { Routes = [new RouteSpec("shop.example", "http")] });
+            world.Settle();
+            AcceptAllBut(world, AlertCode.NetworkOff.Name);
+        }),
         ["disk_problem"] = With(world => world.SetCondition("n1", new(NodeConditionKind.DiskFull, "The disk of n1 is full."))),
         ["node_certificate_expiring"] = Change(node =>
             node with

@@ -3,6 +3,7 @@ using Pryvd.Model.Alerts;
 using Pryvd.Model.Components;
 using Pryvd.Model.Networking;
 using Pryvd.Model.Receivers;
+using Pryvd.Network;
 using Pryvd.Specs.Compose;
 
 namespace Pryvd.Alerts;
@@ -22,7 +23,10 @@ internal static class MissingProtectionAlerts
             .Where(component => state.Running.Assignments.ForComponent(component.Name).Any(assignment => assignment.HomeMade))
             .Select(component => component.Spec)
             .ToList();
-        return Unaccepted(state, ForData(state, withData).Concat(NoReceiver(state)).Concat(NoHostFailover(state)));
+        return Unaccepted(
+            state,
+            [.. ForData(state, withData), .. NoReceiver(state), .. NoHostFailover(state), .. NetworkOff(state)]
+        );
     }
 
     /// <summary>Returns the texts of the alerts that the data of new components will raise.</summary>
@@ -129,6 +133,25 @@ internal static class MissingProtectionAlerts
                 "hosts",
                 $"Visitors of {names} are still sent to a machine after it has failed. Delegate a name to the cluster with "
                     + "'pryvd dns enable NAME'"
+            );
+        }
+    }
+
+    /// <summary>The cluster cannot see a VPN below its nodes, so its operator accepts this alert.</summary>
+    private static IEnumerable<Notice> NetworkOff(ClusterState state)
+    {
+        if (
+            state.Cluster?.Network is null
+            && state.Running.Components.ContainsKey(ServingNodes.Proxy)
+            && state.Nodes.Active.Count(node => !NetworkChecks.IsLoopback(node.Host)) > 1
+            && state.Running.Components.Values.Any(component => component.Spec.Routes.Any(route => !route.IsPrivate))
+        )
+        {
+            yield return Create(
+                AlertCode.NetworkOff,
+                "network",
+                "The proxy passes requests to other nodes unencrypted, with their passwords and cookies. Turn on the private "
+                    + "network with 'pryvd network enable'"
             );
         }
     }

@@ -90,7 +90,7 @@ public static class SettingWrites
 
         if (clusterVersion >= FeatureVersions.AcceptedAlerts && name.Key == AcceptedAlerts.Key)
         {
-            return AcceptedAlerts.Validate(json);
+            return AcceptedAlerts.Validate(json, clusterVersion >= FeatureVersions.NetworkOffAlert);
         }
 
         if (clusterVersion >= FeatureVersions.MaintenanceWindows && name.Key == MaintenanceWindow.Key)

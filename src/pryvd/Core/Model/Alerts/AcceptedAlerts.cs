@@ -12,6 +12,7 @@ public static class AcceptedAlerts
         AlertCode.NoBackups.Name,
         AlertCode.NoReceiver.Name,
         AlertCode.NoHostFailover.Name,
+        AlertCode.NetworkOff.Name,
     ];
 
     public static IReadOnlyList<string> Read(VarTable vars) =>
@@ -21,8 +22,12 @@ public static class AcceptedAlerts
         ExtraVar.Unquote(json).Split(' ', StringSplitOptions.RemoveEmptyEntries);
 
     /// <summary>Returns an error message, or null if the value is valid.</summary>
-    public static string? Validate(string json) =>
-        json.StartsWith('"') && Parse(json).All(Codes.Contains)
+    /// <param name="hasNetworkOff">Whether the cluster's version knows that alert.</param>
+    public static string? Validate(string json, bool hasNetworkOff = true)
+    {
+        var codes = Codes.Where(code => hasNetworkOff || code != AlertCode.NetworkOff.Name).ToList();
+        return json.StartsWith('"') && Parse(json).All(codes.Contains)
             ? null
-            : $"{Key} must be a text with some of the words {string.Join(", ", Codes)}; 'pryvd alert accept' sets it";
+            : $"{Key} must be a text with some of the words {string.Join(", ", codes)}; 'pryvd alert accept' sets it";
+    }
 }

@@ -667,6 +667,15 @@ public sealed record AlertCode(
         "pryvd dns enable --help"
     );
 
+    internal static readonly AlertCode NetworkOff = Register(
+        "network_off",
+        NoticeKind.Cluster,
+        AlertSeverity.Warning,
+        "The proxy serves routes on several machines, and the private network is off.",
+        "Requests, with their passwords and cookies, cross the network between the nodes unencrypted.",
+        "pryvd network enable"
+    );
+
     public static readonly AlertCode StandbyOutdated = Register(
         "standby_outdated",
         NoticeKind.Standby,
