@@ -293,7 +293,7 @@ internal static class ComponentCommands
                 + "separate component";
         }
 
-        if (clusterVersion < CommandVersions.Known && Standbys.IsCopy(spec) && Standbys.AreSupported(spec))
+        if (clusterVersion < FeatureVersions.StandbyCopies && Standbys.IsCopy(spec) && Standbys.AreSupported(spec))
         {
             return $"component {spec.Name}, home: 'standby: continuous' fails over automatically; remove 'home', or give "
                 + "'standby' an interval such as 10s";

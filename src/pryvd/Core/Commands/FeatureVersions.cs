@@ -86,5 +86,6 @@ public static class FeatureVersions
     internal const uint UserReplicaTakeovers = 11;
     internal const uint InspectedUpgrades = 11;
     internal const uint ForwardedPorts = 11;
+    internal const uint StandbyCopies = 11;
     internal const uint NetworkOffAlert = 11;
 }

@@ -66,7 +66,7 @@ internal sealed class DefaultProtection(ClusterState state, List<ComponentFile> 
         };
     }
 
-    private bool SupportsCopies => CommandVersions.FindNodeBehind(state, CommandVersions.Known) is null;
+    private bool SupportsCopies => CommandVersions.FindNodeBehind(state, FeatureVersions.StandbyCopies) is null;
 
     /// <summary>A change of the protection restarts all services. An older client cannot say whether its file has a choice.</summary>
     private bool IsWholeProject =>

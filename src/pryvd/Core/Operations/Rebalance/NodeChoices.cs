@@ -1,4 +1,3 @@
-using Pryvd.Model;
 using Pryvd.Model.Jobs;
 
 namespace Pryvd.Operations;

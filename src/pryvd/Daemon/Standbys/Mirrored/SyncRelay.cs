@@ -6,7 +6,6 @@ using Pryvd.Commands;
 using Pryvd.Guard.Native;
 using Pryvd.Membership;
 using Pryvd.Mirror.Control;
-using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Sessions;
 

@@ -1,1 +1,0 @@
-if 'role: follower' not in open('docs/reference/https.md').read(): ed('docs/reference/https.md','| One host name for each [user](users.md). |',"| One host name for each [user](users.md). With `role: follower`, it leads to the user's [replica](users.md#replicas). |")
