@@ -49,10 +49,10 @@ DOWNTIMES = {
     "Keeps running": (Recovery.KEEPS_RUNNING, 0),
     "Seconds|A restart|A restart and the last changes|A switchover": (Recovery.AUTOMATIC, 10),
     "Up to 30 s": (Recovery.AUTOMATIC, 30),
-    "From (then|86 s) until the failover": (Recovery.AUTOMATIC, 120 - 86),
+    "From the end of the lease until the failover|Stops after 86 s, and starts elsewhere after 2 minutes": (Recovery.AUTOMATIC, 120 - 86),
     "2 minutes": (Recovery.AUTOMATIC, 120),
     "2.5 minutes": (Recovery.AUTOMATIC, 150),
-    "Until .*|That minute|From 86 s until one returns": (Recovery.AFTER_REPAIR, 30),
+    "Until .*|That minute|Stops after 86 s, until a second machine is back": (Recovery.AFTER_REPAIR, 30),
 }
 
 
