@@ -106,6 +106,8 @@ internal static class SpecEdits
         ["auto_update"] = ["true"],
         ["cache"] = ["true"],
         ["archive"] = ["true", "false"],
+        ["post_start"] = ["[[/bin/warm]]"],
+        ["pre_stop"] = ["[[/bin/flush]]"],
     };
 
     /// <summary>Every value of every key, and the removal of every key, which is a null value.</summary>
