@@ -3,7 +3,7 @@ using Pryvd.Model.Jobs;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>What keeps a machine from being fully patched. Each text is a clause for a report.</summary>
+/// <summary>The pending updates of a machine, and its package problems. Reasons are worded to fit into a sentence.</summary>
 internal sealed record PackageFindings
 {
     /// <summary>The packages whose security updates a window would install.</summary>
