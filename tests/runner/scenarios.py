@@ -13,6 +13,8 @@ UPGRADED_PROJECT = f'export RELEASED="$PWD/out/machines/released/pryvd" ARGS=upg
 RELEASED_HISTORY = """tests/releases.sh out/releases 0.9
 RELEASED="$PWD/out/machines/released/pryvd" HISTORY_OF="$PWD/out/releases/0.9/pryvd" tests/mirror/released.py"""
 MIXED_MIRROR = 'RELEASED="$PWD/out/machines/released/pryvd" tests/mirror/mixed.py'
+TRAEFIK = "tests/cached.sh out/traefik traefik micromamba create -q -y -p {} -c conda-forge traefik; tests/compose/traefik.py out/traefik/bin/traefik"
+POSTFIX = 'tests/cached.sh out/postfix "$(cat tests/compose/postfix.sh)" tests/compose/postfix.sh {}; tests/compose/postfix.py out/postfix/image.tar'
 HALF_DEAD = "disk_hangs disk_fails disk_is_full engine_dies engine_hangs guard_hangs other_guard_hangs network_outage"
 
 
@@ -37,7 +39,9 @@ def suite(name: str, short: str, needs_micromamba: bool = False) -> Scenario:
 
 SCENARIOS = [
     suite("years", 'ARGS="--days 40"'),
-    suite("compose", 'ARGS="files kept networks mastodon shuffled mounted_failover failover"', needs_micromamba=True),
+    suite("compose", 'ARGS="files kept networks mastodon hooks protective_keys shuffled mounted_failover failover"', needs_micromamba=True),
+    Scenario("traefik", TRAEFIK, TRAEFIK, needs_micromamba=True),
+    Scenario("postfix", POSTFIX, POSTFIX),
     Scenario("compose-upgrade", UPGRADED_PROJECT, UPGRADED_PROJECT, needs_micromamba=True),
     # Docker's own address pools are used up after about 30 networks.
     suite("crowd", "PROJECTS=40"),
