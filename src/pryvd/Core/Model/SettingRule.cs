@@ -48,10 +48,10 @@ public sealed record SettingRule(string Key, long Default, long Minimum, long Ma
     public static readonly SettingRule DeletedHours = new("pryvd.component.deleted_hours", 168, 1, 87_600);
 
     /// <summary>
-    /// How long a node that rejoins retains the old data of instances that failed over to other nodes. 0 retains the data
-    /// forever.
+    /// How long a node retains the old data of instances that failed over to other nodes. 0 retains the data forever, which is
+    /// the default because the data may have writes that nobody has looked at.
     /// </summary>
-    public static readonly SettingRule OrphanedDataHours = new("pryvd.left_data_hours", 720, 0, 87_600);
+    public static readonly SettingRule OrphanedDataHours = new("pryvd.left_data_hours", 0, 0, 87_600);
 
     /// <summary>
     /// Nodes that have been dead for this many minutes are removed from the cluster (retired). 0 disables this.

@@ -60,9 +60,6 @@ public sealed record Settings
     /// <inheritdoc cref="SettingRule.OrphanedDataHours"/>
     public required int OrphanedDataHours { get; init; }
 
-    /// <summary>The same setting, but 0 (forever) unless an operator has set it. Nobody may have seen such writes yet.</summary>
-    public required int LeftBehindHours { get; init; }
-
     /// <summary>
     /// Nodes that have been dead for this many minutes are removed from the cluster (retired). 0 disables this.
     /// </summary>
@@ -116,7 +113,6 @@ public sealed record Settings
             ComponentVersions = (int)SettingRule.ComponentVersions.Read(vars),
             DeletedHours = (int)SettingRule.DeletedHours.Read(vars),
             OrphanedDataHours = (int)SettingRule.OrphanedDataHours.Read(vars),
-            LeftBehindHours = (int)(SettingRule.OrphanedDataHours.Find(vars) ?? 0),
             RetireAfterMinutes = (int)SettingRule.RetireAfterMinutes.Read(vars),
             UserMovesPerHour = (int)SettingRule.UserMovesPerHour.Read(vars),
             InstanceMovesPerHour = (int)SettingRule.InstanceMovesPerHour.Read(vars),

@@ -56,7 +56,7 @@ public sealed class CopyRetentionPropertyTests
         private readonly List<string> _trace = [];
         private ClusterState _cluster = ClusterState.Empty with
         {
-            Settings = ClusterState.Empty.Settings with { LeftBehindHours = 720 },
+            Settings = ClusterState.Empty.Settings with { OrphanedDataHours = 720 },
             Nodes = Commands.ComponentCommandBuilder.Cluster().State.Nodes,
         };
         private DateTimeOffset _now = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);

@@ -473,7 +473,7 @@ public sealed class FormerHomesTests : IDisposable
     private static ClusterState Unreported(Assignment assignment, JobState job) =>
         ClusterState.Empty with
         {
-            Settings = ClusterState.Empty.Settings with { LeftBehindHours = 720 },
+            Settings = ClusterState.Empty.Settings with { OrphanedDataHours = 720 },
             Nodes = Nodes,
             Jobs = ClusterState.Empty.Jobs.Add(
                 JobId,

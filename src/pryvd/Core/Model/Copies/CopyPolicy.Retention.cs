@@ -542,7 +542,7 @@ public static partial class CopyPolicy
         copy.Instance is { } instance ? state.Running.Assignments.Find(instance) : null;
 
     private static long? LeftBehindExpiry(RetentionContext context) =>
-        context.State.Settings.LeftBehindHours is > 0 and var hours ? context.NowMs + (hours * MsPerHour) : null;
+        context.State.Settings.OrphanedDataHours is > 0 and var hours ? context.NowMs + (hours * MsPerHour) : null;
 
     private static RetentionDecision Deletion(DataCopy copy) => new(copy, RetentionAction.Delete, copy);
 

@@ -114,7 +114,10 @@ public static class RestoreJob
             job.State == JobState.Done
             && (job.Kind == Name || job.Kind == RehomeJob.Kind.Name)
             && job.Subjects.Contains(JobRules.SubjectOf(instance))
-            && state.TimeMs - state.PastMs(job.ChangedMs) < state.Settings.OrphanedDataHours * MsPerHour
+            && (
+                state.Settings.OrphanedDataHours == 0
+                || state.TimeMs - state.PastMs(job.ChangedMs) < state.Settings.OrphanedDataHours * MsPerHour
+            )
         );
 
     /// <summary>

@@ -8,8 +8,8 @@ namespace Pryvd.Agent.Runner;
 
 /// <summary>
 /// Cleans up a machine that was removed from the cluster. Data that exists nowhere else is kept. Data of instances that now run
-/// elsewhere is listed in the status, and deleted after a number of hours of daemon uptime. That count restarts each time another
-/// instance turns up elsewhere, because the instance may lack its latest data.
+/// elsewhere is listed in the status. If a retention is set, it is deleted after that many hours of daemon uptime. That count
+/// restarts each time another instance turns up elsewhere, because the instance may lack its latest data.
 /// </summary>
 /// <param name="catalog">Lists the instance data that is stored on this machine.</param>
 /// <param name="countFile">Path of the file that counts how many hours the instances' data has been retained so far.</param>
