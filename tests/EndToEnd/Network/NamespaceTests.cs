@@ -58,7 +58,7 @@ public sealed class NamespaceTests(ITestOutputHelper output) : NetworkTest(outpu
         }
 
         await ExpectDataSurvivesAsync();
-        await ExpectSharedHostInStatusAsync();
+        await ExpectOwnHostAsync();
         Assert.Equal(Production, await ShellAsync(Production, Clients[0], ReadOwner("db")));
     }
 
@@ -151,13 +151,14 @@ public sealed class NamespaceTests(ITestOutputHelper output) : NetworkTest(outpu
         Assert.DoesNotContain(Staging, await RunAsync(Production, "namespace", "list"), StringComparison.Ordinal);
     }
 
-    private async Task ExpectSharedHostInStatusAsync()
+    private async Task ExpectOwnHostAsync()
     {
-        await ApplyAsync(
+        var path = Nodes[0].PathOf("other.yaml");
+        await File.WriteAllTextAsync(
+            path,
             "component: other\ncommand: [sleep, '1']\ncount: 0\nports: { web: auto }\nroutes: { shop.example.com: web }"
         );
-        Assert.Contains("host_shared", (await Nodes[0].Cli("status", "-o", "json")).Out, StringComparison.Ordinal);
-        Assert.Contains("shop.example.com", (await Nodes[0].Cli("status")).Out, StringComparison.Ordinal);
+        (await Nodes[0].Cli("component", "apply", path, "--yes")).Refused(5, "shop.example.com", "project shop");
     }
 
     private async Task DeployAsync(string space, string yaml)

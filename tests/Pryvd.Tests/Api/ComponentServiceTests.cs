@@ -61,14 +61,15 @@ public sealed class ComponentServiceTests(OneNode cluster) : IClassFixture<OneNo
     [Fact]
     public async Task A_host_name_shared_with_another_component_is_reported()
     {
-        const string settings = "command: [x]\nports: { http: 80 }\nroutes: { shared.example: http }\n";
-        await Apply($"component: shared-a\n{settings}");
+        const string settings = "count: 0\ncommand: [x]\nports: { http: auto }\nroutes: { shared.example: ";
+        await Apply($"component: shared-a\n{settings}{{ port: http, shared: true }} }}");
+        await Apply($"component: shared-b\n{settings}{{ port: http, shared: true }} }}");
         var plan = await Components.PlanComponentsAsync(
             new PlanComponentsRequest
             {
                 Files =
                 {
-                    new ComponentFile { Name = "test.yaml", Yaml = $"component: shared-b\n{settings}" },
+                    new ComponentFile { Name = "test.yaml", Yaml = $"component: shared-b\n{settings}http }}" },
                 },
             },
             TestCalls.WithDeadline
@@ -79,6 +80,7 @@ public sealed class ComponentServiceTests(OneNode cluster) : IClassFixture<OneNo
             plan.Notes
         );
         await Components.DeleteComponentAsync(new DeleteComponentRequest { Name = "shared-a" }, TestCalls.WithDeadline);
+        await Components.DeleteComponentAsync(new DeleteComponentRequest { Name = "shared-b" }, TestCalls.WithDeadline);
     }
 
     [Theory]
@@ -86,17 +88,12 @@ public sealed class ComponentServiceTests(OneNode cluster) : IClassFixture<OneNo
     [InlineData("owned-2.example: http", "owned-2.example: { port: http, shared: true }", true)]
     [InlineData("owned-3.example: { port: http, shared: true }", "owned-3.example: { port: http, shared: true }", false)]
     [InlineData("owned-4.example: http", "owned-4.example/api: http", false)]
-    public async Task A_compose_project_cannot_take_the_route_of_another(string owned, string wanted, bool isRefused)
+    public async Task A_project_cannot_take_the_route_of_another(string owned, string wanted, bool isRefused)
     {
         const string settings = "count: 0\ncommand: [x]\nports: { http: auto }";
         var owner = $"owner-{owned[6]}";
         await Apply($"component: {owner}\n{settings}\nroutes: {{ {owned} }}");
-        var file = new ComponentFile
-        {
-            Name = "test.yaml",
-            Yaml = $"component: taker\n{settings}\nroutes: {{ {wanted} }}",
-            FromCompose = true,
-        };
+        var file = new ComponentFile { Name = "test.yaml", Yaml = $"component: taker\n{settings}\nroutes: {{ {wanted} }}" };
 
         var failure = await Record.ExceptionAsync(async () =>
             await Components.PlanComponentsAsync(new PlanComponentsRequest { Files = { file } }, TestCalls.WithDeadline)
@@ -105,6 +102,27 @@ public sealed class ComponentServiceTests(OneNode cluster) : IClassFixture<OneNo
         Assert.Equal(isRefused, failure is not null);
         Assert.Contains(isRefused ? $"project {owner}" : "", failure?.Message ?? "", StringComparison.Ordinal);
         await Components.DeleteComponentAsync(new DeleteComponentRequest { Name = owner }, TestCalls.WithDeadline);
+    }
+
+    [Fact]
+    public async Task A_rollback_cannot_take_back_a_route_that_another_project_has_now()
+    {
+        const string settings = "count: 0\ncommand: [x]\nports: { http: auto }";
+        await Apply($"component: seller\n{settings}\nroutes: {{ sold.example: http }}");
+        await Apply($"component: seller\n{settings}");
+        await Apply($"component: buyer\n{settings}\nroutes: {{ sold.example: http }}");
+        var request = new ApplyComponentsRequest
+        {
+            Former = new() { Component = "seller", Version = 1 },
+        };
+
+        var failure = await Record.ExceptionAsync(async () =>
+            await Components.ApplyComponentsAsync(request, TestCalls.WithDeadline)
+        );
+
+        Assert.Contains("project buyer", failure?.Message, StringComparison.Ordinal);
+        await Components.DeleteComponentAsync(new DeleteComponentRequest { Name = "seller" }, TestCalls.WithDeadline);
+        await Components.DeleteComponentAsync(new DeleteComponentRequest { Name = "buyer" }, TestCalls.WithDeadline);
     }
 
     [Fact]

@@ -35,7 +35,7 @@ internal static class SharedHosts
             from other in all[claim.Address]
             where other.Project != claim.Project && !(claim.IsShared && other.IsShared)
             select $"{claim.Address.Route} belongs to the project {NamespaceName.Local(other.Project)}. If this is the same project in another "
-                + $"folder, put 'name: {NamespaceName.Local(other.Project)}' at the top of the compose file. Otherwise remove the route "
+                + $"folder, put 'name: {NamespaceName.Local(other.Project)}' at the top of its compose file. Otherwise remove the route "
                 + "there, or give it 'shared: true' in both files to split the requests.";
         return conflicts.FirstOrDefault();
     }

@@ -149,7 +149,7 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop, NodeHost host
             DefaultStandbys.Offer(input.State, fitness, spec)
         );
         DeployLimits.Require(grant, input.State, specs);
-        DeployLimits.RequireOwnRoutes(input.State, request.Files, specs);
+        DeployLimits.RequireOwnRoutes(input.State, specs);
         var raised = CommandVersions.AsRaised(input.State);
         if (
             specs.Select(spec => ComponentCommands.FindObstacle(raised, spec)).FirstOrDefault(text => text is not null) is

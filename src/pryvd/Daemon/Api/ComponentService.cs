@@ -387,7 +387,7 @@ internal sealed class ComponentService(
             Planning.DefaultStandbys.Offer(state, ComponentPlans.FitnessOf(host.RequireSession(), state, view), spec)
         );
         DeployLimits.Require(actor.Grant, state, specs);
-        DeployLimits.RequireOwnRoutes(state, request.Files, specs);
+        DeployLimits.RequireOwnRoutes(state, specs);
         var cause = request.Former is { } previous
             ? $"{RestorePoints.RollbackCause} to version {previous.Version}"
             : RestorePoints.ApplyCause;

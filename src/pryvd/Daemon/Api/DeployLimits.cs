@@ -40,14 +40,10 @@ internal static partial class DeployLimits
         }
     }
 
-    /// <summary>Refuses a compose project that would take the requests of another project.</summary>
-    public static void RequireOwnRoutes(
-        ClusterState state,
-        IEnumerable<Pryv.V1.ComponentFile> files,
-        IReadOnlyList<ComponentSpec> specs
-    )
+    /// <summary>Refuses a deploy or a rollback that would take the requests of another project.</summary>
+    public static void RequireOwnRoutes(ClusterState state, IReadOnlyList<ComponentSpec> specs)
     {
-        if (files.Any(file => file.FromCompose) && Alerts.SharedHosts.FindConflict(state.Running, specs) is { } conflict)
+        if (Alerts.SharedHosts.FindConflict(state.Running, specs) is { } conflict)
         {
             throw Errors.Conflict(conflict);
         }
