@@ -29,7 +29,7 @@ def layer(programs: str) -> bytes:
             link.type, link.linkname = tarfile.SYMTYPE, "busybox"
             archive.addfile(link)
         files = {f"bin/{name}": f"#!/bin/sh\n{script}\n" for name, script in SCRIPTS.items()}
-        for path, text in (files | {"etc/passwd": "root:x:0:0::/:/bin/sh\n", "etc/nsswitch.conf": "hosts: files dns\n"}).items():
+        for path, text in (files | {"samples/first": "", "etc/passwd": "root:x:0:0::/:/bin/sh\n", "etc/nsswitch.conf": "hosts: files dns\n"}).items():
             entry = tarfile.TarInfo(path)
             entry.size, entry.mode = len(text), 0o755
             archive.addfile(entry, io.BytesIO(text.encode()))

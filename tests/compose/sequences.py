@@ -49,6 +49,27 @@ def hooks(pair: Pair) -> None:
     pair.prints("compose exec -T worker cat /data/post_start /data/pre_stop")
 
 
+def protective_keys(pair: Pair) -> None:
+    """The owners of secrets and configs, an empty volume on a folder of the image, and a placement."""
+    owner = {"uid": "1234", "gid": "2345", "mode": 0o440}
+    worker = service("worker", "1", "files", secrets=[{"source": "token"} | owner], configs=[{"source": "site", "gid": "7"}])
+    worker["volumes"].append("empty:/samples:nocopy")
+    worker["deploy"] = {"placement": {"constraints": [f"node.hostname == {pair.pryvd.running[0].name}"]}}
+    project = install(pair, worker=worker)
+    project["services"]["web"]["volumes"].append("filled:/samples")
+    project["volumes"] |= {"empty": {}, "filled": {}}
+    project |= {"secrets": {"token": {"environment": "TOKEN"}}, "configs": {"site": {"content": "plain"}}}
+    pair.write("compose.yaml", project)
+    pair.write(".env", "TOKEN=made-up\n")
+    pair.run("compose up -d")
+    pair.prints("compose exec -T worker busybox stat -c '%u:%g %a' /run/secrets/token /site")
+    for name in ("worker", "web"):
+        pair.prints(f"compose exec -T {name} ls -a /samples")
+    worker["deploy"]["placement"]["constraints"] = ["node.labels.region == mars"]
+    pair.write("compose.yaml", project)
+    pair.only_pryvd("compose -p elsewhere up -d", code=1, says="region")
+
+
 def synapse(pair: Pair) -> None:
     """Generates its configuration into a mounted folder, and upgrades under a moving tag."""
     install(pair, files="./files", tag="synapse")
@@ -387,4 +408,4 @@ def roles(pair: Pair) -> None:
     assert "hush" not in pair.pryvd.shell("pryvd audit -o json").stdout
 
 
-ALL = (files, mastodon, hooks, synapse, zulip, ghost, plausible, immich, profiles, kept, shuffled, regret, streams, bare, options, scaled, built, login, roles, safeguards, failover)
+ALL = (files, mastodon, hooks, protective_keys, synapse, zulip, ghost, plausible, immich, profiles, kept, shuffled, regret, streams, bare, options, scaled, built, login, roles, safeguards, failover)

@@ -132,6 +132,23 @@ public sealed class DeploySafetyTests(ITestOutputHelper output) : ClusterTest(ou
         Assert.DoesNotContain("card", (await ComposeAsync("logs")).Ok().Out, StringComparison.Ordinal);
     }
 
+    [ContainerFact]
+    public async Task Secrets_and_configs_get_the_owners_of_the_file()
+    {
+        await StartAsync();
+        Write("token", "made-up");
+        const string definitions = "secrets: { token: { file: token } }\nconfigs: { site: { content: plain } }";
+        const string list = "busybox stat -c '%u:%g %a' /run/secrets/token /site";
+        foreach (var group in new[] { 2345, 3456 })
+        {
+            var secret = $"{{ source: token, uid: '1234', gid: '{group}', mode: 0440 }}";
+            WriteProject("web", $"{Idle}, secrets: [{secret}], configs: [{{ source: site, gid: '7' }}]", definitions);
+            (await UpAsync()).Ok();
+
+            Assert.Equal($"1234:{group} 440\n0:7 444", await ShellAsync(list));
+        }
+    }
+
     private static bool Contains(string path, string text)
     {
         using var search = System.Diagnostics.Process.Start("grep", ["-qaF", "--", text, path]);

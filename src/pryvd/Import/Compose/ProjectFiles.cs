@@ -194,6 +194,31 @@ internal sealed partial class ProjectFiles(ComposeSection document, ComposeEnvir
     private File? ImportConfigOrSecret(Service service, YamlNode item, ComposeSection all, string folder)
     {
         var own = service.Keys.Wrap(item as YamlMap ?? new YamlMap(item.At, []));
+        var (uid, gid) = (own.Number("uid"), own.Number("gid"));
+        var file = ImportContent(service, item, own, all, folder);
+        if (file is null || (uid ?? gid) is null)
+        {
+            return file;
+        }
+
+        if (file.IsBundle)
+        {
+            own.Refuse(
+                item.At,
+                "'uid' and 'gid' cannot be applied to a config that is binary or very large. Remove them, or copy the file into the image"
+            );
+        }
+
+        // Compose gives the file to root where one of the two is missing.
+        return file with
+        {
+            Uid = uid ?? "0",
+            Gid = gid ?? "0",
+        };
+    }
+
+    private File? ImportContent(Service service, YamlNode item, ComposeSection own, ComposeSection all, string folder)
+    {
         var name = own.Text("source") ?? service.Keys.Fill(item);
         var target = own.Text("target") ?? name;
         var mount = target.StartsWith('/') ? target : folder + target;
@@ -327,6 +352,10 @@ internal sealed partial class ProjectFiles(ComposeSection document, ComposeEnvir
         /// </summary>
         public bool IsBundle { get; init; }
 
+        public string? Uid { get; init; }
+
+        public string? Gid { get; init; }
+
         public void Write(ComponentFileWriter component) =>
             component.Item(() =>
             {
@@ -342,6 +371,8 @@ internal sealed partial class ProjectFiles(ComposeSection document, ComposeEnvir
 
                 component.Add("mount", Mount.Length > 0 ? Mount : null);
                 component.AddUnquoted("mode", Mode);
+                component.Add("uid", Uid);
+                component.Add("gid", Gid);
                 component.AddUnquoted("written", IsWritten ? "true" : null);
             });
     }

@@ -5,7 +5,6 @@ namespace Pryvd.Specs.Compose;
 /// <summary>Mentions the keys of the compose specification that have an effect under docker compose, but that no reader applies.</summary>
 internal static class UnappliedKeys
 {
-    private const string Owner = "the file belongs to the container's user; set 'user' if the program runs as another one";
     private const string Labels = "pryvd keeps no such labels, so tools that ask the container engine do not see them";
     private const string Interface = "the container has one network interface, with the container engine's defaults";
     private const string Store = "the content comes only from 'file', 'environment' or 'content', and is used as it is";
@@ -17,8 +16,6 @@ internal static class UnappliedKeys
         ("services.*", "pull_refresh_after", "pryvd does not pull at intervals; deploy with --pull"),
         ("services.*.build", "platforms", "only the platform of the nodes, or that under 'platform', is built"),
         ("services.*.build", "provenance sbom", "the cluster stores no attestations"),
-        ("services.*.configs", "uid gid", Owner),
-        ("services.*.secrets", "uid gid", Owner),
         ("services.*.networks.*", "driver_opts gw_priority interface_name priority", Interface),
         ("services.*.volumes.bind", "recursive selinux", "the mount has the container engine's defaults"),
         ("services.*.volumes.volume", "labels", Labels),

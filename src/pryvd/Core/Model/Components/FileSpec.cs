@@ -45,6 +45,12 @@ public sealed record FileSpec(
     /// </summary>
     public bool IsWritten { get; init; }
 
+    /// <summary>The numeric owner of a container's file, or null for the container's user.</summary>
+    public int? Uid { get; init; }
+
+    /// <summary>The numeric group of a container's file, or null for the container's group.</summary>
+    public int? Gid { get; init; }
+
     public string ModeText => FormatMode(Mode);
 
     public static string FormatMode(int mode) => Convert.ToString(mode, 8).PadLeft(4, '0');

@@ -55,6 +55,14 @@ public static partial class SpecRules
                 yield return new SpecError($"files[{i}].owner", $"'{Clip.To(owner, 64)}' is not a valid user name");
             }
 
+            if ((file.Uid ?? file.Gid) is not null && (spec.Image is null || file.IsWritten))
+            {
+                yield return new SpecError(
+                    $"files[{i}].{(file.Uid is null ? "gid" : "uid")}",
+                    "'uid' and 'gid' apply only to a container's read-only files; for a process, name the user under 'owner'"
+                );
+            }
+
             foreach (var error in OnChange(spec, file, $"files[{i}].on_change", hasVars))
             {
                 yield return error;

@@ -57,7 +57,7 @@ public static partial class SpecRules
 
         if (spec.Files.Any(file => file.Owner is not null))
         {
-            yield return new SpecError("files", "the files of a container are owned by the container's user; remove 'owner'");
+            yield return new SpecError("files", "a container's file has no 'owner'; give its ids under 'uid' and 'gid'");
         }
 
         if (spec.Hooks.ContainsKey(HookNames.Backup))

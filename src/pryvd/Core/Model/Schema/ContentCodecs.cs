@@ -129,6 +129,22 @@ internal static class ContentCodecs
             "the user that the instance runs as",
             isReleased: true
         )
+        .Add(
+            "uid",
+            Codecs.NumberOrNone(0, int.MaxValue),
+            f => f.Uid,
+            (f, uid) => f with { Uid = uid },
+            "containers only: id of the user that owns the file",
+            "the container's user"
+        )
+        .Add(
+            "gid",
+            Codecs.NumberOrNone(0, int.MaxValue),
+            f => f.Gid,
+            (f, gid) => f with { Gid = gid },
+            "containers only: id of the file's group",
+            "the container's group"
+        )
         .AddKey(
             "on_change",
             OnChange,

@@ -30,6 +30,11 @@ internal sealed class RenderedFiles(AgentPaths paths)
         if (assignment.Spec.Image is not null)
         {
             account = ImageInfo.Read(paths.Version(VersionKey.For(assignment)))?.Account;
+            if ((file.Uid ?? file.Gid) is not null)
+            {
+                account ??= UserAccount.Root;
+                account = account with { User = (uint?)file.Uid ?? account.User, Group = (uint?)file.Gid ?? account.Group };
+            }
         }
         else if ((file.Owner ?? assignment.Spec.User) is { } user)
         {
@@ -40,7 +45,10 @@ internal sealed class RenderedFiles(AgentPaths paths)
         var bytes = Encoding.UTF8.GetBytes(content);
         AllowTraversal(assignment, account);
         var stat = FileStat.FromPath(path);
-        var isOurs = stat is { IsFile: true } && stat.Owner == (account?.User ?? Libc.EffectiveUser());
+        var isOurs =
+            stat is { IsFile: true }
+            && stat.Owner == (account?.User ?? Libc.EffectiveUser())
+            && (file.Gid is null || stat.Group == file.Gid);
         if (
             isOurs
             && stat!.Mode == mode
