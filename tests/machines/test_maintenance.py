@@ -57,7 +57,7 @@ class Window(OnMachines):
         with contextlib.ExitStack() as cleanup:
             self.stage = Stage(cleanup)
             self.laptop = self.stage.laptop
-            self.registry = cleanup.enter_context(contextlib.closing(Registry()))
+            self.registry = cleanup.enter_context(contextlib.closing(Registry((lab.OUT / "images/python.tar").read_bytes())))
             self.rebooted: list[str] = []
             self.fatal_steps = list(self.FATAL_STEPS)
             try:

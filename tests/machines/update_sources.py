@@ -1,6 +1,7 @@
-"""Where the machines of test_maintenance.py find updates: a package repository on each disk, and a registry on each loopback address."""
+"""Where the machines of a maintenance window find updates: a package repository on each disk, and a registry on each loopback address."""
 
 import concurrent.futures
+import contextlib
 import gzip
 import hashlib
 import io
@@ -16,46 +17,93 @@ from story.customer import enter_network
 HOST = "127.0.0.1:5000"
 MEDIA = "application/vnd.oci.image"
 
-# Installs version 1 of each package in $PACKAGES, and offers version 2 in the suite that ends in $SUFFIX.
-OFFER = r"""
+# Adds the packages in the folder $pool to the suite that ends in $SUFFIX, after the commands that the placeholder stands for.
+PUBLISH = r"""
 . /etc/os-release
 suite=$VERSION_CODENAME$SUFFIX
-mkdir -p "/srv/updates/pool/$suite" "/srv/updates/dists/$suite/main/binary-all"
+pool=/srv/updates/pool/$suite
+list=main/binary-$(dpkg --print-architecture)/Packages
+mkdir -p "$pool" "/srv/updates/dists/$suite/${list%/*}"
+COMMANDS
 cd /srv/updates
-index=dists/$suite/main/binary-all/Packages
+index=dists/$suite/$list
+for file in $(find "pool/$suite" -type f); do
+  dpkg-deb -f "$file"
+  printf 'Filename: %s\nSize: %s\nSHA256: %s\n\n' "$file" "$(stat -c %s "$file")" "$(sha256sum <"$file" | cut -d' ' -f1)"
+done >"$index"
+printf 'Origin: Test\nCodename: %s\nDate: %s\nComponents: main\nSHA256:\n %s %s %s\n' \
+  "$suite" "$(date -Ru)" "$(sha256sum <"$index" | cut -d' ' -f1)" "$(stat -c %s "$index")" "$list" >"dists/$suite/Release"
+echo "deb [trusted=yes] copy:/srv/updates $suite main" >"/etc/apt/sources.list.d/$suite.list"
+"""
+
+# Installs version 1 of each package in $PACKAGES, and builds version 2. Its scripts call the program 'gate' if the machine has it.
+BUILD = r"""
 for name in $PACKAGES; do
   for version in 1 2; do
     tree=$(mktemp -d)
-    mkdir "$tree/DEBIAN" "$tree/etc"
-    chmod 755 "$tree" "$tree/DEBIAN"
+    mkdir "$tree/DEBIAN" "$tree/etc" "$tree/boot"
     printf 'Package: %s\nVersion: %s\nArchitecture: all\nMaintainer: Test <test@pryvd.invalid>\nDescription: test\n' "$name" $version >"$tree/DEBIAN/control"
     echo "/etc/$name.conf" >"$tree/DEBIAN/conffiles"
     echo "version $version" >"$tree/etc/$name.conf"
-    file=pool/$suite/${name}_$version.deb
-    dpkg-deb --build "$tree" "$file"
+    release=$(uname -r)
+    if [ $version = 2 ]; then
+      release=${KERNEL:-$release}
+      printf '#!/bin/sh\n[ ! -x /usr/local/bin/gate ] || /usr/local/bin/gate preinst\n' >"$tree/DEBIAN/preinst"
+      printf '#!/bin/sh\n[ ! -x /usr/local/bin/gate ] || /usr/local/bin/gate postinst\n[ ! -e /root/fails-to-configure ] || exit 1\n' >"$tree/DEBIAN/postinst"
+    fi
+    if [[ $name = linux-image-* ]]; then
+      echo $version >"$tree/boot/vmlinuz-$release"
+      [ $version = 1 ] || echo "date >/boot/initrd.img-$release" >>"$tree/DEBIAN/postinst"
+    fi
+    chmod -R 755 "$tree"
+    dpkg-deb --build "$tree" "$pool/${name}_$version.deb"
   done
-  dpkg -i "pool/$suite/${name}_1.deb"
-  { dpkg-deb -f "$file"; printf 'Filename: %s\nSize: %s\nSHA256: %s\n\n' "$file" "$(stat -c %s "$file")" "$(sha256sum <"$file" | cut -d' ' -f1)"; } >>"$index"
+  dpkg -i "$pool/${name}_1.deb"
 done
-printf 'Codename: %s\nDate: Sat, 01 Jan 2022 00:00:00 UTC\nArchitectures: all\nComponents: main\nSHA256:\n %s %s main/binary-all/Packages\n' \
-  "$suite" "$(sha256sum <"$index" | cut -d' ' -f1)" "$(stat -c %s "$index")" >"dists/$suite/Release"
-echo "deb [trusted=yes arch=all] file:/srv/updates $suite main" >"/etc/apt/sources.list.d/$suite.list"
+"""
+
+# Builds Debian's package $PACKAGE with a version above the installed one, after running $CHANGE in its files.
+REBUILD = r"""
+tree=$(mktemp -d)/tree
+dpkg-deb -R /srv/packages/"$PACKAGE"_*.deb "$tree"
+sed -i "s/^Version: .*/Version: $(dpkg-query -W -f '${Version}' "$PACKAGE")+1/" "$tree/DEBIAN/control"
+(cd "$tree" && eval "$CHANGE")
+dpkg-deb -Znone --build "$tree" "$pool"
 """
 
 
-def offer_updates(machine: lab.Machine, suffix: str, *packages: str) -> None:
-    machine.sh(OFFER, env={"SUFFIX": suffix, "PACKAGES": " ".join(packages)})
+def offer_updates(machine: lab.Machine, suffix: str, *packages: str, kernel: str = "") -> None:
+    """A machine always runs the host's kernel. The update of a kernel package has that release, unless another one is named."""
+    machine.sh(PUBLISH.replace("COMMANDS", BUILD), env={"SUFFIX": suffix, "PACKAGES": " ".join(packages), "KERNEL": kernel})
+
+
+def offer_rebuilt(machine: lab.Machine, package: str, change: str = "") -> None:
+    machine.sh(PUBLISH.replace("COMMANDS", REBUILD), env={"SUFFIX": "-security", "PACKAGE": package, "CHANGE": change})
+
+
+def busybox_layer() -> bytes:
+    content = io.BytesIO()
+    with tarfile.open(fileobj=content, mode="w", dereference=True) as archive:
+        archive.add("/bin/busybox", "bin/busybox")
+        for name in ("cat", "sh", "sleep", "sync", "test", "touch"):
+            link = tarfile.TarInfo(f"bin/{name}")
+            link.type, link.linkname = tarfile.SYMTYPE, "busybox"
+            archive.addfile(link)
+    return content.getvalue()
 
 
 class Registry:
-    """Serves images that consist of the story's Python image and a few files. It also receives the cluster's notifications."""
+    """Serves images that consist of a base layer and a few files. It also receives the cluster's notifications."""
 
-    def __init__(self) -> None:
+    def __init__(self, base: bytes) -> None:
         self.contents: dict[str, bytes] = {"": b"{}"}
         self.downloads = 0
         self.notifications: list[str] = []
         self._servers: dict[int, ThreadingHTTPServer] = {}
-        self._base = self._add_layer((lab.OUT / "images/python.tar").read_bytes())
+        self._base = self._add_layer(base)
+        # Downloads of layers hang while this is cleared.
+        self.sends_layers = threading.Event()
+        self.sends_layers.set()
 
     def publish(self, tag: str, files: dict[str, str], command: list[str]) -> None:
         content = io.BytesIO()
@@ -89,6 +137,7 @@ class Registry:
         threading.Thread(target=server.serve_forever, daemon=True).start()
 
     def close(self) -> None:
+        self.sends_layers.set()
         for number in list(self._servers):
             self._stop(number)
 
@@ -125,6 +174,8 @@ class Handler(BaseHTTPRequestHandler):
         content = self.server.registry.contents.get(self.path.split("/")[-1], b"")
         is_layer = "/blobs/" in self.path and not content.startswith(b"{")
         self.server.registry.downloads += is_layer
+        if is_layer:
+            self.server.registry.sends_layers.wait()
         self.answer(content)
 
     do_HEAD = do_GET
@@ -138,7 +189,9 @@ class Handler(BaseHTTPRequestHandler):
         self.send_header("Content-Type", f"{MEDIA}.manifest.v1+json")
         self.send_header("Content-Length", str(len(content)))
         self.end_headers()
-        self.wfile.write(b"" if self.command == "HEAD" else content)
+        # The machine may have lost power during the download.
+        with contextlib.suppress(ConnectionError):
+            self.wfile.write(b"" if self.command == "HEAD" else content)
 
     def log_message(self, *_: object) -> None:
         pass

@@ -44,6 +44,9 @@ internal sealed class AptRoot : IDisposable
     /// <summary>The folders in which the script finds its programs.</summary>
     public string SearchPath { get; set; } = HostCommand.SearchPath;
 
+    /// <summary>Further variables of the script.</summary>
+    public Dictionary<string, string> Variables { get; set; } = [];
+
     public void Dispose() => Directory.Delete(Root, recursive: true);
 
     public void Write(string path, string text)
@@ -115,14 +118,19 @@ internal sealed class AptRoot : IDisposable
         return outcome.Output.Trim();
     }
 
-    private static string Hash(byte[] content) => Convert.ToHexStringLower(SHA256.HashData(content));
-
-    private static string Control(string name, int version, string fields) =>
-        $"Package: {name}\nVersion: {version}\nArchitecture: all\nMaintainer: Test <test@pryvd.invalid>\nDescription: test\n{fields}";
-
-    private Process StartProgram(IReadOnlyList<string> command) =>
+    public Process StartProgram(IReadOnlyList<string> command) =>
         Process.Start(
-            new ProcessStartInfo("/bin/sh", ["-c", "exec \"$@\" 2>&1 </dev/null", "sh", .. command])
+            new ProcessStartInfo(
+                "/bin/sh",
+                [
+                    "-c",
+                    "exec \"$@\" 2>&1 </dev/null",
+                    "sh",
+                    "/usr/bin/env",
+                    .. Variables.Select(item => $"{item.Key}={item.Value}"),
+                    .. command,
+                ]
+            )
             {
                 RedirectStandardOutput = true,
                 Environment =
@@ -133,6 +141,11 @@ internal sealed class AptRoot : IDisposable
                 },
             }
         )!;
+
+    private static string Hash(byte[] content) => Convert.ToHexStringLower(SHA256.HashData(content));
+
+    private static string Control(string name, int version, string fields) =>
+        $"Package: {name}\nVersion: {version}\nArchitecture: all\nMaintainer: Test <test@pryvd.invalid>\nDescription: test\n{fields}";
 
     private string Build(string name, int version, string fields, string script)
     {

@@ -21,7 +21,7 @@ public sealed class DnfTests : IDisposable
             $"#!/bin/sh\nexec /usr/bin/dnf --installroot={Root} --releasever=1 --noplugins --setopt=reposdir={Root}/repos \"$@\"\n"
         );
         _system.Shell(
-            $"cd {Root}/bin; chmod 755 dnf; ln -s $(for name in awk bash cut find grep readlink rpm sed sort tail tee tr xargs; do command -v $name; done) ."
+            $"cd {Root}/bin; chmod 755 dnf; ln -s $(for name in awk bash cut find grep readlink rpm sed sh sleep sort tail tee tr xargs; do command -v $name; done) ."
         );
         Build("old", 1, "fixed", "other", "pryvd", "engine");
         Build("base", 2, "fixed", "other", "pryvd");
@@ -42,6 +42,22 @@ public sealed class DnfTests : IDisposable
 
         // An interrupted transaction leaves both versions.
         _system.Shell($"rpm --root {Root} -i --oldpackage {Root}/old/noarch/fixed-1-1.noarch.rpm");
+        using (
+            var held = File.OpenWrite(
+                Directory
+                    .GetFiles(Root, ".rpm.lock", SearchOption.AllDirectories)
+                    .Single(path => !path.Contains("/build", StringComparison.Ordinal))
+            )
+        )
+        {
+            // A running transaction looks the same.
+            held.Lock(0, 1);
+            var listing = _system.Start("list");
+            Assert.Equal("waiting for another package manager", listing.StandardOutput.ReadLine());
+            held.Unlock(0, 1);
+            Assert.Equal(0, AptRoot.Finish(listing).ExitCode);
+        }
+
         Assert.Equal(PackageCodes.Repair, PackageManager.ReadFindings(_system.Run("list")).Code);
         Assert.Equal((0, "engine=1 fixed=2 other=1 pryvd=1"), (_system.Run("install").ExitCode, Versions()));
     }

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Globalization;
 using Pryvd.Agent.Drivers;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
@@ -64,26 +65,53 @@ public sealed class PackageManagerTests : IDisposable
     [AptFact]
     public void An_engine_that_another_update_needs_is_upgraded_only_on_a_drained_node()
     {
-        _system.Install("fixed", "runc");
-        _system.Offer(Security, "fixed", 2, "Depends: runc (>= 2)\n");
-        _system.Offer("alpha", "runc", 2);
+        _system.Install("fixed");
+        using var engine = StartEngine();
+        _system.Offer(Security, "fixed", 2, "Depends: motor (>= 2)\n");
+        _system.Offer("alpha", "motor", 2);
 
         Assert.True(Refresh().NeedsDrain);
-        Assert.Equal((PackageCodes.Drain, "fixed=1 runc=1"), (Install(), _system.Versions()));
-        Assert.Equal(("", "fixed=2 runc=2"), (Install("install-drained"), _system.Versions()));
+        Assert.Equal((PackageCodes.Drain, "fixed=1 motor=1"), (Install(), _system.Versions()));
+        Assert.Equal((PackageCodes.Reboot, "fixed=2 motor=2"), (Install("install-drained"), _system.Versions()));
+    }
+
+    [AptFact]
+    public void No_name_of_a_package_causes_a_drain_or_a_reboot()
+    {
+        string[] names = ["dbus", "libc6", "linux-image-amd64", "podman"];
+        _system.Install(names);
+        Array.ForEach(names, name => _system.Offer(Security, name, 2));
+
+        Assert.Equal((PackageCodes.Updates, ""), (Refresh().Code, Install()));
+    }
+
+    [AptFact]
+    public void An_update_that_changes_what_the_machine_boots_needs_a_reboot()
+    {
+        _system.Install("firmware");
+        _system.Write("boot/initrd.img", "old");
+        _system.Offer(Security, "firmware", 2, script: "echo new >\"${DPKG_ROOT:?}/boot/initrd.img\"");
+
+        Assert.Equal((PackageCodes.Updates, PackageCodes.Reboot), (Refresh().Code, Install()));
     }
 
     [AptFact]
     public void A_new_kernel_needs_a_reboot_until_the_machine_has_had_one()
     {
-        _system.Install("linux-image-amd64");
-        _system.Offer(Security, "linux-image-amd64", 2, "Depends: linux-image-6.2\n");
-        _system.Offer(Security, "linux-image-6.2", 2);
+        _system.Install("linux");
+        _system.Boot(DateTimeOffset.UtcNow.AddHours(1));
+        foreach (var number in (int[])[2, 3])
+        {
+            _system.Include($"core-{number}", 1, "/etc/hostname", $"boot/vmlinuz-1.{number}");
+            _system.Offer(Security, $"core-{number}", 1);
+            _system.Offer(Security, "linux", number, $"Depends: core-{number}\n");
 
-        Assert.True(Refresh().NeedsDrain);
-        Assert.Equal((PackageCodes.Reboot, PackageCodes.Reboot), (Install(), Install()));
-        File.Delete($"{_system.Root}/run/reboot-required");
-        Assert.Equal("", Refresh().Code);
+            // Only an installed kernel shows which package brings the next one.
+            Assert.Equal(number == 3, Refresh().NeedsDrain);
+            Assert.Equal((PackageCodes.Reboot, PackageCodes.Reboot), (Install(), Install()));
+            File.Delete($"{_system.Root}/run/reboot-required");
+            Assert.Equal("", Refresh().Code);
+        }
     }
 
     [AptFact]
@@ -118,6 +146,37 @@ public sealed class PackageManagerTests : IDisposable
     }
 
     [AptFact]
+    public void An_installation_that_another_program_is_running_is_not_reported_as_unfinished()
+    {
+        _system.Install("tool");
+        var gate = $"{_system.Root}/run/gate";
+        _system.Offer(Security, "tool", 2, script: $"echo started >{gate}; cat {gate}");
+        Refresh();
+        _system.Shell($"mkfifo {gate}");
+        var other = _system.StartProgram(["apt-get", "-qy", "install", "tool"]);
+        Assert.Equal("started", _system.Shell($"timeout 60 cat {gate}"));
+
+        var listing = _system.Start("list");
+        var first = listing.StandardOutput.ReadLine();
+        _system.Shell($": >{gate}");
+
+        Assert.Equal(("waiting for another package manager", 0), (first, Finish(other).ExitCode));
+        Assert.Equal("", PackageManager.ReadFindings(Finish(listing)).Code);
+    }
+
+    [AptFact]
+    public void A_list_that_a_power_cut_has_emptied_is_downloaded_again()
+    {
+        _system.Install("fixed");
+        _system.Offer(Security, "fixed", 2);
+        _system.Shell($"sed -i s/file:/copy:/ {_system.Root}/etc/apt/sources.list.d/*");
+        Refresh();
+        _system.Shell($"truncate -s 0 {_system.Root}/var/lib/apt/lists/*_Packages");
+
+        Assert.Equal(["fixed"], Refresh().Updates);
+    }
+
+    [AptFact]
     public void Only_a_missing_or_unreachable_security_repository_is_reported()
     {
         _system.Install("fixed");
@@ -148,7 +207,9 @@ public sealed class PackageManagerTests : IDisposable
             (PackageCodes.Repair, "the installation of server has not finished"),
             (found.Code, found.DescribeProblems())
         );
-        Assert.Equal((1, "other=1 server=2"), (_system.Run("install").ExitCode, _system.Versions()));
+        var repair = _system.Run("install");
+        Assert.Equal((1, "other=1 server=2"), (repair.ExitCode, _system.Versions()));
+        Assert.Contains("Run 'dpkg --configure -a", repair.LastLine, StringComparison.Ordinal);
 
         _system.Write("run/repaired", "");
         Assert.Equal(("", "other=2 server=2"), (Install(), _system.Versions()));
@@ -170,27 +231,31 @@ public sealed class PackageManagerTests : IDisposable
     [AptFact]
     public void An_installation_whose_dpkg_was_killed_is_completed_and_an_engine_only_on_a_drained_node()
     {
-        _system.Install("runc");
-        _system.Offer(Security, "runc", 2, script: "! mkdir \"${DPKG_ROOT:?}/run/killed\" || kill -9 $PPID");
+        using var engine = StartEngine();
+        _system.Offer(Security, "motor", 2, script: "! mkdir \"${DPKG_ROOT:?}/run/killed\" || kill -9 $PPID");
         Refresh();
         Assert.Equal(1, _system.Run("install-drained").ExitCode);
 
-        Assert.Equal((PackageCodes.Repair, PackageCodes.Drain, ""), (Refresh().Code, Install(), Install("install-drained")));
+        Assert.Equal(
+            (PackageCodes.Repair, PackageCodes.Drain, PackageCodes.Reboot),
+            (Refresh().Code, Install(), Install("install-drained"))
+        );
     }
 
     [AptFact]
     public void Updates_that_are_kept_back_or_come_from_a_vendor_are_named()
     {
-        _system.Install("containerd.io", "driver", "feature", "library", "tool");
+        _system.Install("driver", "feature", "library", "tool");
+        using var engine = StartEngine();
         _system.Shell("apt-mark hold driver");
-        Array.ForEach(["containerd.io", "driver", "feature"], name => _system.Offer("alpha", name, 2));
+        Array.ForEach(["motor", "driver", "feature"], name => _system.Offer("alpha", name, 2));
         _system.Offer(Security, "library", 2, "Breaks: driver (<< 2)\n");
         _system.Offer("stable", "tool", 2, origin: "Vendor");
 
         var found = Refresh();
 
         Assert.Equal("", found.Code);
-        Assert.Equal(["library", "containerd.io, tool"], found.Omissions.Select(text => text.Split(':')[0]));
+        Assert.Equal(["library", "motor, tool"], found.Omissions.Select(text => text.Split(':')[0]));
     }
 
     [AptFact]
@@ -231,41 +296,66 @@ public sealed class PackageManagerTests : IDisposable
     }
 
     [AptFact]
-    public void An_instance_whose_program_was_replaced_needs_a_restart() => WithReplacedProgram("server", (found, pid) =>
-        {
-            var run = new DriverInstance(new InstanceId("proxy", 0), 1, 1, 1, 0, pid, 0, null, null);
+    public void An_instance_whose_program_was_replaced_needs_a_restart()
+    {
+        using var server = StartProgram("server", "print \"$$\\n\"; <STDIN>", out _);
+        var run = new DriverInstance(new InstanceId("proxy", 0), 1, 1, 1, 0, server.Process.Id, 0, null, null);
+        _system.Offer(Security, "server", 2);
+        Assert.Empty(Refresh().OutdatedPids);
+        Assert.Equal("", Install());
 
-            var assigned = OutdatedPrograms.Assign(found, [run], _ => true);
+        var found = Refresh();
+        var assigned = OutdatedPrograms.Assign(found, [run], _ => true);
 
-            Assert.Equal((PackageCodes.Restart, run.Instance), (assigned.Code, Assert.Single(assigned.OutdatedInstances)));
-            Assert.Equal("", OutdatedPrograms.Assign(found, [run with { IsContainer = true }], _ => true).Code);
-        });
+        Assert.Equal((PackageCodes.Restart, run.Instance), (assigned.Code, Assert.Single(assigned.OutdatedInstances)));
+        Assert.Equal("", OutdatedPrograms.Assign(found, [run with { IsContainer = true }], _ => true).Code);
+    }
 
     [AptFact]
-    public void An_engine_whose_program_was_replaced_needs_a_reboot() =>
-        WithReplacedProgram("conmon", (found, _) => Assert.Equal(PackageCodes.Reboot, found.Code));
-
-    /// <param name="check">Gets the findings after the update, and the parent of the process that still runs the old program.</param>
-    private void WithReplacedProgram(string package, Action<PackageFindings, int> check)
+    public void The_parent_of_a_container_belongs_to_the_engine()
     {
-        _system.Include(package, 1, "/bin/cat", "usr/sbin/cat");
-        _system.Include(package, 2, "/bin/cat", "usr/sbin/cat");
+        using var parent = StartProgram("monitor", "system 'echo $$; exec cat'", out var pid);
+        var container = new DriverInstance(new InstanceId("shop", 0), 1, 1, 1, 0, pid, 0, null, null) { IsContainer = true };
+        _system.Variables = PackageManager.VariablesFor([container], "");
+        _system.Offer(Security, "monitor", 2);
+
+        Assert.Equal(
+            (PackageCodes.Drain, PackageCodes.Drain, PackageCodes.Reboot),
+            (Refresh().Code, Install(), Install("install-drained"))
+        );
+    }
+
+    /// <summary>Installs the package 'motor', whose program serves the engine's socket.</summary>
+    private RunningProgram StartEngine()
+    {
+        var socket = $"{_system.Root}/run/engine.sock";
+        _system.Variables = PackageManager.VariablesFor([], socket);
+        return StartProgram(
+            "motor",
+            $"use IO::Socket::UNIX; $s = IO::Socket::UNIX->new(Local => '{socket}', Listen => 1); print \"$$\\n\"; <STDIN>",
+            out _
+        );
+    }
+
+    /// <summary>Installs a package with a copy of Perl, and runs a script with it below a shell.</summary>
+    /// <param name="pid">The first line that the script prints.</param>
+    private RunningProgram StartProgram(string package, string script, out int pid)
+    {
+        _system.Include(package, 1, "/usr/bin/perl", $"usr/sbin/{package}");
+        _system.Include(package, 2, "/usr/bin/perl", $"usr/sbin/{package}");
         _system.Install(package);
-        _system.Offer(Security, package, 2);
-        using var parent = Process.Start(
-            new ProcessStartInfo("/bin/sh", ["-c", $"{_system.Root}/usr/sbin/cat; exit"])
+        var shell = Process.Start(
+            new ProcessStartInfo(
+                "/bin/sh",
+                ["-c", "\"$0\" -e \"$1\"; exit", $"{_system.Root}/usr/sbin/{package}", $"$| = 1; {script}"]
+            )
             {
                 RedirectStandardInput = true,
                 RedirectStandardOutput = true,
             }
         )!;
-        using var input = parent.StandardInput;
-        input.WriteLine("started");
-        Assert.Equal("started", parent.StandardOutput.ReadLine());
-        Assert.Empty(Refresh().OutdatedPids);
-        Assert.Equal(0, _system.Run("install-drained").ExitCode);
-
-        check(Refresh(), parent.Id);
+        pid = int.Parse(shell.StandardOutput.ReadLine()!, CultureInfo.InvariantCulture);
+        return new RunningProgram(shell);
     }
 
     private void RequireRefusal(string fields, string reason)
@@ -294,5 +384,14 @@ public sealed class PackageManagerTests : IDisposable
             PackageManager.NeedsDrain => PackageCodes.Drain,
             _ => outcome.Output,
         };
+    }
+
+    private sealed record RunningProgram(Process Process) : IDisposable
+    {
+        public void Dispose()
+        {
+            Process.StandardInput.Close();
+            Process.Dispose();
+        }
     }
 }

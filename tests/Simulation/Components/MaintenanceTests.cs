@@ -142,7 +142,21 @@ public sealed class MaintenanceTests
         Assert.Equal("next", Roll!.Step);
         Updates.Skip(RunningWork.MaxWaitMs);
 
-        Assert.Contains("run or backup of invoices/0 had not ended", Finish().Message, StringComparison.Ordinal);
+        Assert.Contains("or backup of invoices/0 had not ended", Finish().Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void An_instance_is_busy_while_it_is_backed_up()
+    {
+        Deploy(Spec("files") with { Home = HomePolicy.Wait });
+        var backup = new JobChange(BackupJob.Create(State, ["files/0"]), []);
+        var id = _run.Commit(new CommandEnvelope { PutJob = JobRecords.ToProto(backup) }).Reply.Versions[0];
+        IReadOnlyList<string> FindBusy() => RunningWork.Find(new StepInput { State = State }, State.Running.Assignments.All);
+
+        Until(() => State.Jobs[id].Work is not null);
+        Assert.Equal(["files/0"], FindBusy());
+        Until(() => !State.Jobs[id].IsOpen);
+        Assert.Empty(FindBusy());
     }
 
     [Fact]

@@ -146,6 +146,31 @@ public sealed class RebalanceTests
     }
 
     [Fact]
+    public void No_project_moves_during_a_scheduled_run()
+    {
+        var invoices = new PartSpec(
+            new ComponentSpec
+            {
+                Name = "invoices",
+                Count = 1,
+                Command = ["run"],
+                Schedule = new ScheduleSpec("* * * * *", "UTC"),
+                Checks = [RunOnce.Check],
+            }
+        );
+        foreach (var spec in State.Running.Components.Values.Select(component => component.Spec).ToList())
+        {
+            _run.Put(spec with { Command = [], Parts = [new PartSpec(spec with { Name = "web" }), invoices] });
+        }
+
+        _run.Advance(80_000);
+        var before = Projects;
+
+        Assert.StartsWith("skipped p", Finish(Start()).Message, StringComparison.Ordinal);
+        Assert.Equal(before, Projects);
+    }
+
+    [Fact]
     public void A_maintenance_window_ends_balanced()
     {
         _run.Updates.OpenWindow("1h");

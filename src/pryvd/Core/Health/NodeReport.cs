@@ -35,6 +35,9 @@ public sealed record NodeReport
     /// <summary>The instances with a process on the node that may run twice, or that are no longer assigned to the node.</summary>
     internal IReadOnlyList<InstanceId> NonExclusive { get; init; } = [];
 
+    /// <summary>The instances with a one-off container.</summary>
+    internal IReadOnlyList<InstanceId> WithOneOffs { get; init; } = [];
+
     /// <summary>Whether the node cannot mount a mirror.</summary>
     internal bool LacksFuse { get; init; }
 

@@ -35,6 +35,9 @@ public sealed record NodeView
     /// <inheritdoc cref="NodeReport.NonExclusive"/>
     internal IReadOnlyList<InstanceId> NonExclusive { get; init; } = [];
 
+    /// <inheritdoc cref="NodeReport.WithOneOffs"/>
+    internal IReadOnlyList<InstanceId> WithOneOffs { get; init; } = [];
+
     /// <summary>Whether the node cannot mount a mirror.</summary>
     internal bool LacksFuse { get; init; }
 
@@ -124,6 +127,7 @@ public sealed record NodeView
                 Claimed = ClaimedIn(report, previous),
                 Claims = report.Claims,
                 NonExclusive = report.NonExclusive,
+                WithOneOffs = report.WithOneOffs,
                 LacksFuse = report.LacksFuse,
                 LacksStandbySpace = report.LacksStandbySpace,
                 Space = report.Space,

@@ -261,6 +261,7 @@ public sealed partial class LeaderLoop
             IsResponsive = IsResponsive,
             QuorumOf = QuorumOf,
             LeftoversOn = node => _view.LeftoversOn(_state, node),
+            HasOneOff = assignment => _view.Find(assignment.Node)?.WithOneOffs.Contains(assignment.Instance) == true,
             HoldOf = (assignment, kind) => StopBudget.For(Input!).FindHold(assignment, kind),
             StartErrorOf = (assignment, destination) => StartErrors.FindForMove(_state, assignment, destination),
             SilenceOf = node => _view.SilenceOf(node, _now),

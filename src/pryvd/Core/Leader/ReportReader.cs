@@ -80,6 +80,10 @@ internal static class ReportReader
             [
                 .. report.NonExclusive.Take(MaxItems).Select(item => InstanceId.FromNumber(item.Component, item.Ordinal)),
             ],
+            WithOneOffs =
+            [
+                .. report.WithOneOffs.Take(MaxItems).Select(item => InstanceId.FromNumber(item.Component, item.Ordinal)),
+            ],
             Memory = report.Memory is { InstanceMb.Count: <= MaxItems } ? report.Memory : null,
             LacksFuse = report.LacksFuse,
             LacksStandbySpace = report.LacksStandbySpace,

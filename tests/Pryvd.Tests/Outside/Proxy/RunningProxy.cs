@@ -89,8 +89,11 @@ internal sealed class RunningProxy : IAsyncDisposable
             }
         )!;
 
-    private string[] Workers() =>
-        File.ReadAllText($"/proc/{_nginx!.Id}/task/{_nginx.Id}/children").Split(' ', StringSplitOptions.RemoveEmptyEntries);
+    private string[] Workers()
+    {
+        var master = File.ReadAllText($"{Data}/nginx.pid").Trim();
+        return File.ReadAllText($"/proc/{master}/task/{master}/children").Split(' ', StringSplitOptions.RemoveEmptyEntries);
+    }
 
     private static async Task<bool> ListensAsync(string address, int port)
     {

@@ -21,7 +21,7 @@ internal static class PackageCodes
     /// <summary>pryvd cannot update this machine. The result's detail says why.</summary>
     public const string Unmanaged = "unmanaged";
 
-    /// <summary>The <see cref="JobWork.Command"/> of an inspection that only confirms a turn, and downloads nothing.</summary>
+    /// <summary>The <see cref="JobWork.Command"/> of an inspection or a reboot that confirms a turn, and downloads nothing.</summary>
     public const string AfterTurn = "after-turn";
 
     /// <summary>The <see cref="JobWork.Command"/> of an inspection of a node whose last turn has failed.</summary>

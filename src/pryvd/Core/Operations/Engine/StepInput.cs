@@ -58,6 +58,9 @@ public sealed record StepInput
     /// <summary>Returns the instances that have left a node, but whose process there has not exited yet.</summary>
     internal Func<NodeId, IEnumerable<InstanceId>> LeftoversOn { get; init; } = _ => [];
 
+    /// <summary>Whether the instance had a one-off container at its node's last report.</summary>
+    internal Func<Assignment, bool> HasOneOff { get; init; } = _ => false;
+
     /// <summary>Returns why the budget of its component does not allow an instance to be stopped, or null.</summary>
     internal Func<Assignment, StopKind, StopHold?> HoldOf { get; init; } = (_, _) => null;
 

@@ -160,7 +160,7 @@ internal static class ImageUpdateSteps
             return MaintenanceJob.IsClosed(input) ? EndEarly(job) : busy;
         }
 
-        var next = RunningWork.Find(input.State, instances) is { Count: > 0 } running
+        var next = RunningWork.Find(input, instances) is { Count: > 0 } running
             ? MaintenanceReport.Add(job, RunningWork.DescribeCutOff(running))
             : job;
         return StepResult.Wait($"updating {group.Project}") with

@@ -1,10 +1,9 @@
-using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
 
 namespace Pryvd.Operations;
 
-/// <summary>Lets scheduled runs and backups end before a maintenance window stops their instances. A run that is cut off starts again.</summary>
+/// <summary>Lets scheduled runs, one-off containers and backups end before a maintenance window or a rebalance stops their instances.</summary>
 internal static class RunningWork
 {
     public const long MaxWaitMs = 30 * 60_000;
@@ -19,32 +18,34 @@ internal static class RunningWork
     public static StepResult? Await(Job job, StepInput input, IEnumerable<Assignment> instances, string owner)
     {
         var untilMs = job.Get(WaitUntilMs);
-        var isBusy = instances.Any(instance => Find(input.State, instance).Any() || IsRunDue(input, instance));
-        if (!isBusy || input.NowMs >= untilMs)
+        if (!instances.Any(instance => IsBusy(input, instance)) || input.NowMs >= untilMs)
         {
             return null;
         }
 
-        return StepResult.Wait($"waiting until the scheduled runs and backups of {owner} have ended") with
+        return StepResult.Wait($"waiting until the scheduled runs, one-off containers and backups of {owner} have ended") with
         {
             Job = untilMs is null ? job.With(WaitUntilMs, input.NowMs + MaxWaitMs) : null,
         };
     }
 
+    public static bool IsBusy(StepInput input, Assignment instance) => Find(input, instance).Any() || IsRunDue(input, instance);
+
     public static Job Reset(Job job) => job.With(WaitUntilMs, null);
 
-    /// <summary>Returns the names of the services that have a scheduled run, and of the instances that are being backed up.</summary>
-    public static IReadOnlyList<string> Find(ClusterState state, IEnumerable<Assignment> instances) =>
-        [.. instances.SelectMany(instance => Find(state, instance))];
+    /// <summary>Returns the names of the services that have a scheduled run, and of the instances with a backup or a one-off container.</summary>
+    public static IReadOnlyList<string> Find(StepInput input, IEnumerable<Assignment> instances) =>
+        [.. instances.SelectMany(instance => Find(input, instance))];
 
     public static string DescribeCutOff(IReadOnlyList<string> names) =>
-        $"The scheduled run or backup of {JobMessages.Names(names)} had not ended after {MaxWaitMs / 60_000} minutes, and was not waited for any longer";
+        $"The scheduled run, one-off container or backup of {JobMessages.Names(names)} had not ended after {MaxWaitMs / 60_000} minutes, and was not waited for any longer";
 
-    private static IEnumerable<string> Find(ClusterState state, Assignment instance)
+    private static IEnumerable<string> Find(StepInput input, Assignment instance)
     {
         if (
             instance is { Wanted: true, Spec.Schedule: not null }
-            || JobRules.OpenJobOn(state, instance.Instance)?.Kind == BackupJob.Kind.Name
+            || input.HasOneOff(instance)
+            || JobRules.OpenJobOn(input.State, instance.Instance)?.Kind == BackupJob.Kind.Name
         )
         {
             yield return $"{instance.Instance}";

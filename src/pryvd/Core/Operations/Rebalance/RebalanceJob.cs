@@ -114,6 +114,7 @@ internal static class RebalanceJob
             input.State.Running.IsServing(assignment)
             && assignment.History.Sync.Next is null
             && BalanceJobs.FindBlocking(input.State, assignment) is null
+            && !RunningWork.IsBusy(input, assignment)
             && input.State.Nodes.FindActive(move.To) is { State: NodeState.Ready } target
             && move.Action switch
             {
@@ -125,7 +126,7 @@ internal static class RebalanceJob
             };
         return isReady
             ? null
-            : $"waiting until {move.Project} is healthy, in sync and free of other jobs, and {move.To} is ready";
+            : $"waiting until {move.Project} is healthy, in sync and free of other work, and {move.To} is ready";
     }
 
     private static StepResult AfterStep(Job job, StepInput input, Job step)
@@ -215,7 +216,7 @@ internal static class RebalanceJob
         string?[] parts =
         [
             moved.Count > 0 ? $"moved {JobMessages.Names(moved)}" : null,
-            skipped.Count > 0 ? $"skipped {JobMessages.Names(skipped)}, which changed or did not get ready" : null,
+            skipped.Count > 0 ? $"skipped {JobMessages.Names(skipped)}, which changed, stayed busy or did not get ready" : null,
             left.Count > 0 && !hasFailed ? $"not moved yet: {JobMessages.Names(left)}" : null,
             hasFailed ? job.Get(Error) : null,
         ];

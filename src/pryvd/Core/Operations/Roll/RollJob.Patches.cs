@@ -119,7 +119,7 @@ public static partial class RollJob
         }
 
         var rest = job.With(Outdated, [.. job.Get(Outdated).Skip(1)]);
-        var skipped = StepResult.Wait(job.Message) with { Job = rest };
+        var skipped = StepResult.Wait(job.Message) with { Job = RunningWork.Reset(rest) };
         if (
             input.State.Running.Assignments.Find(instance) is not { Wanted: true } assignment
             || assignment.Node != node.Id
@@ -128,6 +128,11 @@ public static partial class RollJob
         )
         {
             return skipped;
+        }
+
+        if (RunningWork.Await(job, input, [assignment], $"{instance}") is { } busy)
+        {
+            return busy;
         }
 
         if (ServingNodes.FindWithdrawalWait(input.State, node, input.Waited) is { } wait)
@@ -142,7 +147,10 @@ public static partial class RollJob
 
         return StepResult.Wait($"restarting {instance}") with
         {
-            Job = rest.With(Restarted, [.. job.Get(Restarted), $"{instance}"]),
+            Job = RunningWork
+                .Reset(rest)
+                .With(Restarted, [.. job.Get(Restarted), $"{instance}"])
+                .With(CutOff, [.. job.Get(CutOff).Union(RunningWork.Find(input, [assignment]))]),
             Instances = [input.Decide(assignment, JobDecision.Restart, $"job {job.Id} has updated a file that it uses")],
         };
     }

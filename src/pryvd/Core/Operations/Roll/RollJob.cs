@@ -248,7 +248,7 @@ public static partial class RollJob
                 .With(Node, node.Name)
                 .With(Before, PreviousNodeState.Capture(node))
                 .With(JobRules.Approved, false)
-                .With(CutOff, [.. job.Get(CutOff).Union(RunningWork.Find(input.State, stopped))]),
+                .With(CutOff, [.. job.Get(CutOff).Union(RunningWork.Find(input, stopped))]),
             Nodes =
                 PreviousNodeState.Desired(node) == NodeState.Maintenance
                     ? []
@@ -358,9 +358,16 @@ public static partial class RollJob
         !job.Get(Reboot) && !job.Get(NeedsReboot)
             ? RestartOutdated(job, input)
             : InMaintenance(job, input, node =>
-                AwaitBudget(job, input, node)
-                ?? WorkStep.Do(job, input, new JobWork { Node = node.Id, Action = JobWork.Reboot }, "the reboot", StepTimeout)
+                AwaitBudget(job, input, node) ?? WorkStep.Do(job, input, RebootOf(job, node), "the reboot", StepTimeout)
             );
+
+    private static JobWork RebootOf(Job job, Node node) =>
+        new()
+        {
+            Node = node.Id,
+            Action = JobWork.Reboot,
+            Command = job.Get(Patches) ? PackageCodes.AfterTurn : "",
+        };
 
     /// <summary>Returns null once the instances that stay on the node may stop with it.</summary>
     private static StepResult? AwaitBudget(Job job, StepInput input, Node node)

@@ -1,3 +1,4 @@
+using Pryv.Internal.V1;
 using Pryvd.Agent.Core;
 using Pryvd.Model.Components;
 using Pryvd.Model.Namespaces;
@@ -23,6 +24,10 @@ internal sealed class OneOffTable
             return ([.. _entries.Values.Where(entry => entry.IsWanted).Select(entry => entry.Assignment)], _changed.Task);
         }
     }
+
+    /// <summary>Lists the instances that have a container, so that planned work can wait for it.</summary>
+    public IEnumerable<HomeRecord> Reports() =>
+        Read().Wanted.Select(item => new HomeRecord { Component = item.Instance.Component, Ordinal = item.Instance.Number });
 
     /// <exception cref="Grpc.Core.RpcException">The instance has too many one-off containers, or its namespace too little memory.</exception>
     public Assignment Add(Model.ClusterState state, Assignment parent, PartSpec service, long sequence)

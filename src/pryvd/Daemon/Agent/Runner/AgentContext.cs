@@ -138,6 +138,7 @@ internal sealed record AgentContext
                     Copy = result.Copy,
                 })
         );
+        report.WithOneOffs.Add(ExecSessions.OneOffs.Reports());
         report.Restarts.Add(Restarts.Reports());
         report.Standbys.Add(Standbys.Reports());
         MirrorReadiness.AddTo(report);

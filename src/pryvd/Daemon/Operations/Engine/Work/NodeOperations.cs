@@ -23,7 +23,7 @@ internal static class NodeOperations
         IReadOnlyList<WorkKind> kinds =
         [
             new RollCommandWork(processes).Kind,
-            new Reboot(context.Driver, context.IsService).Kind,
+            new Reboot(context.Driver, context.IsService) { Confirm = packages.ConfirmBootAsync }.Kind,
             new HomeMove(context).Kind,
             new StandbyPromoter(context.StandbyManager).Kind,
             new InstanceHook(context).Kind,

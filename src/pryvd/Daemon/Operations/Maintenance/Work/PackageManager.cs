@@ -22,14 +22,33 @@ internal static class PackageManager
 
     public static IReadOnlyList<string> CommandOf(string action) => ["/bin/sh", "-c", Script, "packages.sh", action];
 
+    /// <summary>Returns the variables from which the script finds the programs of the daemon and of the container engine.</summary>
+    /// <param name="runs">The processes that the guard has started.</param>
+    public static Dictionary<string, string> VariablesFor(IEnumerable<DriverInstance> runs, string engineSocket) =>
+        new(StringComparer.Ordinal)
+        {
+            ["DAEMON_PID"] = Environment.ProcessId.ToString(CultureInfo.InvariantCulture),
+            ["CONTAINER_PIDS"] = string.Join(
+                ' ',
+                runs.Where(run => run is { IsContainer: true, End: null, Pid: > 0 }).Select(run => run.Pid)
+            ),
+            ["ENGINE_SOCKET"] = engineSocket,
+        };
+
     /// <param name="driver">The guard runs the script, because the daemon's unit may not change the system.</param>
+    /// <param name="variables">The result of <see cref="VariablesFor"/>.</param>
     /// <param name="refreshes">Whether to download the package lists first.</param>
     /// <exception cref="WorkException">The package manager has failed.</exception>
-    public static async Task<PackageFindings> FindAsync(IDriver driver, bool refreshes, CancellationToken cancel)
+    public static async Task<PackageFindings> FindAsync(
+        IDriver driver,
+        IReadOnlyDictionary<string, string> variables,
+        bool refreshes,
+        CancellationToken cancel
+    )
     {
         var command = new BoundedCommand(
             CommandOf(refreshes ? "refresh" : "list"),
-            new Dictionary<string, string> { ["PATH"] = HostCommand.SearchPath, ["HOME"] = "/root" },
+            new Dictionary<string, string>(variables) { ["PATH"] = HostCommand.SearchPath, ["HOME"] = "/root" },
             "/"
         )
         {

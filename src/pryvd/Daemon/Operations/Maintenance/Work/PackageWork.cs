@@ -6,6 +6,7 @@ using Pryvd.Commands;
 using Pryvd.Hosting;
 using Pryvd.Membership;
 using Pryvd.Model;
+using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
 using Pryvd.Store;
 
@@ -20,10 +21,11 @@ internal sealed class PackageWork(AgentContext context, LocalStore local, JobPro
     private const string Key = "security-updates";
     private const string ProblemsKey = "patching";
     private const string NoService = "its daemon is not a systemd service";
+    private const string KernelRemedy = "Boot or remove that kernel";
 
     private static readonly string[] Databases = ["/var/lib/dpkg/status", "/var/lib/rpm/rpmdb.sqlite"];
 
-    /// <summary>An installation that an operator has started looks damaged while it runs.</summary>
+    /// <summary>An operator's installation may consist of several commands.</summary>
     private static readonly TimeSpan QuietTime = TimeSpan.FromSeconds(30);
 
     /// <summary>Problems also end without the package manager, for example with a restart of an instance.</summary>
@@ -59,6 +61,21 @@ internal sealed class PackageWork(AgentContext context, LocalStore local, JobPro
     }
 
     private static DateTime LastChange => Databases.Max(File.GetLastWriteTimeUtc);
+
+    /// <summary>Fails a window's reboot after which the machine runs an older kernel, so that no further node gets the new one.</summary>
+    public async Task ConfirmBootAsync(WorkRequest request, CancellationToken cancel)
+    {
+        if (request.Work.Command != PackageCodes.AfterTurn)
+        {
+            return;
+        }
+
+        using var held = await _lock.AcquireAsync();
+        if ((await FindAsync(refreshes: false, cancel)).UnbootedKernel is { } kernel)
+        {
+            throw new WorkException($"{kernel}. {KernelRemedy}");
+        }
+    }
 
     private async Task WatchAsync(CancellationToken cancel)
     {
@@ -111,7 +128,7 @@ internal sealed class PackageWork(AgentContext context, LocalStore local, JobPro
             && found is { UnbootedKernel: { } kernel, NeedsDrain: false, Damage: null }
         )
         {
-            throw new WorkException($"its last update has failed, and {kernel}. Boot or remove that kernel");
+            throw new WorkException($"its last update has failed, and {kernel}. {KernelRemedy}");
         }
 
         request.ResultCode = found.Code;
@@ -130,7 +147,12 @@ internal sealed class PackageWork(AgentContext context, LocalStore local, JobPro
         var reasonFile = Path.Combine(context.Self.Paths.LogsOf(JobWork.RunOf(request.Job.Id)), "failure");
         var end = await processes.RunAsync(
             request,
-            start => Task.FromResult(start with { Command = [.. command, reasonFile] }),
+            async start =>
+                start with
+                {
+                    Command = [.. command, reasonFile],
+                    Environment = start.Environment.Concat(await ReadVariablesAsync(cancel)).ToDictionary(),
+                },
             cancel
         );
         if (end.ExitCode == PackageManager.NeedsDrain)
@@ -145,7 +167,7 @@ internal sealed class PackageWork(AgentContext context, LocalStore local, JobPro
             return reason.Length > 0 ? throw new WorkException(reason) : JobProcess.DescribeOrThrow(end);
         }
 
-        var found = await FindAsync(refreshes: false, cancel);
+        var found = await ReloadOutdatedAsync(await FindAsync(refreshes: false, cancel), cancel);
         if (found.Reboot is not null)
         {
             request.ResultCode = PackageCodes.Reboot;
@@ -155,6 +177,25 @@ internal sealed class PackageWork(AgentContext context, LocalStore local, JobPro
         request.ResultCode = found.OutdatedInstances.Count > 0 ? PackageCodes.Restart : "";
         return string.Join(' ', found.OutdatedInstances);
     }
+
+    /// <summary>Returns the findings after the reloads.</summary>
+    private async Task<PackageFindings> ReloadOutdatedAsync(PackageFindings found, CancellationToken cancel)
+    {
+        if (found.Reboot is not null || found.OutdatedInstances.Count == 0)
+        {
+            return found;
+        }
+
+        foreach (var assignment in found.OutdatedInstances.Select(State.Running.Assignments.Find).OfType<Assignment>())
+        {
+            await OutdatedPrograms.ReloadAsync(context.Hooks, assignment, cancel);
+        }
+
+        return await FindAsync(refreshes: false, cancel);
+    }
+
+    private async Task<Dictionary<string, string>> ReadVariablesAsync(CancellationToken cancel) =>
+        PackageManager.VariablesFor(await context.Driver.ListAsync(cancel), context.Images.Engine.Path);
 
     private async Task<PackageFindings> FindAsync(bool refreshes, CancellationToken cancel)
     {
@@ -167,7 +208,7 @@ internal sealed class PackageWork(AgentContext context, LocalStore local, JobPro
 
         try
         {
-            var listed = await PackageManager.FindAsync(context.Driver, refreshes, cancel);
+            var listed = await PackageManager.FindAsync(context.Driver, await ReadVariablesAsync(cancel), refreshes, cancel);
             var (runs, running) = (await context.Driver.ListAsync(cancel), State.Running);
             var found = OutdatedPrograms.Assign(listed, runs, process => OutdatedPrograms.RunsContinuously(running, process));
             Waiting = Waiting.With(found.Updates, context.Session.Time.NowMs);

@@ -13,6 +13,7 @@
 #   omitted REASON   an update waits that will not be installed, or a repository could not be checked
 #   replaced PID     the process runs a program or a library that a package has replaced
 # A second argument names a file that gets the reason of a failure. PackageManager.cs knows the exit codes.
+# DAEMON_PID, CONTAINER_PIDS and ENGINE_SOCKET lead to the programs of the node. The parent of this script is the guard.
 # Like dpkg, the script works below DPKG_ROOT if that is set.
 set -fu
 export LC_ALL=C DEBIAN_FRONTEND=noninteractive APT_LISTCHANGES_FRONTEND=none UCF_FORCE_CONFFOLD=1
@@ -20,16 +21,15 @@ action=$1 reason_file=${2:-/dev/null} root=${DPKG_ROOT:-}
 needs_drain=11 is_unmanaged=12 has_failed=1
 max_lock_attempts=600
 
-engines='^(docker(\.io|-ce)?|moby-engine|containerd(\.io)?|runc|crun|conmon|podman|netavark|aardvark-dns)(:.*)?$'
-# Debian notes a needed reboot only if unattended-upgrades is installed, so these packages count too.
-booted='^(linux-image-.*|kernel(-core)?|.*-microcode|microcode_ctl|libc6|glibc|systemd|dbus(-daemon|-broker)?)(:.*)?$'
-
 fail() {
     echo "$2" | tee "$reason_file" >&2
     exit "$1"
 }
 
 includes() { echo "$1" | grep -Eq "$2"; }
+
+# common NAMES NAMES: prints the packages that are in both lists, and fails if there is none.
+common() { echo "$1" | cut -d : -f 1 | grep . | grep -Fx "$2"; }
 
 # Joins the first lines of the input.
 some() { awk 'NR <= 3 { text = text (NR > 1 ? ", " : "") $0 } END { print text (NR > 3 ? " and " NR - 3 " more" : "") }'; }
@@ -39,11 +39,11 @@ omit() { [ -z "$1" ] || echo "omitted $(echo "$1" | some): $2"; }
 
 last_error() { echo "$output" | grep -E '^(E|Error):' | tail -n 1; }
 
-# Runs an apt command when no other program holds its lock, and leaves what it printed in $output.
+# Runs a command of apt or rpm when no other program holds its lock, and leaves what it printed in $output.
 when_free() {
     attempt=0
     until output=$("$@" 2>&1 </dev/null); do
-        includes "$output" 'Could not get lock' || return 1
+        includes "$output" 'Could not get lock|create transaction lock.*temporarily unavailable' || return 1
         [ $attempt -gt 0 ] || echo "waiting for another package manager" >&2
         attempt=$((attempt + 1))
         [ $attempt -lt $max_lock_attempts ] || fail $has_failed "another package manager has been running for ten minutes"
@@ -53,6 +53,8 @@ when_free() {
 
 # A repository without security updates may be down. apt reports a failed download only as a warning.
 apt_refresh() {
+    # A power cut can leave a list empty, and apt would take it for current until the repository changes.
+    find "$root/var/lib/apt/lists" -maxdepth 1 -type f -name '*_*' -size 0 -delete
     when_free apt-get -q update
     problem=$(echo "$output" | grep -E '^(Err:|E:|W: Failed).*security' | tail -n 1)
     [ -z "$problem" ] || fail $has_failed "the package lists could not be downloaded: $problem"
@@ -63,8 +65,16 @@ apt_query() { dpkg-query --admindir="$root/var/lib/dpkg" "$@" 2>/dev/null; }
 
 apt_owns() { apt_query -S "$1" >/dev/null; }
 
-# shellcheck disable=SC2016 # dpkg expands this
-apt_engine_files() { apt_query -W -f '${Package}\n' | grep -E "$engines" | while read -r name; do apt_query -L "$name"; done; }
+# Prints the packages that own the files. dpkg may know a file in /usr by its path from before the merge of /usr.
+apt_owners() {
+    # shellcheck disable=SC2046 # one word for each file
+    apt_query -S $(printf '%s\n' "$@" | sed 'p; s|^/usr/|/|') | sed '/^diversion /d; /^local diversion /d; s|: /.*||; s/, /\n/g' | cut -d : -f 1
+}
+
+apt_files() { apt_query -L "$@"; }
+
+# Each kernel has a package with a new name, and arrives as an update of the package that depends on it.
+apt_successors() { apt-cache rdepends --installed --important "$@" 2>/dev/null | awk '/^ / { sub(/^[ |]*/, ""); print }'; }
 
 # Sets $damage to the reason why a repair is needed, and $damaged to the packages whose installation has not finished.
 apt_audit() {
@@ -82,6 +92,7 @@ apt_audit() {
 }
 
 apt_repair() {
+    repair_command='dpkg --configure -a && apt-get -f install'
     # shellcheck disable=SC2046 # one word for each option
     dpkg $(apt-config dump --format '%v%n' DPkg::Options) --force-confold --configure -a </dev/null
     when_free apt-get -qy --fix-broken --no-remove -o Dpkg::Options::=--force-confold install
@@ -96,11 +107,11 @@ apt_lists() {
         is_own($1) || is_own($2) { print (($1 $2) ~ /-security/ ? "security" : "other") "|" $3 }'
 }
 
-# Prints 'vendor|DESCRIPTION' for each package list whose origin has no security repository.
+# Prints 'vendor|DESCRIPTION' for each package list whose origin is unknown or has no security repository.
 apt_vendor_lists() {
     # shellcheck disable=SC2016 # apt expands these
     apt-get indextargets --format '$(CODENAME)$(SUITE)|$(ORIGIN)|$(DESCRIPTION)' 'Identifier: Packages' | awk -F '|' '
-        { origin[$3] = $2 } $1 ~ /-security/ { is_covered[$2] = 1 }
+        { origin[$3] = $2 } $1 ~ /-security/ && $2 !~ /^(\$\(ORIGIN\))?$/ { is_covered[$2] = 1 }
         END { for (list in origin) if (!(origin[list] in is_covered)) print "vendor|" list }'
 }
 
@@ -156,7 +167,7 @@ apt_omissions() {
     [ -n "$others" ] || return 0
     # shellcheck disable=SC2086 # one word for each package
     vendors=$(apt_versions "$(apt_vendor_lists)" $others | cut -d ' ' -f 1,2 | grep -Fx "$upgrades" | cut -d ' ' -f 1)
-    omit "$({ echo "$others" | grep -E "$engines"; echo "$vendors"; } | grep . | sort -u)" \
+    omit "$({ common "$others" "$engines"; echo "$vendors"; } | grep . | sort -u)" \
         "the update is in no security repository, so it must be installed by hand"
 }
 
@@ -205,7 +216,12 @@ dnf_refresh() {
 
 dnf_owns() { rpm --root "$root/" -qf "$1" >/dev/null 2>&1; }
 
-dnf_engine_files() { rpm --root "$root/" -qa --qf '%{NAME}\n' | grep -E "$engines" | xargs -r rpm --root "$root/" -ql; }
+dnf_owners() { rpm --root "$root/" -qf --qf 'owner %{NAME}\n' "$@" 2>/dev/null | sed -n 's/^owner //p'; }
+
+dnf_files() { rpm --root "$root/" -ql "$@"; }
+
+# All kernels have the same name.
+dnf_successors() { :; }
 
 # An interrupted transaction leaves both versions of a package installed.
 dnf_audit() {
@@ -213,7 +229,10 @@ dnf_audit() {
     damage=${damaged:+"the installation of $(echo "$damaged" | some) has not finished"}
 }
 
-dnf_repair() { dnf -y remove --duplicates </dev/null; }
+dnf_repair() {
+    repair_command='dnf remove --duplicates'
+    dnf -y remove --duplicates </dev/null
+}
 
 # dnf knows a security update only from an advisory, and some repositories publish none.
 dnf_omissions() {
@@ -241,10 +260,37 @@ dnf_simulate() {
     includes "$output" '^Transaction Summary' || refusal="dnf cannot install them. $(last_error)"
 }
 
-# dnf waits for its lock by itself, and rpm keeps changed configuration files.
-dnf_wait() { :; }
+# This only takes the lock of transactions, because the database exists.
+dnf_wait() { when_free rpm --root "$root/" --initdb || :; }
 
+# rpm keeps changed configuration files.
 dnf_install() { output=$(dnf -y --exclude=pryvd upgrade --security 2>&1 </dev/null); }
+
+# An installation that is still running looks unfinished too, so damage counts only if it outlasts a wait for the lock.
+audit() {
+    damage=''
+    while seen=$damage && { "${manager}_audit"; [ -n "$damage" ]; } && [ "$damage" != "$seen" ]; do
+        "${manager}_wait"
+    done
+}
+
+# owners FILES
+owners() {
+    # shellcheck disable=SC2046 # one word for each file
+    set -- $(echo "$1" | sed -nE "s/(;[0-9a-f]+|\.dpkg-new)?( \(deleted\))?\$//; s|^$root/|/|p" | sort -u)
+    [ $# = 0 ] || "${manager}_owners" "$@" | sort -u
+}
+
+boot_files() { find "$root/boot" -maxdepth 1 -type f -printf '%p %C@\n' 2>/dev/null; }
+
+# Runs a command, and asks for a reboot if it changes what the machine boots, such as a kernel or the microcode in an initramfs.
+noting_boot_changes() {
+    before=$(boot_files)
+    "$@"
+    code=$?
+    ! boot_files | grep -Fxvq "$before" || : >>"$root/run/reboot-required"
+    return $code
+}
 
 # Prints the releases of the installed kernels, the newest last.
 kernels() { find "$root/boot" -maxdepth 1 -type f -name 'vmlinuz-[1-9]*' 2>/dev/null | sed 's|.*/vmlinuz-||' | sort -V; }
@@ -265,9 +311,53 @@ report_kernel() {
     fi
 }
 
+# Prints the path of one file in the folder of each process.
+of_all_processes() { find /proc -maxdepth 1 -name '[0-9]*' 2>/dev/null | sed "s|\$|/$1|"; }
+
+# Prints the processes that hold the sockets whose inodes are the input. systemd holds a socket on behalf of its service.
+holders() {
+    inodes=$(tr '\n' ' ')
+    [ -n "$inodes" ] || return 0
+    of_all_processes fd | xargs sh -c 'exec find "$@" -lname "socket:*" -printf "%l%h\n"' find 2>/dev/null |
+        awk -F '[^0-9]+' -v inodes=" $inodes" 'index(inodes, " " $2 " ") && $3 != 1 { print $3 }'
+}
+
+# Prints the inodes of the Unix sockets that listen at a path.
+sockets_at() {
+    awk -v name="/${1##*/}" '$4 == "00010000" && index($8, name) { print $7, $8 }' /proc/net/unix | while read -r inode path; do
+        [ "$(readlink -m "$path")" != "$(readlink -m "$1")" ] || echo "$inode"
+    done
+}
+
+# The engine consists of the server of its socket, the parents of the containers, and any name server on their gateways.
+engine_processes() {
+    for pid in ${CONTAINER_PIDS:-}; do awk '$1 == "PPid:" && $2 > 1 { print $2 }' "/proc/$pid/status" 2>/dev/null; done
+    {
+        [ -z "${ENGINE_SOCKET:-}" ] || sockets_at "$ENGINE_SOCKET"
+        for pid in ${CONTAINER_PIDS:-}; do cat "/proc/$pid/net/route" 2>/dev/null; done |
+            awk 'FILENAME == "-" && $2 == "00000000" && $3 != $2 { is_server[$3 ":0035"] = 1 } $2 in is_server { print $10 }' - /proc/net/udp
+    } | holders
+}
+
+# These cannot restart without the instances: pryvd, the engine, and systemd with the bus through which the guard reaches it.
+essential_processes() {
+    # shellcheck disable=SC2086 # one word for each process
+    printf '%s\n' 1 $PPID ${DAEMON_PID:-} $engine_pids
+    sockets_at /run/dbus/system_bus_socket | holders
+}
+
+# Prints the packages whose update will need a reboot, as far as the machine can tell before the installation.
+essential_packages() {
+    owners "$(essential_processes | sed 's|.*|/proc/&/maps|' | xargs grep -sh ' r-xp ' | awk '{ print $6 }')"
+    for name in $(owners "$(kernels | sed "s|^|$root/boot/vmlinuz-|")"); do
+        echo "$name"
+        "${manager}_successors" "$name"
+    done
+}
+
 # Prints 'PID FILE' for the deleted code in the memory of all processes.
 deleted_code() {
-    find /proc -maxdepth 1 -name '[0-9]*' 2>/dev/null | sed 's|$|/maps|' | xargs grep -sH ' r-xp .* (deleted)$' |
+    of_all_processes maps | xargs grep -sH ' r-xp .* (deleted)$' |
         awk '{ split($1, path, "/"); sub(/(;[0-9a-f]+|\.dpkg-new)$/, "", $6); print path[3], $6 }' | sort -u
 }
 
@@ -278,17 +368,18 @@ was_replaced() {
     { [ -e "$1" ] || includes "$1" '\.so(\.|$)'; } && [ ! -k "$folder" ] && "${manager}_owns" "${folder#"$root"}"
 }
 
-# The parent of this script is the guard. Like the engine, it cannot restart without its instances.
 report_processes() {
     code=$(deleted_code)
     files=$(echo "$code" | cut -d ' ' -f 2 | sort -u | while read -r file; do ! was_replaced "$file" || echo "$file"; done)
     [ -n "$files" ] || return 0
-    engine_files=$("${manager}_engine_files")
+    essential=$(essential_processes)
+    # shellcheck disable=SC2086 # one word for each package
+    engine_files=$([ -z "$engines" ] || "${manager}_files" $engines)
     for pid in $(printf '%s\n' "$files" "$code" | awk 'NF == 1 { is_replaced[$1] = 1 } NF == 2 && $2 in is_replaced { print $1 }' | sort -u); do
         program=$(readlink "/proc/$pid/exe") || continue
         program=${program% (deleted)}
         echo "replaced $pid"
-        if [ "$pid" = $PPID ] || echo "$engine_files" | grep -Fxq "${program#"$root"}"; then
+        if includes "$essential" "^$pid\$" || echo "$engine_files" | grep -Fxq "${program#"$root"}"; then
             echo "reboot ${program##*/} uses a file that an update has replaced"
         fi
     done
@@ -302,15 +393,16 @@ else
     fail $is_unmanaged "it has neither apt nor dnf"
 fi
 
+engine_pids=$(engine_processes | sort -u)
+engines=$(owners "$(for pid in $engine_pids; do readlink "/proc/$pid/exe"; done)")
+
 [ "$action" = list ] || "${manager}_wait"
 [ "$action" != refresh ] || "${manager}_refresh"
-"${manager}_audit"
+audit
 if [ -n "$damage" ] && includes "$action" '^install'; then
-    [ "$action" = install-drained ] || ! includes "$damaged" "$engines" || exit $needs_drain
-    repaired=$damaged
-    "${manager}_repair"
-    "${manager}_audit"
-    [ -n "$damage" ] || ! includes "$repaired" "$booted" || : >>"$root/run/reboot-required"
+    [ "$action" = install-drained ] || ! common "$damaged" "$engines" || exit $needs_drain
+    noting_boot_changes "${manager}_repair"
+    audit
 fi
 
 updates='' changed='' refusal=''
@@ -320,7 +412,7 @@ updates='' changed='' refusal=''
 
 if [ "$action" = list ] || [ "$action" = refresh ]; then
     for update in $updates; do echo "update ${update%%=*}"; done
-    if [ -z "$refusal" ] && includes "$changed" "$engines|$booted"; then echo drain; fi
+    if [ -z "$refusal" ] && [ -n "$changed" ] && common "$changed" "$(essential_packages)" >/dev/null; then echo drain; fi
     [ -z "$damage" ] || echo "damaged $damage"
     [ ! -e "$root/run/reboot-required" ] || echo reboot
     "${manager}_omissions"
@@ -331,17 +423,16 @@ fi
 
 # Only a newer version of the damaged package may still help.
 if [ -n "$damage" ] && ! { [ -n "$damaged" ] && echo "$changed" | cut -d : -f 1 | grep -Fxq "$damaged"; }; then
-    fail $has_failed "$damage, and the repair has failed"
+    fail $has_failed "$damage, and the repair has failed. Run '$repair_command' on that machine, and fix what it reports"
 fi
 
 [ -z "$refusal" ] || fail $has_failed "the updates are not installed: $refusal"
 [ -n "$updates" ] || exit 0
-[ "$action" = install-drained ] || ! includes "$changed" "$engines" || exit $needs_drain
+[ "$action" = install-drained ] || ! common "$changed" "$engines" || exit $needs_drain
 [ -n "$damage" ] || "${manager}_remove_old_kernels"
-"${manager}_install"
+noting_boot_changes "${manager}_install"
 code=$?
 echo "$output"
 [ $code = 0 ] || fail $has_failed "$(echo "$output" | grep -m 1 -A 1 '^dpkg: error' | tr -d '\r\n')$(last_error | sed 's/^/ /')"
-! includes "$changed" "$booted" || : >>"$root/run/reboot-required"
-"${manager}_audit"
+audit
 [ -z "$damage" ] || fail $has_failed "$damage"

@@ -20,6 +20,9 @@ internal sealed class Reboot(IDriver driver, bool isService)
     public static string BootIdentity { get; } =
         string.Create(CultureInfo.InvariantCulture, $"{ProcessTable.BootId}.{ProcessTable.Find(1)?.StartTicks}");
 
+    /// <summary>Runs when the machine is back, and may fail the task.</summary>
+    public Func<WorkRequest, CancellationToken, Task> Confirm { get; init; } = (_, _) => Task.CompletedTask;
+
     public WorkKind Kind => new(JobWork.Reboot, (request, _) => RunAsync(request));
 
     /// <summary>
@@ -34,6 +37,7 @@ internal sealed class Reboot(IDriver driver, bool isService)
         }
 
         await Task.Delay(request.IsAfterBoot ? TimeSpan.Zero : Timeout.InfiniteTimeSpan, TimeProvider.System, request.Shutdown);
+        await Confirm(request, request.Shutdown);
         return "the machine was restarted";
     }
 
