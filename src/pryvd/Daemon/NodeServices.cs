@@ -38,6 +38,7 @@ internal sealed class NodeServices : IAsyncDisposable
             Operations = (context, local, stop) =>
                 NodeOperations.RunAsync(context, local, new ImageUpdateWork(Host, Leader, Artifacts).Kinds, stop),
             CreateStandbyKinds = StandbyScheduler.CreateKinds,
+            CreateUpdatePoint = (context, assignment) => new UpdatePoint(context, assignment),
             BackupRepositoryCheck = RepositoryProbe.RunAsync,
             IsService = isService,
         };

@@ -9,6 +9,9 @@ public sealed class FailedUpgradeTests(ITestOutputHelper output) : ClusterTest(o
 {
     private const string Image = "localhost/tiny:1";
     private const string NewImage = "localhost/tiny:2";
+
+    /// <summary>Such a service could speak unseen, so the data never returns by itself.</summary>
+    private const string Unobservable = "cap_add: [NET_ADMIN]";
     private const string Idle = "exec sleep 1000";
 
     private string ComposeFile => Nodes[0].PathOf("shop/compose.yaml");
@@ -22,10 +25,21 @@ public sealed class FailedUpgradeTests(ITestOutputHelper output) : ClusterTest(o
         var harmless = await UpAsync("cat /data/format; busybox wget -qO- http://db:81/; exit 1");
         harmless.Refused(1, "was rolled back", "has not changed the data");
 
-        (await UpAsync("busybox wget -qO- http://db/; exit 1")).Refused(1, "halted", "web has connected to another service");
+        var connected = await UpAsync("busybox wget -qO- http://db/; exit 1", Unobservable);
+        connected.Refused(1, "halted", "web has connected to another service");
         var alerts = (await PryvdAsync("alert", "list")).Ok().Out;
         Assert.Matches("(?i)critical.*update_stopped|update_stopped.*critical", alerts);
-        Assert.Contains("halts instead of rolling back", harmless.Out, StringComparison.Ordinal);
+        Assert.Contains("halts instead of rolling back", connected.Out, StringComparison.Ordinal);
+    }
+
+    [ContainerFact]
+    public async Task A_version_that_has_converted_data_but_not_spoken_returns_with_it()
+    {
+        await StartAsync();
+
+        (await UpAsync("echo 2 >/data/format; exit 1", image: NewImage)).Refused(1, "was rolled back", "its data returns");
+
+        Assert.Equal("1", (await PryvdAsync("exec", "shop/web", "cat", "/data/format")).Ok().Out.Trim());
     }
 
     [ContainerFact]
@@ -33,7 +47,7 @@ public sealed class FailedUpgradeTests(ITestOutputHelper output) : ClusterTest(o
     {
         await StartAsync();
 
-        (await UpAsync("echo 2 >/data/format; exit 1", image: NewImage)).Refused(
+        (await UpAsync("echo 2 >/data/format; exit 1", Unobservable, NewImage)).Refused(
             1,
             "halted",
             "/data of web has changed",

@@ -1,5 +1,6 @@
 using Pryvd.Commands;
 using Pryvd.Model.Components;
+using Pryvd.Operations;
 using Pryvd.Planning;
 using Pryvd.Tests.Commands;
 using Pryvd.Tests.Postgres;
@@ -52,6 +53,45 @@ public sealed class FailedUpgradeTests
 
         _cluster.Settle();
         Assert.Equal((2, UpdateState.None), (Shop.Version, Shop.Update));
+    }
+
+    [Fact]
+    public void Touched_data_returns_with_the_code_and_nothing_starts_before_it_is_restored()
+    {
+        Put(File("image: 'web:2'"));
+        var timeMs = RecordPoint();
+        Report("crash_loop");
+        Report("pending", StatusReason.DataReturnable);
+        _cluster.Plan();
+
+        Assert.Equal((3, 2), (Shop.Version, Shop.Update.Failed));
+        Assert.Equal((false, 1, 2), (Assignment.Wanted, Assignment.Rollback.ReturnTo, Assignment.SpecVersion));
+        Assert.Equal((Assignment.Node, timeMs), DataRollbackScheduler.CopyOf(_cluster.State, Assignment, reported: null));
+        Assert.Single(DataRollbackScheduler.Due(_cluster.State, _ => null, _cluster.State.TimeMs));
+    }
+
+    [Fact]
+    public void The_point_of_an_earlier_update_is_never_restored()
+    {
+        Put(File("image: 'web:2'"));
+        RecordPoint();
+        _cluster.Settle();
+        Fail(File("image: 'web:3'"));
+        Report("pending", StatusReason.DataReturnable);
+
+        Assert.Equal((3, FailureStage.Kept, true), (Shop.Version, Shop.Update.Failure, Assignment.Wanted));
+    }
+
+    [Fact]
+    public void A_manual_rollback_returns_to_the_stop_of_the_old_version()
+    {
+        Put(File("image: 'web:2'"));
+        var timeMs = RecordPoint();
+        _cluster.Settle();
+        _cluster.Deploy(File("image: 'web:3'"));
+
+        var versions = _cluster.State.Running.Versions.ForComponent("shop");
+        Assert.Equal([timeMs, versions[2].TimeMs, 0], versions.Select(version => RestorePoints.TimeOf(versions, version)));
     }
 
     [Fact]
@@ -120,13 +160,16 @@ public sealed class FailedUpgradeTests
     }
 
     [Theory]
-    [InlineData("image: 'web:2'", "", "halts")]
+    [InlineData("image: 'web:2'", "", "returns")]
+    [InlineData("image: 'web:2', network: node", "", "halts instead of rolling back, because web uses the node's network")]
     [InlineData("image: 'web:2', update_order: start_first", "", "order: stop-first")]
     [InlineData("image: 'web:2'", "update: { rollback: true }", null)]
     [InlineData("image: 'web:1', environment: { A: b }", "", null)]
     public void The_plan_says_what_a_failure_would_do(string web, string more, string? expected)
     {
-        var notes = UpgradeNotes.For(_cluster.State, _cluster.Read(File(web, more))).ToList();
+        var spec = _cluster.Read(File(web, more));
+        var notes = UpgradeNotes.For(_cluster.State, spec).ToList();
+        notes.AddRange(UpgradeNotes.MayReturn(_cluster.State, spec) ? ["returns"] : []);
 
         Assert.Equal(expected is null ? 0 : 1, notes.Count);
         Assert.All(notes, note => Assert.Contains(expected!, note, StringComparison.Ordinal));
@@ -145,6 +188,19 @@ public sealed class FailedUpgradeTests
     {
         Put(file);
         Report("crash_loop");
+    }
+
+    private long RecordPoint()
+    {
+        var (command, timeMs) = (Status("starting", StatusReason.None), _cluster.State.TimeMs + 1);
+        command.RecordStatuses.Nodes[0].Statuses[0].RestorePoint = new()
+        {
+            Version = Shop.Version - 1,
+            NodeId = Assignment.Node.Value,
+            TimeMs = timeMs,
+        };
+        Assert.Equal("ok", _cluster.Apply(command).Code);
+        return timeMs;
     }
 
     private void Report(string state, StatusReason reason = StatusReason.None)

@@ -26,6 +26,7 @@ internal sealed class IdleAgent : IAsyncDisposable
         {
             Operations = (context, local, stop) => NodeOperations.RunAsync(context, local, [], stop),
             CreateStandbyKinds = StandbyScheduler.CreateKinds,
+            CreateUpdatePoint = (context, assignment) => new UpdatePoint(context, assignment),
             BackupRepositoryCheck = RepositoryProbe.RunAsync,
         };
     }

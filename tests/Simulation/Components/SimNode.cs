@@ -406,6 +406,9 @@ internal sealed class SimNode
             case AgentEffect.InspectData inspect:
                 Later(MeasuredMs, () => ToAgent(new AgentEvent.DataInspected(inspect.Instance, inspect.Index, Finding: null)));
                 break;
+            case AgentEffect.TakeRestorePoint point:
+                Later(MeasuredMs, () => ToAgent(new AgentEvent.RestorePointTaken(point.Instance, point.Version)));
+                break;
             case AgentEffect.Forward { Processes.Count: > 0 } forward:
                 var instances = forward.Processes.Select(process => process.Assignment.Instance.Parent).ToHashSet();
                 Later(MeasuredMs, () => ToAgent(new AgentEvent.Forwarded(forward.Sequence, instances)));

@@ -20,6 +20,11 @@ internal static class SnapshotHomeVerb
         var instance = ComponentArguments.Instance();
         var target = new Argument<string>("PATH") { Description = "The folder for the copy" };
         var pauseMs = new Argument<int>("MILLISECONDS") { Description = "How long the instance may be paused" };
+        var manifest = new Argument<string?>("MANIFEST")
+        {
+            Description = "A file that describes the copy, so that a later run copies only the changes",
+            Arity = ArgumentArity.ZeroOrOne,
+        };
         var verb = new Verb(
             HomeSnapshot.Verb,
             "Copy the data of a running instance (used internally by the daemon)",
@@ -30,6 +35,7 @@ internal static class SnapshotHomeVerb
             instance,
             target,
             pauseMs,
+            manifest,
         };
         verb.Hidden = true;
         return verb.WithAction(globals, async call =>
@@ -42,7 +48,11 @@ internal static class SnapshotHomeVerb
             try
             {
                 var pauseLimit = TimeSpan.FromMilliseconds(call.Value(pauseMs));
-                await new HomeSnapshot(new AgentPaths(call.Value(data)), id, pauseLimit).TakeAsync(call.Value(target), call.Stop);
+                var snapshot = new HomeSnapshot(new AgentPaths(call.Value(data)), id, pauseLimit)
+                {
+                    ManifestPath = call.Value(manifest),
+                };
+                await snapshot.TakeAsync(call.Value(target), call.Stop);
                 return ExitCode.Done;
             }
             catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or DriverException)

@@ -30,6 +30,9 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
     /// <summary>Whether to refuse a project whose services would miss the data that a node has at a mounted path.</summary>
     public bool RequiresData { get; init; }
 
+    /// <summary>Whether a user at a terminal is asked what to do if a project's update halts.</summary>
+    public bool AsksAfterHalt { get; init; }
+
     private FolderSync Folders => files.Secrets.Project?.Folders ?? FolderSync.None;
 
     /// <summary>The changes that the plan of the components does not show.</summary>
@@ -105,6 +108,11 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
             const string remedy =
                 "If a service refuses the file system of the standby's mirror, set 'x-pryvd: { standby: none }'.";
             throw CliException.Failed($"{failure.Message} {remedy}", failure.Hint).WithCode(failure.Code);
+        }
+        catch (CliException failure)
+            when (AsksAfterHalt && call.Terminal.CanPrompt && report is not null && failure.ExitCode == ExitCode.Failed)
+        {
+            throw await HaltedUpdate.AskAsync(call, reply.Components[0].Name, failure);
         }
 
         var isRunning = found.Any(component => !component.Stopped);

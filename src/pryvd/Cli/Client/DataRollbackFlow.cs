@@ -8,8 +8,8 @@ using Pryvd.Model.Projects;
 namespace Pryvd.Cli.Client;
 
 /// <summary>
-/// Returns a project to an earlier version and to the data that this version left. The code goes first, because the newer version
-/// would migrate the restored data again.
+/// Returns a project to an earlier version and to the data that this version left. The cluster does both if it has recorded the
+/// restore point. Otherwise the code goes first, because the newer version would migrate the restored data again.
 /// </summary>
 internal sealed class DataRollbackFlow(Call call, string project, ComponentVersion target)
 {
@@ -33,8 +33,18 @@ internal sealed class DataRollbackFlow(Call call, string project, ComponentVersi
             );
         }
 
-        var code = new ApplyFlow(call, ComponentFiles.None, new FormerVersion { Component = project, Version = target.Version });
-        var (changes, plan) = (await code.Plan(), await PlanRestoreAsync());
+        var plan = await PlanRestoreAsync();
+        var previous = new FormerVersion
+        {
+            Component = project,
+            Version = target.Version,
+            WithData =
+                target.ReturnsData
+                && plan.Copies is [var only]
+                && Math.Max(only.TimeMs, only.LatestTimeMs) == target.RestorePointMs,
+        };
+        var code = new ApplyFlow(call, ComponentFiles.None, previous);
+        var changes = await code.Plan();
         if (!withoutMovedUsers)
         {
             RestoreFlow.RequireNoMovedUsers(plan);
@@ -46,7 +56,7 @@ internal sealed class DataRollbackFlow(Call call, string project, ComponentVersi
         var applied = await code.Apply(changes, ifVersion: null, project: null);
         try
         {
-            await new RestoreFlow(call, _request).RestoreAsync(plan, detach);
+            await (previous.WithData ? Task.CompletedTask : new RestoreFlow(call, _request).RestoreAsync(plan, detach));
         }
         catch (Exception failure) when (failure is RpcException or CliException && !call.Stop.IsCancellationRequested)
         {
@@ -73,9 +83,22 @@ internal sealed class DataRollbackFlow(Call call, string project, ComponentVersi
             .. plan.Copies.Select(copy =>
                 $"The data of {copy.Instance} is replaced with {new CopyListing(call).Describe(copy)}."
             ),
-            $"This undoes all writes since {call.Output.Time(oldestMs)}, {Age.Format(target.RestorePointMs - oldestMs)} before the next version was deployed, "
-                + $"also those that version {target.Version} made while the next one was being loaded. The current data is kept for a day.",
+            $"This undoes all writes since {call.Output.Time(oldestMs)}, {DescribeMoment(target.RestorePointMs - oldestMs)}. "
+                + "The current data is kept for a day.",
         ];
+    }
+
+    private string DescribeMoment(long earlierMs)
+    {
+        if (!target.RestorePointAtStop)
+        {
+            return $"{Age.Format(earlierMs)} before the next version was deployed, also those that version {target.Version} made "
+                + "while the next one was being loaded";
+        }
+
+        return earlierMs < Operations.RestoreMoment.ResolutionMs
+            ? "just before the next version started"
+            : $"{Age.Format(earlierMs)} before the next version started";
     }
 
     private async Task<RestorePlan> PlanRestoreAsync()

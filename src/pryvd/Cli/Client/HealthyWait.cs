@@ -241,7 +241,7 @@ internal sealed class HealthyWait(Call call)
             .Select(item => LastOutput.NamedIn(item, item.Update.Detail)?.Id ?? item.Name)
             .FirstOrDefault();
         _halted = halted is null ? null : _halted ?? Deadline.In(HaltGracePeriod);
-        return _halted is { IsExpired: true }
+        return _halted is { IsExpired: true } || updates["halted"].Any(component => component.Update.Kept)
             ? throw CliException.Failed(
                 $"The change was applied, but its update is halted: {Sentence.WithPeriod(halted!)} Instances that were not replaced keep running.",
                 $"'pryvd component explain {stuck}' shows the reason and the instance's last output; "

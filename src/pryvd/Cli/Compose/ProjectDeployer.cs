@@ -55,6 +55,7 @@ internal sealed record ProjectDeployer(LocalProject Project, ImageOptions Images
             IsVerbose = false,
             Start = start,
             RequiresData = !Consent.WithoutData,
+            AsksAfterHalt = !Consent.Yes,
         };
         await flow.Run(yes: true, isDetached: false, ifVersion: null);
         return before;

@@ -128,6 +128,7 @@ internal static class ComponentApply
             {
                 IsVerbose = call.Value(verbose),
                 RequiresData = !consent.WithoutData,
+                AsksAfterHalt = !consent.Yes,
                 Start =
                     isUp || loaded.Secrets.Project?.Imported.Details.Any(service => service.IsScaledToZero) == true
                         ? await StartOfAsync(call, loaded.Secrets, isUp)

@@ -1,4 +1,5 @@
 using Pryv.Internal.V1;
+using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Rows;
 using Component = Pryvd.Model.Components.Component;
@@ -40,6 +41,25 @@ internal static class DataRollbackTransactions
             "instance.copy_kept"
         );
         return null;
+    }
+
+    /// <summary>Records the copy that the instance's node has taken before the first process of an update.</summary>
+    public static void RecordPoint(StateTransaction transaction, InstanceId instance, RestorePointRecord point)
+    {
+        var running = transaction.State.Running;
+        var old = running.Assignments.Find(instance)!;
+        if (
+            old.Rollback.BlocksStart
+            || old.Rollback.Copy?.SnapshotTimeMs == point.TimeMs
+            || running.Versions.Find(instance.Component, point.Version) is not { } version
+        )
+        {
+            return;
+        }
+
+        var copy = new PreUpdateCopy(new NodeId(point.NodeId), point.TimeMs, point.Version, point.Version + 1, old.RunVersion);
+        Put(transaction, old, old with { Rollback = new RollbackData(0, copy, 0) }, "instance.copy_kept");
+        transaction.Put(Tables.ComponentVersions, version with { EndedMs = point.TimeMs });
     }
 
     /// <summary>

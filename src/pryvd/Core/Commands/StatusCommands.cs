@@ -113,6 +113,11 @@ internal static class StatusCommands
             transaction.Put(transaction.State.Running.Assignments.Find(instance)! with { KnownPorts = known });
         }
 
+        if (record.RestorePoint is { } point)
+        {
+            DataRollbackTransactions.RecordPoint(transaction, instance, point);
+        }
+
         RecordPassedTrial(transaction, instance);
         Put(transaction, assignment, record, state);
         foreach (var ended in record.EndedRuns)

@@ -35,6 +35,7 @@ internal static class UpdateSteps
             EndForceAction => Record(transaction, component with { IsForced = false }, "component.force_ended", reason),
             "inspect" => RecordFailure(transaction, component, FailureStage.Inspecting, reason),
             "keep" => RecordFailure(transaction, component, FailureStage.Kept, reason),
+            "return" => Return(transaction, component, step.ToVersion, reason),
             "roll_back" => RollBack(transaction, component, step.ToVersion, reason),
             _ => $"'{Clip.To(step.Action, 32)}' is not a valid update step; expected promote, finish or roll_back",
         };
@@ -187,6 +188,40 @@ internal static class UpdateSteps
 
         Restore(transaction, component, previous, reason);
         UpdateBatches.RollBackOthers(transaction, component, "failed");
+        return null;
+    }
+
+    /// <summary>Rolls back the code, and keeps the instance stopped until a job has restored its data.</summary>
+    private static string? Return(StateTransaction transaction, Component component, long to, string reason)
+    {
+        if (
+            component.Update.Failure != FailureStage.Inspecting
+            || transaction.State.Running.Assignments.ForComponent(component.Name).ToList() is not [var assignment]
+        )
+        {
+            return $"no failed update of {component.Name} is being inspected";
+        }
+
+        if (Upgrades.FindReturnObstacle(transaction.State, assignment, to) is { } obstacle)
+        {
+            return $"{assignment.Instance} cannot return, because {obstacle}";
+        }
+
+        if (RollBack(transaction, component, to, reason) is { } error)
+        {
+            return error;
+        }
+
+        var old = transaction.State.Running.Assignments.Find(assignment.Instance)!;
+        transaction.Change(
+            old,
+            old with
+            {
+                Wanted = false,
+                Rollback = old.Rollback with { ReturnTo = to },
+            },
+            "instance.data_rollback"
+        );
         return null;
     }
 

@@ -198,6 +198,7 @@ internal static class ReportReader
         || recorded.FailedParts != status.FailedParts
         || assignment.DoneTasks != status.DoneTasks
         || (status.KnownPorts.Length > 0 && status.KnownPorts != assignment.KnownPorts.Text)
+        || (status.RestorePoint is { } point && point.TimeMs != assignment.Rollback.Copy?.SnapshotTimeMs)
         || status.EndedRuns.Any(ended => assignment.PartSchedules.GetValueOrDefault(ended.Part)?.Run == ended.Run)
         || recorded.SpecVersion != status.SpecVersion
         || recorded.Restart != status.Restart;

@@ -1,12 +1,14 @@
 using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Operations;
 
 namespace Pryvd.Planning;
 
 /// <summary>
 /// Decides between the rollback of a failed compose update and keeping it, from what the nodes have found out about its data. A node
-/// reports untouched data only while the services at risk are stopped, so nothing can touch it before the rollback.
+/// reports untouched data only while the services at risk are stopped, and returnable data only while all are. It starts nothing
+/// until the decision is in the log, so its finding cannot become outdated.
 /// </summary>
 internal static class FailedUpgrades
 {
@@ -59,6 +61,13 @@ internal static class FailedUpgrades
                 return Keep(status.Detail);
             }
 
+            if (status?.Reason == StatusReason.DataReturnable)
+            {
+                return FindReturnObstacle(input.State, assignment, previous.Version) is { } obstacle
+                    ? Keep($"{status.Detail}, and {obstacle}")
+                    : Return(assignment.Rollback.Copy!, previous.Version);
+            }
+
             isComplete &= status?.Reason == StatusReason.DataUntouched;
         }
 
@@ -67,14 +76,38 @@ internal static class FailedUpgrades
             builder.Step(component, UpdateAction.RollBack, component.Update.Reason, previous.Version);
         }
 
-        return $"version {component.Version} failed, and is rolled back unless it has touched data";
+        return $"version {component.Version} failed, and is rolled back if that loses no data";
 
         string Keep(string finding)
         {
-            var room = Limits.ReasonCharacters - finding.Length - "; ".Length;
-            builder.Step(component, UpdateAction.Keep, $"{Clip.AtWord(failure, Math.Max(room, 1))}; {finding}");
+            builder.Step(component, UpdateAction.Keep, WithFailure(finding));
             return $"version {component.Version} failed, and stays: {finding}";
         }
+
+        string Return(PreUpdateCopy point, long version)
+        {
+            var finding =
+                $"the project has answered no one since {ClusterTimeText.Format(point.SnapshotTimeMs)}, so its data returns to "
+                + "that time, and the data of the failed version is kept for a day";
+            builder.Step(component, UpdateAction.Return, WithFailure(finding), version);
+            return $"version {component.Version} failed, and is rolled back with its data";
+        }
+
+        string WithFailure(string finding) =>
+            $"{Clip.AtWord(failure, Math.Max(Limits.ReasonCharacters - finding.Length - "; ".Length, 1))}; {finding}";
+    }
+
+    private static string? FindReturnObstacle(ClusterState state, Assignment assignment, long version)
+    {
+        if (state.Running.Assignments.ForComponent(assignment.Instance.Component).Count() > 1)
+        {
+            return "the project has several instances";
+        }
+
+        // A backup only reads the data, and the restore follows it.
+        return JobRules.OpenJobOn(state, assignment.Instance) is { } job && job.Kind != BackupJob.Kind.Name
+            ? $"job {job.Id} is using the data"
+            : Upgrades.FindReturnObstacle(state, assignment, version);
     }
 
     /// <summary>Whether the stored status is from a node that knows of this inspection.</summary>

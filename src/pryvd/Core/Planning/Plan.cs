@@ -53,6 +53,9 @@ public enum UpdateAction
 
     /// <summary>The new version failed, and stays because it has touched data.</summary>
     Keep,
+
+    /// <summary>The new version failed before the project spoke, so the code and the data are rolled back.</summary>
+    Return,
 }
 
 /// <summary>A step in the update of a whole component.</summary>

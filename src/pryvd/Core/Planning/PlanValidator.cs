@@ -49,9 +49,9 @@ public static class PlanValidator
             { Update.Stage: UpdateStage.None } => $"{step.Component} has no update in progress",
             { Version: var version } when version != step.Version =>
                 $"{step.Component} has version {version}, not {step.Version}",
-            { Update.IsTrial: false } when step.Action == UpdateAction.RollBack =>
+            { Update.IsTrial: false } when step.Action is UpdateAction.RollBack or UpdateAction.Return =>
                 $"{step.Component} is already being rolled back",
-            _ when step.Action == UpdateAction.RollBack
+            _ when step.Action is UpdateAction.RollBack or UpdateAction.Return
                     && input.Running.Versions.Find(step.Component, step.RollbackVersion) is null =>
                 $"version {step.RollbackVersion} of {step.Component} is no longer stored",
             _ => null,

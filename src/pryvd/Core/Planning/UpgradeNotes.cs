@@ -1,3 +1,4 @@
+using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 
@@ -6,6 +7,19 @@ namespace Pryvd.Planning;
 /// <summary>Says in the plan of a compose project what a failure of its update would do.</summary>
 internal static class UpgradeNotes
 {
+    /// <summary>Whether a failure would return the data, provided that the node can take a restore point.</summary>
+    public static bool MayReturn(ClusterState state, ComponentSpec spec) =>
+        FindProvenAtRisk(state, spec) is { } proven && FindObstacle(state, proven, spec) is null;
+
+    /// <param name="obstacle">Why the data cannot return, or null.</param>
+    public static string DescribeFailure(string project, string? obstacle) =>
+        obstacle is null
+            ? $"If the update of {project} fails, its code and data return to the moment at which the old version stopped. It "
+                + "halts instead if the project has answered a request or made a connection since, or if a Redis has no log."
+            : $"If the update of {project} fails after it has touched data, it halts instead of rolling back, because {obstacle}. "
+                + "If the old version can read the new data, set 'x-pryvd: { update: { rollback: true } }'.";
+
+    /// <summary>Says nothing about a failure if <see cref="MayReturn"/>, because only the instance's node knows the rest.</summary>
     public static IEnumerable<string> For(ClusterState state, ComponentSpec spec)
     {
         if (
@@ -16,12 +30,9 @@ internal static class UpgradeNotes
             yield break;
         }
 
-        var proven = (deployed.Update.IsTrial ? state.Running.Versions.LastThatRan(deployed)?.Spec : null) ?? deployed.Spec;
-        if (Upgrades.ChangedServices(deployed.Spec, spec).Any() && Upgrades.NeedsInspection(state, spec, proven))
+        if (FindProvenAtRisk(state, spec) is { } proven && FindObstacle(state, proven, spec) is { } obstacle)
         {
-            yield return $"If {string.Join(" or ", Upgrades.ServicesAtRisk(proven, spec))} has written to a volume or connected to "
-                + "a service, a failed update halts instead of rolling back. If the old version can read the new data, set "
-                + "'x-pryvd: { update: { rollback: true } }'.";
+            yield return DescribeFailure(spec.Name, obstacle);
         }
 
         var overlapping = Upgrades
@@ -32,5 +43,31 @@ internal static class UpgradeNotes
             yield return $"The old and the new version of {names} run at once, and a failure returns only the code. "
                 + "'deploy: { update_config: { order: stop-first } }' prevents that.";
         }
+    }
+
+    /// <summary>Returns the spec to which a failure would return, or null if its code may simply start again.</summary>
+    private static ComponentSpec? FindProvenAtRisk(ClusterState state, ComponentSpec spec)
+    {
+        if (state.Running.Components.GetValueOrDefault(spec.Name) is not { } deployed)
+        {
+            return null;
+        }
+
+        var proven = (deployed.Update.IsTrial ? state.Running.Versions.LastThatRan(deployed)?.Spec : null) ?? deployed.Spec;
+        return Upgrades.ChangedServices(deployed.Spec, spec).Any() && Upgrades.NeedsInspection(state, spec, proven)
+            ? proven
+            : null;
+    }
+
+    private static string? FindObstacle(ClusterState state, ComponentSpec proven, ComponentSpec spec)
+    {
+        if (state.Cluster!.ClusterVersion < FeatureVersions.InspectedUpgrades)
+        {
+            return "not all nodes have been upgraded";
+        }
+
+        return state.Running.Components[spec.Name].Update.Failure == FailureStage.Kept
+            ? "the previous update has halted"
+            : Upgrades.FindReturnObstacle(proven, spec);
     }
 }

@@ -75,6 +75,8 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
     /// <summary>Both kinds of standby copy data with the code of operations, which is in a higher layer.</summary>
     public required Func<StandbyContext, InstanceId, StandbyKinds> CreateStandbyKinds { get; init; }
 
+    public required Func<AgentContext, Assignment, Upgrades.IUpdatePoint> CreateUpdatePoint { get; init; }
+
     /// <summary>
     /// Checks that the backup repository can be opened. Returns an error message, or an empty string on success. The first
     /// argument is null while the node is not active in a cluster.
@@ -128,6 +130,7 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
                 Gates = gates,
                 Lapses = lapses,
                 ExecSessions = _execSessions,
+                CreateUpdatePoint = CreateUpdatePoint,
                 Memory = new MemoryFile(local),
                 Versions = new VersionInstaller(self, fetcher, UnpackLimits.Default, driver, images)
                 {

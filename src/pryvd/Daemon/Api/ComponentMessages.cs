@@ -77,6 +77,7 @@ internal static class ComponentMessages
                 Approved = component.Approved,
                 Failed = component.Update.Failed,
                 Reason = component.Update.Reason,
+                Kept = component.Update.Failure == FailureStage.Kept,
             };
     }
 

@@ -99,7 +99,10 @@ internal sealed class ComponentParts(NodeHost host)
         }
 
         var component = state.Running.Components[project];
-        if (component.Update.Failure != FailureStage.None)
+        var hasReturned = state
+            .Running.Assignments.ForComponent(project)
+            .Any(item => item.Rollback.ReturnTo > 0 || item.Rollback.Copy?.ReturnedMs > version.TimeMs);
+        if (hasReturned || component.Update.Failure != FailureStage.None)
         {
             // The state of the update says what is known.
             return "";

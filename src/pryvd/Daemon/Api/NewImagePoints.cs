@@ -3,10 +3,10 @@ using Pryv.V1;
 using Pryvd.Membership;
 using Pryvd.Model;
 using Pryvd.Model.Components;
-using Pryvd.Model.Copies;
 using Pryvd.Model.Projects;
 using Pryvd.Operations;
 using Pryvd.Operations.Work;
+using Pryvd.Planning;
 using Pryvd.Rpc;
 using Pryvd.Sessions;
 using DataCall = Pryv.Internal.V1.DataCall;
@@ -15,7 +15,7 @@ using Job = Pryvd.Model.Jobs.Job;
 namespace Pryvd.Api;
 
 /// <summary>
-/// Takes the restore points of a deploy. Data that gets a new image is kept by its mirror or archive, or else by a snapshot on its
+/// Prepares the restore points of a deploy, which <see cref="UpdatePoint"/> advances for a compose project. Data that gets a new image is kept by its mirror or archive, or else by a snapshot on its
 /// node, or else by a backup. The deploy is refused if the point that its plan has promised is missing. The next attempt waits for
 /// the same backup, or its plan says that there may be no restore point.
 /// </summary>
@@ -36,14 +36,25 @@ internal sealed class NewImagePoints(
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
 
+    private readonly Dictionary<InstanceId, Task<string?>> _checks = [];
+
     private ClusterState State => session.Store.Read().State;
 
-    /// <returns>A note for each instance that delays the deploy, or gets no restore point.</returns>
+    /// <returns>Whether a failure would return the data, and a note for each instance that delays the deploy or gets no point.</returns>
     public async Task<IEnumerable<string>> PlanAsync(CancellationToken cancel)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         limit.CancelAfter(CheckTimeout);
         var notes = new List<string>();
+        var returning = specs.Where(spec => UpgradeNotes.MayReturn(State, spec));
+        foreach (var assignment in returning.SelectMany(spec => State.Running.Assignments.ForComponent(spec.Name)))
+        {
+            var hasHistory = RestorePoints.HistoryNodeOf(State, assignment) is not null;
+            var reason = hasHistory ? null : await CheckSnapshotAsync(assignment, limit.Token);
+            var obstacle = reason is null ? null : $"its data cannot be copied when the old version stops ({reason})";
+            notes.Add(UpgradeNotes.DescribeFailure(assignment.Instance.Component, obstacle));
+        }
+
         foreach (var assignment in FindAffected())
         {
             var reason = FindEarlierFailure(assignment);
@@ -77,6 +88,12 @@ internal sealed class NewImagePoints(
         foreach (var assignment in unprotected)
         {
             missing.Add(await TakeCopyAsync(assignment, historyError: null, limit.Token));
+        }
+
+        // The plan has promised these no copy for a manual rollback, so a failure stops nothing.
+        foreach (var assignment in FindOtherUpgrades().ExceptBy(affected.Select(item => item.Instance), item => item.Instance))
+        {
+            await RequestSnapshotAsync(new DataCall { TakeDeploySnapshot = new() }, assignment, limit.Token);
         }
 
         foreach (var (assignment, error) in await RestorePointRequests.RunAsync(session, specs, deadline, cancel))
@@ -156,15 +173,25 @@ internal sealed class NewImagePoints(
         ];
     }
 
+    /// <summary>Returns the instances without a history whose node will advance a snapshot, also for a new command or mounted code.</summary>
+    private IEnumerable<Assignment> FindOtherUpgrades()
+    {
+        var state = State;
+        return from spec in specs
+            let current = state.Running.Components.GetValueOrDefault(spec.Name)
+            where current is { Deleting: false } && RestorePoints.AppliesTo(spec) && Upgrades.IsComposeProject(state, spec.Name)
+            from assignment in state.Running.Assignments.ForComponent(spec.Name)
+            where
+                Upgrades.NeedsRestorePoint(current!, assignment with { Spec = spec }, current!.Spec)
+                && !HasHistoryOrArchive(assignment)
+            select assignment;
+    }
+
     /// <summary>An archived log is of no use until it has a backup to begin with.</summary>
     private bool HasHistoryOrArchive(Assignment assignment)
     {
         var state = State;
-        var hasHistory =
-            assignment.Standby is { } standby
-            && state.Nodes.Find(standby) is { IsRemoved: false, IsUnresponsive: false }
-            && Standbys.IsContinuous(assignment.Spec)
-            && CopyPolicy.HistoryMs(state) > 0;
+        var hasHistory = RestorePoints.HistoryNodeOf(state, assignment) is not null;
         var hasArchive =
             BackupJob.ArchivesLog(state, assignment)
             && state.Backups.GetValueOrDefault($"{assignment.Instance.First}") > BackupJob.LogStartMsOf(state, assignment);
@@ -174,21 +201,18 @@ internal sealed class NewImagePoints(
     /// <summary>Whether the backup is likely to fail, because it needs a node or a hook that is down. The deploy may be the repair.</summary>
     private bool IsDown(Assignment assignment) =>
         State.Nodes.Find(assignment.Node) is not { IsRemoved: false, IsUnresponsive: false }
-        || (NeedsBackup(assignment) && !State.Running.IsServing(assignment));
+        || (DeploySnapshot.NeedsBackup(assignment) && !State.Running.IsServing(assignment));
 
-    private static bool NeedsBackup(Assignment assignment) =>
-        assignment.Spec.IsReplicated
-        || assignment.Spec.Hooks.ContainsKey(HookNames.Backup)
-        || assignment.Spec.Hooks.ContainsKey(HookNames.Freeze);
-
+    /// <summary>The answer is kept, because the node may have to measure all files.</summary>
     private Task<string?> CheckSnapshotAsync(Assignment assignment, CancellationToken cancel) =>
-        RequestSnapshotAsync(new DataCall { CheckDeploySnapshot = new() }, assignment, cancel);
+        _checks[assignment.Instance] = _checks.GetValueOrDefault(assignment.Instance)
+            ?? RequestSnapshotAsync(new DataCall { CheckDeploySnapshot = new() }, assignment, cancel);
 
     private bool HasBackups(Assignment assignment) => assignment.Spec.Backup && BackupSettings.From(State.Vars).To.Length > 0;
 
     /// <returns>Why there is no snapshot, or null.</returns>
     private async Task<string?> RequestSnapshotAsync(DataCall call, Assignment assignment, CancellationToken cancel) =>
-        NeedsBackup(assignment)
+        DeploySnapshot.NeedsBackup(assignment)
             ? "only a backup can copy its data"
             : await RestorePointRequests.RequestAsync(session, call, assignment, assignment.Node, cancel);
 

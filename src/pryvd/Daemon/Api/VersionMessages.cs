@@ -3,6 +3,7 @@ using Pryv.Internal.V1;
 using Pryv.V1;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Copies;
 using Pryvd.Model.Projects;
 using Pryvd.Rpc;
 using Pryvd.Specs;
@@ -31,6 +32,12 @@ internal static class VersionMessages
             .Select((item, i) => ToProto(item, i == 0 ? null : versions[i - 1], RestorePoints.TimeOf(versions, item)))
             .Reverse();
         var reply = new GetComponentHistoryReply { Versions = { shown }, Info = info };
+        foreach (var version in reply.Versions.Where(item => item.RestorePointMs > 0))
+        {
+            version.RestorePointAtStop = versions.Any(item => item.EndedMs == version.RestorePointMs);
+            version.ReturnsData = version.RestorePointAtStop && IsRecorded(state, name, version.RestorePointMs);
+        }
+
         if (component is { Deleting: false })
         {
             reply.RollbackTo = state.Running.Versions.DefaultRollbackTarget(component)?.Version ?? 0;
@@ -57,6 +64,13 @@ internal static class VersionMessages
 
         return reply;
     }
+
+    /// <summary>Whether this is the point that the cluster would restore by itself, and the project has no other data.</summary>
+    private static bool IsRecorded(ClusterState state, string name, long pointMs) =>
+        state.Running.Assignments.ForComponent(name).ToList() is [{ Spec.HasDatabases: false } only]
+        && only.Rollback.Copy is { ReturnedMs: 0 } point
+        && point.SnapshotTimeMs == pointMs
+        && CopyPolicy.NeedsPreUpdateCopy(state, only.Instance, point.Node, state.TimeMs);
 
     /// <summary>Describes what happens to a component's data when the component is deleted.</summary>
     public static string AfterDelete(ClusterState state, DeleteComponent command)

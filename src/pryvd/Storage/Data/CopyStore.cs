@@ -16,8 +16,13 @@ internal static class CopyStore
     /// <summary>Name suffix of a folder whose deletion has started.</summary>
     public const string TrashSuffix = ".purged-";
 
+    private const string ManifestKind = "manifest";
+
     /// <summary>Serializes renames. Callers also hold this lock while they check a precondition for a rename.</summary>
     public static Lock RenameLock { get; } = new();
+
+    /// <summary>Returns the file that lets a later pass update a snapshot. It follows the folder's renames.</summary>
+    public static string ManifestOf(string folder) => RecordFile.Beside(folder, ManifestKind);
 
     /// <summary>Renames a folder durably. The target must not exist.</summary>
     public static void Rename(string from, string to)
@@ -31,6 +36,11 @@ internal static class CopyStore
             File.Delete(RetentionRecord.PathOf(from));
             CopyChecksum.Delete(from);
             CopyChecksum.Delete(to);
+            File.Delete(ManifestOf(to));
+            if (File.Exists(ManifestOf(from)))
+            {
+                File.Move(ManifestOf(from), ManifestOf(to));
+            }
         }
 
         DurableFile.Flush(Path.GetDirectoryName(to)!);
@@ -222,7 +232,7 @@ internal static class CopyStore
     }
 
     private static IEnumerable<string> StaleRecords(string folder) =>
-        new[] { RetentionRecord.Kind, CopyChecksum.Kind, MarkerKeeper.Kind, PatchPlan.Kind }
+        new[] { RetentionRecord.Kind, CopyChecksum.Kind, MarkerKeeper.Kind, PatchPlan.Kind, ManifestKind }
             .SelectMany(kind => RecordFile.Stale(folder, kind))
             .Concat(MirrorChangeLog.Stale(folder));
 

@@ -170,6 +170,62 @@ public sealed class UpgradeTrialTests
         Assert.Equal((StatusReason.DataTouched, null), (Recorded.Reason, _world.Run(WebId)));
     }
 
+    [Fact]
+    public void The_restore_point_is_taken_once_between_the_old_version_and_the_new_one()
+    {
+        Deploy();
+        var running = new List<string>();
+        _world.TakePoint = request =>
+        {
+            running.AddRange(_world.Alive.Select(run => run.Instance.Part));
+            Assert.Equal(["db"], request.Running.Select(item => item.Program!.Service));
+            return new AgentEvent.RestorePointTaken(request.Instance, 1) { Point = new RestorePoint(1, new("n"), 4711) };
+        };
+        Update(Web);
+        Update(Web with { Environment = new Dictionary<string, string> { ["A"] = "b" } }, version: 3);
+
+        Assert.Equal(["db"], running);
+        Assert.Equal((3, 4711), (_world.Run(WebId)!.SpecVersion, _world.Assignments[Make.Core0].Rollback.Copy!.SnapshotTimeMs));
+    }
+
+    [Fact]
+    public void No_new_process_starts_if_the_promised_point_is_lost()
+    {
+        Deploy();
+        _world.TakePoint = request => new AgentEvent.RestorePointTaken(request.Instance, 1) { Error = "the disk is full" };
+        Update(Web);
+
+        Assert.Equal((InstanceState.Failed, null), (Recorded.State, _world.Run(WebId)));
+    }
+
+    [Fact]
+    public void Data_counts_as_returnable_only_while_all_services_are_stopped()
+    {
+        Deploy();
+        Update(Web);
+        (_world.DataUse, _world.CanReturn) = (() => "web has written", () => true);
+        Inspect();
+        _world.RunFor(MinuteMs);
+
+        Assert.Equal(StatusReason.DataReturnable, Recorded.Reason);
+        Assert.Empty(_world.Alive);
+    }
+
+    [Fact]
+    public void Speech_during_the_stop_is_found_and_all_services_start_again_when_the_version_is_kept()
+    {
+        Deploy();
+        Update(Web);
+        (_world.DataUse, _world.CanReturn) = (() => "web has written", () => _world.Alive.Any());
+        Inspect();
+        _world.RunFor(MinuteMs);
+        Assert.Equal(StatusReason.DataTouched, Recorded.Reason);
+
+        SetTrial(inspectionIndex: 0);
+        _world.RunFor(3_000);
+        Assert.Equal((InstanceState.Healthy, 2), (Recorded.State, _world.Alive.Count()));
+    }
+
     private void FailChecks() =>
         _world.Deliver(new AgentEvent.HealthChanged(WebId, _world.Run(WebId)!.Run, false, "check failed"));
 
@@ -177,19 +233,22 @@ public sealed class UpgradeTrialTests
 
     private void SetTrial(long inspectionIndex)
     {
-        _world.Trials = _world.Trials.SetItem(Make.Core0, new UpgradeTrial(1, 0, ["web"], inspectionIndex));
+        _world.Trials = _world.Trials.SetItem(
+            Make.Core0,
+            new UpgradeTrial(1, 0, ["web"], inspectionIndex) { NeedsRestorePoint = true }
+        );
         _world.Apply();
     }
 
-    private void Update(PartSpec web)
+    private void Update(PartSpec web, long version = 2)
     {
         SetTrial(inspectionIndex: 0);
         _world.Assign(Make.Core0, (old, _) =>
             old! with
             {
                 Spec = Project with { Parts = [web with { Command = ["new"] }, Database] },
-                SpecVersion = 2,
-                RunVersion = 2,
+                SpecVersion = version,
+                RunVersion = version,
                 Unchanged = new Dictionary<string, long> { ["db"] = 1 },
             }
         );

@@ -120,7 +120,10 @@ internal sealed partial class World
                 );
                 break;
             case AgentEffect.InspectData inspect:
-                Deliver(new AgentEvent.DataInspected(inspect.Instance, inspect.Index, DataUse()));
+                Deliver(new AgentEvent.DataInspected(inspect.Instance, inspect.Index, DataUse()) { CanReturn = CanReturn() });
+                break;
+            case AgentEffect.TakeRestorePoint point:
+                Deliver(TakePoint(point));
                 break;
             case AgentEffect.Forward forward:
                 Deliver(new AgentEvent.Forwarded(forward.Sequence, _assignments.Keys.Where(_ => CanForward).ToHashSet()));
@@ -252,6 +255,18 @@ internal sealed partial class World
             if (status.KnownPorts.Length > 0 && _assignments.TryGetValue(instance, out var reported))
             {
                 _assignments[instance] = reported with { KnownPorts = new KnownPorts(status.KnownPorts) };
+            }
+
+            if (status.RestorePoint is { } point && _assignments.TryGetValue(instance, out var copied))
+            {
+                var copy = new PreUpdateCopy(
+                    new(point.NodeId),
+                    point.TimeMs,
+                    point.Version,
+                    point.Version + 1,
+                    copied.RunVersion
+                );
+                _assignments[instance] = copied with { Rollback = new RollbackData(0, copy, 0) };
             }
         }
 

@@ -143,6 +143,12 @@ internal sealed partial class World
     /// <summary>How the services at risk have touched data, or null.</summary>
     public Func<string?> DataUse { get; set; } = () => null;
 
+    /// <summary>Whether touched data has a restore point, since which the project has not spoken.</summary>
+    public Func<bool> CanReturn { get; set; } = () => false;
+
+    public Func<AgentEffect.TakeRestorePoint, AgentEvent> TakePoint { get; set; } =
+        request => new AgentEvent.RestorePointTaken(request.Instance, request.Version);
+
     public string? VersionFault { get; set; }
 
     /// <summary>The stage at which <see cref="VersionFault"/> occurs.</summary>

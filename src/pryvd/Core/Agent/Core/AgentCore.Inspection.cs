@@ -4,12 +4,13 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Core;
 
 /// <summary>
-/// Answers the leader's question whether a failed update has touched data. The services at risk are stopped only if they have not,
-/// and are then inspected again. None of them starts until the leader has decided.
+/// Answers the leader's question whether a failed update can be undone. If it has touched no data, the services at risk are stopped.
+/// If it has, and the data can return, all services are. Each stop is followed by another inspection, and nothing starts until the
+/// leader has decided.
 /// </summary>
 public sealed partial class AgentCore
 {
-    private const string AwaitingInspection = "its update has failed, and is rolled back unless it has touched data";
+    private const string AwaitingInspection = "its update has failed, and is rolled back if that loses no data";
 
     private readonly Dictionary<InstanceId, Inspection> _inspections = [];
 
@@ -25,15 +26,25 @@ public sealed partial class AgentCore
 
         foreach (var (instance, trial) in _assignments.Trials.Where(item => item.Value.InspectionIndex > 0))
         {
-            var isStopped = _parts[instance].Select(RuntimeOf).All(part => !MayTouchData(part, trial));
-            var stage = _inspections.GetValueOrDefault(instance)?.Stage;
-            if (stage is null || (stage == InspectionStage.Stopping && isStopped))
+            var stopped = FindStopped(instance, trial);
+            var inspection = _inspections.GetValueOrDefault(instance);
+            if (inspection is null || (inspection.Stage == InspectionStage.Stopping && stopped >= inspection.Scope))
             {
-                var next = isStopped ? InspectionStage.CheckingStopped : InspectionStage.CheckingRunning;
-                _inspections[instance] = new Inspection(trial.InspectionIndex, next);
-                _effects.Add(new AgentEffect.InspectData(instance, trial.InspectionIndex, isStopped));
+                _inspections[instance] = new Inspection(trial.InspectionIndex, InspectionStage.Checking, stopped);
+                _effects.Add(new AgentEffect.InspectData(instance, trial.InspectionIndex, stopped));
             }
         }
+    }
+
+    private StoppedServices FindStopped(InstanceId instance, UpgradeTrial trial)
+    {
+        var parts = _parts[instance].Select(RuntimeOf).ToList();
+        if (parts.Exists(part => MayTouchData(part, trial)))
+        {
+            return StoppedServices.None;
+        }
+
+        return parts.TrueForAll(part => part.IsIdle) ? StoppedServices.All : StoppedServices.AtRisk;
     }
 
     private void OnDataInspected(AgentEvent.DataInspected result)
@@ -43,12 +54,25 @@ public sealed partial class AgentCore
             return;
         }
 
-        _inspections[result.Instance] = (result.Finding, inspection.Stage) switch
+        var (answer, needed) = result switch
         {
-            ({ } finding, _) => inspection with { Stage = InspectionStage.Touched, Finding = Clip(finding) },
-            (null, InspectionStage.CheckingStopped) => inspection with { Stage = InspectionStage.Untouched },
-            _ => inspection with { Stage = InspectionStage.Stopping },
+            { Finding: null } => (StatusReason.DataUntouched, StoppedServices.AtRisk),
+            { CanReturn: true } => (StatusReason.DataReturnable, StoppedServices.All),
+            _ => (StatusReason.DataTouched, StoppedServices.None),
         };
+        _inspections[result.Instance] =
+            inspection.Scope >= needed
+                ? inspection with
+                {
+                    Stage = InspectionStage.Answered,
+                    Answer = answer,
+                    Finding = Clip(result.Finding ?? ""),
+                }
+                : inspection with
+                {
+                    Stage = InspectionStage.Stopping,
+                    Scope = needed,
+                };
         _reporting = _reporting with { IsUrgent = true };
     }
 
@@ -60,18 +84,16 @@ public sealed partial class AgentCore
     private static bool IsOfTrial(InstanceRuntime part, DriverInstance run, UpgradeTrial trial) =>
         run.SpecVersion > trial.ProvenVersion || run.SpecVersion == part.Assignment?.RunVersion;
 
-    /// <summary>Returns null unless the process is a service at risk that must not start.</summary>
+    /// <summary>Returns null if the process may start.</summary>
     private LocalStep? AwaitInspection(InstanceRuntime runtime) =>
-        TrialOf(runtime) is { InspectionIndex: > 0 } trial && trial.ServicesAtRisk.Contains(runtime.Assignment!.Service)
-            ? LocalStep.Status(InstanceState.Pending, AwaitingInspection)
-            : null;
+        TrialOf(runtime) is { InspectionIndex: > 0 } ? LocalStep.Status(InstanceState.Pending, AwaitingInspection) : null;
 
     private bool StopsForInspection(InstanceRuntime runtime) =>
-        _inspections.GetValueOrDefault(runtime.Instance.Parent)?.Stage == InspectionStage.Stopping
+        _inspections.GetValueOrDefault(runtime.Instance.Parent) is { Stage: InspectionStage.Stopping } inspection
         && runtime is { Assignment: not null, Starting: null }
-        && MayTouchData(runtime, TrialOf(runtime)!);
+        && (inspection.Scope == StoppedServices.All || MayTouchData(runtime, TrialOf(runtime)!));
 
-    /// <summary>Returns null unless the process is a service at risk that must stop now.</summary>
+    /// <summary>Returns null unless the process must stop now.</summary>
     private LocalStep? StopForInspection(InstanceRuntime runtime) =>
         StopsForInspection(runtime) && runtime.Alive.Find(run => !runtime.StopRequested.Contains(run.Run)) is { } run
             ? LocalStep.Status(InstanceState.Starting, AwaitingInspection) with
@@ -90,17 +112,23 @@ public sealed partial class AgentCore
         }
 
         // A process that has outlived the previous daemon repeats its recorded status, with a reason that is outdated.
-        var isOutdated = status.ReasonCode is StatusReason.Working or StatusReason.DataTouched or StatusReason.DataUntouched;
+        var isOutdated =
+            status.ReasonCode
+            is StatusReason.Working
+                or StatusReason.DataTouched
+                or StatusReason.DataUntouched
+                or StatusReason.DataReturnable;
         var reason = isOutdated ? StatusReason.None : status.ReasonCode;
         var isWorking = reason == StatusReason.None && TrialOf(instance) is not null && IsWorking(instance.Instance);
         return instance with
         {
+            UnrecordedPoint = FindUnrecordedPoint(instance),
             Status = _inspections.GetValueOrDefault(instance.Instance) switch
             {
-                { Stage: InspectionStage.Untouched } => status with { ReasonCode = StatusReason.DataUntouched },
-                { Stage: InspectionStage.Touched } touched => status with
+                { Answer: StatusReason.DataUntouched } => status with { ReasonCode = StatusReason.DataUntouched },
+                { Stage: InspectionStage.Answered } touched => status with
                 {
-                    ReasonCode = StatusReason.DataTouched,
+                    ReasonCode = touched.Answer,
                     Detail = touched.Finding,
                 },
                 _ => status with { ReasonCode = isWorking ? StatusReason.Working : reason },
@@ -110,16 +138,17 @@ public sealed partial class AgentCore
 
     private enum InspectionStage
     {
-        CheckingRunning,
+        Checking,
         Stopping,
-        CheckingStopped,
-        Untouched,
-        Touched,
+        Answered,
     }
 
     /// <param name="Index">As in <see cref="UpgradeTrial.InspectionIndex"/>.</param>
-    private sealed record Inspection(long Index, InspectionStage Stage)
+    /// <param name="Scope">The services that are being stopped, or that had stopped before the check.</param>
+    private sealed record Inspection(long Index, InspectionStage Stage, StoppedServices Scope)
     {
+        public StatusReason Answer { get; init; }
+
         public string Finding { get; init; } = "";
     }
 }

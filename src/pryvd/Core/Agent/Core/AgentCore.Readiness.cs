@@ -229,6 +229,11 @@ public sealed partial class AgentCore
             return false;
         }
 
+        if (Parts(runtime).Any(other => other.RouteHold is not null && IsUnprovenServer(other)))
+        {
+            return true;
+        }
+
         var endMs = Parts(runtime).Where(IsStarting).Max(other => other.RouteHold?.EndMs);
         if (endMs is null || _nowMs >= endMs)
         {
@@ -238,6 +243,14 @@ public sealed partial class AgentCore
         Wake(endMs.Value);
         return true;
     }
+
+    /// <summary>Whether the routes wait for this part without a time limit, until it is healthy or its update is decided.</summary>
+    private bool IsUnprovenServer(InstanceRuntime part) =>
+        TrialOf(part) is { HoldsRoutes: true } trial
+        && IsServer(part)
+        && trial.ServicesAtRisk.Contains(part.Assignment!.Service)
+        && part.Status?.State != InstanceState.Healthy
+        && !LocalDiff.IsDone(part);
 
     private static bool IsStarting(InstanceRuntime part) =>
         part.Status?.State is InstanceState.Pending or InstanceState.Preparing or InstanceState.Starting;
@@ -253,6 +266,11 @@ public sealed partial class AgentCore
         if (runtime.Serves || !HasRoutes(runtime.Assignment!) || IsRoutedTo(runtime))
         {
             return false;
+        }
+
+        if (Parts(runtime).Any(IsUnprovenServer))
+        {
+            return true;
         }
 
         var startedMs = runtime.Current!.StartedBootMs;

@@ -28,6 +28,7 @@ public sealed partial class AgentCore
         // First decide which programs can keep running while their instance restarts. All later steps depend on this.
         _instances.Values.ToList().ForEach(SkipUnneededRestart);
         _instances.Values.ToList().ForEach(SkipUnneededRerun);
+        ForgetRestorePoints();
         AdvanceInspections();
         foreach (var instance in _instances.Keys.ToList())
         {
@@ -115,7 +116,11 @@ public sealed partial class AgentCore
                     Detail = "the run has not finished yet",
                     ReasonCode = StatusReason.None,
                 },
-            LocalAction.Start => AwaitInspection(runtime) ?? AwaitedDisk(runtime) ?? WaitForParts(runtime) ?? step,
+            LocalAction.Start => AwaitInspection(runtime)
+                ?? AwaitedDisk(runtime)
+                ?? WaitForParts(runtime)
+                ?? AwaitRestorePoint(runtime)
+                ?? step,
             LocalAction.None when HasLostNetwork(runtime) => RestartForLostNetwork(runtime),
             LocalAction.None when IsRestartRequested(runtime) => LocalStep.Status(
                 InstanceState.Starting,

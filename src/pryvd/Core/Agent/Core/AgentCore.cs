@@ -160,6 +160,9 @@ public sealed partial class AgentCore
             case AgentEvent.DataInspected inspected:
                 OnDataInspected(inspected);
                 break;
+            case AgentEvent.RestorePointTaken taken:
+                OnRestorePointTaken(taken);
+                break;
             case AgentEvent.VersionFailed failed:
                 UpdateVersion(failed.Key, v => v.Failed(failed.Reason, failed.IsPermanent, _nowMs));
                 break;

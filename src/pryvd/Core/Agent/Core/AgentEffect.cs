@@ -168,8 +168,15 @@ public abstract record AgentEffect
     public sealed record MeasureActivity(Assignment Assignment, DriverInstance Run, long SinceBootMs) : AgentEffect;
 
     /// <summary>Finds out whether the services at risk have touched data since the last version that succeeded.</summary>
-    /// <param name="AreStopped">Whether none of them runs or starts any more.</param>
-    public sealed record InspectData(InstanceId Instance, long Index, bool AreStopped) : AgentEffect;
+    public sealed record InspectData(InstanceId Instance, long Index, StoppedServices Stopped) : AgentEffect;
+
+    /// <summary>Copies the data of the given version. The result is <see cref="AgentEvent.RestorePointTaken"/>.</summary>
+    /// <param name="Running">The processes that keep running. One of a removed service has no assignment.</param>
+    public sealed record TakeRestorePoint(
+        InstanceId Instance,
+        long Version,
+        IReadOnlyList<(Assignment? Program, DriverInstance Run)> Running
+    ) : AgentEffect;
 
     /// <summary>
     /// Directs the names and ports of each part to its serving containers. A later effect replaces this one. The result is

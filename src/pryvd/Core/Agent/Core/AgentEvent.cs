@@ -83,7 +83,21 @@ public abstract record AgentEvent
 
     /// <summary>The result of <see cref="AgentEffect.InspectData"/>.</summary>
     /// <param name="Finding">How data was touched, or why that is unknown. Null if none was.</param>
-    public sealed record DataInspected(InstanceId Instance, long Index, string? Finding) : AgentEvent;
+    public sealed record DataInspected(InstanceId Instance, long Index, string? Finding) : AgentEvent
+    {
+        /// <summary>Whether the touched data has a restore point, since which the project has not spoken.</summary>
+        public bool CanReturn { get; init; }
+    }
+
+    /// <summary>The result of <see cref="AgentEffect.TakeRestorePoint"/>.</summary>
+    public sealed record RestorePointTaken(InstanceId Instance, long Version) : AgentEvent
+    {
+        /// <summary>Null if the data could not be copied.</summary>
+        public RestorePoint? Point { get; init; }
+
+        /// <summary>Why the update must not continue without a point, or null.</summary>
+        public string? Error { get; init; }
+    }
 
     /// <summary>The result of <see cref="AgentEffect.Forward"/>.</summary>
     /// <param name="Supported">The instances whose containers can run in their alternate slots.</param>

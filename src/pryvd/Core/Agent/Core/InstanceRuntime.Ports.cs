@@ -15,4 +15,7 @@ public sealed partial record InstanceRuntime
 
     /// <summary>Of a whole instance: the ports of its parts, if the cluster has not recorded them yet.</summary>
     internal KnownPorts UnrecordedPorts { get; init; } = KnownPorts.None;
+
+    /// <summary>Of a whole instance: the restore point of its update, if the cluster has not recorded it yet.</summary>
+    internal RestorePoint? UnrecordedPoint { get; init; }
 }

@@ -191,6 +191,7 @@ public sealed record ReportSchedule(
                     || status.DoneTasks != runtime.Assignment!.DoneTasks
                     || !runtime.EndedRuns.IsEmpty
                     || runtime.UnrecordedPorts != KnownPorts.None
+                    || runtime.UnrecordedPoint is not null
                     || status.SpecVersion != recorded.SpecVersion
                     || status.ReasonCode != recorded.ReportedNote
                     || status.Restart != recorded.Restart
@@ -215,6 +216,14 @@ public sealed record ReportSchedule(
             DoneTasks = runtime.Status.DoneTasks,
             EndedRuns = { runtime.EndedRuns },
             KnownPorts = runtime.UnrecordedPorts.Text,
+            RestorePoint = runtime.UnrecordedPoint is { } point
+                ? new RestorePointRecord
+                {
+                    Version = point.Version,
+                    NodeId = point.Node.Value,
+                    TimeMs = point.TimeMs,
+                }
+                : null,
         };
 
     private static PositionReport Position(InstanceRuntime runtime)

@@ -11,6 +11,12 @@ namespace Pryvd.Agent.Core;
 /// <param name="InspectionIndex">The log index at which the leader has asked whether data was touched, or 0.</param>
 public sealed record UpgradeTrial(long ProvenVersion, long BeganMs, IReadOnlyList<string> ServicesAtRisk, long InspectionIndex)
 {
+    /// <inheritdoc cref="Upgrades.NeedsRestorePoint"/>
+    public bool NeedsRestorePoint { get; init; }
+
+    /// <summary>Whether a failure could still return the data, which an error page of another service would prevent.</summary>
+    public bool HoldsRoutes { get; init; }
+
     /// <summary>Returns null if the instance has no version on trial.</summary>
     public static UpgradeTrial? Find(ClusterState state, Assignment assignment)
     {
@@ -31,12 +37,20 @@ public sealed record UpgradeTrial(long ProvenVersion, long BeganMs, IReadOnlyLis
             state.Running.Versions.ForComponent(component.Name).First(item => item.Version > proven.Version).TimeMs,
             [.. Upgrades.ServicesAtRisk(proven.Spec, assignment.Spec)],
             isInspected ? component.Changed.Value : 0
-        );
+        )
+        {
+            NeedsRestorePoint = Upgrades.NeedsRestorePoint(component, assignment, proven.Spec),
+            HoldsRoutes =
+                component.Update is { Failure: not FailureStage.Kept, IsPaused: false }
+                && Upgrades.NeedsInspection(state, component, proven.Spec)
+                && Upgrades.FindReturnObstacle(proven.Spec, assignment.Spec) is null,
+        };
     }
 
     public bool Equals(UpgradeTrial? other) =>
         (ProvenVersion, BeganMs, InspectionIndex) == (other?.ProvenVersion, other?.BeganMs, other?.InspectionIndex)
-        && ServicesAtRisk.SequenceEqual(other!.ServicesAtRisk);
+        && (NeedsRestorePoint, HoldsRoutes) == (other!.NeedsRestorePoint, other.HoldsRoutes)
+        && ServicesAtRisk.SequenceEqual(other.ServicesAtRisk);
 
     public override int GetHashCode() => HashCode.Combine(ProvenVersion, InspectionIndex);
 }

@@ -39,6 +39,9 @@ public sealed record ComponentVersion
     /// <summary>The reason why the version failed.</summary>
     public string Reason { get; init; } = "";
 
+    /// <summary>The time of the restore point that was taken when the next update stopped this version, or 0.</summary>
+    public long EndedMs { get; init; }
+
     /// <summary>The spec of this version. It is parsed on first use, because most versions are never read again.</summary>
     public ComponentSpec Spec => field ??= Components.SpecJson.Read(SpecJson);
 }

@@ -25,10 +25,14 @@ internal static class Gates
             { Parts.Count: 0 } => "it uses the node's network",
             { HasDatabases: true } or { Kind: MemberKind.Database } =>
                 "its database runs apart, and each query would wait for the standby",
-            _ => spec
-                .Parts.Select(part => FindObstacle(part) is { } cause ? $"{part.Name} {cause}" : null)
-                .FirstOrDefault(cause => cause is not null),
+            _ => FindWayOut(spec),
         };
+
+    /// <summary>Returns how a service can pass on data outside its project's network, as a sentence, or null.</summary>
+    public static string? FindWayOut(ComponentSpec spec) =>
+        spec
+            .Parts.Select(part => FindObstacle(part) is { } cause ? $"{part.Name} {cause}" : null)
+            .FirstOrDefault(cause => cause is not null);
 
     /// <summary>Returns why a mirrored instance has no gate, or null if it has one or that is not known yet.</summary>
     public static string? Explain(Assignment assignment) =>

@@ -1,10 +1,11 @@
+using Pryvd.Model.Copies;
 using Pryvd.Model.Projects;
 
 namespace Pryvd.Model.Components;
 
 /// <summary>
-/// A restore point is the time at which a deploy was committed. No process of that deploy can have written earlier, and the data is
-/// copied just before, so the version history is the only record that is needed.
+/// The data is copied just before a deploy is committed, when no process of it can have written. The node of a compose project then
+/// advances that copy to the moment at which the old version has stopped, and the version history records that time.
 /// </summary>
 public static class RestorePoints
 {
@@ -47,8 +48,30 @@ public static class RestorePoints
     public static long TimeOf(IReadOnlyList<ComponentVersion> versions, ComponentVersion target)
     {
         var next = versions.FirstOrDefault(item => item.Version > target.Version && ChangesPrograms(target.Spec, item.Spec));
-        return next is not null && AppliesTo(next.Spec) ? next.TimeMs : 0;
+        if (next is null || !AppliesTo(next.Spec))
+        {
+            return 0;
+        }
+
+        // A database that runs apart may get its new image before the project's other services stop.
+        var last = versions.Last(item => item.Version < next.Version);
+        var isLater = last.EndedMs > 0 && DatabasesOf(last.Spec).SequenceEqual(DatabasesOf(next.Spec));
+        return isLater ? last.EndedMs : next.TimeMs;
     }
+
+    /// <summary>Returns the node whose history can keep the instance's present data, or null.</summary>
+    internal static NodeId? HistoryNodeOf(ClusterState state, Assignment assignment) =>
+        assignment.Standby is { } standby
+        && state.Nodes.Find(standby) is { IsRemoved: false, IsUnresponsive: false }
+        && Standbys.IsContinuous(assignment.Spec)
+        && CopyPolicy.HistoryMs(state) > 0
+            ? standby
+            : null;
+
+    private static IEnumerable<string> DatabasesOf(ComponentSpec project) =>
+        from member in Project.MemberSpecsOf(project)
+        where member.Kind == MemberKind.Database
+        select RuntimeSpec.Fingerprint(member, withFiles: true);
 
     private static bool IsDeploy(ComponentVersion before, ComponentVersion version) =>
         before.Outcome != VersionOutcome.Failed

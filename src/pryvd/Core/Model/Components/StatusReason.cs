@@ -76,4 +76,7 @@ public enum StatusReason
 
     /// <summary>A service at risk of a failed update has touched data, or that cannot be ruled out.</summary>
     DataTouched,
+
+    /// <summary>A failed update has touched data, but the project has stopped without having spoken since its restore point.</summary>
+    DataReturnable,
 }

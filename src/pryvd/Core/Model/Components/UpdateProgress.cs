@@ -202,7 +202,7 @@ public sealed record UpdateProgress(UpdatePhase Phase, string Detail)
     private static string DescribeKept(Component component) =>
         $"version {component.Version} failed ({component.Update.Reason.TrimEnd('.')}). It stays, because the previous version may "
         + $"misread its data. 'pryvd rollback {component.Name} --data' returns the code and the data, and sets aside all writes "
-        + $"since the deploy. 'pryvd rollback {component.Name}' starts the old code on the present data";
+        + $"since its restore point. 'pryvd rollback {component.Name}' starts the old code on the present data";
 
     private static string CountText(List<Assignment> subset, List<Assignment> all) =>
         string.Create(CultureInfo.InvariantCulture, $"{subset.Count} of {all.Count} instances have");

@@ -27,6 +27,42 @@ internal static class Upgrades
         && IsComposeProject(state, failed.Name)
         && ChangedServices(restored, failed).Count() == ServicesAtRisk(restored, failed).Count();
 
+    /// <summary>Whether the instance's node takes a restore point before the first process of the update.</summary>
+    public static bool NeedsRestorePoint(Component component, Assignment assignment, ComponentSpec proven) =>
+        !component.RollsBackData
+        && assignment is { HomeMade: true, Spec.Kind: MemberKind.Main }
+        && DataSet.HasFiles(proven)
+        && ChangedServices(proven, assignment.Spec).Any();
+
+    /// <summary>Returns why the data of a failed update can never return by itself with these specs, or null.</summary>
+    public static string? FindReturnObstacle(ComponentSpec proven, ComponentSpec next)
+    {
+        if (proven.HasDatabases || next.HasDatabases)
+        {
+            return "the project's database runs apart";
+        }
+
+        return DataSet.HasFiles(proven) ? Gates.FindWayOut(next) : "the project had no volume to copy";
+    }
+
+    /// <summary>Returns why the instance's data cannot return to the restore point of a version now, or null.</summary>
+    public static string? FindReturnObstacle(ClusterState state, Assignment assignment, long version)
+    {
+        if (assignment.Rollback.Copy is not { ReturnedMs: 0 } point || point.DataVersion != version)
+        {
+            return "it has no restore point";
+        }
+
+        if (assignment.History.ReplacedMs > point.SnapshotTimeMs)
+        {
+            return "its data was replaced after the restore point";
+        }
+
+        return state.Nodes.Find(point.Node) is { IsRemoved: false, IsUnresponsive: false }
+            ? null
+            : "the node with its restore point is down";
+    }
+
     /// <summary>Returns the services that get another image, command or mounted code.</summary>
     public static IEnumerable<PartSpec> ChangedServices(ComponentSpec proven, ComponentSpec next) =>
         next.Parts.Where(part =>

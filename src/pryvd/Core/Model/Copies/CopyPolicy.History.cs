@@ -36,6 +36,11 @@ public static partial class CopyPolicy
     public static bool IsSafetyCopy(DataCopy copy) =>
         copy is { Role: CopyRole.Retired, Reason: CopyReason.Shrunk or CopyReason.Diverged or CopyReason.BeforeDeploy };
 
+    /// <summary>Whether this is the copy that a <see cref="RestorePoint"/> with that time stands for.</summary>
+    public static bool IsRestorePoint(DataCopy copy, long timeMs) =>
+        copy is { Role: CopyRole.History } or { Role: CopyRole.Retired, Reason: CopyReason.BeforeDeploy }
+        && Math.Max(copy.TimeMs, copy.LatestTimeMs) == timeMs;
+
     /// <summary>Returns how long older snapshots of a standby copy are kept, in milliseconds, or 0 if none are kept.</summary>
     public static long HistoryMs(ClusterState state) => SettingRule.StandbyHistoryHours.Read(state.Vars) * MsPerHour;
 
@@ -76,9 +81,10 @@ public static partial class CopyPolicy
             }
 
             // The last snapshot before each deploy is its restore point, which is not thinned.
-            foreach (var version in state.Running.Versions.ForComponent(history.Key.Instance?.Component ?? ""))
+            var versions = state.Running.Versions.ForComponent(history.Key.Instance?.Component ?? "");
+            foreach (var timeMs in versions.SelectMany(version => new[] { version.TimeMs, version.EndedMs }))
             {
-                if (oldestFirst.FindLast(copy => Math.Max(copy.TimeMs, copy.LatestTimeMs) <= version.TimeMs) is { } point)
+                if (oldestFirst.FindLast(copy => Math.Max(copy.TimeMs, copy.LatestTimeMs) <= timeMs) is { } point)
                 {
                     expiries[point] = point.TimeMs + historyMs;
                 }
@@ -144,8 +150,8 @@ public static partial class CopyPolicy
     }
 
     /// <summary>
-    /// Data that shrinks often must not fill the disk. The oldest safety copy of an instance and the two newest are kept, and give
-    /// way like history when space is short.
+    /// Data that shrinks often must not fill the disk. An instance keeps its oldest safety copy, the two newest and its last restore
+    /// point, which give way like history when space is short.
     /// </summary>
     private static IEnumerable<DataCopy> SurplusSafetyCopies(
         IReadOnlyList<DataCopy> copies,
@@ -157,9 +163,11 @@ public static partial class CopyPolicy
         {
             var oldestFirst = series.OrderBy(copy => copy.TimeMs).ToList();
             var yields = givesWay(oldestFirst[0]) && !MayBeNeeded(oldestFirst[0], context);
+            var pointMs = RollbackDataOf(context.State, series.Key!.Value)?.Copy?.SnapshotTimeMs ?? -1;
             var surplus = oldestFirst
                 .Skip(1)
                 .SkipLast(2)
+                .Where(copy => !IsRestorePoint(copy, pointMs))
                 .Union(oldestFirst.Where(copy => yields && context.NowMs - copy.TimeMs > MinSafetyCopyMs));
             foreach (var copy in surplus.Intersect(DeletableHistory(oldestFirst, copies, context)))
             {
@@ -179,7 +187,13 @@ public static partial class CopyPolicy
     )
     {
         var instance = oldestFirst[0].Instance!.Value;
-        if (IsBeingCloned(context.State, instance) || OpenJobsOn(context.State, instance).Any(job => job.Kind == RestoreKind))
+        var mayReturn =
+            context.State.Running.Components.GetValueOrDefault(instance.Component)?.Update.Failure == FailureStage.Inspecting;
+        if (
+            mayReturn
+            || IsBeingCloned(context.State, instance)
+            || OpenJobsOn(context.State, instance).Any(job => job.Kind == RestoreKind)
+        )
         {
             return [];
         }

@@ -15,6 +15,7 @@ public static class ComponentVersionRow
             .Text("fate", item.Outcome.Word())
             .OptionalText("reason", item.Reason)
             .OptionalNumber("scale", item.IsScale ? 1 : 0)
+            .OptionalNumber("ended_ms", item.EndedMs)
             .Json("spec", item.SpecJson)
             .End();
 
@@ -28,6 +29,7 @@ public static class ComponentVersionRow
             Outcome = row.Choice<VersionOutcome>("fate"),
             Reason = row.OptionalText("reason"),
             IsScale = row.Has("scale"),
+            EndedMs = row.OptionalNumber("ended_ms"),
             SpecJson = row.Json("spec"),
         });
 }

@@ -170,7 +170,9 @@ public sealed class ArtifactStore(
         try
         {
             await WithSpaceAsync(() => write(part));
-            await using var file = File.Open(part, FileMode.Open, FileAccess.ReadWrite);
+
+            // Another import of the same content may read the file as soon as it is renamed.
+            await using var file = File.Open(part, FileMode.Open, FileAccess.ReadWrite, FileShare.Read);
             var sha256 = Convert.ToHexStringLower(await SHA256.HashDataAsync(file));
             DurableFile.Flush(file.SafeFileHandle, part);
             lock (_gate)

@@ -9,6 +9,7 @@ using Pryvd.Agent.Logs;
 using Pryvd.Agent.Runner;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Net;
 using HealthService = Grpc.Health.V1.Health;
 
 namespace Pryvd.Agent.Checks;
@@ -105,6 +106,9 @@ internal sealed record ProbeTarget(
 /// </summary>
 internal static class Probes
 {
+    /// <summary>Marks the packets of checks, so that their answers do not count as speech. The value is for local use (RFC 2474).</summary>
+    public const int Dscp = 3;
+
     /// <summary>Command output beyond this size is ignored.</summary>
     private const int MaxOutput = 1 << 16;
 
@@ -118,6 +122,11 @@ internal static class Probes
             UseProxy = false,
             PooledConnectionLifetime = TimeSpan.FromSeconds(1),
             MaxResponseHeadersLength = 64,
+            ConnectCallback = async (context, cancel) =>
+                new NetworkStream(
+                    await ConnectAsync(context.DnsEndPoint.Host, context.DnsEndPoint.Port, cancel),
+                    ownsSocket: true
+                ),
 
             // Certificates are not validated: the instance is contacted by address, and only its health matters.
             SslOptions = { RemoteCertificateValidationCallback = (_, _, _, _) => true },
@@ -172,10 +181,17 @@ internal static class Probes
 
     private static async Task<string?> TcpAsync(CheckSpec check, ProbeTarget target, CancellationToken cancel)
     {
-        using var client = new TcpClient();
-        await client.ConnectAsync(target.AddressOf(check.Port), Port(check, target), cancel);
+        using var socket = await ConnectAsync(target.AddressOf(check.Port), Port(check, target), cancel);
         return null;
     }
+
+    private static Task<Socket> ConnectAsync(string host, int port, CancellationToken cancel) =>
+        TcpDialer.ConnectAsync(
+            host,
+            port,
+            socket => socket.SetSocketOption(SocketOptionLevel.IP, SocketOptionName.TypeOfService, Dscp << 2),
+            cancel
+        );
 
     private static async Task<string?> HttpAsync(CheckSpec check, ProbeTarget target, CancellationToken cancel)
     {

@@ -3,6 +3,7 @@ using Grpc.Core;
 using Pryv.V1;
 using Pryvd.Agent.Drivers;
 using Pryvd.Agent.Runner;
+using Pryvd.Guard.Native;
 using Pryvd.Model.Components;
 using Pryvd.Operations;
 using Pryvd.Rpc;
@@ -23,6 +24,9 @@ internal sealed class ExecSessions
     private static readonly TimeSpan PreviousShellTimeout = TimeSpan.FromSeconds(10);
     private readonly ConcurrentDictionary<ExecSession, InstanceId> _running = new();
     private readonly ConcurrentDictionary<InstanceId, ShellContainer> _shells = new();
+
+    /// <summary>When the last session of each instance on this node has ended, on CLOCK_BOOTTIME.</summary>
+    private readonly ConcurrentDictionary<InstanceId, long> _endedMs = new();
     private int _count;
 
     public OneOffTable OneOffs { get; } = new();
@@ -31,6 +35,9 @@ internal sealed class ExecSessions
 
     /// <summary>Whether an exec session is still active in the instance.</summary>
     public bool AnyIn(InstanceId instance) => _running.Values.Contains(instance);
+
+    public bool WasUsedSince(InstanceId instance, long bootMs) =>
+        AnyIn(instance) || (_endedMs.TryGetValue(instance, out var endedMs) && endedMs >= bootMs);
 
     /// <summary>
     /// Ends the exec session on a stopped instance, so that the instance can start. Such a session runs in a temporary container
@@ -90,6 +97,7 @@ internal sealed class ExecSessions
             using var session = new ExecSession(context.Driver, output);
             using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(cancel);
             var watching = Task.CompletedTask;
+            ForgetOtherNodes(context);
             _running[session] = instance.Parent;
             try
             {
@@ -100,6 +108,11 @@ internal sealed class ExecSessions
                     throw Errors.Conflict(
                         $"Job {job.Id} ({job.Kind}) is using the data of {instance.Parent}; follow it with 'pryvd job watch {job.Id}'."
                     );
+                }
+
+                if (request.Data is not null && IsInspected(context, instance))
+                {
+                    throw Errors.Conflict($"The update of {instance.Parent} has failed, and its data may return; try again.");
                 }
 
                 DataAnonymizer.RequireDone(
@@ -147,6 +160,7 @@ internal sealed class ExecSessions
             }
             finally
             {
+                _endedMs[instance.Parent] = BootClock.NowMs();
                 _running.TryRemove(session, out _);
                 await lifetime.CancelAsync();
                 await watching.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -248,6 +262,20 @@ internal sealed class ExecSessions
             await Task.Delay(PollInterval, TimeProvider.System, cancel);
         }
     }
+
+    private void ForgetOtherNodes(AgentContext context)
+    {
+        var assignments = context.Session.Store.Read().State.Running.Assignments;
+        foreach (var gone in _endedMs.Keys.Where(known => assignments.Find(known)?.Node != context.Self.Node))
+        {
+            _endedMs.TryRemove(gone, out _);
+        }
+    }
+
+    /// <summary>Files can be copied while all services are stopped, when the node may have reported that no user has done so.</summary>
+    private static bool IsInspected(AgentContext context, InstanceId instance) =>
+        context.Session.Store.Read().State.Running.Components.GetValueOrDefault(instance.Component)?.Update
+            is { Failure: FailureStage.Inspecting, IsPaused: false };
 
     /// <summary>Returns the job that has exclusive use of the instance, such as a move during its final copy.</summary>
     private static Job? JobOf(AgentContext context, InstanceId instance) =>

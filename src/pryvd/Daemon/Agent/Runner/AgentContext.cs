@@ -34,6 +34,8 @@ internal sealed record AgentContext
     /// <summary>Operators' exec sessions in instances on this node.</summary>
     public required ExecSessions ExecSessions { get; init; }
 
+    public required Func<AgentContext, Assignment, Upgrades.IUpdatePoint> CreateUpdatePoint { get; init; }
+
     public required MemoryFile Memory { get; init; }
 
     public required VersionInstaller Versions { get; init; }

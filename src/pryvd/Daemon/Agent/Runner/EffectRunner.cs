@@ -223,7 +223,10 @@ internal sealed class EffectRunner : IAsyncDisposable
                 RunInBackground(effect, async () => await _post(await Trials.MeasureAsync(measure)));
                 break;
             case AgentEffect.InspectData inspect:
-                RunInBackground(effect, async () => await _post(await Trials.InspectAsync(inspect)));
+                RunInBackground(effect, () => Trials.InspectAsync(inspect, _post));
+                break;
+            case AgentEffect.TakeRestorePoint point:
+                RunInBackground(effect, async () => await _post(await Trials.TakePointAsync(point)));
                 break;
             case AgentEffect.Forward forward:
                 _context.Network.Forwarder.Request(forward);
@@ -391,6 +394,10 @@ internal sealed class EffectRunner : IAsyncDisposable
                 IsConnected: false
             ),
             AgentEffect.InspectData inspect => new AgentEvent.DataInspected(inspect.Instance, inspect.Index, reason),
+            AgentEffect.TakeRestorePoint point => new AgentEvent.RestorePointTaken(point.Instance, point.Version)
+            {
+                Error = reason,
+            },
             AgentEffect.SetPromises => new AgentEvent.PromisesSet(null, reason),
             AgentEffect.Report report => new AgentEvent.ReportFailed(report.Message.Sequence),
             _ => new AgentEvent.DriverFailed(reason),

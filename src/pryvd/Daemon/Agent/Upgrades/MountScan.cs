@@ -21,6 +21,17 @@ internal sealed class MountScan(IDriver driver, TimeSpan limit, CancellationToke
     /// <returns>Null if the search has failed or run out of time.</returns>
     public Task<bool?> HasSocketAsync(string folder) => FindAsync(folder, "-type", "s,p");
 
+    /// <summary>Whether a Redis keeps only snapshots here. Its latest writes are then in its memory alone.</summary>
+    /// <returns>Null if the search has failed or run out of time.</returns>
+    public Task<bool?> HasRedisWithoutLogAsync(string folder) =>
+        FindAsync(
+            folder,
+            [
+                .. "-maxdepth 3 -name dump.rdb".Split(' '),
+                .. "-execdir /usr/bin/test ! -e appendonlydir -a ! -e appendonly.aof ;".Split(' '),
+            ]
+        );
+
     private async Task<bool?> FindAsync(string folder, params string[] test)
     {
         var remaining = limit - Stopwatch.GetElapsedTime(_startedAt);
@@ -30,7 +41,7 @@ internal sealed class MountScan(IDriver driver, TimeSpan limit, CancellationToke
         }
 
         string[] command = ["/usr/bin/find", "-H", folder, .. test, "-printf", "found", "-quit"];
-        var outcome = await new BoundedCommand(command, new Dictionary<string, string>(), "/")
+        var outcome = await new BoundedCommand(command, new Dictionary<string, string> { ["PATH"] = "/usr/bin" }, "/")
         {
             Driver = driver,
             Timeout = remaining,

@@ -4,6 +4,7 @@ using Pryvd.Agent.Data;
 using Pryvd.Agent.Drivers;
 using Pryvd.Agent.Exec;
 using Pryvd.Backup.Snapshots;
+using Pryvd.Guard.Native;
 using Pryvd.Hosting;
 using Pryvd.Model.Components;
 using Pryvd.Snapshots;
@@ -30,9 +31,12 @@ internal sealed class HomeSnapshot(AgentPaths paths, InstanceId instance, TimeSp
     /// <summary>The files that the copy may lack. It learns which ones are missing.</summary>
     public ClientFiles? Omitted { get; init; }
 
+    /// <summary>For a copy of the whole data folder: a file with which a later process updates that copy instead of repeating it.</summary>
+    public string? ManifestPath { get; init; }
+
     public Task TakeAsync(string folder, CancellationToken cancel) => TakeAsync(folder, [""], cancel);
 
-    /// <param name="folder">The folder for the copy, which must not exist.</param>
+    /// <param name="folder">The folder for the copy, which must not exist unless it has a manifest.</param>
     /// <param name="names">The entries of the data folder that the copy needs. An empty name stands for all.</param>
     /// <exception cref="IOException">No consistent copy could be made.</exception>
     public async Task TakeAsync(string folder, IReadOnlyList<string> names, CancellationToken cancel)
@@ -44,7 +48,14 @@ internal sealed class HomeSnapshot(AgentPaths paths, InstanceId instance, TimeSp
 
         await using var driver = new GuardDriver(paths.Data);
         var pause = new InstancePause(driver, instance, pauseLimit, paths.Home(instance));
-        if (TrySnapshotSubvolume(pause, folder))
+        var known = ManifestPath is null ? null : ManifestFile.Load(ManifestPath, ProcessTable.BootId)?.Root;
+        if (known is null && ManifestPath is not null)
+        {
+            CopyStore.Delete(folder);
+            File.Delete(ManifestPath);
+        }
+
+        if (known is null && TrySnapshotSubvolume(pause, folder))
         {
             return;
         }
@@ -64,6 +75,7 @@ internal sealed class HomeSnapshot(AgentPaths paths, InstanceId instance, TimeSp
                 readAt: DateTimeOffset.UnixEpoch
             )
             {
+                Manifest = known ?? Manifests.Empty,
                 Omits = (path, file, stat) => Omitted?.IsUnneeded($"{name}/{CopyProcess.ToText(path)}", file, stat) == true,
             })
             .ToList();
@@ -83,6 +95,14 @@ internal sealed class HomeSnapshot(AgentPaths paths, InstanceId instance, TimeSp
                     {
                         Omitted?.AddUnneeded($"{name}/{CopyProcess.ToText(path)}", stat);
                     }
+                }
+
+                if (
+                    ManifestPath is not null
+                    && ManifestFile.TrySave(ManifestPath, ProcessTable.BootId, trees[0].Manifest) is null
+                )
+                {
+                    File.Delete(ManifestPath);
                 }
 
                 return;

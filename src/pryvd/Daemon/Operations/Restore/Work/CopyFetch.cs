@@ -213,10 +213,12 @@ internal sealed class CopyFetch(AgentContext parts)
             ?? throw Errors.Conflict($"Node {self.Name} has no copy of {instance} from before the update.");
     }
 
-    private static DataCopy? FindPreUpdate(AgentContext parts, Job job, InstanceId instance)
+    public static DataCopy? FindPreUpdate(AgentContext parts, Job job, InstanceId instance)
     {
         var tree = parts.StandbyManager.FindPreUpdateCopy(instance, RestoreJob.SnapshotTimeOf(job));
-        return CopyCatalog.Create(parts.Session).Scan().FirstOrDefault(copy => PathOf(parts, copy) == tree);
+        return tree is null
+            ? UpdatePoint.Find(parts, instance, RestoreJob.SnapshotTimeOf(job))
+            : CopyCatalog.Create(parts.Session).Scan().FirstOrDefault(copy => PathOf(parts, copy) == tree);
     }
 
     /// <summary>

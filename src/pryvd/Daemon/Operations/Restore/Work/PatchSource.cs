@@ -54,14 +54,14 @@ internal sealed class PatchSource(AgentContext context, Model.Jobs.Job job, Assi
     /// <param name="id">Empty for the copy from before the update.</param>
     private DataCopy Find(string id)
     {
-        var preUpdate = context.StandbyManager.FindPreUpdateCopy(Instance, RestoreJob.SnapshotTimeOf(job));
+        var wanted = id.Length > 0 ? id : CopyFetch.FindPreUpdate(context, job, Instance)?.Id;
         return CopyCatalog
             .Create(context.Session)
             .Scan()
             .Where(copy =>
                 copy.Instance == Instance && copy.Role is CopyRole.History or CopyRole.PreUpdate && CopyPolicy.IsGood(copy)
             )
-            .FirstOrDefault(copy => id.Length == 0 ? FolderOf(copy) == preUpdate : copy.Id == id)
+            .FirstOrDefault(copy => copy.Id == wanted)
             ?? throw Errors.Conflict($"The history of {Instance} on {context.Self.Name} no longer has that state.");
     }
 

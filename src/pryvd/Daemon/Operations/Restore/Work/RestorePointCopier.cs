@@ -1,3 +1,4 @@
+using Pryv.Internal.V1;
 using Pryvd.Agent.Runner;
 using Pryvd.Model;
 using Pryvd.Model.Components;
@@ -35,36 +36,54 @@ internal sealed class RestorePointCopier(AgentContext context, InstanceId instan
             ? FrequentBackupSchedule.NodeOf(state, assignment)
             : null;
 
-    public static async Task<Pryv.Internal.V1.DataReply> AnswerAsync(StreamRequest request, CancellationToken cancel)
+    /// <param name="needsHistory">Whether the caller cannot wait for a backup instead.</param>
+    public static async Task<DataReply> AnswerAsync(StreamRequest request, bool needsHistory, CancellationToken cancel)
     {
         var assignment = request.State.Running.Assignments.Find(RequestParser.ParseInstance(request.Opening.Replica))
             ?? throw Errors.NotFound("the instance no longer exists");
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         limit.CancelAfter(Timeout);
-        await new RestorePointCopier(request.Context, assignment.Instance, limit.Token).CopyAsync(request.State, assignment);
-        return new();
+        var copier = new RestorePointCopier(request.Context, assignment.Instance, limit.Token);
+        var timeMs = await copier.TryKeepPointAsync(request.State, assignment);
+        if (timeMs is null && !needsHistory)
+        {
+            await copier.BackUpAsync(request.State, assignment);
+        }
+
+        return new DataReply { TimeMs = timeMs ?? 0 };
     }
 
-    private async Task CopyAsync(ClusterState state, Assignment assignment)
+    /// <returns>The latest possible time of the point, or null if this node has no history.</returns>
+    private async Task<long?> TryKeepPointAsync(ClusterState state, Assignment assignment)
     {
-        var (standbys, time) = (context.StandbyManager, context.Session.Time);
-        var isStandby = assignment.Standby == context.Self.Node;
+        var standbys = context.StandbyManager;
         var isFilled =
             assignment.History.Sync.InSync
             || (Standbys.IsCopy(assignment.Spec) && context.Standbys.Find(instance) is { IsComplete: true });
-        if (isStandby && CopyPolicy.HistoryMs(state) > 0 && (standbys.HasHistory(instance) || isFilled))
+        if (
+            assignment.Standby != context.Self.Node
+            || CopyPolicy.HistoryMs(state) == 0
+            || !(standbys.HasHistory(instance) || isFilled)
+        )
         {
-            var snapshot = await standbys.KeepPointAsync(instance, await SyncAsync(), cancel)
-                ?? throw Errors.Conflict("no snapshot could be taken; check the free space there");
-
-            // A snapshot counts only for a deploy after its latest possible time.
-            await UntilLeaderIsPastAsync(snapshot.LatestTimeMs);
+            return null;
         }
-        else if (BackupNodeOf(state, assignment) == context.Self.Node)
+
+        var snapshot = await standbys.KeepPointAsync(instance, await SyncAsync(), cancel)
+            ?? throw Errors.Conflict("no snapshot could be taken; check the free space there");
+
+        // A snapshot counts only for a deploy after its latest possible time.
+        await UntilLeaderIsPastAsync(snapshot.LatestTimeMs);
+        return Math.Max(snapshot.TimeMs, snapshot.LatestTimeMs);
+    }
+
+    private async Task BackUpAsync(ClusterState state, Assignment assignment)
+    {
+        if (BackupNodeOf(state, assignment) == context.Self.Node)
         {
             // The database is replayed to the time of the backup, which is rounded down to a second.
             await Task.Delay(TimeSpan.FromSeconds(1), context.Session.Clock, cancel);
-            var sinceMs = isStandby ? await SyncAsync() : time.NowMs;
+            var sinceMs = assignment.Standby == context.Self.Node ? await SyncAsync() : context.Session.Time.NowMs;
             context.Backups.Request(instance, sinceMs);
             await UntilAsync(() => !context.Backups.IsRequested(instance));
         }
