@@ -1,4 +1,4 @@
-"""The faults of each row of the table. Each function causes its fault, yields, and then does what the manual tells the operator."""
+"""The faults of each row of the tables. Each function causes its fault, yields, and then does what the manual tells the operator."""
 
 import time
 from collections.abc import Callable, Iterator
@@ -8,6 +8,7 @@ from dataclasses import dataclass
 import half_dead
 from installation import Installation
 from lab import TIMEOUT, Machine, attempt, run, until
+from ledger import ONE_MACHINE, OTHER_PROJECTS, THREE_MACHINES, TWO_MACHINES, Site
 from remote import on_laptop, start_sshd
 
 DAEMON = "^[^ ]*pryvd run "
@@ -24,10 +25,13 @@ class Fault:
     seconds: int = 0
     # The projects run for this many seconds before the fault, so that their copies are as old as in normal operation.
     lead_time: int = 0
+    # The fault comes at least this many seconds after the test's only backup job.
+    min_age: int = 0
     # The row to which "As without that fault" refers.
     other_row: str = ""
     # A restore also undoes the writes that were made after the fault.
     undoes_later_writes: bool = False
+    site: Site = THREE_MACHINES
 
     @property
     def name(self) -> str:
@@ -132,6 +136,27 @@ def machine_is_lost(site: Installation) -> Iterator[None]:
 
 
 @contextmanager
+def voter_is_lost(site: Installation) -> Iterator[None]:
+    with switched_off(site.home):
+        yield
+        until("the survivor has no quorum", lambda: not site.others[0].api("Cluster/GetStatus").get("quorum"))
+        failover = ["--socket", site.others[0].socket, "failover", "mirrored", "--yes"]
+        assert "add --machine-off" in attempt(site.others[0].program, *failover).stderr, "a script must state that the machine is off"
+        on_laptop(*failover, "--machine-off")
+        site.home.erase()
+    site.home.join(site.others[0])
+
+
+@contextmanager
+def needed_machine_is_lost(site: Installation) -> Iterator[None]:
+    with switched_off(site.home):
+        yield
+        site.pryvd("failover", "tied", "--machine-off", "--force", "--yes")
+        site.home.erase()
+    site.home.join(site.others[0])
+
+
+@contextmanager
 def mistake(site: Installation) -> Iterator[None]:
     second = int(time.time()) + 1
     until("that second has passed", lambda: time.time() > second)
@@ -153,6 +178,14 @@ def all_are_lost(site: Installation) -> Iterator[None]:
     on_laptop("cluster", "restore", "lab", *map(start_sshd, site.machines), "--yes", "--timeout", f"{TIMEOUT}s")
 
 
+def common_faults(site: Site) -> list[Fault]:
+    """Returns the faults of the second table that need no command."""
+    others = [Fault(others_are_off, "All other machines are off", 30, site=site)] if site.size > 1 else []
+    return [Fault(program_crashes, CRASH, site=site), *others, Fault(machine_is_off, OFF, 60, site=site)]
+
+
+CRASH = "The program crashes"
+OFF = "Its machine is off for a minute"
 ONE_DAEMON = "Only the daemon on its machine hangs or stays stopped"
 CUT_OFF = "Its machine is cut off from the other two"
 LOST = "Its machine is lost"
@@ -163,7 +196,7 @@ NO_MAJORITY = "The other two machines are off, or all three are cut off from eac
 # Each group runs as one job of 'make test-all'.
 GROUPS = {
     "processes": [
-        Fault(program_crashes, "The program crashes"),
+        Fault(program_crashes, CRASH),
         Fault(drain, "You move it off a machine"),
         Fault(all_daemons_fail, "All daemons hang, crash or stay stopped", LONG),
         Fault(daemon_hangs, ONE_DAEMON),
@@ -172,7 +205,7 @@ GROUPS = {
     ],
     "machines": [
         Fault(machine_is_cut_off, CUT_OFF),
-        Fault(machine_is_off, "Its machine is off for a minute", 60),
+        Fault(machine_is_off, OFF, 60),
         Fault(others_are_off, NO_MAJORITY, LONG),
         Fault(all_are_cut_off, NO_MAJORITY, LONG),
         Fault(all_lose_power, "All machines lose power"),
@@ -190,4 +223,8 @@ GROUPS = {
         Fault(on_home(half_dead.other_guard_hangs), FROZEN_GUARD, other_row=LOST),
         Fault(all_are_lost, "All machines are lost"),
     ],
+    # The first backup must be older than the loss that the table allows.
+    "one": [*common_faults(ONE_MACHINE), Fault(all_are_lost, LOST, min_age=330, site=ONE_MACHINE)],
+    "two": [*common_faults(TWO_MACHINES), Fault(voter_is_lost, LOST, site=TWO_MACHINES)],
+    "projects": [*common_faults(OTHER_PROJECTS), Fault(needed_machine_is_lost, LOST, site=OTHER_PROJECTS)],
 }

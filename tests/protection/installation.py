@@ -1,4 +1,4 @@
-"""Three machines with default settings and backups. All projects run on one machine, so each fault measures a whole row."""
+"""A cluster with default settings and backups. All projects run on one machine, so each fault measures a whole row."""
 
 import json
 import time
@@ -6,21 +6,21 @@ from pathlib import Path
 from typing import Any
 
 from lab import TIMEOUT, Machine, create_cluster, run, until
-from ledger import Ledger, create_ledgers
+from ledger import Ledger
 from remote import on_laptop
 
 
 class Installation:
-    def __init__(self, machines: list[Machine]) -> None:
-        self.machines, self.ledgers = machines, create_ledgers()
+    def __init__(self, machines: list[Machine], ledgers: dict[str, Ledger]) -> None:
+        self.machines, self.ledgers = machines, ledgers
         self.home, *self.others = machines
         create_cluster(machines)
         for ledger in self.ledgers.values():
             self._deploy(ledger)
         self.await_writes()
-        self.backed_up = time.time()
         self.pryvd("backup", "setup", Path("repository").resolve())
         self.pryvd("backup", "create")
+        self.backed_up = time.time()
         Path("recovery.key").write_text(self.home.shell(f"cat {self.home.data}/pryvd/recovery.key"))
         on_laptop("--socket", self.home.socket, "cluster", "recovery-file", "--recovery-key", "recovery.key")
 
@@ -32,7 +32,7 @@ class Installation:
         ledger.start_clients(self.machines)
 
     def pryvd(self, *arguments: object) -> str:
-        return self.others[0].pryvd(*arguments)
+        return [*self.others, self.home][0].pryvd(*arguments)
 
     def await_writes(self) -> None:
         started = time.time()
@@ -50,7 +50,7 @@ class Installation:
 
     def await_protection(self) -> None:
         for machine in self.machines:
-            until("all nodes are ready", lambda: json.dumps(machine.api("Nodes/ListNodes")).count('"state": "ready"') == 3, TIMEOUT, interval=1)
+            until("all nodes are ready", lambda: json.dumps(machine.api("Nodes/ListNodes")).count('"state": "ready"') == len(self.machines), TIMEOUT, interval=1)
         self.await_writes()
         for ledger in self.ledgers.values():
             until(f"{ledger.name} is protected", lambda: self._is_protected(ledger), TIMEOUT, interval=1)
@@ -68,7 +68,7 @@ class Installation:
             return False
         standby = instances[0]["standby"] or {}
         match ledger.name:
-            case "synced":
+            case "synced" | "tied":
                 return bool(standby.get("moment"))
             case "mirrored":
                 return bool(standby.get("in_sync"))

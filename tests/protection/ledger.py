@@ -1,4 +1,4 @@
-"""One project for each column of the table, and the record of the writes that it has acknowledged."""
+"""One project for each column of the tables, and the record of the writes that it has acknowledged."""
 
 import abc
 import contextlib
@@ -135,6 +135,27 @@ class FileLedger(Ledger):
         machine.pryvd("component", "move", f"{self.name}/0", "--to", machine.name)
 
 
+class TiedLedger(FileLedger):
+    """Also mounts a file of its node."""
+
+    def prepare(self, machine: Machine) -> dict[str, Any]:
+        file = super().prepare(machine)
+        file["services"]["store"]["volumes"].append("/etc/hosts:/machine:ro")
+        return file
+
+
+class StatelessLedger(FileLedger):
+    """Has no volume, so only its downtime and its number of writers count."""
+
+    def prepare(self, machine: Machine) -> dict[str, Any]:
+        file = super().prepare(machine)
+        file["services"]["store"] |= {"volumes": [], "tmpfs": ["/data"]}
+        return file | {"volumes": {}}
+
+    def find_newly_lost(self, machine: Machine) -> list[Write]:
+        return []
+
+
 class PostgresLedger(Ledger):
     def prepare(self, machine: Machine) -> dict[str, Any]:
         image, volume = machine.import_postgres(str(max(Path("/usr/lib/postgresql").glob("*/bin"))))
@@ -170,11 +191,22 @@ class PostgresLedger(Ledger):
         machine.pryvd("component", "switchover", f"{self.name}/store", "--to", machine.name)
 
 
-def create_ledgers() -> dict[str, Ledger]:
-    """The keys are the headings of the columns."""
-    return {
-        "backups only": FileLedger("plain", 8081, standby="none"),
-        "standby: 1m": FileLedger("synced", 8082, standby="1m", home="standby"),
-        "standby: continuous": FileLedger("mirrored", 8083, standby="continuous"),
-        "replicated PostgreSQL": PostgresLedger("replicated"),
-    }
+@dataclass(frozen=True)
+class Site:
+    """A cluster size, and the projects that are measured together on it."""
+
+    size: int
+    # The keys are the headings of the columns.
+    create_ledgers: Callable[[], dict[str, Ledger]]
+
+
+THREE_MACHINES = Site(3, lambda: {
+    "backups only": FileLedger("plain", 8081, standby="none"),
+    "standby: 1m": FileLedger("synced", 8082, standby="1m", home="standby"),
+    "standby: continuous": FileLedger("mirrored", 8083, standby="continuous"),
+    "replicated PostgreSQL": PostgresLedger("replicated"),
+})
+# These files have no key of pryvd.
+ONE_MACHINE = Site(1, lambda: {"one machine": FileLedger("alone", 8081)})
+TWO_MACHINES = Site(2, lambda: {"two machines": FileLedger("mirrored", 8081)})
+OTHER_PROJECTS = Site(3, lambda: {"needs its machine": TiedLedger("tied", 8081), "has no data": StatelessLedger("stateless", 8082)})

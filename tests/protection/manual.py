@@ -1,4 +1,4 @@
-"""Reads the promises of the table in docs/concepts/guarantees.md. Words that this file does not know are an error."""
+"""Reads the promises of the tables in docs/concepts/guarantees.md. Words that this file does not know are an error."""
 
 import enum
 import re
@@ -8,6 +8,7 @@ from pathlib import Path
 PAGE = Path(__file__).resolve().parents[2] / "docs/concepts/guarantees.md"
 DAY = 24 * 3600
 SAME_AS_OTHER_ROW = "As without that fault"
+NOT_APPLICABLE = "–"
 
 
 class Recovery(enum.Enum):
@@ -36,14 +37,15 @@ class Promise:
 
 LOSSES = {
     "None": None,
+    "No data": None,
+    "The last seconds": Loss(10),
     "None before the mistake": Loss(0, after=DAY),
     "About 30 s": Loss(30),
     "Up to a minute": Loss(60),
     "Up to a minute, and all writes until its lease ends": Loss(60, after=96),
     "None within 2 minutes, then up to 2.5 minutes": Loss(60, after=90),
     "Up to 5 minutes": Loss(300),
-    "Up to a day": Loss(DAY),
-    "Up to a day, unless the disk recovers": Loss(DAY),
+    "Up to 5 minutes, unless the disk recovers": Loss(300),
 }
 DOWNTIMES = {
     "Keeps running": (Recovery.KEEPS_RUNNING, 0),
@@ -59,9 +61,12 @@ DOWNTIMES = {
 def read_table() -> dict[str, dict[str, str]]:
     """Returns the text of each cell by row and column, without its formatting."""
     text = re.sub(r"\]\(.*?\)|[\[*`]", "", PAGE.read_text())
-    [table] = [block for block in text.split("\n\n") if block.startswith("| failure |")]
-    (_, *columns), _, *rows = ([cell.strip() for cell in line.strip("|").split("|")] for line in table.splitlines())
-    return {name: dict(zip(columns, cells, strict=True)) for name, *cells in rows}
+    found: dict[str, dict[str, str]] = {}
+    for table in (block for block in text.split("\n\n") if block.startswith("| failure |")):
+        (_, *columns), _, *rows = ([cell.strip() for cell in line.strip("|").split("|")] for line in table.splitlines())
+        for name, *cells in rows:
+            found.setdefault(name, {}).update((column, cell) for column, cell in zip(columns, cells, strict=True) if cell != NOT_APPLICABLE)
+    return found
 
 
 def parse(cell: str) -> Promise:
@@ -71,6 +76,6 @@ def parse(cell: str) -> Promise:
     return Promise(LOSSES[loss], *known[0])
 
 
-def read_row(row: str, other_row: str = "") -> dict[str, Promise]:
+def read_row(row: str, columns: list[str], other_row: str = "") -> dict[str, Promise]:
     table = read_table()
-    return {column: parse(table[other_row][column] if cell == SAME_AS_OTHER_ROW else cell) for column, cell in table[row].items()}
+    return {column: parse(table[other_row if table[row][column] == SAME_AS_OTHER_ROW else row][column]) for column in columns}

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Measures each cell of the table in docs/concepts/guarantees.md. Requires root.
+"""Measures each cell of the tables in docs/concepts/guarantees.md. Requires root.
 
 Lost writes, two writers and missing failovers always fail. TIME_LIMITS=1 also checks the downtime.
 """
@@ -19,7 +19,7 @@ import manual
 from failures import GROUPS, Fault
 from installation import Installation
 from lab import TIMEOUT, Machine, attempt, enter, say, until
-from ledger import Ledger, Write, create_ledgers
+from ledger import THREE_MACHINES, Ledger, Site, Write
 from manual import Promise, Recovery
 
 FAULTS = [fault for group in GROUPS.values() for fault in group]
@@ -29,7 +29,6 @@ START_TIME, TRANSFER_TIME = 5, 15
 
 @dataclass(frozen=True)
 class Timeline:
-    backed_up: float
     began: float
     # The fault has taken effect.
     injected: float
@@ -37,20 +36,17 @@ class Timeline:
 
 
 def check_coverage() -> None:
-    table = manual.read_table()
-    unmatched = set(table) ^ {fault.row for fault in FAULTS}
-    assert not unmatched, f"These rows are only in the manual, or only in tests/protection/failures.py: {sorted(unmatched)}"
+    cells = {(row, column) for row, columns in manual.read_table().items() for column in columns}
+    unmatched = cells ^ {(fault.row, column) for fault in FAULTS for column in fault.site.create_ledgers()}
+    assert not unmatched, f"These cells are only in the manual, or only in tests/protection/failures.py: {sorted(unmatched)}"
     for fault in FAULTS:
-        assert manual.read_row(fault.row, fault.other_row).keys() == create_ledgers().keys(), "A column has no project."
+        manual.read_row(fault.row, list(fault.site.create_ledgers()), fault.other_row)
 
 
 def may_be_lost(write: Write, promise: Promise, fault: Fault, times: Timeline) -> bool:
     if promise.loss is None:
         return False
     oldest = times.began - (promise.loss.before and promise.loss.before + TRANSFER_TIME)
-    if promise.loss.before == manual.DAY:
-        # The test's only full backup stands for the nightly one.
-        oldest = times.backed_up
     newest = times.repaired if fault.undoes_later_writes else times.injected + promise.loss.after
     return write.acknowledged >= oldest and write.sent <= newest
 
@@ -76,7 +72,7 @@ def play(site: Installation, fault: Fault, promises: dict[str, Promise]) -> Time
     def ledgers(recovery: Recovery) -> list[Ledger]:
         return [site.ledgers[column] for column, promise in promises.items() if promise.recovery is recovery]
 
-    time.sleep(fault.lead_time)
+    time.sleep(max(fault.lead_time, site.backed_up + fault.min_age - time.time()))
     for ledger in site.ledgers.values():
         until(f"{ledger.name} runs steadily", lambda: len({write.process for write in ledger.since(time.time() - START_TIME)}) == 1)
     old_processes = {ledger: ledger.writes[-1].process for ledger in site.ledgers.values()}
@@ -91,13 +87,13 @@ def play(site: Installation, fault: Fault, promises: dict[str, Promise]) -> Time
             until(f"{ledger.name} accepts writes during the fault", lambda: ledger.since(recovered))
     repaired = time.time()
     site.await_protection()
-    return Timeline(site.backed_up, began, injected, repaired)
+    return Timeline(began, injected, repaired)
 
 
 def measure_row(site: Installation, fault: Fault) -> Iterator[str]:
     """Yields a line for each cell that does not hold."""
     say(f"{fault.name}, with all projects on {site.home.name}")
-    promises = manual.read_row(fault.row, fault.other_row)
+    promises = manual.read_row(fault.row, list(site.ledgers), fault.other_row)
     times = play(site, fault, promises)
     for column, ledger in site.ledgers.items():
         lost = ledger.find_newly_lost(site.home)
@@ -108,11 +104,12 @@ def measure_row(site: Installation, fault: Fault) -> Iterator[str]:
             yield f"FAILED {fault.name}, {column}: {violations}"
 
 
-def measure(faults: list[Fault]) -> list[str]:
-    machines, failures = [Machine(number, disk_gb=8) for number in (1, 2, 3)], []
+def measure(kind: Site, faults: list[Fault]) -> list[str]:
+    machines, failures = [Machine(number + 1, disk_gb=8) for number in range(kind.size)], []
     try:
-        site = Installation(machines)
-        for fault, home in zip(faults, itertools.cycle(machines)):
+        site = Installation(machines, kind.create_ledgers())
+        # The other sites keep their projects on the first machine, which is the voter of two, and has what a project needs.
+        for fault, home in zip(faults, itertools.cycle(machines if kind is THREE_MACHINES else machines[:1])):
             site.gather_on(home)
             failures += measure_row(site, fault)
     finally:
@@ -125,7 +122,7 @@ def measure(faults: list[Fault]) -> list[str]:
 
 
 def main() -> bool:
-    choices = GROUPS | {fault.name: [fault] for fault in FAULTS}
+    choices = GROUPS | {fault.name: [fault] for fault in reversed(FAULTS)}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("names", nargs="*", default=list(GROUPS), help="faults, or groups of them")
     parser.add_argument("--list", action="store_true", help="only check that each cell has a test, and list the faults")
@@ -134,17 +131,22 @@ def main() -> bool:
         parser.error(f"there is no fault or group '{min(unknown)}'. --list shows them.")
     check_coverage()
     if options.list:
-        print(*(f"{name:10} {fault.name:19} {fault.row}" for name, group in GROUPS.items() for fault in group), sep="\n")
+        print(*(f"{name:10} {fault.name:22} {fault.row}" for name, group in GROUPS.items() for fault in group), sep="\n")
         return False
 
     faults = [fault for name in options.names for fault in choices[name]]
     folder = Path(f"/tmp/pryvd-protection-{time.time_ns() // 1000}")
     enter(folder)
     say(f"logs in {folder}")
-    failures = measure(faults)
+    failures = []
+    for number, (kind, own) in enumerate(itertools.groupby(faults, lambda fault: fault.site)):
+        (folder / str(number)).mkdir()
+        os.chdir(folder / str(number))
+        failures += measure(kind, list(own))
+    cells = sum(len(fault.site.create_ledgers()) for fault in faults)
     if not failures:
         shutil.rmtree(folder)
-    print(*failures, f"{len(faults) * len(create_ledgers()) - len(failures)} passed, {len(failures)} failed, 0 skipped", sep="\n")
+    print(*failures, f"{cells - len(failures)} passed, {len(failures)} failed, 0 skipped", sep="\n")
     return bool(failures)
 
 

@@ -45,7 +45,8 @@ SCENARIOS = [
     Scenario("compose-upgrade", UPGRADED_PROJECT, UPGRADED_PROJECT, needs_micromamba=True),
     # Docker's own address pools are used up after about 30 networks.
     suite("crowd", "PROJECTS=40"),
-    Scenario("protection", PROTECTION, f"{PROTECTION} daemon_hangs machine_is_lost"),
+    Scenario("protection", PROTECTION, f"{PROTECTION} daemon_hangs machine_is_lost voter_is_lost"),
+    Scenario("protection-contents", "tests/protection/contents.py", "tests/protection/contents.py"),
     Scenario("protection-Speed", PROTECTION, checks_time_limits=True),
     Scenario("mirror-cluster", MIRROR, f"{MIRROR} standby_dies roles_are_swapped sender_crashes backup all_machines_reboot standby_is_the_default"),
     Scenario("mirror-balance", "tests/mirror/balance.py", "PROJECTS=6 SPREAD_AFTER=10s tests/mirror/balance.py"),

@@ -61,7 +61,7 @@ public sealed class BackupSetupTests : IAsyncLifetime
         );
 
         Assert.Contains(
-            "There are no automatic backups",
+            "There are no scheduled backups",
             (await CliRun.RunAsync(_daemon, "backup", "setup", _folder.In("other"), "--schedule", "none")).Out.ToString(),
             StringComparison.Ordinal
         );

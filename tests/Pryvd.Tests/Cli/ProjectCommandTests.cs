@@ -69,6 +69,32 @@ public sealed class ProjectCommandTests
         Assert.Equal(expected, Assert.Single(daemon.RequestsOf<MoveInstanceRequest>()).FromStandby);
     }
 
+    [Theory]
+    [InlineData("n1", "--machine-off", true)]
+    [InlineData("n1", "", false)]
+    [InlineData("n1", "--drill", false)]
+    [InlineData("n1 n3", "--machine-off", false)]
+    public async Task Failover_recovers_only_two_machines_whose_voter_is_off(string voters, string option, bool expected)
+    {
+        await using var daemon = await StartAsync(new Instance { State = "unknown" });
+        var others = voters.Split(' ').Select(name => new Member { Name = name, Role = "voter" });
+        daemon
+            .On<StatusRequest>(_ => new StatusReply
+            {
+                Node = "n2",
+                Members =
+                {
+                    new Member { Name = "n2" },
+                    others,
+                },
+            })
+            .On<RecoverRequest>(_ => new RecoverReply());
+
+        await CliRun.RunAsync(daemon, $"failover shop/0 --yes --detach {option}".Trim().Split(' '));
+
+        Assert.Equal(expected, daemon.RequestsOf<RecoverRequest>().Exists(request => request.Confirm));
+    }
+
     [Fact]
     public async Task Failover_of_a_database_is_a_switchover_that_accepts_no_loss()
     {
@@ -98,6 +124,8 @@ public sealed class ProjectCommandTests
     private static async Task<FakeDaemon> StartAsync(Instance instance)
     {
         (instance.Id, instance.Node) = ("shop/0", "n1");
-        return (await FakeDaemon.Started()).On<ExplainInstanceRequest>(_ => new ExplainInstanceReply { Instance = instance });
+        return (await FakeDaemon.Started())
+            .On<StatusRequest>(_ => new StatusReply { Quorum = true })
+            .On<ExplainInstanceRequest>(_ => new ExplainInstanceReply { Instance = instance });
     }
 }

@@ -130,7 +130,13 @@ public sealed class ContainerRequestsTests
     public void Every_container_setting_is_translated_for_the_engine() =>
         Assert.All(
             ContainerSettings.All.Where(setting =>
-                setting.Name is not (ContainerSettings.ReadOnlyData or ContainerSettings.NoCopy or ContainerSettings.Shares)
+                setting.Name
+                    is not (
+                        ContainerSettings.ReadOnlyData
+                        or ContainerSettings.NoCopy
+                        or ContainerSettings.Shares
+                        or ContainerSettings.Caches
+                    )
             ),
             setting =>
                 Assert.True(

@@ -84,7 +84,12 @@ internal sealed class BackupConfigurator(Call call, IReadOnlyDictionary<string, 
         if (!currentSettings.ContainsKey(BackupSettings.ToKey) && !currentSettings.ContainsKey(weekly.Key))
         {
             await VarSet.Send(call, new SetVarsRequest { Scope = ScopeText.Default, Vars = { settings, weekly } });
-            Remarks = [$"Once a week, each component's newest backup is tested as an isolated clone ({weekly.Key})."];
+            var limit = Quantities.FormatApproximateSize(SettingRule.RestoreTestMaxMb.Default << 20);
+            Remarks =
+            [
+                $"Once a week, each component's newest backup is tested as an isolated clone ({weekly.Key}).",
+                $"By default, a test downloads at most {limit}, and samples a larger backup ({SettingRule.RestoreTestMaxMb.Key}).",
+            ];
             return [.. settings, weekly];
         }
 

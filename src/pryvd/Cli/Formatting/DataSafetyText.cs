@@ -56,6 +56,7 @@ internal static class DataSafetyText
                 ["standby"] = Times.Rfc3339(safety.StandbyMs),
                 ["history_since"] = Times.Rfc3339(safety.HistoryMs),
                 ["backup"] = Times.Rfc3339(safety.BackupMs),
+                ["backup_interval_ms"] = safety.BackupPace is { IntervalMs: > 0 } pace ? pace.IntervalMs : null,
                 ["risks"] = JsonText.Array(safety.Risks, risk => JsonValue.Create(risk)),
                 ["restore_tested"] = Times.Rfc3339(safety.TestedMs),
                 ["not_backed_up"] = JsonText.Array(safety.NotBackedUp, name => JsonValue.Create(name)),

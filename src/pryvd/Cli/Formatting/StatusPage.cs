@@ -78,6 +78,12 @@ internal sealed class StatusPage(Terminal terminal)
                 return;
             }
 
+            if (status.Members.Count == 2)
+            {
+                Line("  Start the other machine again. If it is lost, switch it off, and run 'pryvd failover PROJECT'.");
+                return;
+            }
+
             Line("  Start the missing members again. Only if a majority is permanently lost, run 'pryvd raft recover' on the");
             Line("  surviving node with the newest log (the command shows the node's last log entry and asks for confirmation).");
         }

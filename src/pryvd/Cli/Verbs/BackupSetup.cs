@@ -401,9 +401,10 @@ internal static class BackupSetup
         (json["keep"], json["schedule"]) = (retention?.Length > 0 ? retention : null, scheduled.Length > 0 ? scheduled : null);
         var when = scheduled switch
         {
-            "" => "There are no automatic backups: run 'pryvd backup create', or set a --schedule.",
+            "" =>
+                "There are no scheduled backups, and frequent ones are kept for a day: run 'pryvd backup create', or set a --schedule.",
             BackupSettings.DefaultSchedule =>
-                "All data is backed up each night at 3:00 UTC; --schedule changes the time, and 'pryvd backup create' starts a backup now.",
+                "Most projects are backed up every four minutes, and all data each night at 3:00 UTC; --schedule changes the time, and 'pryvd backup create' starts a backup now.",
             _ => $"All data is backed up on the schedule '{scheduled}', in UTC; 'pryvd backup create' saves it now.",
         };
         call.Output.Print(json, [.. lines, when, .. remarks, DescribeRetention(retention)]);

@@ -9,11 +9,13 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class ComponentFailover
 {
-    /// <param name="handsOver">
-    /// Whether a machine that works hands its data or its primary over, which loses nothing, instead of refusing the failover.
+    /// <param name="onProject">
+    /// Turns the verb into 'pryvd failover'. That one also recovers the quorum of two machines, and lets a machine that works hand
+    /// its data or its primary over instead of refusing the failover.
     /// </param>
-    public static Verb Create(GlobalOptions globals, bool handsOver = false)
+    public static Verb Create(GlobalOptions globals, Func<Verb, Verb>? onProject = null)
     {
+        var (handsOver, recoveryKey) = (onProject is not null, LostVoter.RecoveryKeyOption());
         var (instance, yes) = (ComponentArguments.Instance(), Flags.Yes());
         var off = new Option<bool>("--machine-off")
         {
@@ -63,9 +65,11 @@ internal static class ComponentFailover
         {
             verb.Add(to);
             verb.Add(acceptLoss);
+            verb.Add(recoveryKey);
         }
 
-        return verb.WithAction(globals, async call =>
+        LostVoter? lost = null;
+        verb.WithAction(globals, async call =>
         {
             if (call.Value(drill))
             {
@@ -82,6 +86,11 @@ internal static class ComponentFailover
             var explained = await call.Read(options =>
                 call.Daemon.Components.ExplainInstanceAsync(new ExplainInstanceRequest { Instance = name }, options)
             );
+            if (lost is not null && (explained.Instance.Node != lost.Name || explained.Instance.Home == "anywhere"))
+            {
+                return await lost.AwaitServingAsync(name);
+            }
+
             if (handsOver && explained.Instance is { } current)
             {
                 var handover = new Handover(call, current, call.Value(to) ?? "", call.Value(cause) ?? "", call.Value(detach));
@@ -90,7 +99,7 @@ internal static class ComponentFailover
                     return await handover.SwitchOverAsync(call.Value(acceptLoss), call.Value(force));
                 }
 
-                if (handover.IsMachineWorking && !call.Value(off) && !call.Value(force))
+                if (lost is null && handover.IsMachineWorking && !call.Value(off) && !call.Value(force))
                 {
                     return await handover.MoveAsync(call.Value(yes));
                 }
@@ -101,13 +110,15 @@ internal static class ComponentFailover
                 }
             }
 
-            await Question.Confirm(call, call.Value(yes), Loss(call, name, explained));
+            // After a recovery, such a standby takes over by itself, and the request only shortens the wait.
+            var isAutomatic = lost is not null && explained.Instance is { Leased: true, Standby.InSync: true };
+            await Question.Confirm(call, call.Value(yes) || isAutomatic, Loss(call, name, explained));
             var request = new MoveInstanceRequest
             {
                 Instance = name,
                 FromStandby = true,
                 MachineOff = call.Value(off) || !call.Value(yes),
-                IgnoreLease = call.Value(off),
+                IgnoreLease = call.Value(off) || lost is not null,
                 Force = call.Value(force),
                 Cause = call.Value(cause) ?? "",
             };
@@ -118,6 +129,23 @@ internal static class ComponentFailover
                 call.Value(detach),
                 $"starts a failover of {Visible.Sanitize(name)} to its standby"
             );
+        });
+        if (onProject is null)
+        {
+            return verb;
+        }
+
+        // The quorum comes first, because finding the project already needs a leader.
+        var failOver = onProject(verb).Run!;
+        return verb.WithAction(globals, async call =>
+        {
+            lost = call.Value(drill) ? null : await LostVoter.FindAsync(call);
+            if (lost is not null)
+            {
+                await lost.RecoverAsync(call.Value(yes), call.Value(off), call.Value(recoveryKey));
+            }
+
+            return await failOver(call);
         });
     }
 

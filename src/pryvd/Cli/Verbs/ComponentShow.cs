@@ -151,6 +151,11 @@ internal static class ComponentShow
             .Select(site => Describe(site, routes.FirstOrDefault(route => route.Host == site.Host)))
             .Concat(reply.MachineLoss)
             .ToList();
+        if (reply.Component.Safety?.BackupPace is { } pace)
+        {
+            lines.Add(Planning.BackupPaces.Describe(pace));
+        }
+
         if (reply.LastDrill is { } drill)
         {
             lines.Add($"Last drill, {call.Output.Time(drill.EndedMs)}, {drill.Outcome}: {Sentence.WithPeriod(drill.Message)}");

@@ -113,7 +113,7 @@ internal static class ProjectVerbs
 
     private static Verb Failover(GlobalOptions globals) =>
         Describe(
-            OnProject(ComponentFailover.Create(globals, handsOver: true), globals, Naming.OptionalIfSame),
+            ComponentFailover.Create(globals, verb => OnProject(verb, globals, Naming.OptionalIfSame)),
             "Continue a project on its standby, or a database on a follower. Nothing is lost while its machine works",
             "pryvd failover",
             "pryvd failover --drill",

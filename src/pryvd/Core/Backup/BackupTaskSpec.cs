@@ -104,6 +104,9 @@ public sealed partial record BackupTaskSpec
     /// <summary>The disk space that a download must leave free, if that is more than the default.</summary>
     public long ReserveBytes { get; init; }
 
+    /// <summary>A larger backup is not downloaded, and only a sample of this size is read. 0 means no limit.</summary>
+    public long MaxDownloadBytes { get; init; }
+
     /// <summary>The retention policy, such as <c>daily=7</c>.</summary>
     public string Keep { get; init; } = "";
 
@@ -121,6 +124,9 @@ public sealed partial record BackupTaskSpec
 
     /// <summary>Whether no backup is needed if the files equal the copy in <see cref="CacheFolder"/>.</summary>
     public bool SkipsUnchanged { get; init; }
+
+    /// <summary>Whether to make no backup at all if the copy in <see cref="CacheFolder"/> cannot be kept up to date.</summary>
+    public bool RequiresCache { get; init; }
 
     /// <summary>How long to wait for a lock on the repository, or null for the default.</summary>
     public TimeSpan? LockTimeout { get; init; }

@@ -83,6 +83,7 @@ public static class FeatureVersions
 
     // Release 0.11
     internal const uint LeaderEvents = 11;
+    internal const uint SampledRestoreTests = 11;
     internal const uint UserReplicaTakeovers = 11;
     internal const uint InspectedUpgrades = 11;
     internal const uint ForwardedPorts = 11;

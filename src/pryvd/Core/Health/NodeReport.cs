@@ -81,6 +81,9 @@ public sealed record NodeReport
     /// <summary>The time of the data in the newest frequent backup or archived log, by instance.</summary>
     public ImmutableDictionary<string, long> BackupMs { get; init; } = ImmutableDictionary<string, long>.Empty;
 
+    /// <summary>How often the node backs up each instance between the scheduled backups.</summary>
+    public ImmutableDictionary<string, Pryv.V1.BackupPace> BackupPaces { get; init; } = [];
+
     /// <summary>The time of the oldest history snapshot on the node, by instance.</summary>
     public ImmutableDictionary<string, long> HistoryMs { get; init; } = ImmutableDictionary<string, long>.Empty;
 

@@ -18,4 +18,8 @@ internal sealed record NodeSpace(DiskSpace Disk, ImmutableDictionary<InstanceId,
 
 /// <param name="Size">Null until the data has been measured.</param>
 /// <param name="HasGrown">See <see cref="DataGrowth"/>.</param>
-internal sealed record StoredData(DataSize? Size, bool HasGrown = false);
+internal sealed record StoredData(DataSize? Size, bool HasGrown = false)
+{
+    /// <summary>The space of a standby's history, or 0.</summary>
+    public long HistoryBytes { get; init; }
+}

@@ -127,6 +127,12 @@ internal static class ReportReader
                     }
                 ),
             BackupMs = report.BackupMs.Take(MaxItems).ToImmutableDictionary(),
+            BackupPaces = report
+                .BackupPaces.Take(MaxItems)
+                .ToImmutableDictionary(
+                    item => item.Key,
+                    item => new Pryv.V1.BackupPace(item.Value) { Obstacle = Clip.To(item.Value.Obstacle, MaxTextLength) }
+                ),
             HistoryMs = report.HistoryMs.Take(MaxItems).ToImmutableDictionary(),
             Work = [.. report.Work.Take(MaxWorkResults).Select(Read).OfType<WorkResult>()],
         };
@@ -165,6 +171,9 @@ internal static class ReportReader
             .ToImmutableDictionary(
                 item => InstanceId.FromNumber(item.Component, item.Ordinal),
                 item => new StoredData(item.HasBytes ? new DataSize(Size(item.Bytes), Size(item.Inodes)) : null, item.Grown)
+                {
+                    HistoryBytes = Size(item.HistoryBytes),
+                }
             );
         return new NodeSpace(Read(space.Disk), data)
         {

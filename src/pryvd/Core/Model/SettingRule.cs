@@ -117,6 +117,9 @@ public sealed record SettingRule(string Key, long Default, long Minimum, long Ma
     /// <summary>How often each component's newest backup is started as an isolated clone. 0 means never.</summary>
     public static readonly SettingRule RestoreTest = new("pryvd.backup.test", 0, 0, 3 * WeekMs) { IsTime = true };
 
+    /// <summary>How many mebibytes one such test may download. Of a larger backup it reads only a sample.</summary>
+    public static readonly SettingRule RestoreTestMaxMb = new("pryvd.backup.test_max_mb", 5_120, 32, 100_000_000);
+
     /// <inheritdoc cref="BackupSettings.IsAppendOnly"/>
     public static readonly SettingRule AppendOnly = new("pryvd.backup.append_only", 0, 0, 1);
 
@@ -159,6 +162,7 @@ public sealed record SettingRule(string Key, long Default, long Minimum, long Ma
         Scrub,
         ScrubRateMb,
         RestoreTest,
+        RestoreTestMaxMb,
         AuditMaxAgeDays,
         AppendOnly,
         StandbyMaxRoundTrip,

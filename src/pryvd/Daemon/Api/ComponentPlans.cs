@@ -46,6 +46,8 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop, NodeHost host
                     Instances = { RestartsIn(leaderLoop.InputNow) },
                     Standbys = { StandbysIn(leaderLoop.InputNow) },
                     BackupMs = { BackupsIn(leaderLoop.InputNow) },
+                    BackupPaces = { BackupPaces.ReportedIn(leaderLoop.InputNow) },
+                    MirrorSizes = { DiskNeeds.ReportedIn(leaderLoop.InputNow) },
                 }
             ));
     }
@@ -212,6 +214,7 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop, NodeHost host
         }
 
         reply.Notes.AddRange(specs.SelectMany(loss.Describe));
+        reply.Notes.AddRange(specs.SelectMany(spec => DiskNeeds.Describe(input.State, spec, DiskNeeds.ReportedIn(input))));
         reply.Notes.AddRange(specs.SelectMany(spec => Model.Postgres.PostgresNotes.For(input.State, spec)));
         reply.Notes.AddRange(SharedHosts.FindWarnings(desired.Running, specs));
         if (grant is not { Projects.Count: > 0 })

@@ -74,6 +74,7 @@ internal sealed class ComponentService(
             );
         }
 
+        plan.Notes.Add(await PlannedCopies.DescribeAsync(host.RequireSession(), plan, specs, context.CancellationToken));
         IEnumerable<string> paths = Caller.GrantOf(context) is { IsRestricted: true } ? [] : request.NodePaths;
         await new MachineInspection(host).AddToAsync(plan, specs, paths, context.CancellationToken);
         return plan;
@@ -174,7 +175,11 @@ internal sealed class ComponentService(
             Info = info,
             File = request.WithFile ? SpecYaml.Format(component.Spec) : "",
             AfterDelete = VersionMessages.AfterDelete(view.State, new DeleteComponent { Name = name }),
-            MachineLoss = { loss.Describe(component.Spec) },
+            MachineLoss =
+            {
+                loss.Describe(component.Spec),
+                Planning.DiskNeeds.Describe(view.State, component.Spec, restarts.MirrorSizes),
+            },
             LastDrill = JobMessages.LastDrillOf(view.State, component.Spec.ProjectName),
         };
     }

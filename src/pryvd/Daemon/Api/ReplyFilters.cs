@@ -29,6 +29,8 @@ internal static class ReplyFilters
         KeepInstances(sees, reply.Instances);
         KeepInstances(sees, reply.Standbys);
         KeepInstances(sees, reply.BackupMs);
+        KeepInstances(sees, reply.BackupPaces);
+        KeepInstances(sees, reply.MirrorSizes);
     }
 
     public static void Resolved(Visibility sees, ResolveVarsReply reply)

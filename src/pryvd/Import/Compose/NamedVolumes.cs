@@ -23,6 +23,18 @@ internal sealed class NamedVolumes(ComposeSection volumes, ComposeInterpolator i
         }
 
         var (driver, options) = (definition.Text("driver") ?? "local", definition.Child("driver_opts"));
+        var extension = definition.Child("x-pryvd");
+        var isCache = extension.IsTrue("cache");
+        extension.NoteUnusedKeys("volumes.x-pryvd.");
+        if (isCache && (driver != "local" || options.Exists || volume.Subpath.Length > 0))
+        {
+            volumes.Refuse(
+                volumes.PositionOf(volume.Source),
+                $"the cache {volume.Source} is a folder that pryvd creates, and is mounted as a whole. Remove its 'driver', "
+                    + "'driver_opts' and 'subpath', or 'cache'"
+            );
+        }
+
         string? folder = null;
         if (driver == "local-persist")
         {
@@ -72,6 +84,7 @@ internal sealed class NamedVolumes(ComposeSection volumes, ComposeInterpolator i
         return volume with
         {
             IsExternal = definition.IsTrue("external") || definition.Peek("external") is YamlMap,
+            IsCache = isCache,
         };
     }
 }

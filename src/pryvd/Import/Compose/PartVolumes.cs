@@ -27,6 +27,7 @@ internal sealed partial class PartVolumes
     private readonly List<(string Source, string Mount)> _bundles = [];
     private readonly List<string> _hostMounts = [];
     private readonly List<string> _shares = [];
+    private readonly List<string> _caches = [];
     private readonly List<string> _readOnly = [];
     private readonly List<ProjectFiles.File> _named;
 
@@ -51,6 +52,7 @@ internal sealed partial class PartVolumes
         {
             [ContainerSettings.Machine] = _hostMounts,
             [ContainerSettings.Shares] = _shares,
+            [ContainerSettings.Caches] = _caches,
             [ContainerSettings.ReadOnlyData] = _readOnly,
         };
 
@@ -112,6 +114,10 @@ internal sealed partial class PartVolumes
                     + "with the instance and is not backed up"
             );
         }
+        else if (volume.IsCache)
+        {
+            AddCache(volume);
+        }
         else if (_folders.IsHostMount(volume))
         {
             AddHostMount(volume);
@@ -123,6 +129,27 @@ internal sealed partial class PartVolumes
         else
         {
             AddData(volume);
+        }
+    }
+
+    private void AddCache(ServiceVolume volume)
+    {
+        var name = _folders.AddCache(volume);
+        _caches.Add($"{new CacheMount(name, volume.Target, volume.IsReadOnly)}");
+        if (!ContainerSettings.All.First(setting => setting.Name == ContainerSettings.Caches).Matches(_caches[^1]))
+        {
+            _service.Keys.Refuse(
+                volume.At,
+                $"a cache cannot be mounted at {volume.Target}; use an absolute path without a colon"
+            );
+        }
+
+        if (_folders.Existing.FolderAt(_service.Name, volume.Target) == name)
+        {
+            AddNote(
+                volume,
+                $"{volume.Source} becomes a cache. It keeps its files on this node, and leaves the standby and later backups"
+            );
         }
     }
 

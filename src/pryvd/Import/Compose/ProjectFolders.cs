@@ -109,6 +109,14 @@ internal sealed partial class ProjectFolders
         return name;
     }
 
+    /// <summary>Adds a cache volume, and returns the name of its folder. It has the name that it had or would have as data.</summary>
+    public string AddCache(ServiceVolume volume)
+    {
+        var name = Assign(volume).Name;
+        _usedNames.Add(name);
+        return name;
+    }
+
     /// <summary>
     /// Returns the subfolders of this volume that pryvd stores separately, and that therefore need their own mount. A subfolder
     /// is omitted if another volume of the service is mounted over it.
@@ -330,7 +338,7 @@ internal sealed partial class ProjectFolders
         }
 
         Names.NestUnwritten();
-        foreach (var (source, _, volume) in _dataMounts)
+        foreach (var (source, _, volume) in _dataMounts.Where(mount => !mount.Volume.IsCache))
         {
             var folder = Names.All[source];
             Names.Set(source, folder with { IsWritten = folder.IsWritten || !volume.IsReadOnly, IsFile = volume.IsFile });

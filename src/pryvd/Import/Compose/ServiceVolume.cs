@@ -43,6 +43,9 @@ internal sealed record ServiceVolume(string Source, string Target, bool IsPath, 
     /// <summary>The network share that the container engine mounts, in fstab syntax; empty for none.</summary>
     public string Share { get; init; } = "";
 
+    /// <summary>Whether the volume stays out of the standby and the backups.</summary>
+    public bool IsCache { get; init; }
+
     /// <summary>Whether the volume and its data exist independently of the project.</summary>
     public bool IsExternal { get; init; }
 
@@ -122,6 +125,14 @@ internal sealed record ServiceVolume(string Source, string Target, bool IsPath, 
 
         var (source, memory) = (volume.Text("source") ?? "", volume.Child(Tmpfs));
         var isPath = type == "bind" && source.Length > 0;
+        if (volume.Peek("x-pryvd") is { } extension)
+        {
+            volume.Refuse(
+                extension.At,
+                "a mount has no 'x-pryvd'. For a cache, use a named volume, and put the key under the top-level 'volumes'"
+            );
+        }
+
         string?[] options =
         [
             memory.Amount("size", text => ComposeUnits.Bytes(text) is { } bytes ? $"size={bytes}" : null, "a size"),

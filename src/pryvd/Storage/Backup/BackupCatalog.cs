@@ -166,7 +166,7 @@ public sealed class BackupCatalog(Repository repository) : IBackupCatalog
     /// <summary>Each upload adds an index file, and reads all of them.</summary>
     internal async Task<int> CountIndexFilesAsync(CancellationToken cancel) => (await ListFilesAsync("index", cancel)).Length;
 
-    private async Task<string[]> ListFilesAsync(string kind, CancellationToken cancel)
+    internal async Task<string[]> ListFilesAsync(string kind, CancellationToken cancel)
     {
         var answer = await new Restic(repository).QueryAsync(["list", kind, "--no-lock"], cancel);
         return answer.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);

@@ -35,6 +35,12 @@ public static class BackupProcess
     /// <summary>The exit code if <see cref="BackupTaskSpec.MayLeaveToStandby"/> applied.</summary>
     internal const int LeftToStandbyExitCode = 7;
 
+    /// <summary>The exit code if <see cref="BackupTaskSpec.RequiresCache"/> applied. The last line has the reason.</summary>
+    internal const int DeclinedExitCode = 8;
+
+    /// <summary>The exit code if <see cref="BackupTaskSpec.MaxDownloadBytes"/> applied, and the sample was intact.</summary>
+    internal const int SampledExitCode = 9;
+
     /// <param name="environment">Reads this process's environment, which holds the task, the repository and its key.</param>
     /// <param name="report">Prints a line.</param>
     /// <param name="hooks">The component's hooks, or null if it has none.</param>
@@ -70,19 +76,32 @@ public static class BackupProcess
 
                 var folder = environment(Repository.LocationVariable) is ['/', ..] path ? path : null;
                 var writer = new BackupWriter(repository, report) { Now = Now, Folder = folder };
-                if (await new CachedBackup(writer, task, Environment.CurrentDirectory, hooks).TryRunAsync(cancel) is { } isSaved)
+                var cached = new CachedBackup(writer, task, Environment.CurrentDirectory, hooks);
+                if (await cached.TryRunAsync(cancel) is { } isSaved)
                 {
                     return isSaved ? 0 : UnchangedExitCode;
+                }
+
+                if (task.RequiresCache)
+                {
+                    report(cached.Obstacle);
+                    return DeclinedExitCode;
                 }
 
                 report(await SaveAsync(writer, task, Environment.CurrentDirectory, hooks, report, cancel));
                 return 0;
             }
 
+            if (task.Action == BackupTaskSpec.Fetch)
+            {
+                var (summary, isSample) = await BackupRestorer.FetchAsync(repository, task, report, cancel);
+                report(summary);
+                return isSample ? SampledExitCode : 0;
+            }
+
             report(
                 task.Action switch
                 {
-                    BackupTaskSpec.Fetch => await BackupRestorer.FetchAsync(repository, task, report, cancel),
                     BackupTaskSpec.Prune when task.IsAppendOnly => await new PruneRounds(repository, report).CheckAsync(cancel),
                     BackupTaskSpec.Prune => await new BackupPruner(repository)
                     {

@@ -17,7 +17,7 @@ internal sealed class BackupRestorer(Repository repository, Action<string> repor
     private long MinFreeBytes { get; init; } = FreeSpaceGuard.MinFreeBytes;
 
     /// <summary>Runs a <see cref="BackupTaskSpec.Fetch"/> task.</summary>
-    public static async Task<string> FetchAsync(
+    public static async Task<(string Summary, bool IsSample)> FetchAsync(
         Repository repository,
         BackupTaskSpec task,
         Action<string> report,
@@ -30,7 +30,18 @@ internal sealed class BackupRestorer(Repository repository, Action<string> repor
         };
         var copy = task.Copy == BackupTaskSpec.Newest ? await restorer.ChooseAsync(task, cancel) : task.Copy;
         copy = task.FailedBases > 0 ? await restorer.ChooseEarlierAsync(task, cancel) : copy;
-        return await restorer.RunAsync(copy, task.Target, cancel);
+        if (task.MaxDownloadBytes > 0)
+        {
+            var id = RecoveryPoint.Parse(copy).Backup;
+            var size = await restorer.RecordedSizeAsync(id, cancel) ?? await restorer.FullSizeAsync(id, cancel);
+            if (size > task.MaxDownloadBytes)
+            {
+                var sample = await new RepositorySample(repository).ReadAsync(task.MaxDownloadBytes, cancel);
+                return ($"it has {Quantities.FormatApproximateSize(size)}. {sample}", IsSample: true);
+            }
+        }
+
+        return (await restorer.RunAsync(copy, task.Target, cancel), IsSample: false);
     }
 
     /// <returns>A readable summary with the size and duration.</returns>

@@ -114,6 +114,19 @@ public sealed record AgentPaths(string Data)
 
     public string Scratch(InstanceId instance) => $"{Scratches}/{instance.Parent}";
 
+    /// <summary>The parent of <see cref="Caches"/>. The leading dot keeps the name from colliding with a volume.</summary>
+    public string AllCaches(InstanceId instance) => $"{Scratch(instance)}/.caches";
+
+    /// <summary>
+    /// The folder with an instance's cache volumes. Moved or restored data gets a new one, because the old files were derived
+    /// from other data.
+    /// </summary>
+    public string Caches(Assignment assignment) =>
+        string.Create(
+            CultureInfo.InvariantCulture,
+            $"{AllCaches(assignment.Instance)}/{assignment.HomeJob}-{assignment.History.Lineage}"
+        );
+
     /// <summary>
     /// The folder with an instance's rendered configuration files. If the instance has only one program, its temporary process
     /// during an update gets a sibling folder instead of a subfolder.

@@ -120,6 +120,7 @@ public static class StartRequestBuilder
         {
             PartFolder = assignment.Parent is null ? "" : $"/{SpecRules.PrivateFolders}/{assignment.Owner.Part}",
             Folders = assignment.Spec.Folders,
+            Caches = self.Paths.Caches(assignment),
             FileMounts =
             [
                 .. assignment

@@ -97,6 +97,9 @@ public sealed record ContainerRequest(string Version, string Home, IReadOnlyList
     /// <summary>Names of the folders that an instance's containers can share, keyed by the path in the container.</summary>
     public IReadOnlyDictionary<string, string> Folders { get; init; } = new Dictionary<string, string>();
 
+    /// <summary>The folder in which each of the instance's cache volumes has a subfolder.</summary>
+    public string Caches { get; init; } = "";
+
     /// <summary>Rendered files that are mounted at their own paths in the container.</summary>
     public IReadOnlyList<ContainerMount> FileMounts { get; init; } = [];
 

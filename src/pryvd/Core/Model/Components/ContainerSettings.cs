@@ -20,6 +20,9 @@ public static class ContainerSettings
     /// <summary>The setting that lists data paths whose new folders do not get the image's files.</summary>
     public const string NoCopy = "no_copy";
 
+    /// <summary>The setting that lists <see cref="CacheMount"/>s.</summary>
+    public const string Caches = "caches";
+
     public const string Logging = "logging";
 
     /// <summary>Bind mounts of host paths.</summary>
@@ -300,6 +303,14 @@ public static class ContainerSettings
             "^/",
             "a path such as /srv/files",
             "Data paths that start empty, and not with the image's files."
+        ),
+        new(
+            Caches,
+            ContainerSettingKind.List,
+            @"^[A-Za-z0-9_][A-Za-z0-9._-]{0,127}:(/(?!\.\.?(/|:|\z))[^:/\n]+)+(:ro)?\z",
+            "NAME:PATH or NAME:PATH:ro",
+            "Cache volumes, such as models:/var/cache/models. They stay on the node, are in no standby or backup, and start "
+                + "empty elsewhere. Containers that use the same name share the files."
         ),
     ];
 }

@@ -14,6 +14,9 @@ public sealed record WorkResult(string Id, WorkState State, string Detail)
     /// <summary>The <see cref="Code"/> of a backup that was not made, because the mirrored standby's node can make it.</summary>
     internal const string LeftToStandby = "left_to_standby";
 
+    /// <summary>The <see cref="Code"/> of a download that was too large, and in whose place a sample was found intact.</summary>
+    internal const string Sampled = "sampled";
+
     /// <summary>
     /// A code that gives the job more detail about the result. Usually empty.
     /// </summary>

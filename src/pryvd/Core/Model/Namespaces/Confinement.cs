@@ -33,7 +33,7 @@ internal static class Confinement
 
     /// <summary>Engines accept only the sysctls that belong to the container's own kernel namespaces.</summary>
     private static readonly HashSet<string> HarmlessSettings = Words(
-        "cap_drop cpu_shares cpuset dns dns_opt dns_search domainname entrypoint extra_hosts group_add hostname init labels "
+        "caches cap_drop cpu_shares cpuset dns dns_opt dns_search domainname entrypoint extra_hosts group_add hostname init labels "
             + "logging mem_swappiness memswap_limit no_copy read_only read_only_data shm_size stdin_open storage_opt sysctls tty working_dir"
     );
 

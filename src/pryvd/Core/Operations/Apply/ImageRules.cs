@@ -41,6 +41,7 @@ internal sealed class ImageRules(ClusterState state, IEnumerable<ComponentFile> 
             .Concat(
                 part.Container.GetValueOrDefault(ContainerSettings.Shares, []).Select(share => FstabEntry.ParseFields(share)[1])
             )
+            .Concat(CacheMount.AllIn(part.Container).Select(cache => cache.Target))
             .Concat(part.Bundles.Select(bundle => bundle.Mount));
         return ContentOf(part)
             ?.Config?.Volumes.Select(volume => volume.TrimEnd('/'))

@@ -78,7 +78,7 @@ public static class DeployBackups
 
         // Frequent backups cannot be restored without a backup of the state, and only a backup job frees their space.
         var isMissing = savedMs <= setupMs || (settings.Schedule.Length == 0 && nowMs > savedMs + UnscheduledIntervalMs);
-        hasChanged |= isMissing && Deployed(state).Any(component => Standbys.IsContinuous(component.Spec));
+        hasChanged |= isMissing && ExpectsFrequentBackups(state, nowMs - setupMs);
         return (hasChanged || isUrgent) && nowMs >= (firstUnsavedMs ?? setupMs) + DelayMs;
     }
 
@@ -86,6 +86,14 @@ public static class DeployBackups
     internal static bool HasUrgentChange(ClusterState state) =>
         LastUrgentChangeMs(state)
         > Math.Max(state.Backups.GetValueOrDefault(BackupJob.Cluster), BackupSettings.From(state.Vars).RepositorySetMs);
+
+    /// <summary>Data without a mirror gets its first backup one interval after the setup, and the state is saved shortly before.</summary>
+    private static bool ExpectsFrequentBackups(ClusterState state, long sinceSetupMs) =>
+        Deployed(state).Any(component => Standbys.IsContinuous(component.Spec))
+        || (
+            sinceSetupMs + MinIntervalMs >= FrequentBackupSchedule.Interval.TotalMilliseconds
+            && state.Running.Assignments.All.Any(assignment => FrequentBackupSchedule.NodeOf(state, assignment) is not null)
+        );
 
     private static long LastUrgentChangeMs(ClusterState state) =>
         Math.Max(

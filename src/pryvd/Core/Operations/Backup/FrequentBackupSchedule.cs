@@ -13,11 +13,15 @@ public static class FrequentBackupSchedule
     /// <summary>Leaves a minute for the upload, so that the repository is never more than five minutes behind.</summary>
     public static readonly TimeSpan Interval = TimeSpan.FromMinutes(4);
 
+    /// <summary>The longest pause for a backup that <see cref="IsOptional"/>.</summary>
+    public static readonly TimeSpan OptionalPauseLimit = TimeSpan.FromMilliseconds(250);
+
     /// <summary>A backup that disturbs the instance or its standby takes at most a tenth of the time.</summary>
     private const int RestFactor = 10;
 
     private static readonly TimeSpan FirstRetryDelay = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan MaxDelay = TimeSpan.FromHours(1);
+    private static readonly TimeSpan MaxDelayWhenDeclined = TimeSpan.FromHours(6);
 
     /// <summary>Whether the component's project has a database whose log goes to the backup repository.</summary>
     public static bool HasArchivedDatabase(ClusterState state, string component) => ArchivedDatabases(state, component).Any();
@@ -29,6 +33,13 @@ public static class FrequentBackupSchedule
             .Where(replica => BackupJob.ArchivesLog(state, replica))
             .Select(replica => $"{replica.Instance.First}")
             .Distinct();
+
+    /// <summary>
+    /// Whether the instance gets frequent backups only while they are cheap: a kept copy fits on its disk, and can be brought up
+    /// to date within <see cref="OptionalPauseLimit"/>. A mirror needs no pause, and an archived database needs files of its time.
+    /// </summary>
+    public static bool IsOptional(ClusterState state, ComponentSpec spec) =>
+        !Standbys.IsContinuous(spec) && !HasArchivedDatabase(state, spec.Name);
 
     /// <summary>Returns the instances whose frequent backups the node makes.</summary>
     public static IEnumerable<Assignment> On(ClusterState state, NodeId node) =>
@@ -50,7 +61,7 @@ public static class FrequentBackupSchedule
         if (
             assignment is not { HomeMade: true, Spec: { KeepsData: true, Backup: true, IsReplicated: false, Cloned: null } }
             || spec.Hooks.ContainsKey(HookNames.Backup)
-            || !(Standbys.IsContinuous(spec) || (DataSet.HasFiles(spec) && HasArchivedDatabase(state, spec.Name)))
+            || !(Standbys.IsContinuous(spec) || DataSet.HasFiles(spec))
             || state.Cluster is not { Restoration: null or { IsDrill: false, IsFinished: true } }
             || BackupSettings.From(state.Vars).To.Length == 0
             || BackupJob.ResidencyViolation(state, $"{assignment.Instance}", assignment.Node) is not null
@@ -59,7 +70,7 @@ public static class FrequentBackupSchedule
             return null;
         }
 
-        var intervalMs = Standbys.IntervalMs(state.Settings, spec);
+        var intervalMs = IsOptional(state, spec) ? 0 : Standbys.IntervalMs(state.Settings, spec);
         if (assignment.Standby is { } standby && intervalMs > 0 && intervalMs <= Interval.TotalMilliseconds)
         {
             return IsInSync(state.Nodes.Find(standby), assignment.Instance) ? standby : assignment.Node;
@@ -67,6 +78,22 @@ public static class FrequentBackupSchedule
 
         // Only a job resumes the writes if a process is killed between the hooks 'freeze' and 'thaw'.
         return spec.Hooks.ContainsKey(HookNames.Freeze) ? null : assignment.Node;
+    }
+
+    /// <summary>Returns the time until the first optional backup. It follows the setup or a backup job like any later one.</summary>
+    public static TimeSpan FirstDelay(ClusterState state, InstanceId instance, long nowMs)
+    {
+        var sinceMs = Math.Max(BackupSettings.From(state.Vars).RepositorySetMs, BackupJob.DataMsOf(state, instance));
+        var ageMs = Math.Clamp(nowMs - sinceMs, 0, (long)Interval.TotalMilliseconds);
+        return Interval - TimeSpan.FromMilliseconds(ageMs);
+    }
+
+    /// <summary>One busy moment costs half a minute of protection, and data that is always too busy is rarely paused in vain.</summary>
+    /// <param name="declined">The number of optional backups in a row that were not cheap, including this one.</param>
+    public static TimeSpan DelayWhenDeclined(int declined)
+    {
+        var delay = FirstRetryDelay * Math.Pow(4, Math.Min(declined - 1, 10));
+        return delay < MaxDelayWhenDeclined ? delay : MaxDelayWhenDeclined;
     }
 
     /// <summary>Returns the time from the start of one backup to the start of the next.</summary>

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Pryvd.Backup;
+using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
@@ -21,6 +22,9 @@ public static class RestoreTestJob
     private const string ReportStep = "report";
 
     private static readonly JobField<string> Failure = JobField.Text("why");
+
+    /// <summary>What was checked in place of a backup that is larger than <see cref="MaxDownloadBytes"/>.</summary>
+    private static readonly JobField<string> Sample = JobField.Text("sample");
 
     /// <summary>The settings of the original that the clone lacks, because they give access to the node.</summary>
     private static readonly JobField<IReadOnlyList<string>> Withheld = JobField.List("withheld");
@@ -76,6 +80,15 @@ public static class RestoreTestJob
             };
     }
 
+    /// <summary>Returns the job's limit for each of its backups, or 0 for another kind of job.</summary>
+    internal static long MaxDownloadBytes(ClusterState state, Job job)
+    {
+        // An older leader would take a sample for a failure.
+        return job.Kind == Kind.Name && state.Cluster is { ClusterVersion: >= FeatureVersions.SampledRestoreTests }
+            ? (SettingRule.RestoreTestMaxMb.Read(state.Vars) << 20) / Math.Max(1, CloneJob.OriginsOf(job).Count())
+            : 0;
+    }
+
     private static string? FindObstacle(ComponentSpec original, ComponentSpec clone, bool isRoot)
     {
         if (clone.Count == 0 || original.Schedule is not null)
@@ -100,9 +113,12 @@ public static class RestoreTestJob
                 return result;
             }
 
-            var hasFailed =
-                job.Work is { } work && input.ResultOf(work) is { State: WorkState.Failed, Code: not WorkResult.NoSpace };
-            return Conclude(job.With(hasFailed ? Failure : Skipped, result.Message));
+            return (job.Work is { } work ? input.ResultOf(work) : null) switch
+            {
+                { Code: WorkResult.Sampled } sampled => Conclude(job.With(Sample, sampled.Detail)),
+                { State: WorkState.Failed, Code: not WorkResult.NoSpace } => Conclude(job.With(Failure, result.Message)),
+                _ => Conclude(job.With(Skipped, result.Message)),
+            };
         });
 
     private static StepResult Start(Job job, StepInput input) => CloneJob.WithClone(job, input, clone =>
@@ -162,6 +178,13 @@ public static class RestoreTestJob
         var result = job.Get(Unhealthy) is { Length: > 0 } cause
             ? $"was restored, but only its data was checked. A clone gets no '{string.Join("', '", job.Get(Withheld))}', and {cause}"
             : $"was restored and healthy after {took}";
+        if (job.Get(Sample) is { Length: > 0 } sample)
+        {
+            var limit = Quantities.FormatApproximateSize(SettingRule.RestoreTestMaxMb.Read(input.State.Vars) << 20);
+            result =
+                $"was not started, because a test downloads at most {limit} ({SettingRule.RestoreTestMaxMb.Key}), and {sample}";
+        }
+
         return StepResult.Done($"the newest backup of {original} {result}") with
         {
             Saved = [.. CloneJob.OriginsOf(job).Select(TestedRestores.KeyOf)],

@@ -50,6 +50,7 @@ internal static class EngineSettings
         ["pid"] = (_, host, values) => host["PidMode"] = values[0],
         [ContainerSettings.ReadOnlyData] = (_, _, _) => { },
         [ContainerSettings.NoCopy] = (_, _, _) => { },
+        [ContainerSettings.Caches] = (_, _, _) => { },
         [ContainerSettings.Logging] = (_, host, values) =>
             host["LogConfig"] = new JsonObject { ["Type"] = values[0], ["Config"] = null },
         [ContainerSettings.Terminal] = (body, _, _) => body["Tty"] = true,

@@ -17,7 +17,12 @@ internal sealed partial class ContainerFolders(ContainerRequest container, Image
     /// </summary>
     private const char Separator = '\n';
 
-    private readonly IReadOnlyList<string> _targets = NodeImages.Targets(container.Data, image.Volumes, container.Folders);
+    private readonly IReadOnlyList<string> _targets =
+    [
+        .. NodeImages
+            .Targets(container.Data, image.Volumes, container.Folders)
+            .Except(CacheMount.AllIn(container.Settings).Select(cache => cache.Target)),
+    ];
 
     /// <summary>
     /// Prepares the container's data folders and file bundles, and returns their mounts. Must not be called concurrently for the
@@ -31,6 +36,7 @@ internal sealed partial class ContainerFolders(ContainerRequest container, Image
             throw new IOException("The image declares a volume with a line break in its path. Correct its VOLUME instruction.");
         }
 
+        var caches = CacheVolumes.Prepare(container, image);
         var located = container.PartFolder.Length > 0 && _targets.Count > 0 ? Locate() : container;
         var readOnly = container.Settings.GetValueOrDefault(ContainerSettings.ReadOnlyData, []);
 
@@ -40,6 +46,7 @@ internal sealed partial class ContainerFolders(ContainerRequest container, Image
             .Where(target => container.FileMounts.All(file => file.Target != target))
             .OrderBy(target => located.HomePathOf(target).Length)
             .Select(target => new ContainerMount(FolderOf(located, target), target, readOnly.Contains(target)))
+            .Concat(caches)
             .ToList();
         mounts.AddRange(
             container

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using BackupPace = Pryv.V1.BackupPace;
 
 namespace Pryvd.Agent.Runner;
 
@@ -8,6 +9,22 @@ namespace Pryvd.Agent.Runner;
 internal sealed class RecentBackups
 {
     private readonly ConcurrentDictionary<InstanceId, (long SavedMs, long RequestedMs)> _all = new();
+    private readonly ConcurrentDictionary<string, BackupPace> _paces = new(StringComparer.Ordinal);
+
+    /// <summary>The outcome of each instance's last frequent backup that did not fail.</summary>
+    public IDictionary<string, BackupPace> Paces => _paces;
+
+    public void SetPace(InstanceId instance, BackupPace? pace)
+    {
+        if (pace is null)
+        {
+            _paces.TryRemove($"{instance}", out _);
+        }
+        else
+        {
+            _paces[$"{instance}"] = pace;
+        }
+    }
 
     /// <summary>Records that the repository has all writes up to a time.</summary>
     public void Record(InstanceId instance, long dataMs) =>

@@ -19,6 +19,7 @@ internal sealed class SpaceMonitor(ClusterSession session, AgentPaths paths, IDr
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
 
     private readonly DataMeter _meter = new(driver, session.Clock, session.Context.Logger);
+    private readonly DataMeter _historyMeter = new(driver, session.Clock, session.Context.Logger);
     private readonly DataGrowth _growth = new();
     private readonly long _startedAt = session.Clock.GetTimestamp();
     private IReadOnlySet<InstanceId> _grown = new HashSet<InstanceId>();
@@ -71,6 +72,14 @@ internal sealed class SpaceMonitor(ClusterSession session, AgentPaths paths, IDr
             select new MeteredFolder(assignment.Instance, folder, ownDisks.GetValueOrDefault(assignment.Instance.Component, disk))
         ).ToList();
         var sizes = _meter.Update(stored, cancel);
+        var histories =
+            from item in stored
+            where item.Path == new StandbyFolder(paths.Standby(item.Instance)).Mirrored
+            select item with
+            {
+                Path = item.Path + Mirror.Receiver.StandbyStore.WorkSuffix,
+            };
+        var historySizes = _historyMeter.Update([.. histories], cancel);
 
         var sharing = sizes.Where(item => !ownDisks.ContainsKey(item.Key.Component)).ToDictionary();
         _grown = _growth.Observe(sharing, disk, session.Clock.GetElapsedTime(_startedAt));
@@ -80,17 +89,18 @@ internal sealed class SpaceMonitor(ClusterSession session, AgentPaths paths, IDr
         {
             Disk = ToReport(disk),
             ComponentDisks = { ownDisks.ToDictionary(item => item.Key, item => ToReport(item.Value)) },
-            Data = { stored.Select(item => ToReport(item.Instance, sizes)) },
+            Data = { stored.Select(item => ToReport(item.Instance, sizes, historySizes.GetValueOrDefault(item.Instance))) },
         };
     }
 
-    private StoredDataReport ToReport(InstanceId instance, Dictionary<InstanceId, DataSize> sizes)
+    private StoredDataReport ToReport(InstanceId instance, Dictionary<InstanceId, DataSize> sizes, DataSize history)
     {
         var report = new StoredDataReport
         {
             Component = instance.Component,
             Ordinal = instance.Number,
             Grown = HasGrown(instance),
+            HistoryBytes = history.Bytes,
         };
         if (sizes.TryGetValue(instance, out var size))
         {

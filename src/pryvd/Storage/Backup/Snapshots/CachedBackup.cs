@@ -1,5 +1,6 @@
 using Pryvd.Guard.Native;
 using Pryvd.Hosting;
+using Pryvd.Model;
 using Pryvd.Snapshots;
 
 namespace Pryvd.Backup.Snapshots;
@@ -18,6 +19,9 @@ internal sealed class CachedBackup(BackupWriter writer, BackupTaskSpec task, str
     private const double MaxShareOfFreeSpace = 0.1;
 
     private long _dataTimeMs = task.DataTimeMs;
+
+    /// <summary>Why no copy could be kept, after <see cref="TryRunAsync"/> has returned null.</summary>
+    public string Obstacle { get; private set; } = "";
 
     /// <returns>Whether a backup was needed and saved. Null if no copy can be kept, so that the caller must make the backup.</returns>
     /// <exception cref="ResticException">The repository did not accept the backup.</exception>
@@ -75,8 +79,9 @@ internal sealed class CachedBackup(BackupWriter writer, BackupTaskSpec task, str
                 UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute
             );
             Directory.CreateDirectory(cache.Clones);
-            if (!Fits(cache.References, hasCopy: known.Children.Length > 0))
+            if (FindShortage(cache.References, hasCopy: known.Children.Length > 0) is { } shortage)
             {
+                Obstacle = shortage;
                 return null;
             }
 
@@ -93,6 +98,8 @@ internal sealed class CachedBackup(BackupWriter writer, BackupTaskSpec task, str
             };
             if (hooks is not null && !usesSnapshot)
             {
+                Obstacle =
+                    $"its latest writes could not be copied within a pause of {hooks.PauseLimits[^1].TotalMilliseconds:0} ms";
                 return await tree.TakeAsync(hooks.PauseLimits, FreezeAsync, cancel) is null ? tree : null;
             }
 
@@ -102,6 +109,7 @@ internal sealed class CachedBackup(BackupWriter writer, BackupTaskSpec task, str
         catch (Exception failure) when (failure is IOException or InvalidDataException)
         {
             // The ordinary backup needs less space and memory, and reports a file that cannot be read.
+            Obstacle = failure.Message.TrimEnd('.');
             return null;
         }
         finally
@@ -134,12 +142,18 @@ internal sealed class CachedBackup(BackupWriter writer, BackupTaskSpec task, str
         return hooks!.FreezeAsync(limit, work, cancel);
     }
 
-    private bool Fits(string folder, bool hasCopy)
+    private string? FindShortage(string folder, bool hasCopy)
     {
         var bytes = DirectoryTree.Size(source);
+        var size = Quantities.FormatApproximateSize(bytes);
+        if (bytes > MaxBytes)
+        {
+            return $"its {size} of data exceed {Quantities.FormatApproximateSize(MaxBytes)}";
+        }
+
         var free = new DataDisk(folder).AvailableFreeSpace + (hasCopy ? bytes : 0);
-        return bytes <= MaxBytes
-            && SourceState.HasSpaceForReferences(folder)
-            && (Reflinks.AreSupported(folder) || bytes <= free * MaxShareOfFreeSpace);
+        var fits =
+            SourceState.HasSpaceForReferences(folder) && (Reflinks.AreSupported(folder) || bytes <= free * MaxShareOfFreeSpace);
+        return fits ? null : $"its disk has too little free space to keep a copy of its {size} of data";
     }
 }

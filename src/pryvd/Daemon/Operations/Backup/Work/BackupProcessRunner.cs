@@ -126,6 +126,7 @@ internal sealed class BackupProcessRunner(AgentContext context)
             BackupProcess.NoSpaceExitCode => WorkResult.NoSpace,
             BackupProcess.DamagedExitCode => WorkResult.DamagedRepository,
             BackupProcess.LeftToStandbyExitCode => WorkResult.LeftToStandby,
+            BackupProcess.SampledExitCode => WorkResult.Sampled,
             _ => request.ResultCode,
         };
         return exit.ExitCode == 0 ? lastLine : throw new WorkException(lastLine);
@@ -133,6 +134,7 @@ internal sealed class BackupProcessRunner(AgentContext context)
 
     /// <summary>Runs a backup request in a process that ends with this daemon. A killed process leaves its lock.</summary>
     /// <returns>A summary, or null if the files were unchanged and no backup was needed.</returns>
+    /// <exception cref="BackupDeclinedException">See <see cref="BackupTaskSpec.RequiresCache"/>.</exception>
     public async Task<string?> RunAttachedAsync(PreparedBackup backup, CancellationToken cancel)
     {
         var (command, variables) = await BuildCommandAsync(backup.Request, cancel);
@@ -157,6 +159,7 @@ internal sealed class BackupProcessRunner(AgentContext context)
         {
             0 => end.LastLine,
             BackupProcess.UnchangedExitCode => null,
+            BackupProcess.DeclinedExitCode => throw new BackupDeclinedException(end.LastLine),
             _ => throw new WorkException(end.LastLine.Length > 0 ? end.LastLine : "its process was killed"),
         };
     }
@@ -227,6 +230,9 @@ internal sealed class BackupProcessRunner(AgentContext context)
         );
     }
 }
+
+/// <summary>An optional backup was not made, because it would have cost the instance too much.</summary>
+internal sealed class BackupDeclinedException(string reason) : Exception(reason);
 
 /// <summary>A restic operation that is ready to run for a job.</summary>
 /// <param name="Folder">The working directory of the process.</param>

@@ -10,6 +10,7 @@ using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
 using Pryvd.Snapshots;
+using BackupPace = Pryv.V1.BackupPace;
 
 namespace Pryvd.Operations.Work;
 
@@ -51,6 +52,7 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
             if (!own.ContainsKey(instance))
             {
                 _series.Remove(instance);
+                context.Backups.SetPace(instance, null);
                 context.Session.Problems.Set(TaskOf(instance), null);
             }
 
@@ -59,14 +61,20 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
 
         foreach (var assignment in own.Values.Where(item => !_series.ContainsKey(item.Instance)))
         {
-            var takesOver = assignment.Node == self && assignment.Standby is not null && Standbys.IsContinuous(assignment.Spec);
-            _series[assignment.Instance] = new Series { Delay = takesOver ? TakeOverDelay : TimeSpan.Zero };
+            _series[assignment.Instance] = new Series { Delay = FirstDelayOf(state, assignment) };
             _mayHaveLeftLock = true;
         }
 
         foreach (var assignment in own.Values)
         {
-            WarnIfOverdue(state, assignment, _series[assignment.Instance]);
+            var series = _series[assignment.Instance];
+            if (series is { Declined: > 0, Work.IsCompleted: true } && !FrequentBackupSchedule.IsOptional(state, assignment.Spec))
+            {
+                (series.Declined, series.Delay) = (0, FirstDelayOf(state, assignment));
+                context.Backups.SetPace(assignment.Instance, null);
+            }
+
+            WarnIfOverdue(state, assignment, series);
         }
 
         var mustYield = FailoverPriority.IsAnyStarting(state, context.Session.Time.NowMs);
@@ -91,6 +99,18 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
         }
     }
 
+    private TimeSpan FirstDelayOf(ClusterState state, Assignment assignment)
+    {
+        if (FrequentBackupSchedule.IsOptional(state, assignment.Spec))
+        {
+            return FrequentBackupSchedule.FirstDelay(state, assignment.Instance, context.Session.Time.NowMs);
+        }
+
+        var takesOver =
+            assignment.Node == context.Self.Node && assignment.Standby is not null && Standbys.IsContinuous(assignment.Spec);
+        return takesOver ? TakeOverDelay : TimeSpan.Zero;
+    }
+
     /// <summary>Each change of the standby makes a backup due, which would slow down the start that has caused that change.</summary>
     private bool IsDue(InstanceId instance, Series series, bool mustYield) =>
         series.IsDueSince(mustYield ? MaxYield : TimeSpan.Zero)
@@ -100,7 +120,7 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
     private void WarnIfOverdue(ClusterState state, Assignment assignment, Series series)
     {
         var job = JobRules.OpenJobOn(state, assignment.Instance);
-        if (!state.Running.IsServing(assignment) || job?.Work?.Action == Model.Jobs.JobWork.Save)
+        if (series.Declined > 0 || !state.Running.IsServing(assignment) || job?.Work?.Action == Model.Jobs.JobWork.Save)
         {
             series.Current = (Stopwatch.GetTimestamp(), series.Current.Delay);
         }
@@ -161,10 +181,19 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
                     : SaveStandbyAsync(assignment, request, place, series, cancel)
             );
             cache.RenewReferences();
-            series.Failures = 0;
+            (series.Failures, series.Declined) = (0, 0);
             context.Backups.Record(instance, dataMs);
             series.Current = (series.BeganAt, DelayOf(series, isLive));
+            context.Backups.SetPace(instance, new BackupPace { IntervalMs = (long)series.Current.Delay.TotalMilliseconds });
             context.Session.Problems.Set(TaskOf(instance), null);
+        }
+        catch (BackupDeclinedException declined)
+        {
+            (series.Failures, series.SavedMs) = (0, 0);
+            series.Delay = Stopwatch.GetElapsedTime(series.BeganAt) + FrequentBackupSchedule.DelayWhenDeclined(++series.Declined);
+            context.Backups.SetPace(instance, new BackupPace { Obstacle = declined.Message });
+            context.Session.Problems.Set(TaskOf(instance), null);
+            return;
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
@@ -226,11 +255,19 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
             throw new WorkException(lost);
         }
 
+        var isOptional = FrequentBackupSchedule.IsOptional(State, assignment.Spec);
+        var pauseLimit = TimeSpan.FromMilliseconds(State.Settings.PauseLimitMs);
         var hooks = new SaveHooks($"{assignment.Instance}", paths.Data, Before: null)
         {
-            PauseLimit = TimeSpan.FromMilliseconds(State.Settings.PauseLimitMs),
+            PauseLimit = isOptional ? new[] { pauseLimit, FrequentBackupSchedule.OptionalPauseLimit }.Min() : pauseLimit,
         };
-        request = request with { Beside = place.Clones, Before = paths.LastBackupInfo(assignment.Instance), IsWritten = true };
+        request = request with
+        {
+            Beside = place.Clones,
+            Before = paths.LastBackupInfo(assignment.Instance),
+            IsWritten = true,
+            RequiresCache = isOptional,
+        };
         var beganMs = context.Session.Time.NowMs;
         if (await SaveWhileReadyAsync(assignment, new PreparedBackup(home, request) { Hooks = hooks }, cancel))
         {
@@ -332,7 +369,7 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
 
         await stop.CancelAsync();
         await ((Task)saving).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (!saving.IsCompletedSuccessfully)
+        if (!saving.IsCompletedSuccessfully && saving.Exception?.InnerException is not BackupDeclinedException)
         {
             _mayHaveLeftLock = true;
         }
@@ -369,6 +406,9 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
         public TimeSpan Delay { get; set; }
 
         public int Failures { get; set; }
+
+        /// <summary>The number of optional backups in a row that were too expensive.</summary>
+        public int Declined { get; set; }
 
         /// <summary>How long the last successful backup took.</summary>
         public TimeSpan LastDuration { get; set; }

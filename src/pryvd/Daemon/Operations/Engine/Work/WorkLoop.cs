@@ -188,6 +188,7 @@ internal sealed class WorkLoop(AgentContext context, IReadOnlyList<WorkKind> kin
         MirroredHistory.CleanUp(context.Self.Paths, remaining, context.Session.Context.Logger);
         CopyStore.DeleteStaleRecords(context.Self.Paths);
         CopyStore.DeleteEmptyFolders(context.Self.Paths, State.Running);
+        Agent.Images.CacheVolumes.DeleteUnused(context.Self.Paths, context.Self.Node, () => State);
         UserBackups.Prune(context.Self.Paths, State);
         DeleteOutputBefore(context.Self.Paths.Logs, State.Jobs.Keys.FirstOrDefault());
         new Agent.Logs.PurgedOutput(context.Self.Paths, () => State).DeleteAll();

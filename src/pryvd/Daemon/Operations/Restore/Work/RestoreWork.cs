@@ -49,6 +49,7 @@ internal sealed class RestoreWork(AgentContext context, BackupProcessRunner back
                 Cluster = BackupLocations.NameOf(context.Session.Store.Read().State.Cluster!),
                 Life = context.Session.Store.Read().State.Running.EmptyFrom(origin.Component),
                 FailedBases = RestoreJob.FailedBasesOf(request.Job),
+                MaxDownloadBytes = RestoreTestJob.MaxDownloadBytes(context.Session.Store.Read().State, request.Job),
                 ReserveBytes = origin == assignment.Instance ? 0 : CloneDiskGuard.ReserveOf(context.Self.Paths),
             }
         );

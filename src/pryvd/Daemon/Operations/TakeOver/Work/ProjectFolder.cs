@@ -29,7 +29,7 @@ internal sealed record ProjectFolder(string Name, string Source, string HomePath
     )
     {
         var folders = new List<ProjectFolder>();
-        foreach (var mount in mounts.Where(mount => !IsMounted(spec, mount)))
+        foreach (var mount in mounts.Where(mount => !IsMounted(spec, mount) && !IsCache(spec, mount)))
         {
             var homePath = HomePathOf(spec, mount, mounts);
             var isFile = homePath is not null && IsWritten(spec, mount, homePath);
@@ -83,6 +83,9 @@ internal sealed record ProjectFolder(string Name, string Source, string HomePath
         PartOf(spec, mount)
             ?.Container.GetValueOrDefault(ContainerSettings.Shares, [])
             .Any(share => share.Split(' ')[1] == mount.Target) == true;
+
+    private static bool IsCache(ComponentSpec spec, ProjectMount mount) =>
+        PartOf(spec, mount) is { } part && CacheMount.AllIn(part.Container).Any(cache => cache.Target == mount.Target);
 
     private static bool IsWritten(ComponentSpec spec, ProjectMount mount, string homePath) =>
         PartOf(spec, mount)!.Files.Any(file => file.IsWritten && $"/{file.Path}" == homePath);
