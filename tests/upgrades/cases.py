@@ -5,16 +5,19 @@ import argparse
 import json
 import os
 import pty
+import signal
 import subprocess
 import sys
 import time
 import traceback
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 from shops import IMAGES, Shop, Site, open_site, say, until
 
 CHECK = {"test": ["CMD", "cat", "/tmp/ready"], "interval": "5s", "retries": 2}
+FROZEN_SECONDS = 25
 RETURNED = "its data returns to that time"
 
 
@@ -150,8 +153,42 @@ def hanging(site: Site) -> None:
     shop.verify(1)
 
 
+def frozen_engine(site: Site) -> None:
+    """An engine that answers late fails no update, and the manual rollback has the writes that were made meanwhile."""
+    shop = Shop(site, "frozen").create()
+    shop.web["image"] = IMAGES[1]
+    require(shop.up("succeed", 3, "--detach"), 0)
+    engines = [pid for machine in site.machines for pid in machine.find("system service|dockerd")]
+    for pid in engines:
+        os.kill(pid, signal.SIGSTOP)
+    shop.is_closed.wait(FROZEN_SECONDS)
+    for pid in engines:
+        os.kill(pid, signal.SIGCONT)
+    shop.verify(2)
+    until("the update is done", lambda: (component := shop.read()) and not component.get("update"), interval=1)
+    require(shop.pryvd("rollback", shop.name, "--data", "--yes"), 0)
+    shop.verify(1, up_to=1)
+
+
+def archived(site: Site) -> None:
+    """A database that runs apart halts the update, and its archive returns to the stop of the old version."""
+    Path("repository").mkdir()
+    site.first.pryvd("backup", "setup", Path("repository").resolve())
+    shop = Shop(site, "archived", has_postgres=True)
+    shop.services["db"]["x-pryvd"], shop.options = {"archive": True}, {"standby": "none"}
+    shop.web["environment"]["SECONDS_TO_STOP"] = "6"
+    shop.create()
+    until("the first backup", lambda: "archived.db/0" in shop.pryvd("backup", "list", shop.name).stdout, 180, interval=5)
+    require(shop.up("fail"), 1, "halts instead of rolling back, because the project's database runs apart", "halted")
+    shop.is_closed.set()
+    require(shop.pryvd("rollback", shop.name, "--data", "--yes"), 0)
+    shop.verify(1)
+
+
+# These change the whole cluster, so each runs alone after the others.
+LAST = (frozen_engine, archived)
 # The longest come first.
-CASES = {case.__name__: case for case in (overdue, hanging, routed, working, harmless, answered, postgres, sqlite, consumed, terminal)}
+CASES = {case.__name__: case for case in (overdue, hanging, routed, working, harmless, answered, postgres, sqlite, consumed, terminal, *LAST)}
 
 
 def play(site: Site, case: Callable[[Site], None]) -> bool:
@@ -172,7 +209,9 @@ def main() -> None:
     parser.add_argument("--parallel", type=int, default=6)
     options = parser.parse_args()
     with open_site(options.nodes) as site, ThreadPoolExecutor(options.parallel) as pool:
-        results = list(pool.map(lambda name: play(site, CASES[name]), options.cases))
+        cases = [CASES[name] for name in options.cases]
+        results = list(pool.map(lambda case: play(site, case), [case for case in cases if case not in LAST]))
+        results += [play(site, case) for case in cases if case in LAST]
         print(f"{sum(results)} passed, {results.count(False)} failed, 0 skipped")
         if not all(results):
             sys.exit(1)

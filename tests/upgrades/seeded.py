@@ -51,9 +51,11 @@ class Run:
             if has_new_image:
                 shop.web["image"] = IMAGES[shop.web["image"] == IMAGES[0]]
             ending = "succeed" if outcome == "halted" else ending
+            started = time.monotonic()
             outcome, update = self.upgrade(shop, ending, step)
             self.outcomes[outcome] += 1
-            say(f"{shop.name} version {shop.version}: {ending} at step {step}: {outcome} {update.get('reason', '')[-110:]}")
+            cause = f" ({update.get('reason', '').split('; ')[-1]})" if outcome == "halted" else ""
+            say(f"{shop.name} version {shop.version}: {ending} at step {step}: {outcome} after {time.monotonic() - started:.0f} s{cause}")
             serving = shop.version if outcome == "done" else serving
             if outcome != "halted":
                 shop.verify(serving)

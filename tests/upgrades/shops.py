@@ -195,7 +195,7 @@ class Shop:
 
 @contextlib.contextmanager
 def open_site(nodes: int) -> Iterator[Site]:
-    """Keeps the logs only after a failure."""
+    """Keeps the logs after a failure, or if KEEP_LOGS is set."""
     folder = Path(f"/tmp/pryvd-upgrades-{time.time_ns() // 1000}")
     enter(folder)
     say(f"logs in {folder}")
@@ -204,8 +204,9 @@ def open_site(nodes: int) -> Iterator[Site]:
         yield Site(machines)
     finally:
         for machine in [machine for machine in machines if machine.pid][:1]:
-            Path("events.txt").write_text(attempt(*machine.command("event", "list", "--limit", "1000", seconds=10)).stdout)
+            for verb in ("event list --limit 1000", "job list", "status"):
+                Path(f"{verb.split()[0]}.txt").write_text(attempt(*machine.command(*verb.split(), seconds=10)).stdout)
         for machine in machines:
             machine.keep_logs()
-    os.chdir("/")
-    shutil.rmtree(folder)
+    if not os.environ.get("KEEP_LOGS"):
+        shutil.rmtree(folder)

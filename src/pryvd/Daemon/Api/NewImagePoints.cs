@@ -181,6 +181,7 @@ internal sealed class NewImagePoints(
             let current = state.Running.Components.GetValueOrDefault(spec.Name)
             where current is { Deleting: false } && RestorePoints.AppliesTo(spec) && Upgrades.IsComposeProject(state, spec.Name)
             from assignment in state.Running.Assignments.ForComponent(spec.Name)
+            where DataSet.HasFiles(assignment.Spec)
             where
                 Upgrades.NeedsRestorePoint(current!, assignment with { Spec = spec }, current!.Spec)
                 && !HasHistoryOrArchive(assignment)

@@ -30,8 +30,8 @@ internal static class Upgrades
     /// <summary>Whether the instance's node takes a restore point before the first process of the update.</summary>
     public static bool NeedsRestorePoint(Component component, Assignment assignment, ComponentSpec proven) =>
         !component.RollsBackData
-        && assignment is { HomeMade: true, Spec.Kind: MemberKind.Main }
-        && DataSet.HasFiles(proven)
+        && assignment.Spec.Kind == MemberKind.Main
+        && (DataSet.HasFiles(proven) ? assignment.HomeMade : proven.HasDatabases)
         && ChangedServices(proven, assignment.Spec).Any();
 
     /// <summary>Returns why the data of a failed update can never return by itself with these specs, or null.</summary>

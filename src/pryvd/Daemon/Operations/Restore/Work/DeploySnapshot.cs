@@ -27,8 +27,6 @@ internal sealed class DeploySnapshot(AgentContext context, Assignment assignment
     private const long MaxUnpreparedBytes = 128L << 20;
     private const double MaxShareOfFreeSpace = 0.1;
 
-    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
-
     private InstanceId Instance => assignment.Instance;
 
     private string Home => context.Self.Paths.Home(Instance);
@@ -162,14 +160,7 @@ internal sealed class DeploySnapshot(AgentContext context, Assignment assignment
 
             var kept = CopyStore.RenameToFree(folder, Home + AgentPaths.RetiredSuffix);
             CopyStore.SetTerms(kept, new RetentionTerms(CopyReason.BeforeDeploy, timeMs + CopyPolicy.DefaultRetentionMs, timeMs));
-
-            // A copy counts only for a deploy after its time.
-            while (time.MinNowMs <= timeMs)
-            {
-                await Task.Delay(PollInterval, context.Session.Clock, cancel);
-            }
-
-            return timeMs;
+            return await UpdatePoint.AwaitPastAsync(context, timeMs, cancel);
         }
         finally
         {

@@ -25,7 +25,7 @@ internal sealed class RestorePointCopier(AgentContext context, InstanceId instan
     public async Task<long> SyncAsync()
     {
         var sinceMs = context.Session.Time.MaxNowMs;
-        await UntilLeaderIsPastAsync(sinceMs);
+        await UpdatePoint.AwaitPastAsync(context, sinceMs, cancel);
         context.Standbys.RequestRounds(instance, rounds: 1);
         await UntilAsync(() => context.Standbys.Find(instance)?.SnapshotTimeMs >= sinceMs);
         return sinceMs;
@@ -71,10 +71,7 @@ internal sealed class RestorePointCopier(AgentContext context, InstanceId instan
 
         var snapshot = await standbys.KeepPointAsync(instance, await SyncAsync(), cancel)
             ?? throw Errors.Conflict("no snapshot could be taken; check the free space there");
-
-        // A snapshot counts only for a deploy after its latest possible time.
-        await UntilLeaderIsPastAsync(snapshot.LatestTimeMs);
-        return Math.Max(snapshot.TimeMs, snapshot.LatestTimeMs);
+        return await UpdatePoint.AwaitPastAsync(context, Math.Max(snapshot.TimeMs, snapshot.LatestTimeMs), cancel);
     }
 
     private async Task BackUpAsync(ClusterState state, Assignment assignment)
@@ -96,8 +93,6 @@ internal sealed class RestorePointCopier(AgentContext context, InstanceId instan
             throw Errors.Conflict("the standby has no history");
         }
     }
-
-    private Task UntilLeaderIsPastAsync(long timeMs) => UntilAsync(() => context.Session.Time.MinNowMs > timeMs);
 
     private async Task UntilAsync(Func<bool> condition)
     {

@@ -5,6 +5,7 @@ using Pryvd.Agent.Upgrades;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
+using Pryvd.Model.Projects;
 using Pryvd.Rpc;
 
 namespace Pryvd.Operations.Work;
@@ -17,6 +18,7 @@ internal sealed class UpdatePoint(AgentContext context, Assignment assignment) :
 {
     /// <summary>A standby that is in sync needs less than a second.</summary>
     private static readonly TimeSpan HistoryTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
 
     /// <summary>Returns the copy on this node that a restore point stands for, or null.</summary>
     public static DataCopy? Find(AgentContext context, InstanceId instance, long timeMs) =>
@@ -27,6 +29,18 @@ internal sealed class UpdatePoint(AgentContext context, Assignment assignment) :
                 copy.Instance == instance && CopyPolicy.IsRestorePoint(copy, timeMs) && CopyPolicy.IsGood(copy) && !copy.IsDamaged
             );
 
+    /// <summary>A point counts only for writes after its time, so this waits until that has certainly passed on the leader.</summary>
+    /// <returns>The time.</returns>
+    public static async Task<long> AwaitPastAsync(AgentContext context, long timeMs, CancellationToken cancel)
+    {
+        while (context.Session.Time.MinNowMs <= timeMs)
+        {
+            await Task.Delay(PollInterval, context.Session.Clock, cancel);
+        }
+
+        return timeMs;
+    }
+
     public static DataReply AnswerFind(StreamRequest request, long timeMs) =>
         Find(request.Context, RequestParser.ParseInstance(request.Opening.Replica), timeMs) is null
             ? throw Errors.NotFound("it was deleted")
@@ -34,6 +48,16 @@ internal sealed class UpdatePoint(AgentContext context, Assignment assignment) :
 
     public async Task<RestorePoint> TakeAsync(ComponentVersion proven, CancellationToken cancel)
     {
+        if (!DataSet.HasFiles(proven.Spec))
+        {
+            // The archive of a database that runs apart needs only the time.
+            return new RestorePoint(
+                proven.Version,
+                context.Self.Node,
+                await AwaitPastAsync(context, context.Session.Time.MaxNowMs, cancel)
+            );
+        }
+
         if (
             RestorePoints.HistoryNodeOf(context.Session.Store.Read().State, assignment) is { } standby
             && await CallAsync(standby, new DataCall { KeepHistoryPoint = new() }, cancel) is { TimeMs: > 0 } reply
