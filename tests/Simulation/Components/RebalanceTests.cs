@@ -145,29 +145,36 @@ public sealed class RebalanceTests
         Assert.Equal(windowCloses ? JobState.Done : JobState.Failed, Finish(MaintenanceRuns.Last(State)!.Id).State);
     }
 
-    [Fact]
-    public void No_project_moves_during_a_scheduled_run()
+    [Theory]
+    [InlineData("* * * * *", false)]
+    [InlineData("0 3 29 2 *", true)]
+    public void No_project_moves_during_a_scheduled_run(string schedule, bool moves)
     {
-        var invoices = new PartSpec(
-            new ComponentSpec
-            {
-                Name = "invoices",
-                Count = 1,
-                Command = ["run"],
-                Schedule = new ScheduleSpec("* * * * *", "UTC"),
-                Checks = [RunOnce.Check],
-            }
+        Operate(NodeActions.Cordon);
+        ProjectDatabaseTests.Deploy(
+            _run,
+            $$"""
+            component: billing
+            home: standby
+            preferred_node: n3
+            parts:
+              web: { image: web, data: { uploads: /uploads } }
+              invoices: { image: invoices, schedule: "{{schedule}}" }
+            """
         );
-        foreach (var spec in State.Running.Components.Values.Select(component => component.Spec).ToList())
-        {
-            _run.Put(spec with { Command = [], Parts = [new PartSpec(spec with { Name = "web" }), invoices] });
-        }
-
         _run.Advance(80_000);
-        var before = Projects;
+        Operate(NodeActions.Restore);
+        _run.Advance(2_000);
 
-        Assert.StartsWith("skipped p", Finish(Start()).Message, StringComparison.Ordinal);
-        Assert.Equal(before, Projects);
+        var message = Finish(Start()).Message;
+
+        Assert.Equal(
+            (moves, !moves),
+            (
+                Find(new InstanceId("billing", 0)).Node == _run.Nodes[2].Id,
+                message.Contains("skipped billing", StringComparison.Ordinal)
+            )
+        );
     }
 
     [Fact]
