@@ -121,7 +121,7 @@ class Machine:
         self.init = subprocess.Popen(["unshare", "-nuipf", "--kill-child", "--mount-proc", "sh", "-ec", script])
         until(f"{self.name} boots", (own / "ready").exists)
         self.pid = int(Path(f"/proc/{self.init.pid}/task/{self.init.pid}/children").read_text())
-        mac = f"02:00:00:00:00:0{self.name[1]}"
+        mac = f"02:00:00:00:00:{int(self.name[1:]):02x}"
         run("ip", "link", "add", self.name, "type", "veth", "peer", "name", "eth0", "address", mac, "netns", self.pid)
         run("ip", "link", "set", self.name, "master", "switch", "up")
         self.shell(f"ip link set lo up; ip address add {self.address}/24 dev eth0; ip link set eth0 up")

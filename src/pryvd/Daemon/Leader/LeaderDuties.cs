@@ -61,6 +61,7 @@ internal sealed class LeaderDuties(
     private readonly KeyPresenceCheck _keyCheck = new(host, session);
     private AutopilotPolicy? _policy;
     private Term _recordedTerm;
+    private Task _retiring = Task.CompletedTask;
 
     /// <summary>Runs the leader's housekeeping tasks until this node stops running as a Raft member.</summary>
     public async Task RunAsync()
@@ -125,7 +126,7 @@ internal sealed class LeaderDuties(
         await TryAsync("unfinished joins", () => ExpireJoinsAsync(state));
         await TryAsync("the cluster's time", SetTimeBackAsync);
         await TryAsync("promotion", () => _promotion.RunAsync(state));
-        await TryAsync("retiring dead nodes", () => _retirement.RunAsync(state));
+        await StartRetiringAsync(state);
         await TryAsync("expired namespaces", DeleteExpiredNamespacesAsync);
         await TryAsync("the time and expired deleted components", () => PassTimeAsync(state));
         await TryAsync("starting scheduled backups", () => _backupScheduler.RunAsync(state));
@@ -202,6 +203,16 @@ internal sealed class LeaderDuties(
         catch (Exception failure) when (FaultTracker.IsRecoverable(failure) && !session.Ended.IsCompleted)
         {
             session.Faults.Record($"a leader task ({duty})", failure);
+        }
+    }
+
+    /// <summary>The removal of a member waits for <see cref="SyncMembersAsync"/> in a later round, so no round may wait for it.</summary>
+    private async Task StartRetiringAsync(ClusterState state)
+    {
+        if (_retiring.IsCompleted)
+        {
+            await _retiring;
+            _retiring = TryAsync("retiring dead nodes", () => _retirement.RunAsync(state));
         }
     }
 
