@@ -115,7 +115,7 @@ internal static class MachineAlerts
         yield return new Notice(
             code,
             $"cluster/{what}",
-            $"The {what} of {names}{more} are not collected, because {Sentence.WithPeriod(failures[0].Detail)}"
+            $"The {what} of {names}{more} are not delivered, because {Sentence.WithPeriod(failures[0].Detail)}"
         );
     }
 

@@ -915,8 +915,8 @@ public sealed record AlertCode(
         "log_collection_failed",
         NoticeKind.Machine,
         AlertSeverity.Warning,
-        "Nodes cannot send their logs to any log collector.",
-        "Searches miss these logs, and they are lost when the local files are rotated.",
+        "Nodes cannot send their logs to a collector, or a collector to the receiver in its setting logs_to.",
+        "The logs are sent later, except those whose files have been rotated by then.",
         "pryvd node list"
     );
 
