@@ -1,38 +1,21 @@
 using System.Net.Sockets;
 using System.Text;
-using System.Text.Json;
 using EndToEnd.Faults.Lab;
 using EndToEnd.Harness;
 using Xunit.Abstractions;
 
 namespace EndToEnd.Components;
 
-/// <summary>S4: the replicas of users, whose data is a file of lines. The cursor is the number of lines.</summary>
-public sealed class UserReplicaTests(ITestOutputHelper output) : ClusterTest(output)
+/// <summary>S4: the replicas of users.</summary>
+public sealed class UserReplicaTests(ITestOutputHelper output) : UserReplicaTest(output)
 {
-    private const string Hooks = """
-        file="$PRYVD_DATA/user-$PRYVD_USER"
-        case "$PRYVD_HOOK" in
-        export) echo "${PRYVD_SINCE:-0} $(wc -l <"$file")"; tail -n "+$((${PRYVD_SINCE:-0} + 1))" "$file" | grep "^$PRYVD_PART" || true ;;
-        import) [ -n "$PRYVD_SINCE" ] || : >"$file"; : >"$file.frozen"; read -r since cursor; cat >>"$file"; echo "$cursor" ;;
-        freeze) : >"$file.frozen" ;;
-        thaw) rm -f "$file.frozen" ;;
-        delete) rm -f "$file" "$file.frozen" ;;
-        user_parts) echo diary ;;
-        esac
-        """;
-
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(90);
-
-    private readonly List<Node> _nodeOf = [];
-
-    private Node Left => _nodeOf[1];
+    private Node Left => NodeOf[1];
 
     [LabFact("restic")]
     [Trait("requirement", "S4")]
     public async Task S4_a_replica_follows_a_restore_is_read_by_name_and_takes_over_when_it_is_newer_than_the_backup()
     {
-        await DeployAsync();
+        await DeployAsync(count: 2);
         (await Left.Cli("backup", "setup", Directory.CreateDirectory(Left.PathOf("backups")).FullName)).Ok();
         (await Left.Cli("backup", "create", "core/0")).Ok();
         (await Left.Cli("user", "replicate", "ben", "--to", "core/1", "--part", "nothing")).Refused(1, "lists diary");
@@ -46,10 +29,14 @@ public sealed class UserReplicaTests(ITestOutputHelper output) : ClusterTest(out
         (await Left.Cli("backup", "restore", "core/0", "--yes")).Ok();
         await File.AppendAllTextAsync(FileOf(0, "ana"), "second\nthird\n");
         await UntilHasAsync(1, "ana", "diary first second third");
-        await Until.Holds("the replica has an age", async () => await DataTimeAsync("ana") != JsonValueKind.Null);
+        await BackUpAsync(Left, "core/0");
+        await File.AppendAllTextAsync(FileOf(0, "ana"), "fourth\n");
+        await UntilHasAsync(1, "ana", "diary first second third fourth");
+        await File.AppendAllTextAsync(FileOf(0, "ana"), "fifth\n");
+        await UntilHasAsync(1, "ana", "diary first second third fourth fifth");
 
-        // The replica's daemon must still know its age after a restart.
-        NodeProcesses.KillAll(_nodeOf[0]);
+        // The pass that brought the fourth line is recorded by now. After a restart, it must still count as newer than the backup.
+        NodeProcesses.KillAll(NodeOf[0]);
         await Left.TerminateAsync();
         await Left.StartAsync();
         await Until.Holds(
@@ -61,12 +48,12 @@ public sealed class UserReplicaTests(ITestOutputHelper output) : ClusterTest(out
         (await Left.Cli("user", "move", "ana")).Refused(5, "The writes of ana after");
         (await Left.Cli("user", "move", "ben", "--accept-loss")).Refused(5, "no replica can take over");
 
-        (await Left.Cli("node", "decommission", _nodeOf[0].Name, "--yes", "--accept-loss")).Ok();
+        (await Left.Cli("node", "decommission", NodeOf[0].Name, "--yes", "--accept-loss")).Ok();
         (await Left.Cli("component", "forget-data", "core/0", "--yes")).Refused(5, "the replicas of ana");
         (await Left.Cli("backup", "restore", "--lost", "--yes")).Ok();
         Assert.Equal(("core-1", "core-0"), (await LookUpAsync("ana.example.com"), await LookUpAsync("ben.example.com")));
         await Until.Holds("ana can write", () => Task.FromResult(!File.Exists($"{FileOf(1, "ana")}.frozen")));
-        await UntilHasAsync(1, "ana", "diary first second third");
+        await UntilHasAsync(1, "ana", "diary first second third fourth fifth");
         await Until.Holds("the restored instance has deleted ana", () =>
             Task.FromResult(Nodes.Running.All(node => !File.Exists(Path.Combine(node.DataDir, "homes/core/0/user-ana"))))
         );
@@ -76,7 +63,7 @@ public sealed class UserReplicaTests(ITestOutputHelper output) : ClusterTest(out
     [Trait("requirement", "S4")]
     public async Task S4_a_move_swaps_the_replica_and_one_command_promotes_all_replicas_of_an_instance()
     {
-        await DeployAsync();
+        await DeployAsync(count: 2);
         foreach (var user in new[] { "ana", "ben" })
         {
             (await Left.Cli("user", "replicate", user, "--to", "core/1")).Ok();
@@ -86,19 +73,18 @@ public sealed class UserReplicaTests(ITestOutputHelper output) : ClusterTest(out
 
         await UntilHasAsync(0, "ana", "diary first moved");
         await UntilHasAsync(0, "ben", "diary first moved");
-        await Until.Holds("both replicas have an age", async () =>
-            await DataTimeAsync("ana") != JsonValueKind.Null && await DataTimeAsync("ben") != JsonValueKind.Null
-        );
-        NodeProcesses.KillAll(_nodeOf[1]);
+        await UntilCompleteAsync(Left, "ana");
+        await UntilCompleteAsync(Left, "ben");
+        NodeProcesses.KillAll(NodeOf[1]);
         await Until.Holds(
             "the replicas take over",
-            async () => (await _nodeOf[0].Cli("user", "move", "--from", "core/1", "--accept-loss")).ExitCode == 0,
+            async () => (await NodeOf[0].Cli("user", "move", "--from", "core/1", "--accept-loss", "--machine-off")).ExitCode == 0,
             Timeout
         );
         Assert.Empty(Directory.GetFiles(Path.GetDirectoryName(FileOf(0, "ana"))!, "user-?*.frozen"));
         await UntilHasAsync(0, "ben", "diary first moved");
 
-        await _nodeOf[1].StartAsync();
+        await NodeOf[1].StartAsync();
         await Until.Holds(
             "the instance that has returned deletes both users",
             () => Task.FromResult(!File.Exists(FileOf(1, "ana")) && !File.Exists(FileOf(1, "ben"))),
@@ -106,57 +92,27 @@ public sealed class UserReplicaTests(ITestOutputHelper output) : ClusterTest(out
         );
     }
 
-    private async Task DeployAsync()
+    [Fact]
+    [Trait("requirement", "S4")]
+    public async Task S4_an_instance_that_is_only_unhealthy_never_serves_a_user_who_was_taken_over()
     {
-        await Nodes.FormThreeAsync();
-        var (script, file) = (Nodes[0].PathOf("hooks.sh"), Nodes[0].PathOf("core.yaml"));
-        await File.WriteAllTextAsync(script, Hooks);
-        var hooks = "export import freeze thaw delete user_parts".Split(' ').Select(hook => $"{hook}: [sh, {script}]");
-        await File.WriteAllTextAsync(
-            file,
-            $$"""
-            component: core
-            count: 2
-            command: [sleep, "1000"]
-            ports: { http: auto }
-            checks: [{ command: ["true"] }]
-            routes: { "{user}.example.com": http, "{user}.read.example.com": { port: http, role: follower } }
-            hooks: { {{string.Join(", ", hooks)}} }
-            """
-        );
-        (await Nodes[0].Cli("component", "apply", file, "--yes", "--timeout", "60s")).Ok();
-        var shown = (await Nodes[0].CliJson("component", "show", "core")).Ok().Json.GetProperty("component");
-        foreach (var instance in shown.GetProperty("instances").EnumerateArray())
-        {
-            _nodeOf.Add(Nodes.Nodes.Single(node => node.Name == instance.GetProperty("node").GetString()));
-        }
+        await DeployAsync(count: 2);
+        (await Left.Cli("user", "replicate", "ana", "--to", "core/1")).Ok();
+        await UntilCompleteAsync(Left, "ana");
+        var sick = Path.Combine(HomeOf(0), "sick");
+        await File.WriteAllTextAsync(sick, "");
+        await UntilStateAsync(Left, 0, "starting");
+        var processes = NodeProcesses.Components(NodeOf[0], "core/0");
+        Assert.NotEmpty(processes);
 
-        foreach (var user in new[] { "ana", "ben" })
-        {
-            (await Left.Cli("user", "add", user, "--to", "core/0")).Ok();
-            await File.WriteAllTextAsync(FileOf(0, user), "diary\nfirst\n");
-        }
+        (await Left.Cli("user", "move", "ana", "--accept-loss")).Ok();
+        Assert.DoesNotContain(processes, NodeProcesses.IsAlive);
+        Assert.False(File.Exists($"{FileOf(1, "ana")}.frozen"));
+
+        File.Delete(sick);
+        await UntilStateAsync(Left, 0, "healthy");
+        Assert.Equal((false, true), (File.Exists(FileOf(0, "ana")), File.Exists(FileOf(0, "ben"))));
     }
-
-    private string FileOf(int ordinal, string user) =>
-        Path.Combine(_nodeOf[ordinal].DataDir, $"homes/core/{ordinal}/user-{user}");
-
-    private Task<TimeSpan> UntilHasAsync(int ordinal, string user, string lines) =>
-        Until.Holds(
-            $"{user} has '{lines}' in core/{ordinal}",
-            async () =>
-                File.Exists(FileOf(ordinal, user))
-                && string.Join(' ', await File.ReadAllLinesAsync(FileOf(ordinal, user))) == lines,
-            Timeout
-        );
-
-    private async Task<JsonValueKind> DataTimeAsync(string user) =>
-        (await Left.CliJson("user", "show", user))
-            .Ok()
-            .Json.GetProperty("homes")[0]
-            .GetProperty("replicas")[0]
-            .GetProperty("data_time")
-            .ValueKind;
 
     /// <summary>Asks for the instance of a host name, as the proxy does.</summary>
     private async Task<string> LookUpAsync(string host)

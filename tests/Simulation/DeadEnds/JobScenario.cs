@@ -36,7 +36,11 @@ internal sealed record JobScenario(string Name, InstanceId Instance, Action<JobC
             UserMoveJob.Create(FindAna(cluster), OtherCore, TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(5))
         ),
         new("user takeover", OtherCore, DeployReplicaAndKillHome, cluster =>
-            cluster.Put(UserTakeoverJob.Create(cluster.State, [new UserPromotion(FindAna(cluster), OtherCore, 1)]).Single())
+            cluster.Put(
+                UserTakeoverJob
+                    .Create(cluster.State, [new UserPromotion(FindAna(cluster), OtherCore, 1)], isMachineOff: true)
+                    .Single()
+            )
         ),
         OnCore("user erase", cluster => UserEraseJob.Create(cluster.State, Core.Component, Ana, [Core])),
         OnCore("user restore", _ => UserRestoreJob.Create(Ana, Core, AdviceFollower.Backup, isNew: false, isTest: false)),

@@ -49,6 +49,10 @@ internal static class UserMove
         {
             Description = "If the user's instance is down, let a replica take over; the writes that it lacks are lost",
         };
+        var machineOff = new Option<bool>("--machine-off")
+        {
+            Description = "With --accept-loss: confirm that the machine of the user's instance is switched off",
+        };
         var detach = new Option<bool>("--detach") { Description = "Do not wait until the user has moved" };
         return new Verb(
             "move",
@@ -57,7 +61,7 @@ internal static class UserMove
             "pryvd user move ana --to core/2",
             "pryvd user move ana --keep 1h --detach",
             "pryvd user move --from core/2",
-            "pryvd user move --from core/2 --accept-loss"
+            "pryvd user move --from core/2 --accept-loss --machine-off"
         )
         {
             name,
@@ -68,6 +72,7 @@ internal static class UserMove
             frozen,
             mayLeave,
             acceptLoss,
+            machineOff,
             cause,
             detach,
         }.WithAction(globals, async call =>
@@ -77,6 +82,11 @@ internal static class UserMove
                 throw CliException.Usage("Give either a user's name or --from.");
             }
 
+            if (call.Value(machineOff) && !call.Value(acceptLoss))
+            {
+                throw CliException.Usage("--machine-off applies only to a takeover.", "add --accept-loss");
+            }
+
             var request = new MoveUserRequest
             {
                 Name = call.Optional(name) ?? "",
@@ -84,6 +94,7 @@ internal static class UserMove
                 To = call.Value(to) ?? "",
                 MayLeave = call.Value(mayLeave),
                 AcceptLoss = call.Value(acceptLoss),
+                MachineOff = call.Value(machineOff),
                 Cause = call.Value(cause) ?? "",
             };
             if (call.Value(keep) is { } retention)

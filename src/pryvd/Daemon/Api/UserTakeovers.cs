@@ -81,11 +81,18 @@ internal sealed class UserTakeovers(ClusterSession session)
         }
 
         var loss = UserPromotion.DescribeLoss(promotions);
+        var fenceError = TakeoverFence.FindError(State, source, request.MachineOff);
         if (!request.AcceptLoss)
         {
             throw Errors.Conflict(
                 $"{source} is down, so nothing was moved. With --accept-loss, the replica in {promotions[0].To} takes over. {loss}"
+                    + (fenceError is null ? "" : $" {fenceError}.")
             );
+        }
+
+        if (fenceError is not null)
+        {
+            throw Errors.Conflict($"Nothing was moved. {fenceError}.");
         }
 
         List<string> notes = [loss];
@@ -97,7 +104,9 @@ internal sealed class UserTakeovers(ClusterSession session)
             );
         }
 
-        var jobs = UserTakeoverJob.Create(State, promotions).Select(job => JobRecords.ToProto(new JobChange(job, [])).Job);
+        var jobs = UserTakeoverJob
+            .Create(State, promotions, request.MachineOff)
+            .Select(job => JobRecords.ToProto(new JobChange(job, [])).Job);
         return (new StartJobs { Jobs = { jobs } }, notes);
     }
 }

@@ -6,6 +6,7 @@ using Pryv.Internal.V1;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
+using Pryvd.Model.Users;
 using Pryvd.Peers;
 using Pryvd.Sessions;
 
@@ -181,7 +182,11 @@ internal sealed class DiskVerification(NodeHost host, ClusterSession session, Le
     {
         foreach (var assignment in state.Running.Assignments.On(_self))
         {
-            if (assignment.History.PreviousStandby is null && standbys.ContainsKey(assignment.Instance))
+            if (
+                assignment.History.PreviousStandby is null
+                && standbys.ContainsKey(assignment.Instance)
+                && !UserReplicaRules.MayBeTakenOver(state, assignment.Instance)
+            )
             {
                 Trust.Release(assignment.Instance);
             }

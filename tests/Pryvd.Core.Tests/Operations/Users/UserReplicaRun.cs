@@ -192,7 +192,7 @@ internal sealed class UserReplicaRun
         Log.Add($"promoted {user.Name} in {promotion.To}");
         var replicated = _data[(promotion.To.Ordinal, user.Name)].Events;
         Assert.True(replicated.Count >= promotion.DataMs, "the replica lacks writes of its last pass");
-        Assert.True(Run(UserTakeoverJob.Create(State, [promotion]).Single()));
+        Assert.True(Run(UserTakeoverJob.Create(State, [promotion], isMachineOff: false).Single()));
         Assert.Equal(promotion.To, _records.FindUser(Component, user.Key)!.Instance);
         Assert.Equal(replicated, _data[(promotion.To.Ordinal, user.Name)].Events);
     }
@@ -222,6 +222,12 @@ internal sealed class UserReplicaRun
                 var detail = Do(job, work);
                 var fails = failsFinalPass && work.Command == UserMoveJob.FinalPass;
                 results[work.Id] = new WorkResult(work.Id, fails ? WorkState.Failed : WorkState.Done, detail);
+            }
+
+            if (UserTakeoverJob.Read(job) is [var takeover, ..])
+            {
+                // The source's node confirms the restart.
+                Report(takeover.From.Ordinal, "unhealthy");
             }
 
             var input = new StepInput

@@ -3,11 +3,13 @@ using Pryvd.Alerts;
 using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Copies;
 using Pryvd.Model.Jobs;
 using Pryvd.Model.Users;
 using Pryvd.Operations;
 using Pryvd.Tests.Commands;
 using static Pryvd.Tests.Operations.UserMoveWorld;
+using JobWork = Pryvd.Model.Jobs.JobWork;
 
 namespace Pryvd.Tests.Operations;
 
@@ -103,10 +105,54 @@ public sealed class UserReplicaTests
     [Fact]
     public void A_takeover_ends_without_a_change_if_the_instance_of_the_user_runs()
     {
-        var job = UserTakeoverJob.Create(State, [new UserPromotion(_world.User, Target, 1)]).Single();
-        _world.Apply(Make.Envelope(envelope => envelope.PutJob = JobRecords.ToProto(new JobChange(job, []))));
+        var job = UserTakeoverJob.Create(State, [new UserPromotion(_world.User, Target, 1)], isMachineOff: true).Single();
+        Commit(new JobChange(job, []));
         _world.Until(latest => !latest.IsOpen);
         Assert.Equal((JobState.Failed, Source), (_world.Job.State, _world.User.Instance));
+    }
+
+    [Theory]
+    [InlineData(false, false, JobState.Failed)]
+    [InlineData(true, false, JobState.Running)]
+    [InlineData(false, true, JobState.Running)]
+    public void A_silent_machine_must_be_off_or_removed_before_a_takeover(bool isOff, bool isRemoved, JobState expected)
+    {
+        _world.Apply(isRemoved ? Make.Dismiss("n2") : Make.State("n2", "ready", "unreachable"));
+        TakeOver(isOff);
+        Assert.Equal((expected, expected == JobState.Failed ? Source : Target), (_world.Job.State, _world.User.Instance));
+    }
+
+    [Fact]
+    public void An_unhealthy_instance_is_restarted_before_the_replica_accepts_writes()
+    {
+        Report("unhealthy");
+        TakeOver(isMachineOff: false);
+        Assert.Equal((Target, null), (_world.User.Instance, _world.Job.Work));
+
+        Report("starting");
+        RunSteps();
+        Assert.Equal($"{HookNames.Thaw} {Target}", _world.Job.Work?.Command);
+
+        void Report(string state) =>
+            _world.Apply(ComponentCommandBuilder.Status("id2", _world.Records.Assigned("core", 0), state));
+    }
+
+    [Fact]
+    public void A_takeover_waits_for_an_instance_that_is_still_stopping()
+    {
+        Decide("stop", Source);
+        TakeOver(isMachineOff: true);
+        Assert.Equal((JobState.Running, Source), (_world.Job.State, _world.User.Instance));
+    }
+
+    [Theory]
+    [InlineData("", true)]
+    [InlineData("diary", false)]
+    public void After_a_boot_only_a_leader_knows_whether_a_replica_has_taken_over(string part, bool waits)
+    {
+        Replicate(Target, part);
+        Assert.Equal(waits, CopyPolicy.MayHaveNewerCopy(State, _world.Records.Assigned("core", 0)));
+        Assert.False(CopyPolicy.MayHaveNewerCopy(State, _world.Records.Assigned("core", 1)));
     }
 
     [Fact]
@@ -144,6 +190,35 @@ public sealed class UserReplicaTests
         Decide("stop", Target);
         Assert.Equal("instance/core/1", Assert.Single(UserReplicaAlerts.Collect(State)).Subject);
     }
+
+    private void TakeOver(bool isMachineOff)
+    {
+        var job = UserTakeoverJob.Create(State, [new UserPromotion(_world.User, Target, 1)], isMachineOff).Single();
+        Commit(new JobChange(job, []));
+        RunSteps();
+    }
+
+    /// <summary>Runs the job until it waits. The check of the replicas succeeds, and no hook ends.</summary>
+    private void RunSteps()
+    {
+        while (_world.Job.IsOpen && JobRules.Next(_world.Job, Input()) is { } change)
+        {
+            Commit(change);
+        }
+
+        StepInput Input() =>
+            new()
+            {
+                State = State,
+                IsResponsive = _ => true,
+                IsFenced = assignment => JobPreemption.IsNodeDown(State, assignment.Node),
+                HomeOf = (_, _) => _world.User.Instance,
+                ResultOf = work => work.Action == JobWork.UserReplicaCheck ? new WorkResult(work.Id, WorkState.Done, "") : null,
+            };
+    }
+
+    private void Commit(JobChange change) =>
+        _world.Apply(Make.Envelope(envelope => envelope.PutJob = JobRecords.ToProto(change)));
 
     private UserReplicaOrigin Origin() => UserReplicaOrigin.From(State, _world.User, Replica);
 

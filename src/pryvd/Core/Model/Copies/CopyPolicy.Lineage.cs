@@ -115,7 +115,7 @@ public static partial class CopyPolicy
 
     /// <summary>
     /// Returns true if the instance has standbys, replicas or backups. These may hold newer data than a node that was restored
-    /// from an old disk image.
+    /// from an old disk image. A user's replica that has taken over is newer than any disk.
     /// </summary>
     public static bool MayHaveNewerCopy(ClusterState state, Assignment assignment)
     {
@@ -127,7 +127,8 @@ public static partial class CopyPolicy
         return assignment.Standby is not null
             || assignment.Spec.IsReplicated
             || Standbys.IntervalMs(state.Settings, assignment.Spec) > 0
-            || LastBackupMs(state, assignment.Instance) > 0;
+            || LastBackupMs(state, assignment.Instance) > 0
+            || Users.UserReplicaRules.MayBeTakenOver(state, assignment.Instance);
     }
 
     /// <summary>

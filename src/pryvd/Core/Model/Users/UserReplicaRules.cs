@@ -28,6 +28,16 @@ internal static class UserReplicaRules
             ?.Instance
         ?? home;
 
+    /// <summary>
+    /// Whether replicas may have taken over for users of the instance while its node was away. The homes of users are not in the
+    /// state, so the replicas of the component's other users count too.
+    /// </summary>
+    public static bool MayBeTakenOver(ClusterState state, InstanceId instance) =>
+        state.UserCounts.GetValueOrDefault(instance.First) > 0
+        && state.UserReplicas.Exists(replica =>
+            replica.Component == instance.Component && replica.To != instance.Ordinal && replica.Part.Length == 0
+        );
+
     /// <summary>Returns the replicas that may be all that is left of the user's data, because the user's instance is down.</summary>
     public static IReadOnlyList<UserReplica> LastCopies(ClusterState state, User user) =>
         IsServing(state, user.Instance) ? [] : state.UserReplicas.ForUser(user.Component, user.Key);

@@ -22,6 +22,8 @@ public sealed record UserReplicaTable
     public IEnumerable<UserReplica> All =>
         ByUser.Values.SelectMany(replicas => replicas).OrderBy(replica => replica.Id, StringComparer.Ordinal);
 
+    public bool Exists(Predicate<UserReplica> matches) => ByUser.Values.Any(replicas => replicas.Exists(matches));
+
     public ImmutableList<UserReplica> ForUser(string component, string key) => ByUser.GetValueOrDefault((component, key), []);
 
     public UserReplica? Find(string component, string key, int to) => ForUser(component, key).Find(replica => replica.To == to);

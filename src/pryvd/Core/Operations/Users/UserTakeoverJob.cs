@@ -23,11 +23,16 @@ internal static class UserTakeoverJob
     private static readonly JobField<InstanceId?> To = JobField.Instance("to");
     private static readonly JobField<long> Generation = JobField.Integer("generation");
     private static readonly JobField<long> DataMs = JobField.Integer("data_ms");
+    private static readonly JobField<bool> MachineOff = JobField.Flag("machine_off");
+
+    /// <summary>The generation of the source that the job has restarted, or 0.</summary>
+    private static readonly JobField<long> Restarted = JobField.Integer("restarted");
 
     public static readonly JobKind Kind = new(Name, [new(CheckStep, Check), new("thaw", Thaw, IsFinal: true)]);
 
     /// <param name="promotions">Those of the users of one instance.</param>
-    public static IEnumerable<Job> Create(ClusterState state, IEnumerable<UserPromotion> promotions) =>
+    /// <param name="isMachineOff">Whether an operator has confirmed that the machine of that instance is switched off.</param>
+    public static IEnumerable<Job> Create(ClusterState state, IEnumerable<UserPromotion> promotions, bool isMachineOff) =>
         from target in promotions.GroupBy(promotion => promotion.To)
         from batch in target.Chunk(MaxUsers)
         select new Job
@@ -40,6 +45,7 @@ internal static class UserTakeoverJob
             .With(Users, [.. batch.Select(promotion => promotion.User.Name)])
             .With(From, batch[0].User.Instance)
             .With(To, target.Key)
+            .With(MachineOff, isMachineOff)
             .With(Generation, state.Running.Assignments.ServingOf(target.Key)!.Generation)
             .With(DataMs, batch.Min(promotion => promotion.DataMs));
 
@@ -71,12 +77,18 @@ internal static class UserTakeoverJob
             return StepResult.RollBack($"{target} or its replicas changed in the meantime; run the command again");
         }
 
+        var previous = input.State.Running.Assignments.ServingOf(source);
+        if (previous is not null && TakeoverFence.WaitBeforeAssigning(input, previous, job.Get(MachineOff)) is { } wait)
+        {
+            return wait;
+        }
+
         var work = new JobWork { Node = assignment.Node, Action = JobWork.UserReplicaCheck };
         var result = WorkStep.Do(job, input, work, $"the check of the replicas in {target}", TimeSpan.MaxValue);
         return result.Outcome switch
         {
             StepOutcome.Halt => StepResult.RollBack(result.Message),
-            StepOutcome.Done => result with
+            StepOutcome.Done => WithRestart(result, input, previous) with
             {
                 Users =
                 [
@@ -87,8 +99,27 @@ internal static class UserTakeoverJob
         };
     }
 
+    /// <summary>The restart is in the log entry that assigns the users, so the next process knows that they have left.</summary>
+    private static StepResult WithRestart(StepResult done, StepInput input, Assignment? source) =>
+        source is not null && TakeoverFence.NeedsRestart(input.State, source)
+            ? done with
+            {
+                Job = done.Job!.With(Restarted, source.Generation),
+                Instances = [input.Decide(source, JobDecision.Restart, $"job {done.Job.Id} gives its users to their replicas")],
+            }
+            : done;
+
     private static StepResult Thaw(Job job, StepInput input)
     {
+        if (
+            input.State.Running.Assignments.ServingOf(job.Get(From)!.Value) is { } source
+            && source.Generation == job.Get(Restarted)
+            && TakeoverFence.WaitForRestart(input, source) is { } wait
+        )
+        {
+            return wait;
+        }
+
         var target = job.Get(To)!.Value;
         var result = UserSteps.RunRequired(job, input, HookNames.Thaw, target);
         return result.Outcome == StepOutcome.Done

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Globalization;
 using System.Text;
 using Pryvd.Model.Users;
@@ -12,50 +11,21 @@ namespace Pryvd.Agent.Runner;
 /// </summary>
 internal sealed class UserReplicaJournal(LocalStore local)
 {
-    /// <summary>After a restart of the daemon, a replica may appear this much older than it is.</summary>
-    private const long SaveIntervalMs = 60_000;
-
-    private readonly ConcurrentDictionary<string, Entry> _entries = new(StringComparer.Ordinal);
-
     /// <summary>Returns the cluster time up to which the replica has the user's writes, or null if it is not complete.</summary>
     /// <param name="target">Identifies the data that the replica's instance has now.</param>
-    public long? DataMsOf(UserReplica replica, string target)
-    {
-        var entry = _entries.GetValueOrDefault(replica.Id) ?? Read(replica);
-        return entry?.Target == target ? entry.DataMs : null;
-    }
-
-    public void Record(UserReplica replica, string target, long dataMs)
-    {
-        var entry = new Entry(target, dataMs, SavedMs: dataMs);
-        if (
-            _entries.GetValueOrDefault(replica.Id) is { } last
-            && last.Target == target
-            && Math.Abs(dataMs - last.SavedMs) < SaveIntervalMs
-        )
-        {
-            _entries[replica.Id] = entry with { SavedMs = last.SavedMs };
-            return;
-        }
-
-        local.Put(KeyOf(replica), Encoding.UTF8.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{dataMs} {target}")));
-        _entries[replica.Id] = entry;
-    }
-
-    /// <summary>Records that the replica is not complete, before its data is replaced or deleted.</summary>
-    public void Remove(UserReplica replica)
-    {
-        local.Delete(KeyOf(replica));
-        _entries.TryRemove(replica.Id, out _);
-    }
-
-    private Entry? Read(UserReplica replica) =>
-        Encoding.UTF8.GetString(local.Get(KeyOf(replica)) ?? []).Split(' ', 2) is [var time, var target]
+    public long? DataMsOf(UserReplica replica, string target) =>
+        Encoding.UTF8.GetString(local.Get(KeyOf(replica)) ?? []).Split(' ', 2) is [var time, var recordedTarget]
+        && recordedTarget == target
         && long.TryParse(time, CultureInfo.InvariantCulture, out var dataMs)
-            ? new Entry(target, dataMs, dataMs)
+            ? dataMs
             : null;
 
-    private static string KeyOf(UserReplica replica) => $"user_replica/{replica.Id}";
+    /// <summary>Every pass is stored, because a restore overwrites a replica that appears older than the backup.</summary>
+    public void Record(UserReplica replica, string target, long dataMs) =>
+        local.Put(KeyOf(replica), Encoding.UTF8.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{dataMs} {target}")));
 
-    private sealed record Entry(string Target, long DataMs, long SavedMs);
+    /// <summary>Records that the replica is not complete, before its data is replaced or deleted.</summary>
+    public void Remove(UserReplica replica) => local.Delete(KeyOf(replica));
+
+    private static string KeyOf(UserReplica replica) => $"user_replica/{replica.Id}";
 }
