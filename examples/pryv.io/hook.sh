@@ -1,11 +1,6 @@
 # Runs the hook named in PRYVD_HOOK. Most hooks are forwarded to the running core.
 set -eu
-core() { curl -sS --fail-with-body --unix-socket "$PRYVD_DATA/hooks.sock" -H "User: $PRYVD_USER" -H "Since: ${PRYVD_SINCE:-}" -H Expect: "$@" "http://core/$PRYVD_HOOK"; }
-
-if [ -n "${PRYVD_PART:-}" ]; then
-    echo "this example cannot copy a part of a user's data; replicate the user without --part" >&2
-    exit 1
-fi
+core() { curl -sS --fail-with-body --unix-socket "$PRYVD_DATA/hooks.sock" -H "User: $PRYVD_USER" -H "Since: ${PRYVD_SINCE:-}" -H "Part: ${PRYVD_PART:-}" -H Expect: "$@" "http://core/$PRYVD_HOOK"; }
 
 case "$PRYVD_HOOK" in
 backup)

@@ -54,6 +54,12 @@ const hooks = {
     await platform.setUserCore(user, platform.coreId);
   },
 
+  // A part of a user's data is a stream, with the streams below it.
+  async user_parts ({ database }, user, request, response) {
+    const { rows } = await database.query('select id from streams where user_id = $1 and deleted is null order by id', [await idOf(database, user)]);
+    response.write(rows.map(row => `${row.id}\n`).join(''));
+  },
+
   // Exports the user's rows and attachments. An incremental export contains only the changes, plus the keys of unchanged rows.
   async export ({ database, folders }, user, request, response) {
     const id = await idOf(database, user);
@@ -61,15 +67,18 @@ const hooks = {
     await inFolder(async folder => {
       const files = await database.withTransaction(async client => {
         await client.query('set transaction isolation level repeatable read, read only');
-        const [{ mark }] = (await client.query("select extract(epoch from pg_postmaster_start_time()) || ' ' || pg_snapshot_xmin(pg_current_snapshot()) as mark")).rows;
+        const streams = request.headers.part ? await streamsOf(client, id, request.headers.part) : undefined;
+        // A stream that moves into the part brings events that have not changed, so the mark also depends on the streams.
+        const [{ mark }] = (await client.query("select extract(epoch from pg_postmaster_start_time()) || md5($1) || ' ' || pg_snapshot_xmin(pg_current_snapshot()) as mark", [streams ?? ''])).rows;
         const same = sameUntil(request.headers.since, mark);
         fs.writeFileSync(path.join(folder, 'user.json'), JSON.stringify({ id, mark, isWhole: same === 'false' }));
         for (const { table, key, theirs } of await tablesOf(client, id, user)) {
-          await save(client, path.join(folder, table), `select to_json(t)::text as row from ${table} t where ${theirs} and not ${same}`);
-          const [{ kept }] = (await client.query(`select json_agg(k)::text as kept from (select ${key} from ${table} t where ${theirs} and ${same}) k`)).rows;
+          const [wanted, unchanged] = streams ? partOf(table, client.escapeLiteral(id), streams, same) : ['true', same];
+          await save(client, path.join(folder, table), `select to_json(t)::text as row from ${table} t where ${theirs} and ${wanted} and not ${unchanged}`);
+          const [{ kept }] = (await client.query(`select json_agg(k)::text as kept from (select ${key} from ${table} t where ${theirs} and ${wanted} and ${unchanged}) k`)).rows;
           if (kept) fs.writeFileSync(path.join(folder, `${table}.kept.json`), kept);
         }
-        return await attachmentsOf(client, id, `not ${same}`);
+        return await attachmentsOf(client, id, `not ${same} and ${streams ? `stream_ids ?| ${streams}` : 'true'}`);
       });
       // Exit code 1 means that files changed while tar read them. The next export includes those changes.
       await tar(['-cf', '-', '--ignore-failed-read', '-C', folder, '.', '-C', await folders.ensureUserDirectory(id), '-T', '-'],
@@ -161,12 +170,38 @@ async function tablesOf (client, id, user) {
     where indisprimary and relnamespace = current_schema()::regnamespace
       and (relname = 'sessions' or exists (select from pg_attribute a where a.attrelid = indrelid and a.attname = 'user_id'))
     group by relname`);
+  // Series are stored under the user's name.
   return rows.map(({ table, columns }) => ({
     table,
     columns,
     key: columns.join(', '),
-    theirs: table === 'sessions' ? `data->>'username' = ${client.escapeLiteral(user)}` : `user_id = ${client.escapeLiteral(id)}`
+    theirs: table === 'sessions' ? `data->>'username' = ${client.escapeLiteral(user)}` : `user_id = ${client.escapeLiteral(table === 'series_data' ? `user.${user}` : id)}`
   }));
+}
+
+// Returns an SQL array with the ids of a stream and of all streams below it.
+async function streamsOf (client, id, stream) {
+  const { rows } = await client.query(`
+    with recursive tree as (
+      select id from streams where user_id = $1 and id = $2
+      union select s.id from streams s join tree on s.parent_id = tree.id where user_id = $1)
+    select id from tree order by id`, [id, stream]);
+  return `array[${rows.map(row => client.escapeLiteral(row.id))}]::text[]`;
+}
+
+// Returns two SQL conditions: for the rows of a table that belong to these streams, and for those that the replica already has.
+// An event that moves into a stream brings rows that have not changed. Passwords, accesses and the audit log are in no part.
+function partOf (table, id, streams, same) {
+  const ofEvents = (key, condition) => `event_id in (select ${key} from events t where user_id = ${id} and stream_ids ?| ${streams} and ${condition})`;
+  const withEvent = key => [ofEvents(key, 'true'), `(${same} and ${ofEvents(key, same)})`];
+  return {
+    users_index: ['true', same],
+    streams: [`id = any (${streams})`, same],
+    events: [`stream_ids ?| ${streams}`, same],
+    event_streams: withEvent('id'),
+    attachment_files: withEvent('id'),
+    series_data: withEvent("'event.' || id")
+  }[table] ?? ['false', same];
 }
 
 // Returns an SQL condition for rows unchanged since the mark, based on the transaction that wrote each row. A mark from before

@@ -73,6 +73,7 @@ parts:
         startup: 3m
     hooks:                                  # served by the running core; see hooks.js
       users: [sh, "${PRYVD_FILES}/hook.sh"]
+      user_parts: [sh, "${PRYVD_FILES}/hook.sh"]
       freeze: [sh, "${PRYVD_FILES}/hook.sh"]
       thaw: [sh, "${PRYVD_FILES}/hook.sh"]
       export: { command: [sh, "${PRYVD_FILES}/hook.sh"], timeout: 1h }

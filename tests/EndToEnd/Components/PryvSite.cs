@@ -177,7 +177,7 @@ internal sealed class PryvSite(TestCluster nodes, LabNetwork network, int machin
     /// <summary>
     /// Reads with the token from the user's own host name and from each core. Each answer is an event count or an HTTP status.
     /// </summary>
-    public string Read(string user, string token) => Client("read", user, token).Trim();
+    public string Read(string user, string token, int cores) => Client("read", user, token, $"{cores}").Trim();
 
     /// <summary>Deletes an account through the admin interface of Pryv.io.</summary>
     public async Task DeleteAccountAsync(string user) =>
@@ -201,7 +201,8 @@ internal sealed class PryvSite(TestCluster nodes, LabNetwork network, int machin
 
     private string EventsOf(string user) => Path.Combine(Folder, $"events-{user}");
 
-    private string Client(params string[] arguments) => Shell.Run(Timeout, "nsenter", [.. ClientArguments(arguments)]);
+    /// <summary>Runs a command of lab/pryv.py.</summary>
+    public string Client(params string[] arguments) => Shell.Run(Timeout, "nsenter", [.. ClientArguments(arguments)]);
 
     private IEnumerable<string> ClientArguments(params string[] arguments) =>
         [

@@ -65,7 +65,7 @@ public sealed class PryvTests(ITestOutputHelper output) : ClusterTest(output)
 
         await _site.RunAsync("user", "move", "celia", "--to", target);
         var token = _site.Token("celia");
-        Assert.Contains("celia 10 events", _site.Read("celia", token), StringComparison.Ordinal);
+        Assert.Contains("celia 10 events", _site.Read("celia", token, Machines), StringComparison.Ordinal);
         (await Nodes[0].Cli("backup", "setup", Directory.CreateDirectory(Nodes[0].PathOf("backups")).FullName)).Ok();
         await _site.RunAsync("backup", "create");
         await _site.DeleteAccountAsync("celia");
@@ -75,6 +75,63 @@ public sealed class PryvTests(ITestOutputHelper output) : ClusterTest(output)
         AssertReadsNothing("celia", token);
         Output.WriteLine(_site.Check("annie"));
         Output.WriteLine(_site.Check("benno"));
+    }
+
+    [PryvFact]
+    public async Task A_stream_is_replicated_as_a_part_and_a_complete_replica_takes_over()
+    {
+        await FormAsync();
+        await _site.InstallAsync(cores: 2);
+        _site.Register("annie");
+        _site.Fill("annie", 10);
+        _site.Client("streams", "annie");
+        await Until.Holds("the cluster knows annie", async () => (await HomeOfAsync("annie")).Length > 0, Timeout);
+
+        // The first machine must survive, because it runs the stand-in for the platform database.
+        var cores = await NodesOfCoresAsync();
+        var source = cores.First(core => core.Value != Nodes[0].Name).Key;
+        var target = cores.Keys.Single(core => core != source);
+        await _site.RunAsync("user", "move", "annie", "--to", source, "--keep", "0s");
+        (await Nodes[0].Cli("user", "replicate", "annie", "--to", target, "--part", "nothing")).Refused(1, "diary");
+        await _site.RunAsync("user", "replicate", "annie", "--to", target, "--part", "diary");
+        await UntilReplicaHasAsync("diary,sleep|12|1|0");
+        Assert.Contains($"{target.Replace('/', '-')} status 421", _site.Read("annie", _site.Token("annie"), cores.Count));
+
+        // The events and the series of this stream do not change when it moves into the part.
+        _site.Client("nest", "annie");
+        await UntilReplicaHasAsync("diary,money,sleep|14|2|0");
+
+        await _site.RunAsync("user", "replicate", "annie", "--to", target);
+        await UntilReplicaHasAsync("diary,money,sleep|14|2|1");
+        NodeProcesses.KillAll(Nodes.Nodes.Single(node => node.Name == cores[source]));
+        await Until.Holds(
+            "the replica takes over",
+            async () => (await Nodes[0].Cli("user", "move", "--from", source, "--accept-loss", "--machine-off")).ExitCode == 0,
+            Timeout
+        );
+        _site.Fill("annie", 10);
+        Output.WriteLine(_site.Check("annie"));
+        Assert.Equal("2", _site.Client("points", "annie").Trim());
+
+        Task UntilReplicaHasAsync(string expected)
+        {
+            const string query = """
+                select (select string_agg(id, ',' order by id) from streams), (select count(*) from events),
+                    (select count(*) from series_data), (select count(*) from passwords)
+                """;
+            var home = Path.Combine(Nodes.Nodes.Single(node => node.Name == cores[target]).DataDir, "homes", target, "core");
+            return Until.Holds(
+                $"the replica has these streams, events, points and passwords: {expected}",
+                () =>
+                {
+                    var found = Shell.TryRun("psql", "-XAt", "-h", home, "-U", "postgres", "-d", "pryv", "-c", query).Text.Trim();
+                    Output.WriteLine(found);
+                    return Task.FromResult(found == expected);
+                },
+                Timeout,
+                TimeSpan.FromSeconds(2)
+            );
+        }
     }
 
     /// <summary>
@@ -96,7 +153,7 @@ public sealed class PryvTests(ITestOutputHelper output) : ClusterTest(output)
 
     private void AssertReadsNothing(string user, string token)
     {
-        var answers = _site.Read(user, token);
+        var answers = _site.Read(user, token, Machines);
         Output.WriteLine(answers);
         Assert.DoesNotContain("events", answers, StringComparison.Ordinal);
     }

@@ -3,8 +3,11 @@ pryv.py CERTIFICATE PROXIES DOMAIN register USER   registers the user and prints
                                    write USER FILE  writes until killed; records each acknowledged event in FILE: MILLISECONDS ID TEXT
                                    fill USER FILE N writes N events, and records them in the same way
                                    check USER FILE  fails unless the core has each recorded event exactly once
+                                   streams USER     creates the streams sleep, in diary, and money, each with a note and a series
+                                   nest USER        moves the stream money into diary
+                                   points USER      prints how many points the user's series have
                                    token USER       prints a token with full access to the user's data
-                                   read USER TOKEN  prints the responses of the user's host name and of each core
+                                   read USER TOKEN N prints the responses of the user's host name and of N cores
                                    delete USER KEY  deletes the account, as the admin interface does with the admin's key"""
 import concurrent.futures
 import http.client
@@ -22,7 +25,6 @@ ways = itertools.cycle(proxies.split(","))
 password = f"secret of {user}"
 WRITES_A_SECOND = 20
 BATCH = 100
-CORES = 3
 
 # Large batches are slow on a busy machine. The sequential writer uses a short timeout so that it retries soon.
 SECONDS = 2 if command == "write" else 100
@@ -128,8 +130,28 @@ def fill(file, count):
             out.write(f"{time.time_ns() // 1_000_000} {result['event']['id']} {text}\n")
 
 
-def read(token):
-    for host, path in [(user, "/events")] + [(f"core-{core}", f"/{user}/events") for core in range(CORES)]:
+def streams() -> None:
+    token = access()
+    create_stream(token)
+    for stream, parent in [("sleep", "diary"), ("money", None)]:
+        demand(201, user, "POST", "/streams", {"id": stream, "name": stream, "parentId": parent}, token)
+        demand(201, user, "POST", "/events", {"streamIds": [stream], "type": "note/txt", "content": stream}, token)
+        series = demand(201, user, "POST", "/events", {"streamIds": [stream], "type": "series:count/generic"}, token)["event"]["id"]
+        demand(200, user, "POST", f"/events/{series}/series", {"format": "flatJSON", "fields": ["deltaTime", "value"], "points": [[0, 7]]}, token)
+
+
+def nest() -> None:
+    demand(200, user, "PUT", "/streams/money", {"parentId": "diary"}, access())
+
+
+def points() -> None:
+    token = access()
+    series = [event["id"] for event in demand(200, user, "GET", "/events?limit=1000", None, token)["events"] if event["type"].startswith("series:")]
+    print(sum(len(demand(200, user, "GET", f"/events/{event}/series", None, token)["points"]) for event in series))
+
+
+def read(token, cores):
+    for host, path in [(user, "/events")] + [(f"core-{core}", f"/{user}/events") for core in range(int(cores))]:
         for attempt in range(60):
             status, content = ask(host, "GET", path, None, token)
             if status and status < 500:
@@ -156,4 +178,5 @@ def check(file):
     sys.exit(1 if lost or len(found) != len(texts) or not written else 0)
 
 
-{"register": register, "write": write, "fill": fill, "check": check, "token": lambda: print(access()), "read": read, "delete": delete}[command](*rest)
+{"register": register, "write": write, "fill": fill, "check": check, "token": lambda: print(access()), "read": read, "delete": delete,
+ "streams": streams, "nest": nest, "points": points}[command](*rest)
