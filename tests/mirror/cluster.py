@@ -32,6 +32,7 @@ from reboots import reboot_all, shut_down
 CONNECTION_REFUSED = 7
 LOWEST_PRIORITY = 19
 CONFIRM_INTERVAL = 5
+LIFT_SECONDS = 12
 COMPOSE = """name: notes
 x-pryvd: {standby: continuous%s}
 services:
@@ -259,7 +260,7 @@ def await_decision(notes: Notes) -> None:
     def alerts() -> str:
         return json.dumps(find_alerts(lambda *words: attempt(*notes.third.command(*words, seconds=5)), "node_dead_with_instances"))
 
-    until("an alert names the command", lambda: re.search("'pryvd failover notes' [^.]*, and loses", alerts()))
+    until("an alert names the command", lambda: re.search("'pryvd failover notes( --machine-off)?' [^.]*, and loses", alerts()))
     overdue = time.monotonic() + 15
     until("the failover delay has passed", lambda: time.monotonic() > overdue)
     assert notes.instance(notes.third)["node"] == notes.home.name
@@ -667,18 +668,19 @@ def without_fuse(notes: Notes) -> None:
 
 
 def standby_is_the_default(notes: Notes) -> None:
-    """One project refuses a FUSE file system, and another one refuses it only at its first start."""
-    for name, (check, is_mirrored) in {"plain": ("true", True), "picky": ("! grep -q fuse /proc/mounts", False), "once": ("test -e /data/ready || ! grep -q fuse /proc/mounts", True)}.items():
+    """The second project refuses a FUSE file system."""
+    for name, (check, is_mirrored) in {"plain": ("true", True), "picky": ("! grep -q fuse /proc/mounts", False)}.items():
         command = ["sh", "-c", f"{check} && touch /data/ready && exec sleep 99999".replace("fuse", "'/data fuse'")]
         service = {"image": "localhost/notes:1", "command": command, "restart": "always", "stop_signal": "SIGKILL", "volumes": ["data:/data"]}
         Path("other.yaml").write_text(json.dumps({"name": name, "services": {"app": service}, "volumes": {"data": {}}}))
         up = ["env", f"PRYVD_CONTAINER_ENGINE={notes.any.folder}/engine.sock", *notes.any.command("up", "other.yaml", "--yes")]
-        assert f"{name} gets a continuous standby" in run(*up)
-        run(*up)
+        result = attempt(*up)
+        assert f"{name} gets a continuous standby" in result.stdout
         if is_mirrored:
+            run(*up)
             until("it is behind the gate", lambda: notes.any.api("Components/GetComponent", name=name)["component"]["instances"][0].get("standby", {}).get("gated"))
         else:
-            until("an alert names the missing copy", lambda: name in json.dumps(notes.alerts("no_second_copy")))
+            assert result.returncode and "standby: none" in result.stderr
         notes.pryvd("delete", name, "--purge", "--yes")
 
 
@@ -703,6 +705,29 @@ def forced_failover(notes: Notes) -> None:
     assert "--force" in attempt(*notes.third.command("component", "failover", "notes/0", "--yes")).stderr
     notes.third.pryvd("component", "failover", "notes/0", "--force", "--yes")
     assert notes.instance()["node"] == notes.standby.name
+
+
+def drill_keeps_own_files(notes: Notes) -> None:
+    notes.pryvd("exec", "notes/web", "--", "sh", "-c", "echo 4711 >/www/plugin")
+    notes.pryvd("failover", "notes", "--drill", "--yes")
+    assert notes.pryvd("exec", "notes/web", "--", "cat", "/www/plugin").strip() == "4711"
+
+
+def lease_is_lifted(notes: Notes) -> None:
+    """The project outlasts the majority while its standby is behind, and later has its short lease again."""
+    notes.pryvd("node", "cordon", notes.third.name)
+    notes.standby.cut_power()
+    until("the standby is behind", lambda: not notes.instance(notes.home)["standby"].get("inSync"))
+    lifted = time.monotonic() + LIFT_SECONDS
+    until("the lease is lifted", lambda: time.monotonic() > lifted)
+    notes.third.cut_power()
+    expired = time.monotonic() + LIFT_SECONDS
+    until("writes outlast a short lease", lambda: max(list(notes.acknowledged.values())) > expired)
+    notes.standby.power_on()
+    notes.third.power_on()
+    until("the cluster accepts a write", lambda: attempt(*notes.home.command("node", "restore", notes.third.name)).returncode == 0)
+    notes.settle()
+    machine_dies(notes)
 
 
 def busy_machine(notes: Notes) -> None:
@@ -822,10 +847,10 @@ def purge(notes: Notes) -> None:
 
 FAULTS = [machine_dies, power_cut_damages_containers, standby_dies, all_machines_die, daemon_hangs, all_daemons_hang, sender_crashes, sender_hangs, receiver_crashes, receiver_hangs]
 FAULTS += [random_reboots, standby_disk_is_reset_while_both_are_off, standby_disk_is_reset_while_all_are_off, loss_is_refused,
-           standby_that_has_missed_nothing_takes_over, distant_standby, mirror_is_unmounted]
+           standby_that_has_missed_nothing_takes_over, distant_standby, mirror_is_unmounted, lease_is_lifted]
 FAULTS += [failover_is_reported, machine_reboots, all_machines_reboot, standby_returns_with_old_disk, home_returns_with_old_disk, failover_in_namespace]
 OPERATIONS = [roles_are_swapped, machines_are_awaited, line_is_added_during_a_sync, replace_daemons, history, history_after_failover, history_after_move, backup, backup_job, backup_during_failover, scrub, rollback_with_data]
-OPERATIONS += [new_image_without_standby, standby_is_the_default]
+OPERATIONS += [new_image_without_standby, standby_is_the_default, drill_keeps_own_files]
 HALF_DEAD = [*map(half_dead_step, half_dead.FAULTS), standby_disk_hangs, forced_failover, busy_machine, network_outage, cut_off_proxy, outdated_proxy]
 STEPS = {step.__name__: step for step in [upgrade, upgrade_mirror, *FAULTS, port_is_closed, standby_is_full, *OPERATIONS, without_fuse, *HALF_DEAD]}
 

@@ -61,7 +61,8 @@ public sealed class DefaultStandbyTests
 
     [Theory]
     [InlineData(1, "", 0, "None")]
-    [InlineData(2, "", 0, "Copy")]
+    [InlineData(2, "", 0, "Failover")]
+    [InlineData(2, "container: { gpus: all }", 0, "Copy")]
     [InlineData(3, "", 20, "Failover")]
     [InlineData(3, "container: { cap_add: [NET_ADMIN] }", 1, "Failover")]
     [InlineData(3, "container: { cap_add: [NET_ADMIN] }", 20, "Copy")]
@@ -75,6 +76,18 @@ public sealed class DefaultStandbyTests
         Assert.Equal((kind, kind == "Failover"), ($"{Standbys.KindOf(shop.Spec)}", shop.IsLeased));
         Assert.Equal(kind != "None", shop.Standby is not null);
         Assert.Equal(kind != "Copy", SpecJson.IsReleased(SpecJson.Write(shop.Spec)));
+    }
+
+    [Fact]
+    public void On_two_machines_a_project_that_does_not_run_on_the_voter_gets_a_copy()
+    {
+        var cluster = new ShopCluster(nodes: 2) { ViewForDefaults = NothingReported };
+
+        var spec = cluster.Read(With("") + "constraints: [{ tag: node, is: [n1, n2] }]");
+        cluster.Apply(ComponentCommandBuilder.Put(spec with { StandbyMs = null, Home = HomePolicy.Move, PreferredNode = "n2" }));
+        cluster.Settle();
+
+        Assert.Equal((StandbyKind.Failover, StandbyKind.Copy), (Standbys.KindOf(spec), Standbys.KindOf(cluster.Read(With("")))));
     }
 
     [Fact]

@@ -99,7 +99,7 @@ internal sealed class ShopCluster
         return SpecCompiler.Compile(State, [file], previous: null, space, spec =>
             ViewForDefaults is { } view
                 ? DefaultStandbys.Offer(State, new MirrorFitness(State, view, new NodeId("id1"), _ => RoundTrip), spec)
-                : StandbyKind.None
+                : new StandbyOffer(StandbyKind.None)
         )[0];
     }
 

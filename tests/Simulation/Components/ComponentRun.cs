@@ -86,7 +86,10 @@ internal sealed class ComponentRun
 
     public ReplicatedState State { get; } = new();
 
-    public IReadOnlyList<SimNode> Nodes { get; }
+    public IReadOnlyList<SimNode> Nodes { get; private set; }
+
+    /// <summary>The nodes that vote, or null if all do.</summary>
+    public IReadOnlyList<SimNode>? Voters { get; set; }
 
     public SimNode? Leader => _leader;
 
@@ -126,6 +129,20 @@ internal sealed class ComponentRun
             Cut(node, other);
             Cut(other, node);
         }
+    }
+
+    public bool Votes(NodeId node) => Voters?.Any(voter => voter.Id == node) != false;
+
+    /// <summary>Adds a machine to the cluster.</summary>
+    public SimNode Join()
+    {
+        var node = new SimNode(this, Nodes.Count + 1, rate: 1);
+        var record = new NodeRecord(Record(node.Number)) { CommandVersion = CommandVersions.Known };
+        Array.ForEach(AdmissionOf(record, node.Number, NowMs), command => Commit(command));
+        Nodes = [.. Nodes, node];
+        node.Start();
+        node.Apply(State.Last);
+        return node;
     }
 
     public void HealLinks() => _cuts.Clear();
@@ -331,7 +348,9 @@ internal sealed class ComponentRun
     private bool HasQuorum(SimNode node) =>
         node.IsUp
         && !node.IsFrozen
-        && Nodes.Count(other => other.IsUp && !other.IsFrozen && Reaches(node, other) && Reaches(other, node)) * 2 > Nodes.Count;
+        && Votes(node.Id)
+        && (Voters ?? Nodes).Count(other => other.IsUp && !other.IsFrozen && Reaches(node, other) && Reaches(other, node)) * 2
+            > (Voters ?? Nodes).Count;
 
     private void Return(SimNode from, SimNode to, AgentReportReply? reply, Action<AgentReportReply?> answer) =>
         Scheduler.After(from == to ? 1 : Delay(20), () =>
@@ -453,52 +472,51 @@ internal sealed class ComponentRun
             },
             1
         );
-        for (var i = 2; i <= nodes; i++)
+        foreach (var command in Enumerable.Range(2, nodes - 1).SelectMany(number => AdmissionOf(Record(number), number, 0)))
         {
-            var hash = ByteString.CopyFrom(Enumerable.Repeat((byte)i, 32).ToArray());
-            State.Commit(
-                new CommandEnvelope
-                {
-                    CreateToken = new CreateToken
-                    {
-                        Id = $"t{i}",
-                        Hash = hash,
-                        Role = "auto",
-                        ExpiresMs = 3_600_000,
-                    },
-                },
-                1
-            );
-            State.Commit(
-                new CommandEnvelope
-                {
-                    AdmitNode = new AdmitNode
-                    {
-                        TokenId = $"t{i}",
-                        TokenHash = hash,
-                        Node = Record(i),
-                    },
-                },
-                1
-            );
-            State.Commit(
-                new CommandEnvelope
-                {
-                    ChangeNodeState = new ChangeNodeState
-                    {
-                        Node = $"id-n{i}",
-                        From = "commissioning",
-                        To = "ready",
-                    },
-                },
-                1
-            );
+            State.Commit(command, 1);
         }
 
         SimulationException.Require(
             State.Newest.Nodes.Active.Count(node => node.State == NodeState.Ready) == nodes,
             "the cluster was not founded"
         );
+    }
+
+    private static CommandEnvelope[] AdmissionOf(NodeRecord node, int number, long nowMs)
+    {
+        var (token, hash) = ($"t{number}", ByteString.CopyFrom(Enumerable.Repeat((byte)number, 32).ToArray()));
+        return
+        [
+            new()
+            {
+                CreateToken = new CreateToken
+                {
+                    Id = token,
+                    Hash = hash,
+                    Role = "auto",
+                    ExpiresMs = nowMs + 3_600_000,
+                },
+            },
+            new()
+            {
+                AdmitNode = new AdmitNode
+                {
+                    TokenId = token,
+                    TokenHash = hash,
+                    Node = node,
+                },
+            },
+            new()
+            {
+                ChangeNodeState = new ChangeNodeState
+                {
+                    Node = node.Id,
+                    From = "commissioning",
+                    To = "ready",
+                },
+            },
+        ];
     }
 
     private static NodeRecord Record(int number) =>

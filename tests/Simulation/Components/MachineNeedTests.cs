@@ -76,6 +76,38 @@ public sealed class MachineNeedTests
         Assert.NotEqual(home.Id, Assignment.Node);
     }
 
+    [Fact]
+    public void After_its_machine_is_lost_the_project_is_restored_only_to_a_node_that_is_named()
+    {
+        var home = Deploy("");
+        home.CutPower();
+        _run.Commit(
+            new CommandEnvelope
+            {
+                DismissNode = new DismissNode { Node = home.Id.Value, Why = "decommissioned" },
+            }
+        );
+        _run.Advance(5_000);
+        var other = _run.Nodes.First(node => node != home);
+
+        Assert.Equal((JobState.Failed, home.Id), (Run(RehomeJob.Create(Shop, to: null)), Assignment.Node));
+        Assert.Equal((JobState.Done, other.Id), (Run(RehomeJob.Create(Shop, $"n{other.Number}")), Assignment.Node));
+    }
+
+    [Theory]
+    [InlineData("container: { machine: ['/mnt/media:/media:ro'] }", true)]
+    [InlineData("network: node", false)]
+    public void A_project_that_may_start_anywhere_waits_only_for_what_no_other_machine_has(string need, bool stays)
+    {
+        ProjectDatabaseTests.Deploy(_run, $"component: shop\nhome: anywhere\nparts: {{ web: {{ image: web, {need} }} }}");
+        _run.Advance(10_000);
+        var home = _run.Running(Shop).Single();
+
+        home.CutPower();
+        _run.Advance(20_000);
+        Assert.Equal(stays, Assignment.Node == home.Id);
+    }
+
     private SimNode Deploy(string constraints)
     {
         ProjectDatabaseTests.Deploy(_run, File + constraints);

@@ -118,7 +118,7 @@ internal sealed class SimLeaderLoop(ComponentRun run, SimNode node, Action<int, 
             Handle(
                 new LeaderEvent.Confirmed(round, leads && node.Applied >= index, run.State.At(node.Applied), node.Applied)
                 {
-                    Voters = [.. run.State.Newest.Nodes.Active.Select(voter => voter.Member)],
+                    Voters = [.. run.State.Newest.Nodes.Active.Where(item => run.Votes(item.Id)).Select(voter => voter.Member)],
                 }
             );
         });

@@ -167,7 +167,8 @@ internal sealed class SimWork(ComponentRun run, SimNode node, Action<int, Action
         }
 
         node.Disk.Standbys[instance] = standby with { Job = job.Id };
-        End(work, WorkState.Done, $"{standby.MomentMs}");
+        var sync = node.State.Running.Assignments.Find(instance)?.History.Sync ?? default;
+        End(work, WorkState.Done, new Promotion(standby.MomentMs, sync.InSync ? sync.Stream : 0).Format());
     }
 
     private bool CanServeCopy(SimNode source, Job job, JobWork work, InstanceId instance)

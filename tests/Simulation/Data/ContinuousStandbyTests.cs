@@ -9,6 +9,8 @@ namespace Simulation.Data;
 public sealed class ContinuousStandbyTests(ITestOutputHelper output)
 {
     private const int MixedSeeds = 20;
+    private const int LeaseSeeds = 12;
+    private const int LeaseRounds = 4;
     private const int RebootSeeds = 12;
     private const int RebootRounds = 2;
     private const int MaxDurationMs = 120_000;
@@ -124,6 +126,120 @@ public sealed class ContinuousStandbyTests(ITestOutputHelper output)
 
         others[^1].FreeMb = int.MaxValue;
         Await(run, () => Find(run).Standby == others[^1].Id && run.Component!.Blocked is null);
+    }
+
+    [Fact]
+    public void An_instance_outlasts_the_majority_while_its_standby_is_behind_and_fails_over_once_that_is_in_sync()
+    {
+        using var run = Begin(out var home, out var standby);
+        LiftLease(run, home, standby);
+        run.Faults.Isolate(home, forMs: 60_000);
+        run.Pass(20_000);
+        run.Operator.Failover(Instance);
+        run.Pass(35_000);
+        Assert.True(run.Cluster.Scheduler.Now - run.Checker[Instance].LastAcknowledgedMs < 2_000, run.Trace(60));
+
+        Await(run, () => Find(run).History.Sync.InSync);
+        Assert.Equal((home.Id, 1), (Find(run).Node, run.Cluster.Starts));
+
+        run.Faults.Isolate(home, forMs: MaxDurationMs);
+        Assert.True(run.PassUntil(() => Find(run).Node != home.Id, 10_000), run.Trace(60));
+        run.CheckCommitted();
+        Assert.Contains("lossless failover", run.Counts.Keys);
+    }
+
+    [Fact]
+    public void A_lifted_lease_does_not_hold_up_a_deletion_after_a_power_cut()
+    {
+        using var run = Begin(out var home, out var standby);
+        LiftLease(run, home, standby);
+        run.Faults.CutPower(home, 20_000);
+        run.Cluster.Put(run.Options.CreateSpec() with { Count = 0 });
+
+        Await(run, () => run.State.Running.Assignments.Find(Instance) is null);
+    }
+
+    [Fact]
+    public void Leases_that_are_lifted_and_return_under_faults_never_let_an_instance_run_twice() =>
+        MixedOperationTests.RunSeeds(
+            output,
+            LeaseSeeds,
+            DataOptions.Continuous,
+            LoseAndRegainStandbys,
+            ["lease lifted", "lease returned", "lossless failover"]
+        );
+
+    [Fact]
+    public void A_failover_that_cannot_start_the_instance_ends_on_the_former_machine_with_the_present_data()
+    {
+        using var run = Begin(out var home, out var standby);
+        run.Faults.Break(standby, 3 * MaxDurationMs);
+        run.Faults.CutPower(home, 60_000);
+        Await(run, () => Find(run).Node == standby.Id);
+
+        Await(run, () => Find(run).Node == home.Id && run.State.Running.IsServing(Find(run)));
+    }
+
+    [Fact]
+    public void A_copy_takes_writes_after_a_reboot_without_a_majority()
+    {
+        using var run = new DataRun(seed: 1, new DataOptions(HomePolicy.Move, false, false, Count: 1) { IsContinuous = true });
+        Await(run, () => run.State.Running.Assignments.Find(Instance) is { History.Sync.IsMirrored: true });
+        run.Pass(5_000);
+        var home = run.MachineOf(Find(run).Node);
+        run.Machines.ToList().ForEach(machine => run.Faults.CutPower(machine, machine == home ? 2_000 : 2 * MaxDurationMs));
+        var cutMs = run.Cluster.Scheduler.Now;
+
+        Await(run, () => run.Checker[Instance].LastAcknowledgedMs > cutMs);
+    }
+
+    private static void LiftLease(DataRun run, DataMachine home, DataMachine standby)
+    {
+        run.Cluster.Cut(home.Node, standby.Node);
+        Await(run, () => Find(run).HasLiftedLease);
+        run.Pass(3_000);
+    }
+
+    /// <summary>Each fault comes at a random moment of a lease's lifting or return.</summary>
+    private static void LoseAndRegainStandbys(DataRun run)
+    {
+        new Healing(run).Require();
+        for (var round = 0; round < LeaseRounds; round++)
+        {
+            var home = run.MachineOf(Find(run).Node);
+            if (Find(run).Standby is { } standby)
+            {
+                run.Cluster.Cut(home.Node, run.MachineOf(standby).Node);
+            }
+
+            run.Pass(5_000 + run.Cluster.Delay(6_000));
+            if (run.Cluster.Next(3) > 0)
+            {
+                run.Cluster.HealLinks();
+                run.Pass(run.Cluster.Delay(8_000));
+            }
+
+            Action[] faults =
+            [
+                () => run.Faults.Isolate(home, 15_000),
+                () => run.Faults.Isolate(home, 15_000),
+                () => run.Faults.KillDaemon(home, run.Cluster.Delay(10_000)),
+                () => run.Faults.CutPower(home, run.Cluster.Delay(10_000)),
+            ];
+            faults[run.Cluster.Next(faults.Length)]();
+            if (run.HasLeader && run.Cluster.Next(2) == 0)
+            {
+                run.Cluster.HandOver(run.Cluster.Leader!);
+            }
+
+            run.Pass(8_000);
+            run.Operator.Failover(Instance);
+            run.Pass(8_000);
+            run.Cluster.HealLinks();
+            run.Pass(run.Cluster.Delay(10_000));
+        }
+
+        new Healing(run).Require();
     }
 
     private static DataRun Begin(out DataMachine home, out DataMachine standby)

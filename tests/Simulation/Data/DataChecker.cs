@@ -205,6 +205,11 @@ internal sealed class DataChecker(DataRun run)
                 CheckFailover(after.Jobs[assignment.HomeJob], previous, data);
             }
 
+            if (previous is not null && previous.HasLiftedLease != assignment.HasLiftedLease)
+            {
+                run.Count(assignment.HasLiftedLease ? "lease lifted" : "lease returned");
+            }
+
             if (
                 previous?.History.Sync.Next is { } next
                 && assignment is { History.Sync.InSync: true }
@@ -253,6 +258,14 @@ internal sealed class DataChecker(DataRun run)
             );
 
             var home = run.MachineOf(assignment.Node);
+            var hasEndlessLease = home.Node.Alive.Any(alive =>
+                alive.Instance == instance && alive.LeaseEndBootMs - home.Node.BootMs > LongLease.UnlimitedMs / 2
+            );
+            Require(
+                !hasEndlessLease || !assignment.IsLeased || (assignment.HasLiftedLease && !assignment.History.Sync.HasAllWrites),
+                25,
+                $"the lease of {instance} on {home} is lifted, but the cluster counts on its end"
+            );
             if (
                 home.ProgramOf(instance)?.FrozenSinceStartMs is { } startedMs
                 && run.State.Running.StatusOf(assignment) is { State: InstanceState.Healthy } status

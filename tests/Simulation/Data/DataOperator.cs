@@ -66,6 +66,7 @@ internal sealed class DataOperator(DataRun run)
             Instance = $"{instance}",
             FromStandby = true,
             MachineOff = isOff,
+            IgnoreLease = isOff && assignment.HasLiftedLease,
         };
         StartJob($"failover {instance}", () => MoveRequest.Start.CreateJob(State, request));
     }

@@ -138,12 +138,14 @@ internal sealed class SimSender(DataRun run, DataMachine machine, InstanceId ins
             _target = null;
         }
 
-        _flow.Record = request.Record;
+        _flow.IsDistant = Standbys.IsCopy(assignment.Spec);
+        _flow.Record = SyncRelay.FindProvisionalRecord(assignment, stream) ?? request.Record;
     }
 
     private void Relay(Assignment assignment)
     {
-        var request = _flow.NextRequest(NowMs, isCallWaiting: Flushing is not null);
+        var request = _flow.NextRequest(NowMs, isCallWaiting: Flushing is not null)
+            ?? SyncRelay.FindProvisionalRecord(assignment, stream);
         if (_handover.IsHolding || request is null)
         {
             var status = new SenderStatus(stream, request, _flow.Standby?.Phase, Error: "");

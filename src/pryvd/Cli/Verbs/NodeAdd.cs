@@ -79,6 +79,7 @@ internal static class NodeAdd
                 $"{names} {(setup.Nodes.Count == 1 ? "is" : "are")} in the cluster {status.Cluster}."
             );
             await DelegatedName.NoteChangesAsync(call, addresses, [.. setup.Nodes.Select(node => node.Name)]);
+            await new ProtectionRenewal(call).RunAsync(call.Value(options.Yes));
         });
     }
 

@@ -47,7 +47,7 @@ internal static class InstanceAlerts
     {
         var leased = state
             .Running.Assignments.All.Where(assignment =>
-                assignment is { Wanted: true, IsLeased: true } && assignment.Node == node
+                assignment is { Wanted: true, NeedsMajority: true } && assignment.Node == node
             )
             .ToList();
         var condition = state.Running.PromiseGroups.GetValueOrDefault(node) is { IsOpen: true }
@@ -175,7 +175,8 @@ internal static class InstanceAlerts
         if (needsDecision[true].Any())
         {
             var first = needsDecision[true].First();
-            var command = $"pryvd component failover {first.Instance}";
+            var command = $"pryvd component failover {first.Instance}{(first.HasLiftedLease ? " --machine-off" : "")}";
+            var condition = first.HasLiftedLease ? "If that machine is off, " : "";
             var loss =
                 first.History.Sync.BehindMs > 0
                     ? $"the writes that it has missed since {ClusterTimeText.Format(state.PastMs(first.History.Sync.BehindMs))}"
@@ -183,7 +184,7 @@ internal static class InstanceAlerts
             yield return Create(
                 needsDecision[true],
                 $"{node.Name} is dead; {ListNames([.. needsDecision[true]])} will not fail over automatically, because the standby "
-                    + $"may lack confirmed writes. Start {node.Name} to lose nothing. '{command}' continues with the standby, "
+                    + $"may lack confirmed writes. Start {node.Name} to lose nothing. {condition}'{command}' continues with the standby, "
                     + $"and loses {loss}."
                     + WithoutStandby(state, node, needsDecision[true])
             ) with

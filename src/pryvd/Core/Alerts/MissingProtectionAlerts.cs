@@ -19,7 +19,8 @@ internal static class MissingProtectionAlerts
     public static IEnumerable<Notice> Collect(ClusterState state)
     {
         var withData = state
-            .Running.Components.Values.Where(component => !component.Deleting && StoresData(component.Spec))
+            .Running.Components.Values.Where(component => !component.Deleting)
+            .Where(component => StoresData(component.Spec) || HasImageVolumes(state, component.Spec))
             .Where(component => state.Running.Assignments.ForComponent(component.Name).Any(assignment => assignment.HomeMade))
             .Select(component => component.Spec)
             .ToList();
@@ -48,6 +49,14 @@ internal static class MissingProtectionAlerts
 
     private static bool StoresData(ComponentSpec spec) =>
         spec.KeepsData && spec.ProcessSpecs.Any(process => process.Image is null || StandIns.WritesData(process));
+
+    private static bool HasImageVolumes(ClusterState state, ComponentSpec spec) =>
+        spec.KeepsData
+        && ProjectRecord.Find(state, spec.Name)?.ImageVolumes is { } images
+        && spec.Parts.Any(part =>
+            part is { IsCache: false, HasDisposableVolumes: false, Image: { } image }
+            && images.GetValueOrDefault(image.Id, []).Any(volume => ImageSpec.HoldsData(volume.TrimEnd('/')))
+        );
 
     private static IEnumerable<Notice> ForData(ClusterState state, List<ComponentSpec> withData) =>
         NoSecondCopy(state, withData).Concat(NoBackups(state, withData));

@@ -95,9 +95,25 @@ internal static class ClusterCommands
             {
                 transaction.Change(node, node.WithState(NodeState.Unreachable), "node.state");
             }
+
+            MarkSyncRecords(transaction, new NodeId(lost));
         }
 
         return Reply.Ok();
+    }
+
+    /// <summary>The voter of two machines records alone that its standby is behind.</summary>
+    private static void MarkSyncRecords(StateTransaction transaction, NodeId lost)
+    {
+        if (transaction.State.Cluster!.ClusterVersion < FeatureVersions.StandbysOfTwo)
+        {
+            return;
+        }
+
+        foreach (var old in transaction.State.Running.Assignments.On(lost).Where(item => item.History.Sync.HasAllWrites).ToList())
+        {
+            transaction.Put(old with { History = old.History with { Sync = old.History.Sync with { MayBeOutdated = true } } });
+        }
     }
 
     public static CommandReply Apply(StateTransaction transaction, SettleDeadTimeout command)

@@ -88,5 +88,7 @@ public static class FeatureVersions
     internal const uint InspectedUpgrades = 11;
     internal const uint ForwardedPorts = 11;
     internal const uint StandbyCopies = 11;
+    internal const uint LiftedLeases = 11;
+    internal const uint StandbysOfTwo = 11;
     internal const uint NetworkOffAlert = 11;
 }

@@ -21,7 +21,7 @@ internal static class LongLeaseCommand
             }
 
             var assignment = transaction.State.Running.Assignments.Find(InstanceId.FromNumber(record.Component, record.Ordinal));
-            if (assignment is not null && assignment.LongLease.ChangedIndex == record.BasedOn)
+            if (assignment is not null && assignment.LongLease.ChangedIndex == record.BasedOn && IsAllowed(assignment, record))
             {
                 transaction.Put(assignment with { LongLease = new(record.TtlMs, record.MaxTtlMs, transaction.Index.Value) });
             }
@@ -29,4 +29,8 @@ internal static class LongLeaseCommand
 
         return Reply.Ok();
     }
+
+    /// <summary>The standby may have caught up since the leader decided to lift the lease.</summary>
+    private static bool IsAllowed(Assignment assignment, LongLeaseRecord record) =>
+        record.TtlMs != LongLease.Lifted || assignment.History.Sync is { HasAllWrites: false, AwaitsLease: false };
 }

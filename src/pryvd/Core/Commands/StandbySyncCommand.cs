@@ -27,6 +27,21 @@ internal static class StandbySyncCommand
             return $"{assignment.Instance} has no mirrored standby";
         }
 
+        if (command.InSync && assignment.HasLiftedLease && sync.AwaitsLease)
+        {
+            return $"the lease of {assignment.Instance} is not short again yet";
+        }
+
+        // The next sender of a copy relies on this, because it does not wait for a leader.
+        if (
+            command is { InSync: true, EndsHandover: false }
+            && Standbys.IsCopy(assignment.Spec)
+            && state.Cluster is { ClusterVersion: >= FeatureVersions.StandbyCopies }
+        )
+        {
+            return $"{assignment.Instance} has a copy, which is never in sync";
+        }
+
         if (command.EndsHandover && sync.Next is null)
         {
             return $"the standby of {assignment.Instance} is not being handed over";
@@ -48,6 +63,13 @@ internal static class StandbySyncCommand
         }
 
         var old = Find(transaction.State, command)!;
+        if (command.InSync && old.HasLiftedLease)
+        {
+            // A standby that is in sync must be able to take over. The sender repeats its request.
+            transaction.Put(old with { History = old.History with { Sync = old.History.Sync with { AwaitsLease = true } } });
+            return Reply.Ok();
+        }
+
         var next = command.EndsHandover
             ? AfterHandover(old, command.NextIsComplete)
             : old with

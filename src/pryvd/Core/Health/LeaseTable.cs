@@ -74,7 +74,7 @@ public sealed record LeaseTable
             {
                 inherited = inherited.Remove(assignment.Instance);
             }
-            else if (claim is { Remaining: { } remaining } && claim.Generation == assignment.Generation)
+            else if (claim is { Bound: { } remaining } && claim.Generation == assignment.Generation)
             {
                 var until = receivedAt + HealthTiming.WaitFor(remaining);
                 inherited = until < inherited[assignment.Instance] ? inherited.SetItem(assignment.Instance, until) : inherited;
@@ -147,7 +147,7 @@ public sealed record LeaseTable
         var find = Leases.LookupFor(report.Node);
         var shorter = report
             .Claims.Where(claim =>
-                claim.Remaining is { } remaining
+                claim.Bound is { } remaining
                 && find(claim.Instance) is { } lease
                 && lease.Generation == claim.Generation
                 && lease.Run == report.Run
@@ -191,6 +191,14 @@ public sealed record LeaseTable
         (freshAsOf >= LedSince + HealthTiming.WaitFor(timing.MaxLease + grace) || ReleasedByHolder.Contains(instance))
         && freshAsOf >= EndOf(instance);
 
+    /// <summary>Removes the granted and inherited leases of instances that are known to have stopped.</summary>
+    internal LeaseTable End(IReadOnlyCollection<InstanceId> instances) =>
+        this with
+        {
+            Leases = Leases.Remove(instances),
+            Inherited = Inherited.RemoveRange(instances),
+        };
+
     /// <summary>Removes expired leases.</summary>
     public LeaseTable Prune(TimeSpan freshAsOf) =>
         this with
@@ -215,4 +223,11 @@ public sealed record Lease(long Generation, string Run, long Sequence, TimeSpan 
 /// How long the instance can still run under its existing lease, measured from when the report was sent. Null if the node does
 /// not know.
 /// </param>
-public sealed record Claim(InstanceId Instance, long Generation, TimeSpan? Remaining = null);
+public sealed record Claim(InstanceId Instance, long Generation, TimeSpan? Remaining = null)
+{
+    /// <summary>Reports are clamped to this time, which only an unlimited lease reaches.</summary>
+    internal static readonly TimeSpan MaxRemaining = TimeSpan.FromHours(1);
+
+    /// <summary>The time within which the lease is known to end, or null.</summary>
+    internal TimeSpan? Bound => Remaining < MaxRemaining ? Remaining : null;
+}

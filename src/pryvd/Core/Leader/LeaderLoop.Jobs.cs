@@ -107,6 +107,9 @@ public sealed partial class LeaderLoop
         TryDo("starting switchovers", () => StartJobs(DueSwitchovers(), Leaves));
         TryDo("starting the moves of drains", () => StartJobs(DueMoves(), Leaves));
         TryDo("starting failovers", () => StartJobs(DueFailovers(), Leaves));
+        TryDo("starting the returns of failovers", () =>
+            StartJobs(FailoverReturns.Due(_state, TimeMs), "does not start on the node of its standby")
+        );
         TryDo("starting rollbacks of data", () =>
             StartJobs(
                 DataRollbackScheduler.Due(_state, Input!.StandbyOf, TimeMs),

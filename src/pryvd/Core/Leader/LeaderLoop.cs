@@ -101,6 +101,7 @@ public sealed partial class LeaderLoop(NodeId self)
                 TimeMs = TimeMs,
                 Requests = _requests,
                 Stopping = _stops.All,
+                Leader = self,
             }
             : null;
 
@@ -319,11 +320,14 @@ public sealed partial class LeaderLoop(NodeId self)
             return;
         }
 
-        (_leases, _prunedAt, _arePromiseGroupsDue) = (_leases.Prune(_freshAsOf), _now, true);
+        _leases = _leases.Prune(_freshAsOf).End([.. LongLeasePlanner.FindEnded(Input!)]);
+        (_prunedAt, _arePromiseGroupsDue) = (_now, true);
         _firstLeaseEnd = _leases.FindFirstEnd();
         if (_longLeaseProposal is null && LongLeasePlanner.Plan(Input!) is { } command)
         {
-            _longLeaseProposal = Propose("leases follow the failover delay", envelope => envelope.SetLongLeases = command);
+            _longLeaseProposal = Propose("leases follow the earliest possible failover", envelope =>
+                envelope.SetLongLeases = command
+            );
         }
     }
 

@@ -150,7 +150,7 @@ internal static class Buckets
     )
     {
         var node = input.NameOf(assignment.Node);
-        if (!isRemoved && assignment.Spec is { Exclusive: true, IsLeased: false })
+        if (!isRemoved && (assignment.Spec is { Exclusive: true, IsLeased: false } || assignment.HasLiftedLease))
         {
             return new ClassifiedInstance(
                 assignment.Instance,

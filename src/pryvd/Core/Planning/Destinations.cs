@@ -75,7 +75,10 @@ public static class Destinations
             return Destination.None($"{search.WhyNone(assignment.Instance, parallel: null)}{DescribeStaysIn(assignment, spec)}");
         }
 
-        return search.Assign(best, assignment.Instance) is { } ports
+        var formerPorts = FormerPlacements
+            .PortsOn(input.State, assignment.Instance, best.Slot.Node.Id)
+            .Where(port => best.Slot.IsFree(port.Value, assignment.Instance));
+        return search.Assign(best, assignment.Instance, formerPorts.ToDictionary()) is { } ports
             ? new Destination(best.Slot.Node, ports, "")
             : Destination.None($"node {best.Slot.Node.Name} has no free port in the cluster's port range");
     }

@@ -103,10 +103,9 @@ public sealed class MachineLoss(ClusterState state, IReadOnlyList<NodeId> voters
             yield return $"Drains leave {spec.Name} where it is, because {tie.Explain("another node")}.";
         }
 
-        if (Standbys.IsCopy(spec) && MachineNeeds.FindTie(spec) is null && voters.Count >= NodesForFailover)
+        if (DescribeOffer(spec) is { } offer)
         {
-            yield return $"The copy of {spec.Name} does not take over by itself. If it is from the time of two machines, "
-                + "'pryvd up' changes that. Otherwise set 'standby: continuous' and no 'home'.";
+            yield return offer;
         }
 
         if (
@@ -163,6 +162,29 @@ public sealed class MachineLoss(ClusterState state, IReadOnlyList<NodeId> voters
         }
 
         return risks.Distinct();
+    }
+
+    /// <summary>Says why a project has less than a standby that takes over. Returns null if another sentence says that.</summary>
+    private string? DescribeOffer(ComponentSpec spec)
+    {
+        var lacksCopy = spec is { StandbyMs: null, Home: HomePolicy.Move } && Standbys.IntervalMs(state.Settings, spec) == 0;
+        if (Fitness is null || !(lacksCopy ? spec.Parts.Any(HasVolumes) : Standbys.IsCopy(spec)))
+        {
+            return null;
+        }
+
+        var offer = DefaultStandbys.Offer(state, Fitness, lacksCopy ? spec : spec with { StandbyMs = null });
+        return offer.Kind switch
+        {
+            StandbyKind.None when lacksCopy && state.Nodes.Active.Skip(1).Any() =>
+                $"{spec.Name} gets no copy on another machine, because {offer.Reason}.",
+            StandbyKind.Copy when !lacksCopy && MachineNeeds.FindTie(spec) is null =>
+                $"The copy of {spec.Name} does not take over by itself, because {offer.Reason}.",
+            StandbyKind.Failover when !lacksCopy =>
+                $"The copy of {spec.Name} does not take over by itself. 'pryvd up' changes that, unless its file "
+                    + "sets 'home: move' or 'exclusive: false'.",
+            _ => null,
+        };
     }
 
     /// <summary>Names the writable mounts of the machine, which no standby, replica or backup contains.</summary>
@@ -230,7 +252,7 @@ public sealed class MachineLoss(ClusterState state, IReadOnlyList<NodeId> voters
 
         if (!member.KeepsData)
         {
-            var volumes = StandIns.WritesData(part) ? ", with empty volumes" : "";
+            var volumes = HasVolumes(part) ? ", with empty volumes" : "";
             return DescribeWait(member, assignment, node)
                 ?? FindBlocker(member, node)
                 ?? $"restart on another node {Detection}{volumes}";
@@ -238,13 +260,16 @@ public sealed class MachineLoss(ClusterState state, IReadOnlyList<NodeId> voters
 
         var protection = Assess(member, assignment, node);
         var outage = DescribeWait(member, assignment, node) ?? DescribeOutage(member, protection);
-        return StandIns.WritesData(part) ? $"{outage}, and {DescribeLoss(member, protection)}" : outage;
+        return HasVolumes(part) ? $"{outage}, and {DescribeLoss(member, protection)}" : outage;
     }
+
+    private static bool HasVolumes(PartSpec part) => StandIns.WritesData(part.WithoutNodeMounts());
 
     /// <summary>Returns null unless the service would wait for its machine, because no successor has what it needs.</summary>
     private string? DescribeWait(ComponentSpec member, Assignment? assignment, NodeId? node)
     {
-        var standby = assignment is null ? null : LostHome.StandbyNodeOf(state, assignment);
+        // A copy that becomes a standby moves to a node on which the project works.
+        var standby = assignment is null || AddsMirror(member, assignment) ? null : LostHome.StandbyNodeOf(state, assignment);
         var successors = standby is null ? CandidatesFor(member).FindAll(other => other.Id != node) : [standby];
         var unmet = successors.ConvertAll(other => MachineNeeds.FindUnmet(member, member, other));
 

@@ -9,6 +9,8 @@ namespace Pryvd.Planning;
 /// <param name="roundTripTo">Returns zero if the round trip to a node is unknown.</param>
 internal sealed class MirrorFitness(ClusterState state, ClusterView view, NodeId leader, Func<Node, TimeSpan> roundTripTo)
 {
+    public NodeId Leader => leader;
+
     /// <summary>Returns null if nothing is known against a mirror.</summary>
     /// <param name="home">The instance's node, or null if it could be any of the candidates.</param>
     /// <param name="candidates">The nodes that could run the instance.</param>

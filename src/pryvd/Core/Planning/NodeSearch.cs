@@ -122,9 +122,14 @@ internal sealed class NodeSearch
     }
 
     /// <summary>Assigns the instance to the node and returns its port numbers, or null if no ports are left.</summary>
-    public IReadOnlyDictionary<string, int>? Assign(Candidate candidate, InstanceId instance)
+    /// <param name="preferred">Free port numbers to use, by name.</param>
+    public IReadOnlyDictionary<string, int>? Assign(
+        Candidate candidate,
+        InstanceId instance,
+        IReadOnlyDictionary<string, int>? preferred = null
+    )
     {
-        var ports = AutoPorts.Allocate(candidate.Slot, _component.Spec, instance, null, _input.State);
+        var ports = AutoPorts.Allocate(candidate.Slot, _component.Spec, instance, preferred, _input.State);
         if (ports is not null)
         {
             candidate.Slot.Class!.Change(candidate.Slot, slot =>

@@ -320,6 +320,22 @@ internal sealed class PlanBuilder
             return PlaceOn(item, node);
         }
 
+        if (FindTiedNode(item) is var (need, name))
+        {
+            if (Input.State.Nodes.FindActive(name) is { } own)
+            {
+                return PlaceOn(item, own);
+            }
+
+            var remedy = "Name a node that has the same in 'constraints'";
+            Wait(
+                item,
+                $"{item.Reason}; it needs {need.Text} of {name}, which has left the cluster. {remedy}",
+                needsOperator: true
+            );
+            return false;
+        }
+
         if (FindPreferred(item) is { } preferred && search.Assign(new Candidate(preferred, 0, []), item.Instance) is { } there)
         {
             Assign(item, preferred, there, $"the project prefers node {preferred.Node.Name}");
@@ -354,6 +370,29 @@ internal sealed class PlanBuilder
         return true;
     }
 
+    /// <summary>Returns the only node on which a new instance may start, with the reason, or null.</summary>
+    private (MachineNeed Need, string Node)? FindTiedNode(ClassifiedInstance item)
+    {
+        if (
+            item is not { Assignment: null, Component.Spec: { Kind: MemberKind.Main, Count: 1, Cloned: null } spec }
+            || MachineNeeds.FindIrreplaceable(spec) is not { } need
+            || PreferredNodeOf(item.Component) is not [_, ..] name
+        )
+        {
+            return null;
+        }
+
+        // The file cannot mean the paths of a node that runs no instances, or that its constraints rule out.
+        var isRuledOut =
+            Input.State.Nodes.FindActive(name) is { } node
+            && (
+                node.Role == NodeRole.Witness
+                || !node.Has(Duty.Worker)
+                || Obstacle.FindInTags(Pool.Find(node.Id)!, spec) is not null
+            );
+        return isRuledOut ? null : (need, name);
+    }
+
     /// <summary>Returns the project's preferred node if this is its first instance, and that node can take it.</summary>
     private NodeSlot? FindPreferred(ClassifiedInstance item) =>
         item is { Assignment: null, Component.Spec: { Kind: not MemberKind.Spread, Cloned: null } spec }
@@ -374,9 +413,12 @@ internal sealed class PlanBuilder
             return name;
         }
 
-        return component.Spec is { Kind: MemberKind.Main, Count: 1 } && MachineNeeds.FindTie(component.Spec) is not null
-            ? Input.Running.Versions.Find(component.Name, component.Version)?.Actor.Node
-            : null;
+        if (component.Spec is { Kind: MemberKind.Main, Count: 1 } && MachineNeeds.FindTie(component.Spec) is not null)
+        {
+            return Input.Running.Versions.Find(component.Name, component.Version)?.Actor.Node;
+        }
+
+        return DefaultStandbys.PrefersVoter(component.Spec) && Input.OnlyVoter is { } voter ? Input.NameOf(voter) : null;
     }
 
     /// <summary>Uses the room of instances that give way, but only if no node has free room. The next plan stops them.</summary>

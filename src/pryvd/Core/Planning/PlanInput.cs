@@ -33,6 +33,12 @@ public sealed record PlanInput
     /// <summary>The instances that pending proposals are about to stop.</summary>
     internal IReadOnlyCollection<InstanceId> Stopping { get; init; } = [];
 
+    /// <summary>Null if the plan is not made for a leader.</summary>
+    internal NodeId? Leader { get; init; }
+
+    /// <inheritdoc cref="DefaultStandbys.FindOnlyVoter"/>
+    internal NodeId? OnlyVoter => DefaultStandbys.FindOnlyVoter(State, Leader);
+
     public HealthTiming Timing => HealthTiming.From(State);
 
     public ComponentTables Running => State.Running;

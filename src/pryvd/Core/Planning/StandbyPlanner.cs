@@ -72,6 +72,11 @@ internal static class StandbyPlanner
             {
                 WaitForSpace(builder, item.Assignment);
             }
+            else if (builder.Pool.All.Any(slot => slot.Node.State == NodeState.Ready && input.View.Find(slot.Node.Id) is null))
+            {
+                // A node's first report starts no plan by itself.
+                builder.Watch();
+            }
         }
     }
 

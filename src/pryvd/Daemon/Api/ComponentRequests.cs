@@ -44,7 +44,7 @@ internal static class ComponentRequests
                 {
                     Name = spec.Name,
                     SpecJson = SpecJson.Write(spec),
-                    Returns = request.Former is not null,
+                    Returns = request.Former is { RenewsProtection: false },
                 }),
             },
         };

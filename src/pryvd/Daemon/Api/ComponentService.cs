@@ -393,14 +393,14 @@ internal sealed class ComponentService(
         );
         DeployLimits.Require(actor.Grant, state, specs);
         DeployLimits.RequireOwnRoutes(state, specs);
-        var cause = request.Former is { } previous
+        var cause = request.Former is { RenewsProtection: false } previous
             ? $"{RestorePoints.RollbackCause} to version {previous.Version}"
             : RestorePoints.ApplyCause;
         var envelope = RequestIds.Envelope(request.RequestId, actor, cause);
         envelope.PutComponent = ComponentRequests.Put(host.RequireStore().Read().State, request, specs);
         if (request.Project is { } project)
         {
-            await _projects.AddAsync(envelope.PutComponent, project, actor, cancel);
+            await _projects.AddAsync(envelope.PutComponent, project, request.Files, actor, cancel);
             envelope.PutComponent.ChangeParts = project.Services is { } services
                 ? ComponentRequests.ToCommand(project.Component, services)
                 : null;

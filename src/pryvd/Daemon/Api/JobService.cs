@@ -171,7 +171,8 @@ internal sealed class JobService(NodeHost host, LeaderCalls leader, Reads reads,
         }
 
         var mayStillRun =
-            assignment is { Spec.Exclusive: true, IsLeased: false } && state.Nodes.Find(assignment.Node) is { IsRemoved: false };
+            assignment is { Spec.Exclusive: true, IsLeased: false } or { HasLiftedLease: true }
+            && state.Nodes.Find(assignment.Node) is { IsRemoved: false };
         if (mayStillRun && !isMachineOff)
         {
             throw Errors.Conflict(

@@ -52,7 +52,13 @@ internal sealed class ProjectWrites(NodeHost host, LeaderCalls leader)
     /// <summary>
     /// Runs on the leader. Every change names the version that it was made from, so a concurrent change rejects the command.
     /// </summary>
-    public async Task AddAsync(PutComponent command, ProjectChange project, Actor actor, CancellationToken cancel)
+    public async Task AddAsync(
+        PutComponent command,
+        ProjectChange project,
+        IReadOnlyList<ComponentFile> files,
+        Actor actor,
+        CancellationToken cancel
+    )
     {
         var write = command.Writes.FirstOrDefault(item => item.Name == project.Component)
             ?? throw Errors.Invalid($"The files do not define the project '{Clip.To(project.Component, Names.MaxName)}'.");
@@ -60,6 +66,7 @@ internal sealed class ProjectWrites(NodeHost host, LeaderCalls leader)
         var scope = VarScope.ForComponent(project.Component);
         var stored = state.Vars.InScope(scope).ToDictionary(item => item.Name.Key);
         var (record, unused) = RecordSecrets(state, write, project);
+        record = record with { ImageVolumes = DefaultProtection.ImageVolumesOf(state, SpecJson.Read(write.SpecJson), files) };
         var changes = new SetVarsRequest
         {
             Scope = $"{scope}",

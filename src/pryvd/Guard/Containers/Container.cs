@@ -89,9 +89,8 @@ internal sealed class Container(Engine engine, string name, string guard = "", s
             var fingerprint = ContainerFingerprint.Create(body, request);
             if (kept is not null)
             {
-                var fits = request.NeedsCurrentHosts
-                    ? kept.Fingerprint == fingerprint
-                    : kept.Fingerprint?.Settings == fingerprint.Settings;
+                var wanted = ContainerFingerprint.Create(body, request, kept.Generation);
+                var fits = request.NeedsCurrentHosts ? kept.Fingerprint == wanted : kept.Fingerprint?.Settings == wanted.Settings;
                 if (fits && TryStartAgain(kept, isWanted) is { } pid)
                 {
                     return pid;

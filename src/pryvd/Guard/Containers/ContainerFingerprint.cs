@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json.Nodes;
 using Pryv.Internal.V1;
+using Pryvd.Model.Components;
 
 namespace Pryvd.Guard.Containers;
 
@@ -16,9 +17,22 @@ internal sealed record ContainerFingerprint(string Settings, string Hosts)
     private const int HashBytes = 16;
 
     /// <param name="json">The request that creates the container.</param>
-    public static ContainerFingerprint Create(byte[] json, GuardContainerOrder request)
+    /// <param name="generation">
+    /// The variable that a kept container has. A project that returns to its node has a new generation, which must not cost it its
+    /// containers' own files. A replica needs the current one.
+    /// </param>
+    public static ContainerFingerprint Create(byte[] json, GuardContainerOrder request, string? generation = null)
     {
         var body = JsonNode.Parse(json)!;
+        var isReplica = request.Order.Environment.Any(text =>
+            text.StartsWith($"{InstanceVariables.Role}=", StringComparison.Ordinal)
+        );
+        if (generation is not null && !isReplica)
+        {
+            var variables = body["Env"]!.AsArray().Select(variable => variable!.GetValue<string>());
+            body["Env"] = new JsonArray([.. variables.Select(text => (JsonNode)(IsGeneration(text) ? generation : text))]);
+        }
+
         var host = body["HostConfig"]!.AsObject();
         var hosts = Hash($"{host["ExtraHosts"]?.ToJsonString()}");
         host.Remove("ExtraHosts");
@@ -29,6 +43,9 @@ internal sealed record ContainerFingerprint(string Settings, string Hosts)
         var settings = string.Join('\n', [request.Keep, $"{request.Order.SpecVersion}", body.ToJsonString(), .. shares]);
         return new ContainerFingerprint(Hash(settings), hosts);
     }
+
+    public static bool IsGeneration(string variable) =>
+        variable.StartsWith($"{InstanceVariables.Generation}=", StringComparison.Ordinal);
 
     public static ContainerFingerprint? Parse(string? label) =>
         label?.Split('.') is [var settings, var hosts] ? new ContainerFingerprint(settings, hosts) : null;

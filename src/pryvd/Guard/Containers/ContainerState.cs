@@ -18,6 +18,9 @@ internal sealed record ContainerState(string Id, string Status, int Pid, int Exi
     /// <summary>Null unless the container was created to outlive its run.</summary>
     public ContainerFingerprint? Fingerprint { get; private init; }
 
+    /// <summary>The variable with the container's generation, as NAME=VALUE, or null.</summary>
+    public string? Generation { get; private init; }
+
     /// <summary>The time of the latest start, in the engine's format.</summary>
     public string StartedAt { get; private init; } = "";
 
@@ -66,6 +69,7 @@ internal sealed record ContainerState(string Id, string Status, int Pid, int Exi
         {
             Instance = LabelOf(labels, ContainerRequests.Instance),
             Fingerprint = ContainerFingerprint.Parse(LabelOf(labels, ContainerFingerprint.Label)),
+            Generation = VariablesOf(container).FirstOrDefault(ContainerFingerprint.IsGeneration),
             StartedAt = state.TryGetProperty("StartedAt", out var startedAt) ? $"{startedAt}" : "",
             Volumes = ContainerVolumes.NamesIn(container),
             NameFiles = NameFiles.Parse(container),
@@ -75,6 +79,11 @@ internal sealed record ContainerState(string Id, string Status, int Pid, int Exi
                 container.GetProperty("Config").TryGetProperty("Tty", out var tty) && tty.ValueKind == JsonValueKind.True,
         };
     }
+
+    private static IEnumerable<string> VariablesOf(JsonElement container) =>
+        container.GetProperty("Config").TryGetProperty("Env", out var variables) && variables.ValueKind == JsonValueKind.Array
+            ? variables.EnumerateArray().Select(variable => $"{variable}")
+            : [];
 
     private static string? LogDriverOf(JsonElement container) =>
         container.TryGetProperty("HostConfig", out var host)

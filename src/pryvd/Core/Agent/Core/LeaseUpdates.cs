@@ -6,11 +6,8 @@ namespace Pryvd.Agent.Core;
 /// <param name="emit">Receives the calls to the driver.</param>
 internal sealed class LeaseUpdates(Action<AgentEffect> emit)
 {
-    /// <summary>
-    /// The practically unlimited lease of a follower replica. A lease can be shortened while a process runs, but not added. A
-    /// follower therefore needs one to become primary without a restart.
-    /// </summary>
-    public const long UnlimitedMs = 10L * 365 * 24 * 3_600 * 1_000;
+    /// <summary>The lease of a follower replica, which can then become primary without a restart.</summary>
+    public const long UnlimitedMs = Model.Components.LongLease.UnlimitedMs;
 
     private const int ShortenRetryMs = 2_000;
 

@@ -60,9 +60,14 @@ public sealed record NodeAssignments(
     /// <summary>Whether this node's guard may have to give promises or to request them.</summary>
     public bool UsesPromises { get; init; }
 
-    /// <summary>Returns the maximum time for which an earlier lease of the instance can remain valid.</summary>
-    public long MaxLeaseMsOf(Assignment assignment) =>
-        Math.Max(MaxLeaseMs, (long)HealthTiming.WaitFor((assignment.Parent ?? assignment).LongLease.MaxTtl).TotalMilliseconds);
+    /// <summary>
+    /// Returns the maximum time for which an earlier lease of the instance can remain valid. A wait for a lifted one would never end.
+    /// </summary>
+    public long MaxLeaseMsOf(Assignment assignment)
+    {
+        var lease = (assignment.Parent ?? assignment).LongLease;
+        return lease.IsLifted ? MaxLeaseMs : Math.Max(MaxLeaseMs, (long)HealthTiming.WaitFor(lease.MaxTtl).TotalMilliseconds);
+    }
 
     public static NodeAssignments FromState(ClusterState state, NodeId self, Epoch epoch, LogIndex applied)
     {

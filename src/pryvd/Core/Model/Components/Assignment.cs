@@ -140,6 +140,12 @@ public sealed record Assignment
 
     public LongLease LongLease { get; init; }
 
+    /// <summary>Whether the instance may keep running on a silent node for any time, although it has a lease.</summary>
+    internal bool HasLiftedLease => IsLeased && LongLease.IsLifted;
+
+    /// <summary>Whether the instance stops when its node loses contact with the majority.</summary>
+    internal bool NeedsMajority => IsLeased && LongLease.TtlMs != LongLease.Lifted;
+
     /// <summary>Whether the right to accept writes that a node had in the given generation has passed to another node.</summary>
     public bool Supersedes(NodeId node, long generation) =>
         Generation > generation && (Node != node || Role == InstanceRole.Follower);

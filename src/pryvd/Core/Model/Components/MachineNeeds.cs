@@ -38,6 +38,10 @@ internal static class MachineNeeds
     public static MachineNeed? FindTie(ComponentSpec spec) =>
         For(spec) is [{ Hardware: null } need, ..] && !NamedNodes(spec).Skip(1).Any() ? need : null;
 
+    /// <summary>Returns the need because of which a person must choose the instance's next machine, or null.</summary>
+    public static MachineNeed? FindIrreplaceable(ComponentSpec spec) =>
+        For(spec) is [{ Hardware: null, HasSubstitute: false } need, ..] && !NamedNodes(spec).Any() ? need : null;
+
     /// <summary>Returns a need that a node other than the instance's own does not meet, or null.</summary>
     /// <param name="latest">The component's latest spec, because an instance on a dead node gets no new constraints.</param>
     public static MachineNeed? FindUnmet(ComponentSpec spec, ComponentSpec latest, Node other)
@@ -64,6 +68,15 @@ internal static class MachineNeeds
     public static IEnumerable<string> HardwareOf(ComponentSpec spec) =>
         For(spec).Count == 0 || NamedNodes(spec).Any() ? [] : For(spec).Select(need => need.Hardware).OfType<string>();
 
+    /// <summary>Returns the service with only those mounts that are stored in the data folder, or that come with the deploy.</summary>
+    public static PartSpec WithoutNodeMounts(this PartSpec part) =>
+        part with
+        {
+            Container = part
+                .Container.Where(setting => setting.Key is not (ContainerSettings.Machine or ContainerSettings.Shares))
+                .ToDictionary(),
+        };
+
     /// <summary>Compose files mount these files without ':ro', although nothing writes to them. A container runs without them.</summary>
     public static bool IsTimeZoneFile(string path) => path is "/etc/localtime" or "/etc/timezone";
 
@@ -76,9 +89,24 @@ internal static class MachineNeeds
         var containers = spec.ProcessSpecs.Where(process => process.Image is not null);
         var needs = containers.SelectMany(NeedsOf).Concat(spec.Ports.Select(port => NeedOf(spec, port))).OfType<MachineNeed>();
 
-        // A project with databases gets 'home: anywhere' without asking for it.
-        var areNodesAlike = spec is { IsReplicated: true } or { OnEachNode: true } or { KeepsData: false, HasDatabases: false };
-        return [.. needs.Where(need => !areNodesAlike || need.Hardware is not null).OrderBy(need => need.Hardware is not null)];
+        if (
+            spec
+            is { IsReplicated: true }
+                or { OnEachNode: true }
+                or { KeepsData: false, Count: > 1 }
+                or { Kind: MemberKind.Spread }
+        )
+        {
+            // Its instances are meant to run on several nodes at once.
+            needs = needs.Where(need => need.Hardware is not null);
+        }
+        else if (spec is { KeepsData: false, HasDatabases: false })
+        {
+            // The file says 'home: anywhere'. A project with databases gets that without asking for it.
+            needs = needs.Where(need => !need.HasSubstitute);
+        }
+
+        return [.. needs.OrderBy(need => need.Hardware is not null).ThenBy(need => need.HasSubstitute)];
     }
 
     private static IEnumerable<MachineNeed?> NeedsOf(ProcessSpec container)
@@ -113,12 +141,12 @@ internal static class MachineNeeds
 
         if (container is PartSpec { Network: PartNetwork.Node })
         {
-            yield return new MachineNeed("the network");
+            yield return new MachineNeed("the network") { HasSubstitute = true };
         }
 
         if (settings.ContainsKey("pid"))
         {
-            yield return new MachineNeed("the processes");
+            yield return new MachineNeed("the processes") { HasSubstitute = true };
         }
     }
 
@@ -142,7 +170,7 @@ internal static class MachineNeeds
     {
         if (port is { IsLocal: true, Fixed: { } number } && spec is { Kind: MemberKind.Main, Routes.Count: 0 })
         {
-            return new MachineNeed($"the loopback port {number}");
+            return new MachineNeed($"the loopback port {number}") { HasSubstitute = true };
         }
 
         return port.Address.Split(',').FirstOrDefault(IsOfOneMachine) is { } address

@@ -23,6 +23,14 @@ public readonly record struct StandbySync(long Epoch, long Stream, bool InSync)
     /// <summary>Whether the standby has also received each write that had returned before the instance sent anything.</summary>
     public bool IsGated { get; init; }
 
+    /// <summary>Whether the sender has asked to be in sync, which waits until the instance's lifted lease is short again.</summary>
+    public bool AwaitsLease { get; init; }
+
+    /// <summary>
+    /// Whether the cluster was recovered without the instance's node. That node may have recorded a change that no survivor knows.
+    /// </summary>
+    public bool MayBeOutdated { get; init; }
+
     /// <summary>Whether a failover to the standby would lose no confirmed write.</summary>
     public bool HasAllWrites => InSync || IntactStream != 0;
 
@@ -31,5 +39,5 @@ public readonly record struct StandbySync(long Epoch, long Stream, bool InSync)
 
     /// <summary>Returns the record after the data, its node or its standby has changed.</summary>
     public StandbySync Invalidated() =>
-        IsMirrored ? this with { Epoch = Epoch + 1, InSync = false, IsGated = false, IntactStream = 0, Next = null } : this;
+        IsMirrored ? new StandbySync(Epoch + 1, Stream, InSync: false) { BehindMs = BehindMs } : this;
 }

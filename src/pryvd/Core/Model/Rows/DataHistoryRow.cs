@@ -18,6 +18,8 @@ internal static class DataHistoryRow
             .OptionalNumber("sync_gated", history.Sync.IsGated ? 1 : 0)
             .OptionalNumber("sync_intact_stream", history.Sync.IntactStream)
             .OptionalNumber("sync_behind_ms", history.Sync.BehindMs)
+            .OptionalNumber("sync_awaits_lease", history.Sync.AwaitsLease ? 1 : 0)
+            .OptionalNumber("sync_may_be_outdated", history.Sync.MayBeOutdated ? 1 : 0)
             .OptionalText("next_standby", history.Sync.Next?.Value)
             .OptionalNumber("spread_attempts", history.Spread.Count)
             .OptionalNumber("spread_ms", history.Spread.TimeMs)
@@ -41,6 +43,8 @@ internal static class DataHistoryRow
                 IsGated = row.Has("sync_gated"),
                 IntactStream = row.OptionalNumber("sync_intact_stream"),
                 BehindMs = row.OptionalNumber("sync_behind_ms"),
+                AwaitsLease = row.Has("sync_awaits_lease"),
+                MayBeOutdated = row.Has("sync_may_be_outdated"),
                 Next = row.Has("next_standby") ? new NodeId(row.Text("next_standby")) : null,
             },
             Spread = new SpreadAttempts(

@@ -3,6 +3,7 @@ using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Projects;
+using Pryvd.Specs.Compose;
 
 namespace Pryvd.Operations;
 
@@ -11,8 +12,10 @@ namespace Pryvd.Operations;
 /// what the cluster offers. The state of the cluster never takes protection away, because a node may be missing only for the moment.
 /// </summary>
 /// <param name="offer">What the cluster can give a project, which only the leader knows. Without it, nothing changes.</param>
-internal sealed class DefaultProtection(ClusterState state, List<ComponentFile> files, Func<ComponentSpec, StandbyKind>? offer)
+internal sealed class DefaultProtection(ClusterState state, List<ComponentFile> files, Func<ComponentSpec, StandbyOffer>? offer)
 {
+    private const string UnknownVolume = "/unknown";
+
     private readonly ImageRules _images = new(state, files);
     private readonly DatabaseSpecs _databases = new(state, files);
 
@@ -36,6 +39,58 @@ internal sealed class DefaultProtection(ClusterState state, List<ComponentFile> 
         return SpecJson.Write(kept) == SpecJson.Write(present) || SpecRules.Validate(kept).Count > 0 ? earlier : kept;
     }
 
+    /// <summary>
+    /// Returns the deployed spec with the protection that a deploy of its unchanged file would add now. A project whose record cannot
+    /// tell a default from a choice stays as it is.
+    /// </summary>
+    public static ComponentSpec Renew(ClusterState state, ComponentSpec deployed, Func<ComponentSpec, StandbyOffer>? offer)
+    {
+        if (ProjectRecord.Find(state, deployed.Name)?.ImageVolumes is not { } volumes)
+        {
+            return deployed;
+        }
+
+        var file = new ComponentFile { FromCompose = true, NamesHome = false };
+        foreach (var image in ImageIdsOf(deployed))
+        {
+            // The maintenance window may have replaced an image since, and unknown volumes count as data.
+            var config = new ImageConfig { Volumes = { volumes.GetValueOrDefault(image) ?? [UnknownVolume] } };
+            file.Artifacts[image] = new ArtifactContent { ImageId = image, Config = config };
+        }
+
+        var unprotected = Standbys.IsCopy(deployed) ? deployed with { StandbyMs = null } : deployed;
+        return new DefaultProtection(state, [file], offer).Apply(unprotected);
+    }
+
+    /// <summary>Returns the value of <see cref="ProjectRecord.ImageVolumes"/> after a deploy.</summary>
+    public static IReadOnlyDictionary<string, IReadOnlyList<string>>? ImageVolumesOf(
+        ClusterState state,
+        ComponentSpec spec,
+        IReadOnlyList<ComponentFile> files
+    )
+    {
+        if (files.Any(file => file is not { FromCompose: true, HasNamesHome: true, NamesHome: false }))
+        {
+            return null;
+        }
+
+        var earlier = ProjectRecord.Find(state, spec.Name)?.ImageVolumes;
+        var contents = files.SelectMany(file => file.Artifacts.Values).Where(content => content.Config is not null).ToList();
+        var all = new SortedDictionary<string, IReadOnlyList<string>>(StringComparer.Ordinal);
+        foreach (var image in ImageIdsOf(spec))
+        {
+            if (
+                (contents.Find(content => content.ImageId == image)?.Config.Volumes ?? earlier?.GetValueOrDefault(image)) is
+                { } own
+            )
+            {
+                all[image] = [.. own];
+            }
+        }
+
+        return all;
+    }
+
     public ComponentSpec Apply(ComponentSpec spec)
     {
         // The import writes 'home: move' unless the file has something else.
@@ -49,7 +104,7 @@ internal sealed class DefaultProtection(ClusterState state, List<ComponentFile> 
         var namesHome = files.Exists(file => file.NamesHome);
         if (offer is not null && (deployed is null || IsWholeProject))
         {
-            kind = Choose(spec, namesHome ? StandbyKind.None : offer(spec), kind, isNew: deployed is null);
+            kind = Choose(spec, namesHome ? StandbyKind.None : offer(spec).Kind, kind, isNew: deployed is null);
             var mustStay = namesHome || !spec.Exclusive || MachineNeeds.FindTie(spec) is not null;
             if (kind == StandbyKind.Copy || (kind == StandbyKind.Failover && mustStay))
             {
@@ -72,6 +127,9 @@ internal sealed class DefaultProtection(ClusterState state, List<ComponentFile> 
     private bool IsWholeProject =>
         files.TrueForAll(file => file is { HasNamesHome: true, KeptServices.Count: 0, RefreshedServices.Count: 0 });
 
+    private static IEnumerable<string> ImageIdsOf(ComponentSpec spec) =>
+        spec.WithAllParts().Parts.Select(part => part.Image?.Id).OfType<string>().Distinct();
+
     private static ComponentSpec? FindDeployed(ClusterState state, ComponentSpec spec) =>
         state.Running.Components.GetValueOrDefault(spec.Name) is { Deleting: false } found ? found.Spec : null;
 
@@ -82,17 +140,14 @@ internal sealed class DefaultProtection(ClusterState state, List<ComponentFile> 
     }
 
     /// <summary>A request need not describe an image that the project already has.</summary>
-    private bool HasData(PartSpec part, bool isNew)
-    {
-        var mounts = part.Container.Where(setting => setting.Key is not (ContainerSettings.Machine or ContainerSettings.Shares));
-        return DataSet.WritesFiles(part with { Container = mounts.ToDictionary() })
-            || (!part.IsCache && !part.HasDisposableVolumes && (_images.HasOwnVolume(part) ?? isNew));
-    }
+    private bool HasData(PartSpec part, bool isNew) =>
+        DataSet.WritesFiles(part.WithoutNodeMounts())
+        || (!part.IsCache && !part.HasDisposableVolumes && (_images.HasOwnVolume(part) ?? isNew));
 
     private bool MayStartAnywhere(ComponentSpec spec, ComponentSpec? deployed) =>
         spec is { Hooks.Count: 0, HasDatabases: false }
-        && (deployed is { KeepsData: false } || (IsWholeProject && offer?.Invoke(spec) == StandbyKind.Failover))
+        && (deployed is { KeepsData: false } || (IsWholeProject && offer?.Invoke(spec) is { HasSuccessor: true }))
         && MachineNeeds.FindTie(spec) is null
-        && _databases.HasNoFiles(spec)
+        && _databases.HasNoFiles(spec with { Parts = [.. spec.Parts.Select(MachineNeeds.WithoutNodeMounts)] })
         && SpecRules.Validate(spec with { Home = HomePolicy.Anywhere }).Count == 0;
 }

@@ -22,7 +22,7 @@ internal static class SpecCompiler
         IEnumerable<ComponentFile> files,
         FormerVersion? previous,
         string space = "",
-        Func<ComponentSpec, StandbyKind>? offer = null
+        Func<ComponentSpec, StandbyOffer>? offer = null
     )
     {
         space = RequestNames.Namespace(space);
@@ -36,6 +36,15 @@ internal static class SpecCompiler
             ?? throw Errors.NotFound(
                 $"Version {previous.Version} of {name} is not retained; 'pryvd component history {name}' shows the retained versions."
             );
+        if (previous.RenewsProtection)
+        {
+            return
+                state.Running.Components.GetValueOrDefault(name) is { Deleting: false } current
+                && current.Version == previous.Version
+                ? [DefaultProtection.Renew(state, current.Spec, offer)]
+                : throw Errors.Conflict($"Version {previous.Version} is not the current version of {name}.");
+        }
+
         var spec = previous.WithData ? retained.Spec : DatabasePasswords.Keep(state, retained);
         spec = DefaultProtection.Keep(state, ScaledCounts.Keep(state.Running, retained.Version, spec));
         return [SeparateParts.Split(state.Running, InNamespace(state, space, spec))];
@@ -48,7 +57,7 @@ internal static class SpecCompiler
         ClusterState state,
         List<ComponentFile> files,
         string space,
-        Func<ComponentSpec, StandbyKind>? offer
+        Func<ComponentSpec, StandbyOffer>? offer
     )
     {
         var programs = state

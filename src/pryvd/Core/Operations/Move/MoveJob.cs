@@ -388,7 +388,7 @@ public static class MoveJob
             ? StepResult.RollBack(destination.Error)
             : StepResult.Done($"starting {assignment.Instance} on {target.Name}") with
             {
-                Job = job with { Work = null },
+                Job = FormerPlacements.Record(job, assignment) with { Work = null },
                 Instances =
                 [
                     input
@@ -446,6 +446,7 @@ public static class MoveJob
                     : $"; the old data stays on {job.Get(From)} until it expires, in homes/{instance}.moved-{job.Id}";
         }
 
+        oldDataText += FormerPlacements.DescribeContainers(input.State, job, assignment);
         var status = input.State.Running.StatusOf(assignment);
         if (!assignment.Wanted)
         {

@@ -50,11 +50,24 @@ public static class RehomeJob
             return Fail($"{instance} has its data on {input.State.Nodes.Find(assignment.Node)?.Name}, and stays there");
         }
 
+        var current = WithCurrentConstraints(input, assignment);
+        if (
+            job.Get(To).Length == 0
+            && input.State.Cluster?.Restoration is not { IsDrill: true }
+            && MachineNeeds.FindIrreplaceable(current.Spec) is { } need
+        )
+        {
+            return Fail(
+                $"{instance} needs {need.Text} of its lost machine. Provide that on a node, and name the node: "
+                    + $"'pryvd backup restore {instance.First} --to NODE'"
+            );
+        }
+
         var requested = job.Get(To).Length == 0 ? null : input.State.Nodes.FindActive(job.Get(To));
         var destination =
             job.Get(To).Length > 0 && requested is null
                 ? Destination.None($"there is no node {job.Get(To)}")
-                : input.DestinationOf(MoveJob.ForPlacement(job, WithCurrentConstraints(input, assignment)), requested?.Id);
+                : input.DestinationOf(MoveJob.ForPlacement(job, current), requested?.Id);
         if (destination.Node is not { } to)
         {
             return Fail($"{instance} cannot be assigned to another node: {destination.Error}");

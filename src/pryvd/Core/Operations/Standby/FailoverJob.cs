@@ -64,6 +64,9 @@ public static class FailoverJob
     /// <summary>Set with <see cref="Lost"/> if the node has lost only unflushed writes, in a crash.</summary>
     private static readonly JobField<bool> Crashed = JobField.Flag("crashed");
 
+    /// <summary>Set if the standby was in sync at the last contact, and the cluster was then recovered without the old node.</summary>
+    private static readonly JobField<bool> AfterRecovery = JobField.Flag("after_recovery");
+
     /// <summary>Set if the standby has every write that had returned before the instance sent anything.</summary>
     private static readonly JobField<bool> Gated = JobField.Flag("gated");
 
@@ -160,14 +163,24 @@ public static class FailoverJob
     /// Returns an error message if the instance may still be running on its old node, otherwise null. An instance without a lease
     /// keeps running during a network partition, even after a failover (invariant 7 in docs/contributing/promises.md).
     /// </summary>
-    private static string? FindFencingError(Job job, ClusterState state, Assignment assignment) =>
-        assignment is { Spec.Exclusive: true, IsLeased: false }
-        && !job.Get(MachineOff)
-        && state.Nodes.Find(assignment.Node) is { IsRemoved: false, State: NodeState.Dead } home
-        && !HasLostData(state, assignment)
+    private static string? FindFencingError(Job job, StepInput input, Assignment assignment)
+    {
+        if (input.State.Nodes.Find(assignment.Node) is not { IsRemoved: false, State: NodeState.Dead } home)
+        {
+            return null;
+        }
+
+        // An automatic failover follows a clean shutdown, which ends a lifted lease.
+        var mayRun = assignment.HasLiftedLease
+            ? !job.Get(IgnoreLease) && !job.Get(ByItself) && !input.IsFenced(assignment)
+            : assignment is { Spec.Exclusive: true, IsLeased: false }
+                && !job.Get(MachineOff)
+                && !HasLostData(input.State, assignment);
+        return mayRun
             ? $"node {home.Name} does not answer, but may still be running {assignment.Instance}, so a failover could leave "
                 + "two processes accepting writes. Switch that machine off, and confirm with --machine-off"
             : null;
+    }
 
     private static StepResult Check(Job job, StepInput input)
     {
@@ -194,10 +207,7 @@ public static class FailoverJob
         }
 
         return
-            (
-                FindError(job, input.State, assignment, input.StandbyOf(assignment))
-                ?? FindFencingError(job, input.State, assignment)
-            )
+            (FindError(job, input.State, assignment, input.StandbyOf(assignment)) ?? FindFencingError(job, input, assignment))
                 is { } error
             ? Fail(error)
             : StepResult.Done() with
@@ -259,7 +269,7 @@ public static class FailoverJob
                 );
             }
 
-            if (FindFencingError(job, input.State, assignment) is { } error)
+            if (FindFencingError(job, input, assignment) is { } error)
             {
                 return StepResult.RollBack(error);
             }
@@ -332,7 +342,9 @@ public static class FailoverJob
             return StepResult.Wait(destination.Error);
         }
 
-        var isLossless = promoted.IsLossless(assignment.History.Sync);
+        var wasInSync = promoted.IsLossless(assignment.History.Sync);
+        var isLossless = wasInSync && !assignment.History.Sync.MayBeOutdated;
+        job = FormerPlacements.Record(wasInSync && !isLossless ? job.With(AfterRecovery, true) : job, assignment);
         var next = (isLossless && promoted.IsUnverified ? job.With(Job.Unverified, true) : job) with { Work = null };
         next = isLossless && promoted.HasReceipts && assignment.History.Sync.IsGated ? next.With(Gated, true) : next;
         next = next.With(Job.Lossless, isLossless)
@@ -403,7 +415,7 @@ public static class FailoverJob
         var status = input.State.Running.StatusOf(assignment);
         var oldDataText =
             $"{LostWrites(job)}. When node {job.Get(Job.From)} comes back, its old data is kept in "
-            + $"homes/{instance}.moved-{job.Id}";
+            + $"homes/{instance}.moved-{job.Id}{FormerPlacements.DescribeContainers(input.State, job, assignment)}";
         if (!assignment.Wanted)
         {
             return StepResult.Done($"{instance} is on {job.Get(To)} {DescribeData(job)}, and is stopped. {oldDataText}");
@@ -420,7 +432,8 @@ public static class FailoverJob
         return status?.State is InstanceState.CrashLoop or InstanceState.DataLost || input.Waited > StartTimeout
             ? Fail(
                 $"{instance} is on {job.Get(To)} {DescribeData(job)}, but is not healthy on that node: "
-                    + $"{status?.Detail ?? "its node has reported nothing"}. {oldDataText}"
+                    + $"{status?.Detail ?? "its node has reported nothing"}. Unless that changes, it moves back with its present "
+                    + $"data when {job.Get(Job.From)} returns. {LostWrites(job)}"
             )
             : StepResult.Wait(job.Message);
     }
@@ -501,6 +514,12 @@ public static class FailoverJob
         if (shutdownMs > 0 && fromMs >= shutdownMs)
         {
             return "No write is lost";
+        }
+
+        if (job.Get(AfterRecovery))
+        {
+            return $"The standby was in sync until its last contact at {ClusterTimeText.Format(fromMs)}. If "
+                + $"{job.Get(Job.From)} has confirmed writes after that, they are lost";
         }
 
         if (job.Get(Job.Unverified))

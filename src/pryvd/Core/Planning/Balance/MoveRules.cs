@@ -98,6 +98,7 @@ internal sealed class MoveRules(PlanBuilder builder)
     public bool Fits(Assignment assignment, NodeSlot target) =>
         Obstacle.Find(target, DataResidency.SpecOf(State, assignment.Instance, assignment.Spec), assignment.Instance, null)
             is null
+        && !(DefaultStandbys.PrefersVoter(assignment.Spec) && assignment.Node == builder.Input.OnlyVoter)
         && TallyOf(assignment).Allows(builder.Pool.Find(assignment.Node)!, target)
         && builder.Space.FindShortageForMove(target.Node.Id, assignment) is null
         && StartErrors.Find(State, assignment, target.Node) is null

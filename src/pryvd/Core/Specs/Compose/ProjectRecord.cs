@@ -41,6 +41,14 @@ public sealed partial record ProjectRecord(string Machine, string Folder, IReadO
     internal IReadOnlyList<string>? Unstarted { get; init; }
 
     /// <summary>
+    /// The volumes that the project's images declare, by image id. With them, the cluster can decide the project's protection
+    /// without its file. Null if that file sets 'home', or may have.
+    /// </summary>
+    [JsonInclude]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    internal IReadOnlyDictionary<string, IReadOnlyList<string>>? ImageVolumes { get; init; }
+
+    /// <summary>
     /// Returns the record for the next deploy. Removed volumes get new folders, and their old folders keep their names, so that
     /// a rollback finds them.
     /// </summary>

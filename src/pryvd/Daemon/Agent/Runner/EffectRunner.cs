@@ -298,7 +298,9 @@ internal sealed class EffectRunner : IAsyncDisposable
                 );
                 break;
             case AgentEffect.Forget forget:
-                RunInBackground(effect, () => DriverAsync(() => _context.Driver.ForgetAsync(forget.Instance, forget.Run, _stop)));
+                RunInBackground(effect, () =>
+                    DriverAsync(() => _keptContainers.ForgetAsync(forget.Instance, forget.Run, _context.Self.Node, _stop))
+                );
                 break;
             case AgentEffect.Report report:
                 RunInBackground(effect, () => ReportAsync(report));
@@ -790,6 +792,7 @@ internal sealed class EffectRunner : IAsyncDisposable
         // The core relies on the list to reflect every earlier renewal.
         await WhenDoneAsync<AgentEffect.SetLease>();
         var runs = (await _context.Driver.ListAsync(_stop)).Where(IsOfInstance).ToList();
+        runs.RemoveAll(run => _keptContainers.IsParked(run, _context.Self.Node));
         runs.ForEach(_context.Network.Observe);
         await _post(new AgentEvent.RunsListed(runs));
     }

@@ -1,6 +1,8 @@
 using Pryvd.Agent.Drivers;
+using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Projects;
+using Pryvd.Operations;
 using Pryvd.Store;
 
 namespace Pryvd.Agent.Runner;
@@ -31,13 +33,46 @@ internal sealed class KeptContainers(StateStore store, IDriver driver)
         }
     }
 
+    /// <summary>
+    /// Whether the run's container waits for the return of a project that has left the node. The agent does not see such a run, so
+    /// it has the container removed only when this ends.
+    /// </summary>
+    public bool IsParked(DriverInstance run, NodeId self)
+    {
+        var state = store.Read().State;
+        return run is { End: not null, Kept.Length: > 0 }
+            && state.Running.Assignments.Find(run.Instance.Parent) is { } instance
+            && instance.Node != self
+            && PartAssignments.For(instance).Any(part => part.Instance == run.Instance)
+            && MayStartAgain(state, instance, run)
+            && FormerPlacements.IsRecent(state, instance.Instance, self)
+            && !IsOutdated(run);
+    }
+
+    /// <summary>Lets the driver forget an ended run, and remove its container, unless that is parked.</summary>
+    public async Task ForgetAsync(InstanceId instance, long number, NodeId self, CancellationToken cancel)
+    {
+        var hasLeft = store.Read().State.Running.Assignments.Find(instance.Parent) is { } current && current.Node != self;
+        var runs = hasLeft ? await driver.ListAsync(cancel) : [];
+        if (!runs.Any(run => run.Instance == instance && run.Run == number && IsParked(run, self)))
+        {
+            await driver.ForgetAsync(instance, number, cancel);
+        }
+    }
+
+    /// <summary>Whether a container from another placement of the instance is as good as one from its present placement.</summary>
+    private static bool MayStartAgain(ClusterState state, Assignment instance, DriverInstance run) =>
+        FormerPlacements.KeepsContainers(state, instance)
+        && state.Running.Components.GetValueOrDefault(instance.Instance.Component) is { Deleting: false } component
+        && run.Generation >= component.Created;
+
     /// <summary>The agent itself has the containers removed that are no longer assigned to this node.</summary>
     private bool IsOutdated(DriverInstance run) =>
         store.Read().State.Running.Assignments.Find(run.Instance.Parent) is { } instance
         && instance.Generation >= run.Generation
         && PartAssignments.For(instance).FirstOrDefault(part => part.Instance == run.Instance) is { } assignment
         && (
-            !assignment.Covers(run.Generation)
+            !(assignment.Covers(run.Generation) || MayStartAgain(store.Read().State, instance, run))
             || assignment.RunVersion != run.SpecVersion
             || !run.Kept.StartsWith(DataStampOf(run.Instance), StringComparison.Ordinal)
         );

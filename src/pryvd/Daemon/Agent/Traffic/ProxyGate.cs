@@ -94,11 +94,11 @@ internal sealed class ProxyGate(AgentContext context, NetworkTools tools)
         // Without a leader and a majority of the machines, leased instances have stopped. The other services of their projects
         // keep running, but cannot reach the data.
         var all = state.Running.Assignments.All;
-        var withoutData = all.Where(item => item is { IsLeased: true, Spec.KeepsData: true })
+        var withoutData = all.Where(item => item is { NeedsMajority: true, Spec.KeepsData: true })
             .Select(item => item.Spec.ProjectName)
             .ToHashSet(StringComparer.Ordinal);
         var targets = all.Where(item => item.Spec.Routes.Any(route => !route.IsPrivate) && state.Running.IsServing(item))
-            .Where(item => hasLeader || !(item.IsLeased || withoutData.Contains(item.Spec.ProjectName)))
+            .Where(item => hasLeader || !(item.NeedsMajority || withoutData.Contains(item.Spec.ProjectName)))
             .Select(item => item.Node)
             .ToHashSet();
         if (targets.Contains(self))

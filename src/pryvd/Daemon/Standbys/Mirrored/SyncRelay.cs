@@ -47,6 +47,18 @@ internal sealed class SyncRelay(ClusterSession session, LeaderCalls leader, Inst
         return new SenderRequest(record, StandbyId.Format(assignment.History));
     }
 
+    /// <summary>
+    /// Returns the record that a new sender of a copy may assume until a leader has stored it, or null. No request can bring a
+    /// copy into sync, so its writes need not wait for that.
+    /// </summary>
+    public static SyncRecord? FindProvisionalRecord(Assignment assignment, long stream) =>
+        assignment.History.Sync is { IsMirrored: true, HasAllWrites: false } sync
+        && Model.Components.Standbys.IsCopy(assignment.Spec)
+        && stream != 0
+        && stream != sync.Stream
+            ? new SyncRecord(sync.Epoch, stream, InSync: false)
+            : null;
+
     public static SetStandbySync CommandFor(InstanceId instance, string node, SyncRecord wanted)
     {
         var command = new SetStandbySync
@@ -70,6 +82,7 @@ internal sealed class SyncRelay(ClusterSession session, LeaderCalls leader, Inst
     public async Task RunAsync(ControlConnection sender, SyncMonitor monitor, StandbyHandover handover, CancellationToken cancel)
     {
         using var connection = sender;
+        long stream = 0;
         try
         {
             while (true)
@@ -82,7 +95,11 @@ internal sealed class SyncRelay(ClusterSession session, LeaderCalls leader, Inst
                 }
 
                 var isHandover = assignment?.History.Sync.Next is not null;
-                var status = await CallAsync(sender, request with { WaitMs = isHandover ? 0 : PollMs }, cancel);
+                var provisional = assignment is null ? null : FindProvisionalRecord(assignment, stream);
+                var waitMs = isHandover || provisional is not null ? 0 : PollMs;
+                request = request with { Record = provisional ?? request.Record, WaitMs = waitMs };
+                var status = await CallAsync(sender, request, cancel);
+                stream = status.Stream;
                 monitor.Note(instance, status);
                 if (isHandover && await TryAdvanceAsync(handover, assignment!, status, cancel))
                 {
@@ -90,7 +107,7 @@ internal sealed class SyncRelay(ClusterSession session, LeaderCalls leader, Inst
                 }
 
                 if (
-                    status.Request is { } wanted
+                    (status.Request ?? provisional) is { } wanted
                     && !await TryRecordAsync(
                         patch.Exists ? wanted with { IsIntact = !wanted.InSync } : wanted,
                         status.Error,

@@ -47,6 +47,26 @@ public sealed class KeptContainerTests(EngineFixture fixture) : IClassFixture<En
         await StartAsync(Request(keep: "restored") with { User = "0:0" }, "1 1 1 1");
     }
 
+    [Theory]
+    [InlineData("UNRELATED", "1 2")]
+    [InlineData(InstanceVariables.Role, "1 1")]
+    public async Task A_new_generation_replaces_only_the_container_of_a_replica(string variable, string output)
+    {
+        StartRequest WithGeneration(string generation) =>
+            Request() with
+            {
+                Environment = new Dictionary<string, string>
+                {
+                    [InstanceVariables.Generation] = generation,
+                    [variable] = "primary",
+                    ["PATH"] = "/bin",
+                },
+            };
+
+        await StopAsync(await StartAsync(WithGeneration("1"), "1"));
+        await StartAsync(WithGeneration("2"), output);
+    }
+
     [Fact]
     public async Task New_host_names_replace_the_container_only_if_it_needs_them_from_the_start()
     {
