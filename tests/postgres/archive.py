@@ -2,7 +2,6 @@
 
 import os
 import random
-import re
 import shutil
 import time
 from collections.abc import Callable, Iterator
@@ -12,7 +11,7 @@ from datetime import datetime, timezone
 from pathlib import Path
 
 import faults
-from backups import make_mistake, newest, restore_to_second
+from backups import make_mistake, newest
 from lab import attempt, say, until
 from projects import sql
 from shop import Shop
@@ -246,34 +245,5 @@ def restore_older_password(shop: Shop) -> None:
     shop.history.writing.set()
 
 
-def upgrade_files(shop: Shop) -> None:
-    """Follows the manual for pg_upgrade. Needs one machine, and a second --programs."""
-    [machine], (old, new) = shop.machines, shop.programs
-    image, _ = machine.import_postgres(new)
-    refusal = attempt(*machine.command("component", "apply", shop.write(image=image), "--yes"))
-    assert refusal.returncode == 5 and "pg_upgrade" in refusal.stderr, refusal
-    until("the jobs end", lambda: "running" not in machine.pryvd("job", "list"))
-    machine.pryvd("component", "stop", "shop", "--yes")
-    shop.apply(image=image)
-
-    has_archive = "archive" in shop.values["line"]
-    data = f"{machine.data}/pryvd/homes/{'shop.db' if has_archive else 'shop'}/0"
-    data = machine.shell(f"dirname $(find {data} -maxdepth 3 -name postgresql.conf)").strip()
-    checksums = "" if re.search(r"checksum version: +0", machine.shell(f"{old}/pg_controldata {data}")) else "--data-checksums"
-    machine.shell(f"""mkdir {machine.data}/upgrade; cd {machine.data}/upgrade; cp -a {data} old; chown -R nobody .; export LC_ALL=C
-        gosu nobody {new}/initdb -U shop {checksums} new
-        gosu nobody {new}/pg_upgrade -U shop -b {old} -B {new} -d old -D new
-        cp old/pg_hba.conf new; echo "listen_addresses = '*'" >>new/postgresql.conf; chown -R --reference {data} new
-        find {data} -mindepth 1 -delete; cp -a new/. {data}""")
-    upgraded = time.time()
-    machine.pryvd("component", "start", "shop")
-    shop.history.await_commits()
-    say(f"  {shop.query('show server_version')[0][0]}")
-    assert shop.query("show server_version_num") >= [("170000",)]
-    if has_archive:
-        until("a new backup", lambda: newest(shop, "backup") > upgraded, 150)
-        restore_to_second(shop)
-
-
-ALL = [make_bad_backup, skip_bad_backup, restore_older_password, upgrade_files, restore_random_seconds, close_gap, add_archive,
+ALL = [make_bad_backup, skip_bad_backup, restore_older_password, restore_random_seconds, close_gap, add_archive,
        restart_with_archive, reset_disk_with_archive, add_repository]

@@ -17,11 +17,11 @@ printf 'root:x:0:0::/:/bin/sh\npostgres:x:999:999::/var/lib/postgresql:/bin/sh\n
 printf 'root:x:0:\npostgres:x:999:\n' >"$root/etc/group"
 
 tools=("$bin"/{postgres,initdb,psql,pgbench,pg_{basebackup,controldata,ctl,dump,dumpall,isready,rewind,verifybackup,waldump}})
-programs=("${tools[@]}" "$("$bin/pg_config" --pkglibdir)"/{plpgsql,dict_snowball,libpqwalreceiver,pgoutput}.so /bin/bash /usr/sbin/gosu /usr/bin/flock)
+programs=("${tools[@]}" "$("$bin/pg_config" --pkglibdir)"/{plpgsql,dict_snowball,libpqwalreceiver,pgoutput,pg_trgm,utf8_and_iso8859_1}.so /bin/bash /usr/sbin/gosu /usr/bin/flock)
 mapfile -t libraries < <(ldd "${programs[@]}" 2>/dev/null | grep -oE '/[^ :]+ \(' | tr -d ' (' | xargs realpath -s | sort -u)
 cp -L --parents "${programs[@]}" "${libraries[@]}" "$root"
 share=$("$bin/pg_config" --sharedir)
-tar -cP --exclude=man --exclude=doc --exclude=terminfo "$share" /usr/share/zoneinfo/{UTC,Etc} | tar -x -C "$root" 2>/dev/null
+tar -cP --exclude=man --exclude=doc --exclude=terminfo "$share" /usr/share/zoneinfo/{UTC,Etc} /usr/lib/locale/C.utf8 | tar -x -C "$root" 2>/dev/null
 echo "listen_addresses = '*'" >>"$root$share/postgresql.conf.sample"
 ln -s "${tools[@]}" /usr/sbin/gosu "$root/usr/local/bin/"
 install "${POSTGRES_ENTRYPOINT:-$(dirname "$0")/docker-entrypoint.sh}" "$root/usr/local/bin/docker-entrypoint.sh"

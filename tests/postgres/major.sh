@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
-# Upgrades from this machine's PostgreSQL to version 17 in each way that the manual describes. Requires root and micromamba.
+# major.sh OPTION... STEP...: runs steps of run.py with PostgreSQL 15, 17 and 18. Requires root and micromamba.
 set -euo pipefail
-cd "$(dirname "$0")/../.."
 
-# pg_upgrade runs as another user, who may not be allowed into this folder.
-new=${POSTGRES_17:-/var/tmp/pryvd-postgres-17}
-[ -d "$new" ] || micromamba create -q -y -p "$new" -c conda-forge postgresql=17
-programs=(--programs "$(pg_config --bindir)" --programs "$new/bin")
-tests/postgres/run.py "${programs[@]}" --nodes 1 create_plain upgrade_files
-tests/postgres/run.py "${programs[@]}" --nodes 1 create_plain add_archive upgrade_files
-tests/postgres/run.py "${programs[@]}" create upgrade
+programs=()
+for major in 15 17 18; do
+  # The images have the programs at the same path, where their user must reach them.
+  folder=/var/tmp/pryvd-postgres-$major
+  (flock 9 && { [ -x "$folder/bin/postgres" ] || micromamba create -q -y -p "$folder" -c conda-forge "postgresql=$major"; }) 9>"$folder.lock"
+  programs+=(--programs "$folder/bin")
+done
+exec "$(dirname "$0")/run.py" "${programs[@]}" "$@"

@@ -7,8 +7,8 @@ import time
 from pathlib import Path
 
 from faults import dropping, has_no_follower
-from lab import PRYVD, attempt, run, until
-from shop import DATABASE, Shop
+from lab import attempt, until
+from shop import Shop
 
 LINE = f"replicas: {os.environ.get('REPLICAS', '3')}"
 
@@ -97,31 +97,5 @@ def undo_deletion(shop: Shop) -> None:
     shop.apply()
 
 
-def upgrade(shop: Shop) -> None:
-    """Another major version is refused, and the steps in the message work. Without a second one, an image only claims to be it."""
-    if len(shop.programs) > 1:
-        image, volume = shop.any.import_postgres(shop.programs[1])
-    else:
-        image, volume = "localhost/newer:1", shop.values["volume"]
-        [(data,)] = shop.query("show data_directory")
-        shop.any.import_image(image, "image.tar", "ENV PG_MAJOR=99", f"ENV PGDATA={data}", 'ENTRYPOINT ["docker-entrypoint.sh"]', 'CMD ["postgres"]')
-    for path in {volume, shop.values["volume"]}:
-        refusal = attempt(*shop.any.command("component", "apply", shop.write(image=image, volume=path), "--yes"))
-        assert refusal.returncode == 5, refusal
-    [name], [copy] = re.findall(r"Add (\w+) with", refusal.stderr), re.findall(r"2\. (pryvd .*)", refusal.stderr)
-
-    application, new = shop.others, {"name": name, "image": image, "volume": volume, "work_mem": "5MB"}
-    shop.volumes.append(f"{name}data")
-    shop.others = DATABASE.format_map(shop.values | new)
-    shop.history.writing.clear()
-    shop.schema = ""
-    shop.apply()
-    run("bash", "-o", "pipefail", "-c", copy.replace("pryvd ", f"{PRYVD} --socket {shop.any.socket} "))
-    shop.others = application.replace("@db/", f"@{name}/").replace("{ db:", f"{{ {name}:")
-    shop.apply(**new)
-    shop.history.writing.set()
-    until("the old database is gone", lambda: not any("shop.db/" in item["id"] for item in shop.instances()))
-
-
 DEFAULT = [create_plain, add_line, switchover, change_setting, restart, drain, undo_deletion, remove_line]
-ALL = [*DEFAULT, create, create_with_wrapper, only_database, refuse_without_follower, upgrade]
+ALL = [*DEFAULT, create, create_with_wrapper, only_database, refuse_without_follower]

@@ -16,6 +16,7 @@ import checks
 import collations
 import faults
 import large
+import major
 import old_disks
 import operations
 import projects
@@ -26,7 +27,7 @@ from lab import Machine, attempt, enter, say
 from shop import Shop
 
 MODULES = (operations, backups, checks, faults, large, users, projects, administration, cases, archive, advice, providers,
-           old_disks, unlogged, collations)
+           old_disks, unlogged, collations, major)
 STEPS = {step.__name__: step for module in MODULES for step in module.ALL}
 
 
@@ -35,7 +36,7 @@ def main() -> None:
     parser.add_argument("steps", nargs="*", default=[step.__name__ for step in operations.DEFAULT], help=", ".join(STEPS))
     parser.add_argument("--faults", type=int, default=0, help="number of random faults after the steps")
     parser.add_argument("--seed", type=int, default=random.randrange(10_000))
-    parser.add_argument("--programs", action="append", help="folder with PostgreSQL's programs; a second one for 'upgrade' and 'upgrade_files'")
+    parser.add_argument("--programs", action="append", help="folder with PostgreSQL's programs; further ones for the steps of major.py")
     parser.add_argument("--nodes", type=int, default=3)
     parser.add_argument("--disk-gb", type=int, default=8)
     parser.add_argument("--folder", type=Path, default=Path(f"/tmp/pryvd-postgres-{time.time_ns() // 1000}"))

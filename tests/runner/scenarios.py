@@ -5,6 +5,7 @@ from dataclasses import dataclass
 from .suites import SUITES
 
 POSTGRES = "tests/postgres/run.py"
+MAJOR = "tests/postgres/major.sh"
 MIRROR = "tests/mirror/cluster.py"
 PROTECTION = "tests/protection/run.py"
 SITES = "tests/machines/prepare.sh out/machines apps; tests/mirror/sites.py"
@@ -71,7 +72,14 @@ SCENARIOS = [
              "restore_over_old_disk restore_damaged_page undo_restore"),
     Scenario("postgres-password", f"{POSTGRES} --nodes 1 create_plain only_database add_repository restore_older_password"),
     Scenario("postgres-bad-backup", f"{POSTGRES} --nodes 1 create_plain add_archive make_bad_backup restore_cluster"),
-    Scenario("postgres-major", "tests/postgres/major.sh", needs_micromamba=True),
+    Scenario("postgres-major", f"{MAJOR} --nodes 1 create_plain add_content lack_extension fail_to_load lose_rows add_bulk upgrade upgrade",
+             f"{MAJOR} --nodes 1 create_plain add_content lack_extension fail_to_load upgrade upgrade_and_return", needs_micromamba=True),
+    Scenario("postgres-major-kills", f"{MAJOR} --nodes 1 create_plain add_content cut_power_at_each_step kill_daemon_at_each_step "
+             "kill_container_at_each_step", needs_micromamba=True),
+    Scenario("postgres-major-replicas", f"{MAJOR} create add_content fail_to_load upgrade upgrade_and_return cut_converting_primary",
+             needs_micromamba=True),
+    Scenario("postgres-major-archive", f"{MAJOR} --nodes 1 create_plain add_archive add_content restore_across_upgrade", needs_micromamba=True),
+    Scenario("wordpress-upgrade", "tests/machines/prepare.sh out/machines apps; tests/machines/apps/upgrade.py", needs_micromamba=True),
     Scenario("postgres-mounts", f"{POSTGRES} create_plain mount_into_data switchover halt_copies checkpoint_without_follower"),
     Scenario("backups-random", "tests/backups/run.py --more 20", "tests/backups/run.py --seed 7 restore_older reuse_name lose_cluster fill_disk fill_disk exceed_short_pause"),
     Scenario("postgres-providers", "tests/postgres/providers.sh", "tests/postgres/providers.sh use_s3 restore_cluster", needs_micromamba=True),
@@ -88,6 +96,6 @@ SCENARIOS = [
              "accept_old_follower intact_follower_with_late_primary rewind_waiting_commits"),
     Scenario("postgres-unlogged", f"{POSTGRES} create keep_unlogged_tables keep_large_unlogged_table"),
     Scenario("postgres-collations", f"{POSTGRES} create_with_old_library change_library add_line fail_to_rebuild"),
-    Scenario("postgres-images", f"{POSTGRES} create_with_wrapper upgrade"),
+    Scenario("postgres-images", f"{POSTGRES} create_with_wrapper switchover"),
     Scenario("postgres-half-dead", f"HOMES_DISK=1 {POSTGRES} create {HALF_DEAD}", checks_time_limits=True),
 ]

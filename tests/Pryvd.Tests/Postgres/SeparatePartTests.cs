@@ -135,19 +135,6 @@ public sealed class SeparatePartTests
     public void Replicas_that_would_not_replicate_are_refused(string from, string to) =>
         Assert.Equal(StatusCode.InvalidArgument, Assert.Throws<RpcException>(() => _cluster.Read(Edit(from, to))).StatusCode);
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void Only_a_major_version_change_is_refused(bool hasReplicas)
-    {
-        var file = hasReplicas ? ShopCluster.File : Plain;
-        _cluster.Deploy(file);
-        _cluster.Read(file.Replace(":17", ":17.2", StringComparison.Ordinal));
-        Assert.Throws<RpcException>(() =>
-            _cluster.Read(file.Replace("postgres:17", "pgvector/pgvector:pg18", StringComparison.Ordinal))
-        );
-    }
-
     [Fact]
     public void The_other_services_start_anywhere_only_if_their_volumes_are_caches()
     {

@@ -393,6 +393,9 @@ internal sealed class SimNode
             case AgentEffect.ReadSockets read:
                 Later(MeasuredMs, () => ToAgent(new AgentEvent.SocketsRead(read.Run.Instance, read.Run.Run, read.Ports, [])));
                 break;
+            case AgentEffect.Convert convert:
+                Later(MeasuredMs, () => ToAgent(new AgentEvent.Converted(convert.Assignment.Instance, Error: null)));
+                break;
             case AgentEffect.MeasureActivity measure:
                 var idle = new AgentEvent.ActivityMeasured(
                     measure.Assignment.Instance,

@@ -1,6 +1,6 @@
 #!/bin/bash
 # images.sh FOLDER: writes the files of Gitea, WordPress and MariaDB images to FOLDER/NAME.tar. Tests have no registry, so the
-# images are made from the packages of Debian 12 and conda-forge.
+# images are made from the packages of Debian and conda-forge.
 # Like the published images, they start as root, prepare their volume, and then drop to the service's user.
 set -euo pipefail
 command -v micromamba >/dev/null || { echo "micromamba is missing. It fetches Gitea, which Debian 12 does not have." >&2; exit 2; }
@@ -61,8 +61,12 @@ finish mariadb
 
 begin wordpress wordpress wordpress-theme-twentytwentythree apache2 libapache2-mod-php php-mysql php-cli
 mkdir -p "$root"/{usr/src,var/www/html}
-chroot "$root" cp -rL /usr/share/wordpress /usr/src/wordpress 2>/dev/null || true
-rm -rf "$root"/usr/share/wordpress "$root"/usr/src/wordpress/.htaccess
+# flatten NAME: moves WordPress to /usr/src/NAME, without Debian's links.
+flatten() {
+  chroot "$root" cp -rL /usr/share/wordpress "/usr/src/$1" 2>/dev/null || true
+  rm -rf "$root"/usr/share/wordpress "$root/usr/src/$1/.htaccess"
+}
+flatten wordpress
 ln -s php8.2 "$root/usr/bin/php"
 for kind in apache2 cli; do printf 'extension=%s\n' mysqlnd mysqli ctype fileinfo gd iconv >"$root/etc/php/8.2/$kind/php.ini"; done
 cat >"$root/usr/src/wordpress/wp-config.php" <<'END'
@@ -96,4 +100,18 @@ set -e
 rm -f /run/apache2.pid
 exec apache2 -DFOREGROUND
 END
-finish wordpress
+tar -cf "$out/wordpress.tar" -C "$root" .
+
+# The same image with the WordPress of Debian 13, whose database has another schema.
+mkdir -p "$out/lists/partial"
+# shellcheck disable=SC2016
+mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Origin: Debian' 'Label: Debian' | head -n 1)
+echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $mirror trixie main" >"$out/trixie.list"
+trixie=(apt-get -qq -o "Dir::Etc::SourceList=$out/trixie.list" -o Dir::Etc::SourceParts=- -o "Dir::State::Lists=$out/lists" -o Dir::Cache::pkgcache= -o Dir::Cache::srcpkgcache=)
+"${trixie[@]}" update
+(cd "$out/lists" && "${trixie[@]}" download wordpress && dpkg -x wordpress_*.deb "$root")
+flatten next
+cp "$root/usr/src/wordpress/wp-config.php" "$root/usr/src/next/"
+rm -rf "$root/usr/src/wordpress" "$out/lists"
+mv "$root"/usr/src/{next,wordpress}
+finish wordpress-next

@@ -33,6 +33,9 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
     /// <summary>Whether a user at a terminal is asked what to do if a project's update halts.</summary>
     public bool AsksAfterHalt { get; init; }
 
+    /// <summary>Whether PostgreSQL may get another major version without a question of its own.</summary>
+    public bool MayChangeMajor { get; init; }
+
     private FolderSync Folders => files.Secrets.Project?.Folders ?? FolderSync.None;
 
     /// <summary>The changes that the plan of the components does not show.</summary>
@@ -59,6 +62,10 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
             Show(Describe(plan.Components, plan, report));
             await Confirm(plan);
             await OfferToMoveUsersAsync(plan);
+        }
+        else if (!MayChangeMajor)
+        {
+            await ConfirmMajorChangesAsync(plan);
         }
 
         await new ArtifactUpload(call).Upload(files);
@@ -252,6 +259,26 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
         }
     }
 
+    private async Task ConfirmMajorChangesAsync(PlanComponentsReply plan)
+    {
+        if (plan.MajorChanges.Count == 0)
+        {
+            return;
+        }
+
+        var changes = Visible.Sanitize(string.Join(" ", plan.MajorChanges));
+        if (!call.Terminal.CanPrompt)
+        {
+            throw new CliException(
+                ExitCode.Conflict,
+                $"Nothing was changed. With this deploy, {changes}",
+                "add --postgres-major when you are sure"
+            );
+        }
+
+        await Question.Confirm(call, yes: false, changes);
+    }
+
     /// <summary>
     /// Applies the change. The request includes the versions on which the plan was based, so that it fails if a component was
     /// changed concurrently.
@@ -267,6 +294,7 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
                     Former = previous,
                     SeenVersions = { plan.Versions },
                     Project = project,
+                    ChangesMajor = plan.MajorChanges.Count > 0,
                     Namespace = Namespace,
                 };
                 if (ifVersion is { } version)

@@ -12,9 +12,13 @@ internal sealed record DeployConsent(
     bool UnsetSecrets,
     bool ShareSecrets,
     bool WithPersonalData,
-    bool ClosePorts
+    bool ClosePorts,
+    bool PostgresMajor
 )
 {
+    public static Option<bool> PostgresMajorOption() =>
+        new("--postgres-major") { Description = "Continue even if PostgreSQL gets another major version, as the plan describes" };
+
     public sealed class Options
     {
         private readonly Option<bool> _yes = Flags.Yes();
@@ -42,9 +46,10 @@ internal sealed record DeployConsent(
         {
             Description = "Close the ports that the proxy serves, and those that the networks of the file do not open",
         };
+        private readonly Option<bool> _postgresMajor = PostgresMajorOption();
 
         public IEnumerable<Option> All =>
-            [_withoutData, _replace, _unsetSecrets, _shareSecrets, _withPersonalData, _closePorts, _yes];
+            [_withoutData, _replace, _unsetSecrets, _shareSecrets, _withPersonalData, _closePorts, _postgresMajor, _yes];
 
         public DeployConsent Read(Call call) =>
             new(
@@ -54,7 +59,8 @@ internal sealed record DeployConsent(
                 call.Value(_unsetSecrets),
                 call.Value(_shareSecrets),
                 call.Value(_withPersonalData),
-                call.Value(_closePorts)
+                call.Value(_closePorts),
+                call.Value(_postgresMajor)
             );
     }
 }

@@ -56,6 +56,7 @@ internal sealed record ProjectDeployer(LocalProject Project, ImageOptions Images
             Start = start,
             RequiresData = !Consent.WithoutData,
             AsksAfterHalt = !Consent.Yes,
+            MayChangeMajor = Consent.PostgresMajor,
         };
         await flow.Run(yes: true, isDetached: false, ifVersion: null);
         return before;

@@ -129,6 +129,7 @@ internal static class ComponentApply
                 IsVerbose = call.Value(verbose),
                 RequiresData = !consent.WithoutData,
                 AsksAfterHalt = !consent.Yes,
+                MayChangeMajor = consent.PostgresMajor,
                 Start =
                     isUp || loaded.Secrets.Project?.Imported.Details.Any(service => service.IsScaledToZero) == true
                         ? await StartOfAsync(call, loaded.Secrets, isUp)

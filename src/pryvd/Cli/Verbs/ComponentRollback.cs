@@ -18,6 +18,7 @@ internal static class ComponentRollback
         var detach = ComponentArguments.Detach();
         var yes = Flags.Yes();
         var withoutMoved = RestoreFlow.WithoutMovedUsers();
+        var postgresMajor = DeployConsent.PostgresMajorOption();
         var data = new Option<bool>("--data")
         {
             Description =
@@ -36,6 +37,7 @@ internal static class ComponentRollback
             to,
             data,
             withoutMoved,
+            postgresMajor,
             detach,
             yes,
         }.WithAction(globals, async call =>
@@ -70,11 +72,10 @@ internal static class ComponentRollback
                     Version = version,
                     WithData = call.Value(data),
                 };
-                await new ApplyFlow(call, ComponentFiles.None, previous).Run(
-                    call.Value(yes),
-                    call.Value(detach),
-                    ifVersion: null
-                );
+                await new ApplyFlow(call, ComponentFiles.None, previous)
+                {
+                    MayChangeMajor = call.Value(postgresMajor) || call.Value(data),
+                }.Run(call.Value(yes), call.Value(detach), ifVersion: null);
             }
 
             if (history.Deleted is null && !call.Output.IsJson)

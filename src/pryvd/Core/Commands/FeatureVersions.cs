@@ -86,6 +86,7 @@ public static class FeatureVersions
     internal const uint SampledRestoreTests = 11;
     internal const uint UserReplicaTakeovers = 11;
     internal const uint InspectedUpgrades = 11;
+    internal const uint MajorUpgrades = 11;
     internal const uint ForwardedPorts = 11;
     internal const uint StandbyCopies = 11;
     internal const uint LiftedLeases = 11;

@@ -16,7 +16,7 @@ internal static class SeparatePartRules
         var whole = spec.WithAllParts();
         var stored = SeparateParts.StoredOf(state.Running, spec.Name).ToList();
         return stored
-            .Select(item => FindLostData(state.Running, whole, item))
+            .Select(item => FindLostData(state, whole, item))
             .Concat(spec.Separate.Select(item => FindUnsupported(state, whole, item.Parts[0], stored)))
             .FirstOrDefault(obstacle => obstacle is not null);
     }
@@ -44,7 +44,7 @@ internal static class SeparatePartRules
             : null;
     }
 
-    private static string? FindLostData(ComponentTables running, ComponentSpec whole, ComponentSpec stored)
+    private static string? FindLostData(ClusterState state, ComponentSpec whole, ComponentSpec stored)
     {
         var before = stored.Parts[0];
         var folders = PostgresImage.DataMountsOf(before).Select(mount => mount.Value).ToList();
@@ -61,14 +61,15 @@ internal static class SeparatePartRules
             return null;
         }
 
-        if (!PostgresImage.HaveSameDataDirectory(before, now))
+        var isConverted =
+            state.Cluster?.ClusterVersion >= FeatureVersions.MajorUpgrades && PostgresImage.IsMajorChange(before, now);
+        if (!isConverted && !PostgresImage.HaveSameDataDirectory(before, now))
         {
             return $"the volume and PGDATA of {before.Name} cannot change, because its replicas would copy the old data into the "
-                + "new place. For a new major version, add a service with another name and volume, and fill it from "
-                + $"'pryvd exec -T {whole.Name}/{before.Name} pg_dumpall'";
+                + "new place";
         }
 
-        var primary = running.OrphanedHomes.Values.FirstOrDefault(home =>
+        var primary = state.Running.OrphanedHomes.Values.FirstOrDefault(home =>
             home.WasPrimary && home.Instance.Component == stored.Name
         );
         return primary?.Instance.Copy >= now.Replicas

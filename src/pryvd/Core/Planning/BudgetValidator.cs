@@ -45,7 +45,8 @@ internal static class BudgetValidator
         return decision.Action switch
         {
             DecisionAction.Restart => true,
-            DecisionAction.Update => assignment.RunVersion != component.RunVersion,
+            DecisionAction.Update => assignment.RunVersion != component.RunVersion
+                && !MajorUpdates.Crosses(component, assignment),
             DecisionAction.Stop or DecisionAction.Place => decision.Bucket is Bucket.Move or Bucket.Update,
             _ => false,
         };

@@ -68,7 +68,8 @@ internal static class QuorumPlanner
         }
 
         var chosen = followers.FindAll(copy =>
-            CommitQuorum.Contains(current.Awaited, copy) ? Stays(input, primary, copy) : HasCaughtUp(input, primary, copy)
+            !MajorUpdates.IsLeftBehind(input.Running, primary, copy)
+            && (CommitQuorum.Contains(current.Awaited, copy) ? Stays(input, primary, copy) : HasCaughtUp(input, primary, copy))
         );
         var awaited = CommitQuorum.SetOf(chosen);
         if (awaited != current.Awaited)

@@ -42,6 +42,17 @@ internal static class RollingUpdate
             TryUpdate(builder, item);
         }
 
+        var due = outdated.FindAll(item =>
+            MajorUpdates.Crosses(component, item.Assignment!)
+            && MajorUpdates.IsDue(builder.Input.Running, component, item.Assignment!)
+        );
+        if (due.Count > 0)
+        {
+            due.ForEach(item => TryUpdate(builder, item));
+            builder.Watch();
+            return true;
+        }
+
         outdated.RemoveAll(item =>
             item.Assignment!.Wanted && (TryUpdateInPlace(builder, item) || IsAboutToTakeOver(builder, item))
         );
@@ -398,6 +409,11 @@ internal static class RollingUpdate
         if (item is not { Bucket: Bucket.Update, Assignment: { Wanted: true } assignment })
         {
             return null;
+        }
+
+        if (MajorUpdates.Crosses(item.Component, assignment))
+        {
+            return MajorUpdates.IsDue(builder.Input.Running, item.Component, assignment) ? null : MajorUpdates.AwaitingPrimary;
         }
 
         return AutomaticSwitchovers.PrecedesRestart(builder.Input.State, assignment)

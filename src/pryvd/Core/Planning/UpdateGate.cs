@@ -87,7 +87,9 @@ internal sealed record UpdateGate(int Free, string Reason, bool ByTime = false)
             );
         }
 
-        if (FailedUpgrades.FindObstacle(builder.Input.State, component, previous) is { } obstacle)
+        var obstacle = FailedUpgrades.FindObstacle(builder.Input.State, component, previous)
+            ?? MajorUpdates.FindRollbackObstacle(builder.Input.State, component, previous);
+        if (obstacle is not null)
         {
             return Halt(builder, component, $"{failed.Reason}. It is not rolled back automatically, because {obstacle}");
         }

@@ -75,6 +75,7 @@ internal sealed class ComponentService(
         }
 
         plan.Notes.Add(await PlannedCopies.DescribeAsync(host.RequireSession(), plan, specs, context.CancellationToken));
+        await MajorChangePlans.AddToAsync(plan, host.RequireSession(), specs, context.CancellationToken);
         IEnumerable<string> paths = Caller.GrantOf(context) is { IsRestricted: true } ? [] : request.NodePaths;
         await new MachineInspection(host).AddToAsync(plan, specs, paths, context.CancellationToken);
         return plan;
@@ -95,6 +96,7 @@ internal sealed class ComponentService(
         var specs = RequestedSpecs(request.Files, request.Former, request.Namespace);
         DeployLimits.Require(Caller.GrantOf(context), host.RequireStore().Read().State, specs);
         images.RequireTrustedImages(specs, context);
+        MajorChangePlans.RequireConsent(host.RequireStore().Read().State, request, specs);
         if (request.Former is { } previous)
         {
             await artifacts.RequireAsync(specs[0], previous.Version, context.CancellationToken);

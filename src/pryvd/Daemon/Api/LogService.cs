@@ -156,6 +156,11 @@ internal sealed class LogService(NodeHost host, Watches watches, AuditLog? audit
             return;
         }
 
+        if (Agent.Exec.LeasedContainer.Is(instance))
+        {
+            return;
+        }
+
         if (
             AssignmentOf(instance)?.Spec.PartProcesses.Select(part => part.Name).ToList() is { } parts
             && (instance.Part.Length == 0 ? parts.Count > 0 : !parts.Contains(instance.Part))

@@ -114,6 +114,9 @@ internal sealed partial class World
                     }
                 );
                 break;
+            case AgentEffect.Convert convert:
+                Deliver(ConversionResult(convert.Assignment.Instance));
+                break;
             case AgentEffect.MeasureActivity { Run: var run } measure:
                 Deliver(
                     new AgentEvent.ActivityMeasured(measure.Assignment.Instance, run.Run, CpuMsOf(run), IsWriting, IsConnected)

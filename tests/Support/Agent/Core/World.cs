@@ -149,6 +149,9 @@ internal sealed partial class World
     public Func<AgentEffect.TakeRestorePoint, AgentEvent> TakePoint { get; set; } =
         request => new AgentEvent.RestorePointTaken(request.Instance, request.Version);
 
+    public Func<InstanceId, AgentEvent> ConversionResult { get; set; } =
+        instance => new AgentEvent.Converted(instance, Error: null);
+
     public string? VersionFault { get; set; }
 
     /// <summary>The stage at which <see cref="VersionFault"/> occurs.</summary>

@@ -79,7 +79,7 @@ public sealed partial class AgentCore
     /// <summary>A process without an assignment may be left from an earlier deploy since the proven version.</summary>
     private static bool MayTouchData(InstanceRuntime part, UpgradeTrial trial) =>
         (part.Assignment is null || trial.ServicesAtRisk.Contains(part.Assignment.Service))
-        && (part.Starting is not null || part.Alive.Any(run => IsOfTrial(part, run, trial)));
+        && (part.Starting is not null || part.IsConverting || part.Alive.Any(run => IsOfTrial(part, run, trial)));
 
     private static bool IsOfTrial(InstanceRuntime part, DriverInstance run, UpgradeTrial trial) =>
         run.SpecVersion > trial.ProvenVersion || run.SpecVersion == part.Assignment?.RunVersion;
@@ -119,7 +119,9 @@ public sealed partial class AgentCore
                 or StatusReason.DataUntouched
                 or StatusReason.DataReturnable;
         var reason = isOutdated ? StatusReason.None : status.ReasonCode;
-        var isWorking = reason == StatusReason.None && TrialOf(instance) is not null && IsWorking(instance.Instance);
+        var isWorking =
+            reason == StatusReason.None
+            && (AwaitsConversion(instance.Instance) || (TrialOf(instance) is not null && IsWorking(instance.Instance)));
         return instance with
         {
             UnrecordedPoint = FindUnrecordedPoint(instance),

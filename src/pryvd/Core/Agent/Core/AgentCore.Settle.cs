@@ -35,6 +35,7 @@ public sealed partial class AgentCore
             var steps = 0;
             ProveStandIn(RuntimeOf(instance));
             EnforceReleaseTimeout(RuntimeOf(instance));
+            CancelOutdatedConversion(RuntimeOf(instance));
             while (_instances.TryGetValue(instance, out var runtime) && TryAdvance(runtime))
             {
                 if (++steps > MaxStepsPerPass)
@@ -120,6 +121,7 @@ public sealed partial class AgentCore
                 ?? AwaitedDisk(runtime)
                 ?? WaitForParts(runtime)
                 ?? AwaitRestorePoint(runtime)
+                ?? AwaitConversion(runtime)
                 ?? step,
             LocalAction.None when HasLostNetwork(runtime) => RestartForLostNetwork(runtime),
             LocalAction.None when IsRestartRequested(runtime) => LocalStep.Status(
@@ -184,6 +186,9 @@ public sealed partial class AgentCore
                 return true;
             case LocalAction.Thaw:
                 Thaw(runtime);
+                return true;
+            case LocalAction.Convert:
+                BeginConversion(runtime);
                 return true;
             case LocalAction.Follow:
                 Follow(runtime);
@@ -277,6 +282,7 @@ public sealed partial class AgentCore
         _instances[runtime.Instance] = runtime with
         {
             Starting = run,
+            Conversion = null,
             Leases = runtime.Leases.RunStarted(),
             Role = runtime.Role.RunStarted(),
             CheckError = "",

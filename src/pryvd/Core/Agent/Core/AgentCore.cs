@@ -151,6 +151,12 @@ public sealed partial class AgentCore
             case AgentEvent.TaskSkipped skipped:
                 OnTaskSkipped(skipped.Task);
                 break;
+            case AgentEvent.Converting progress:
+                OnConverting(progress);
+                break;
+            case AgentEvent.Converted converted:
+                OnConverted(converted);
+                break;
             case AgentEvent.SocketsRead read:
                 OnSocketsRead(read);
                 break;

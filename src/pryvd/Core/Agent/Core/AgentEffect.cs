@@ -133,6 +133,12 @@ public abstract record AgentEffect
     /// </summary>
     public sealed record DeleteRemovedUsers(DriverInstance Run, Assignment Assignment) : AgentEffect;
 
+    /// <summary>Converts the data of a stopped PostgreSQL if it has another major version than the image.</summary>
+    public sealed record Convert(Assignment Assignment, Configuration Configuration) : AgentEffect;
+
+    /// <summary>Ends a conversion early. It still reports its result.</summary>
+    public sealed record CancelConversion(InstanceId Instance) : AgentEffect;
+
     /// <summary>Runs the 'thaw' hook. The result is <see cref="AgentEvent.Thawed"/>.</summary>
     public sealed record Thaw(DriverInstance Run, Assignment Assignment) : AgentEffect;
 

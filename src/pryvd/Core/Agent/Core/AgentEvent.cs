@@ -121,6 +121,12 @@ public abstract record AgentEvent
     /// <summary>The task was not started, because it has already finished on the instance's data.</summary>
     public sealed record TaskSkipped(Assignment Task) : AgentEvent;
 
+    /// <summary>The conversion of a database has begun a step.</summary>
+    public sealed record Converting(InstanceId Instance, string Detail) : AgentEvent;
+
+    /// <summary>The data of a database has the major version of its image, unless there is an error.</summary>
+    public sealed record Converted(InstanceId Instance, string? Error) : AgentEvent;
+
     /// <summary>The 'thaw' hook has finished. The error is null on success.</summary>
     public sealed record Thawed(InstanceId Instance, long Run, string? Error) : AgentEvent;
 

@@ -64,6 +64,13 @@ public sealed partial record InstanceRuntime(InstanceId Instance)
 
     internal RunActivity? Activity { get; init; }
 
+    internal ConversionState? Conversion { get; init; }
+
+    /// <summary>When the data was converted for this or the next run, on CLOCK_BOOTTIME.</summary>
+    internal long? ConvertedAtMs { get; init; }
+
+    internal bool IsConverting => Conversion is { Stage: not ConversionStage.Finished };
+
     /// <summary>The runs of a stand-in that the driver knows under the owner's id; see <see cref="PermanentStandIns"/>.</summary>
     internal ImmutableList<long> PermanentRuns { get; init; } = [];
 
@@ -174,7 +181,7 @@ public sealed partial record InstanceRuntime(InstanceId Instance)
 
     public DriverInstance? Current => Alive.Count == 0 ? null : Alive[^1];
 
-    public bool IsIdle => Alive.Count == 0 && Starting is null;
+    public bool IsIdle => Alive.Count == 0 && Starting is null && !IsConverting;
 
     /// <summary>
     /// Whether the instance must run once per boot and has not run since the last boot. Exit times are known only for the current

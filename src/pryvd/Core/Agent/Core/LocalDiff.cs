@@ -25,6 +25,9 @@ public enum LocalAction
 
     /// <summary>Notifies a running replica of its new role or new primary.</summary>
     ChangeRole,
+
+    /// <summary>Gives the data of a stopped PostgreSQL the major version of its image.</summary>
+    Convert,
     CleanUp,
 }
 
@@ -76,6 +79,7 @@ public static class LocalDiff
         {
             { Assignment: null } => StepWhenUnassigned(runtime),
             { Starting: not null } => LocalStep.Wait,
+            { IsConverting: true } => LocalStep.Status(InstanceState.Starting, runtime.Conversion!.Detail),
             { Assignment: { Wanted: false, Rollback.DataVersion: > 0 } or { IsStoppedPart: true }, Alive.Count: 0 } =>
                 CheckFolderWhileStopped(runtime, nowMs),
             { Assignment.Wanted: false } => StepWhenUnwanted(runtime),

@@ -227,6 +227,7 @@ internal static class PartAggregator
             Recorded = parts[0].Recorded?.Parent ?? parts[0].Recorded,
             Alive = [.. parts.SelectMany(part => part.Alive)],
             Starting = parts.Select(part => part.Starting).FirstOrDefault(run => run is not null),
+            Conversion = parts.Find(part => part.IsConverting)?.Conversion,
             Leases = parts[0]
                 .Leases.Inherit(parts.Select(part => part.Leases.Inherited).MaxBy(lease => lease?.EndBootMs))
                 .Requested(parts.Max(part => part.LeasedUntilMs)),

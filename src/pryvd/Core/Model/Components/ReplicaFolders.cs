@@ -17,6 +17,9 @@ public static class ReplicaFolders
     /// <summary>This file accompanies <see cref="ReplaceRequest"/> if the data may have commits that the primary lacks.</summary>
     internal const string UniqueCommits = State + "/unique-commits";
 
+    /// <summary>This file has the major version with which the replica last started.</summary>
+    internal const string Version = State + "/version";
+
     /// <summary>The hook 'archive' describes the end of the log in this file.</summary>
     public const string LogEnd = State + "/log-end";
 

@@ -9,12 +9,14 @@ namespace Pryvd.Model.Postgres;
 public static partial class PostgresImage
 {
     private const int MinReplicatedMajor = 14;
+    private const int FirstVersionedPathMajor = 18;
     private const string DataVariable = "PGDATA";
     private const string Server = "postgres";
 
     /// <summary>Has one line for each word with which replica.sh starts the server. Absent for the official image.</summary>
     private const string ProgramVariable = "REPLICA_PROGRAM";
     private const string DataRoot = "/var/lib/postgresql";
+    private const string UnversionedPath = DataRoot + "/data";
     private const string TimescaleRoot = "/home/postgres/pgdata";
 
     /// <summary>Returns the major version, or 0 if the program is not known to be PostgreSQL.</summary>
@@ -63,8 +65,58 @@ public static partial class PostgresImage
         var folders = DataMountsOf(before).Select(mount => mount.Value).ToList();
         return folders.Count > 0
             ? DataMountsOf(now).Any(mount => folders.Contains(mount.Value))
-            : before.Name == now.Name && !DataMountsOf(now).Any() && before.Image!.Data.Any(path => IsWithin(path, DataRoot));
+            : before.Name == now.Name && !HasDataOnNode(before) && !HasDataOnNode(now);
+
+        static bool HasDataOnNode(ProcessSpec process) =>
+            process
+                .Container.GetValueOrDefault(ContainerSettings.Machine, [])
+                .Any(mount => IsWithin(DataDirectoryOf(process), mount.Split(':')[1]));
     }
+
+    /// <summary>Returns the data directory that the file names, or else that of the official image.</summary>
+    public static string DataDirectoryOf(ProcessSpec process) =>
+        process.Environment.GetValueOrDefault(DataVariable)?.TrimEnd('/')
+        ?? (MajorOf(process) is >= FirstVersionedPathMajor and var major ? $"{DataRoot}/{major}/docker" : UnversionedPath);
+
+    /// <summary>
+    /// From version 18 on, the image keeps its data beside the path at which earlier versions had their volume. A service that still
+    /// mounts the volume there keeps its data in it.
+    /// </summary>
+    /// <param name="before">The deployed service. If it has run without the variable, its data is not in that volume.</param>
+    public static T WithDataInVolume<T>(T process, ProcessSpec? before)
+        where T : ProcessSpec
+    {
+        if (!MissesVolume(process) || (before is not null && MissesVolume(before)))
+        {
+            return process;
+        }
+
+        var environment = new SortedDictionary<string, string>(process.Environment.ToDictionary(), StringComparer.Ordinal)
+        {
+            [DataVariable] = UnversionedPath,
+        };
+        return process with { Environment = environment };
+
+        static bool MissesVolume(ProcessSpec spec) =>
+            MajorOf(spec) >= FirstVersionedPathMajor
+            && !spec.Environment.ContainsKey(DataVariable)
+            && DataMountsOf(spec).Select(mount => mount.Key).SequenceEqual([UnversionedPath]);
+    }
+
+    /// <summary>Whether the command is that of the image, with options at most.</summary>
+    public static bool StartsServer(ProcessSpec process) => process.Command is [] or [Server or ['-', ..], ..];
+
+    /// <summary>Returns the server's options in a command, or none if the command starts another program.</summary>
+    public static IEnumerable<string> OptionsIn(IReadOnlyList<string> command) =>
+        command is [['-', ..], ..] ? command : command.Skip(command is [Server, ..] ? 1 : command.Count);
+
+    /// <summary>Returns the words with which an image starts its server, so that options can follow.</summary>
+    public static IEnumerable<string> ServerProgramOf(ImageConfig config) =>
+        [
+            .. config.Entrypoint is [] or [_, "-c", _] ? ["docker-entrypoint.sh"] : config.Entrypoint.ToList(),
+            Server,
+            .. OptionsIn([.. config.Command]),
+        ];
 
     /// <summary>Records the image's ENTRYPOINT and CMD in a database, because replica.sh takes their place in the container.</summary>
     public static PartSpec WithStart(PartSpec part, ImageConfig config)

@@ -14,7 +14,11 @@ public static class PostgresNotes
         var hasBackups = spec.Backup && BackupSettings.From(state.Vars).To.Length > 0;
         foreach (var part in whole.Parts.Where(PostgresImage.IsDatabase))
         {
-            if (before.Any(old => old.Name == part.Name && old.Image?.Id != part.Image?.Id))
+            if (
+                before.Any(old =>
+                    old.Name == part.Name && old.Image?.Id != part.Image?.Id && !PostgresImage.IsMajorChange(old, part)
+                )
+            )
             {
                 yield return $"If the new image of {part.Name} sorts text differently, its text indexes are rebuilt, and queries wait for that.";
             }

@@ -12,7 +12,7 @@ namespace Pryvd.Operations;
 internal sealed class DatabaseSpecs(ClusterState state, IEnumerable<Pryv.V1.ComponentFile> files)
 {
     /// <summary>Returns the spec in its stored form.</summary>
-    /// <exception cref="Grpc.Core.RpcException">An image cannot be replicated, or cannot read the existing data.</exception>
+    /// <exception cref="Grpc.Core.RpcException">An image cannot be replicated.</exception>
     public ComponentSpec Complete(ComponentSpec spec, bool isCompose)
     {
         var current = state.Running.Components.GetValueOrDefault(spec.Name);
@@ -24,7 +24,6 @@ internal sealed class DatabaseSpecs(ClusterState state, IEnumerable<Pryv.V1.Comp
                 {
                     Parts = [.. spec.Parts.Select(part => WithMajor(part, before))],
                 };
-        RequireSameMajor(spec, current);
         spec = SeparateParts.Split(state.Running, WithStarts(spec));
         foreach (var part in spec.DatabaseParts().Where(IsResolved))
         {
@@ -128,47 +127,14 @@ internal sealed class DatabaseSpecs(ClusterState state, IEnumerable<Pryv.V1.Comp
     }
 
     private T WithMajor<T>(T process, IReadOnlyList<ProcessSpec> before)
-        where T : ProcessSpec =>
-        ConfigOf(process) is { } config
+        where T : ProcessSpec
+    {
+        process = ConfigOf(process) is { } config
             ? PostgresImage.WithMajor(process, config)
             : process with
             {
                 PostgresMajor = before.FirstOrDefault(old => old.Image?.Id == process.Image?.Id)?.PostgresMajor ?? 0,
             };
-
-    private void RequireSameMajor(ComponentSpec spec, Component? current)
-    {
-        // The data of a stopped component may have been upgraded by hand, and a crashing one may have the wrong version now.
-        var databases = Project.Find(state.Running, spec.Name)?.Databases ?? [];
-        var working = databases
-            .Select(member => member.Name)
-            .Prepend(spec.Name)
-            .SelectMany(state.Running.Assignments.ForComponent)
-            .Where(item => current is { Stopped: false } && item is { HomeMade: true, Spec.KeepsData: true })
-            .Where(item => state.Running.StatusOf(item)?.State is not (InstanceState.CrashLoop or InstanceState.Backoff))
-            .Select(item => item.Spec);
-
-        // Followers cannot be upgraded, and one of them could take over with the old files.
-        var replicated = databases.Select(member => member.Spec).Where(item => item.IsReplicated);
-        foreach (var old in working.Concat(replicated).SelectMany(item => item.ProcessSpecs))
-        {
-            if (spec.ProcessSpecs.FirstOrDefault(process => PostgresImage.IsMajorChange(old, process)) is not { } now)
-            {
-                continue;
-            }
-
-            var target = spec.Parts.Count > 0 ? $"{spec.Name}/{old.Name}" : spec.Name;
-            var (from, to) = (PostgresImage.MajorOf(old), PostgresImage.MajorOf(now));
-            var user = old.Environment.GetValueOrDefault("POSTGRES_USER", "postgres");
-            throw Errors.Conflict(
-                $"Nothing was changed: {target} has data of PostgreSQL {from}, which PostgreSQL {to} cannot read. To upgrade:\n"
-                    + $"  1. Keep {old.Name} at version {from}. Add {old.Name}{to} with the new image and a new volume, remove the "
-                    + "services that write to the database, and apply.\n"
-                    + $"  2. pryvd exec -T {target} pg_dumpall -U {user} | pryvd exec -T {target}{to} psql -U {user} -d postgres\n"
-                    + $"  3. Add the services again with {old.Name}{to} as their host, remove {old.Name}, and apply.\n"
-                    + $"To use pg_upgrade instead, remove any 'replicas' and apply. Then stop {spec.Name}, apply the new image, upgrade "
-                    + "the files, and start it."
-            );
-        }
+        return PostgresImage.WithDataInVolume(process, before.FirstOrDefault(old => old.Name == process.Name));
     }
 }

@@ -71,6 +71,7 @@ public static class AutomaticSwitchovers
         && state.Running.Components[assignment.Instance.Component].Spec.IsSynchronous
         && state.Running.IsServing(assignment)
         && !HasUnreplicatedData(state, assignment)
+        && !Model.Postgres.MajorVersions.Differ(assignment.Spec, state.Running.Components[assignment.Instance.Component].Spec)
         && CommitQuorum
             .FollowersOf(state.Running, assignment)
             .Exists(copy => Stays(state, copy) && state.Running.IsServing(copy));

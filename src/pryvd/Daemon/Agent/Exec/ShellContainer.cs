@@ -2,7 +2,6 @@ using Pryvd.Agent.Artifacts;
 using Pryvd.Agent.Core;
 using Pryvd.Agent.Drivers;
 using Pryvd.Agent.Runner;
-using Pryvd.Guard.Native;
 using Pryvd.Model.Components;
 using Pryvd.Rpc;
 
@@ -10,28 +9,23 @@ namespace Pryvd.Agent.Exec;
 
 /// <summary>
 /// A temporary container for an exec session in a stopped instance. The container uses the instance's image, data and variables,
-/// but runs only an idle shell and publishes no ports. The daemon keeps renewing a lease for the container. If the daemon exits,
-/// the lease expires and the guard process removes the container.
+/// but runs only an idle shell and publishes no ports.
 /// </summary>
 /// <param name="assignment">
 /// Selects the program whose image and data are used. If the instance has only one program, pass the instance's own assignment.
 /// </param>
 internal sealed class ShellContainer(AgentContext context, Assignment assignment) : IAsyncDisposable
 {
-    private const string Name = "pryvd-shell";
-    private const int LeaseMs = 15_000;
+    private const string Name = LeasedContainer.Shell;
 
     public static readonly string[] Idle = ["sh", "-c", "while sleep 3600; do :; done"];
     public static readonly StopPolicy Kill = new("SIGKILL", 1_000);
-    private static readonly TimeSpan RenewInterval = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
     private readonly CancellationTokenSource _close = new();
     private readonly TaskCompletionSource _closed = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly long _run = context.Session.Clock.GetUtcNow().ToUnixTimeMilliseconds();
-    private Task _renewing = Task.CompletedTask;
+    private readonly LeasedContainer _container = new(context, assignment.Instance with { Part = Name });
 
-    public (InstanceId Instance, long Run) Id => (assignment.Instance with { Part = Name }, _run);
+    public (InstanceId Instance, long Run) Id => _container.Id;
 
     /// <summary>Signals that the instance is about to start, so the exec session must end.</summary>
     public CancellationToken Closing => _close.Token;
@@ -53,15 +47,9 @@ internal sealed class ShellContainer(AgentContext context, Assignment assignment
             throw Errors.Conflict($"{instance} has no folder on node {context.Self.Name}.");
         }
 
-        foreach (var earlier in runs.Where(run => Is(run.Instance)))
-        {
-            await context.Driver.ForgetAsync(earlier.Instance, earlier.Run, cancel);
-        }
-
         var request = await context.Network.PrepareAsync(await CreateRequestAsync(cancel), cancel);
-        await context.Driver.StartAsync(request, cancel);
-        _renewing = RenewAsync();
-        while (await FindAsync(cancel) is var run && run is not { End: null, IsStarting: false })
+        await _container.StartAsync(request, cancel);
+        while (await _container.FindAsync(cancel) is var run && run is not { End: null, IsStarting: false })
         {
             if (run is not { End: null })
             {
@@ -70,7 +58,7 @@ internal sealed class ShellContainer(AgentContext context, Assignment assignment
                 );
             }
 
-            await Task.Delay(PollInterval, context.Session.Clock, cancel);
+            await Task.Delay(LeasedContainer.PollInterval, context.Session.Clock, cancel);
         }
     }
 
@@ -86,8 +74,7 @@ internal sealed class ShellContainer(AgentContext context, Assignment assignment
         try
         {
             await _close.CancelAsync();
-            await _renewing;
-            await RemoveAsync();
+            await _container.DisposeAsync();
         }
         finally
         {
@@ -107,8 +94,14 @@ internal sealed class ShellContainer(AgentContext context, Assignment assignment
             throw Errors.Conflict($"The image of {assignment.Instance} is not available: {failure.Message}");
         }
 
-        var leaseEndMs = BootClock.NowMs() + LeaseMs;
-        var own = StartRequestBuilder.Create(assignment, context.Self, context.Session.Epoch, configuration, _run, leaseEndMs);
+        var own = StartRequestBuilder.Create(
+            assignment,
+            context.Self,
+            context.Session.Epoch,
+            configuration,
+            Id.Run,
+            leaseEndBootMs: null
+        );
         var container = own.Container!;
         var settings = container.Settings.ToDictionary();
         settings[ContainerSettings.Entrypoint] = Idle;
@@ -118,8 +111,7 @@ internal sealed class ShellContainer(AgentContext context, Assignment assignment
                 Instance = Id.Instance,
                 Command = [],
                 Stop = Kill,
-                LogFolder = context.Self.Paths.LogsOf(Id.Instance),
-                Container = container with { Keep = "", Settings = settings, Network = NetworkOf(container.Network) },
+                Container = container with { Settings = settings, Network = NetworkOf(container.Network) },
             },
             context.Session.Store.Read().State
         );
@@ -138,44 +130,4 @@ internal sealed class ShellContainer(AgentContext context, Assignment assignment
                 Ports = [],
                 Containers = [.. network.Containers, Name],
             };
-
-    private async Task<DriverInstance?> FindAsync(CancellationToken cancel) =>
-        (await context.Driver.ListAsync(cancel)).FirstOrDefault(run => (run.Instance, run.Run) == Id);
-
-    private async Task RenewAsync()
-    {
-        try
-        {
-            while (true)
-            {
-                await Task.Delay(RenewInterval, context.Session.Clock, _close.Token);
-                await context.Driver.SetLeaseAsync(Id.Instance, _run, BootClock.NowMs() + LeaseMs, _close.Token);
-            }
-        }
-        catch (Exception failure) when (failure is OperationCanceledException or DriverException)
-        {
-            // The error can be ignored. Either the exec session has already ended, or it will end when its container's lease
-            // expires.
-        }
-    }
-
-    private async Task RemoveAsync()
-    {
-        using var leaseEnd = new CancellationTokenSource(LeaseMs);
-        try
-        {
-            while (await FindAsync(leaseEnd.Token) is { End: null })
-            {
-                await context.Driver.StopAsync(Id.Instance, _run, Kill, leaseEnd.Token);
-                await Task.Delay(PollInterval, context.Session.Clock, leaseEnd.Token);
-            }
-
-            await context.Driver.ForgetAsync(Id.Instance, _run, leaseEnd.Token);
-        }
-        catch (Exception failure) when (failure is OperationCanceledException or DriverException)
-        {
-            // The error can be ignored. The temporary container's lease is no longer renewed, so the guard process will kill the
-            // container.
-        }
-    }
 }

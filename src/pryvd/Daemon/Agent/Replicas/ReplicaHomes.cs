@@ -8,6 +8,7 @@ using Pryvd.Hosting;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
+using Pryvd.Model.Postgres;
 using Pryvd.Model.Projects;
 using Pryvd.Operations;
 
@@ -154,7 +155,8 @@ internal sealed class ReplicaHomes(AgentContext context)
     private void ReplaceIfRequested(Assignment follower)
     {
         var home = Paths.Home(follower.Instance);
-        if (FileStat.FromPath($"{home}/{ReplicaFolders.ReplaceRequest}") is null)
+        var isUseless = HasOtherMajor(follower, home) && CopyPolicy.MayReplaceFollower(State, follower);
+        if (!isUseless && FileStat.FromPath($"{home}/{ReplicaFolders.ReplaceRequest}") is null)
         {
             return;
         }
@@ -169,6 +171,18 @@ internal sealed class ReplicaHomes(AgentContext context)
             ? ReplacedTerms
             : new RetentionTerms(CopyReason.LeftBehind, ExpiresMs: null);
         SetAside(follower, terms);
+    }
+
+    /// <summary>Whether the follower's data has another major version than both its image and its running primary.</summary>
+    private bool HasOtherMajor(Assignment follower, string home)
+    {
+        var (running, file) = (State.Running, $"{home}/{ReplicaFolders.Version}");
+        return File.Exists(file)
+            && int.TryParse(RegularFile.Read(file, MaxReportBytes).AsSpan(), out var major)
+            && major != PostgresImage.MajorOf(follower.Spec.Parts[0])
+            && running.Assignments.PrimaryOf(follower.Instance) is { } primary
+            && running.IsHealthyAndCurrent(primary)
+            && !MajorVersions.Differ(primary.Spec, follower.Spec);
     }
 
     /// <summary>The exchange leaves a valid data folder in place at every moment.</summary>

@@ -7,6 +7,8 @@ internal static class ReplicaScripts
 
     public static string Collations => field ??= Read("postgres-collations");
 
+    public static string Conversion => field ??= Read("postgres-conversion");
+
     private static string Join(string prefix)
     {
         var names = typeof(ReplicaScripts).Assembly.GetManifestResourceNames();

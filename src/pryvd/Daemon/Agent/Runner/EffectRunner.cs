@@ -2,6 +2,7 @@ using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Pryvd.Agent.Artifacts;
 using Pryvd.Agent.Checks;
+using Pryvd.Agent.Conversion;
 using Pryvd.Agent.Core;
 using Pryvd.Agent.Data;
 using Pryvd.Agent.Drivers;
@@ -38,6 +39,7 @@ internal sealed class EffectRunner : IAsyncDisposable
     private readonly RemovedUserCleaner _removedUsers;
     private readonly SubvolumeConverter _subvolumes;
     private readonly KeptContainers _keptContainers;
+    private readonly DatabaseConverter _databases;
     private readonly SemaphoreSlim _driverCalls = new(MaxConcurrentDriverCalls);
     private readonly SemaphoreSlim _versions = new(MaxConcurrentInstalls);
     private readonly SemaphoreSlim _images = new(MaxConcurrentInstalls);
@@ -52,6 +54,7 @@ internal sealed class EffectRunner : IAsyncDisposable
         _subvolumes = new SubvolumeConverter(context);
         Trials = new TrialMonitor(context, stop);
         _keptContainers = new KeptContainers(context.Session.Store, context.Driver);
+        _databases = new DatabaseConverter(context, post, CompleteAsync);
         _configurationWatcher = new ConfigurationWatcher(
             context.Session.Store,
             context.GetSelf,
@@ -78,6 +81,7 @@ internal sealed class EffectRunner : IAsyncDisposable
             await Task.Delay(PruneInterval, _context.Session.Clock, _stop);
             await TryPruneAsync(PruneVersionsAsync, "Unused unpacked versions");
             await TryPruneAsync(CleanUpConversionsAsync, "The leftovers of a conversion to a Btrfs subvolume");
+            await TryPruneAsync(_databases.PruneAsync, "The data of an earlier PostgreSQL");
             await TryPruneAsync(() => _keptContainers.DiscardOutdatedAsync(_stop), "Outdated containers");
             await TryPruneAsync(Trials.PruneAsync, "The firewall tables of finished updates");
         }
@@ -186,6 +190,13 @@ internal sealed class EffectRunner : IAsyncDisposable
                         )
                     )
                 );
+                break;
+            case AgentEffect.Convert convert:
+                var conversion = _databases.Begin(convert, _stop);
+                RunInBackground(effect, () => _subvolumes.ExcludeAsync(convert.Assignment.Instance, conversion));
+                break;
+            case AgentEffect.CancelConversion cancelled:
+                _databases.Cancel(cancelled.Instance);
                 break;
             case AgentEffect.Verify verify:
                 RunInBackground(effect, () => VerifyAsync(verify));
@@ -367,6 +378,7 @@ internal sealed class EffectRunner : IAsyncDisposable
             ),
             AgentEffect.InstallVersion version => new AgentEvent.VersionFailed(version.Key, reason, false),
             AgentEffect.Start start => new AgentEvent.StartFailed(start.Request.Instance, start.Request.Run, reason),
+            AgentEffect.Convert convert => new AgentEvent.Converted(convert.Assignment.Instance, reason),
             AgentEffect.Verify verify => new AgentEvent.Verified(verify.Run.Instance, verify.Run.Run, reason),
             AgentEffect.NotifyReload reload => new AgentEvent.ReloadNotified(
                 reload.Run.Instance,
@@ -594,6 +606,7 @@ internal sealed class EffectRunner : IAsyncDisposable
                 stage => _ = _post(new AgentEvent.VersionStaged(version.Key, stage)).AsTask(),
                 _stop
             );
+            await _databases.CheckAsync(version, _stop);
             var image = version.Spec.Image is null ? null : ImageInfo.Read(_context.Self.Paths.Version(version.Key));
             await _post(new AgentEvent.VersionInstalled(version.Key, image?.Volumes.Any(ImageSpec.HoldsData) == true));
         }
@@ -784,7 +797,7 @@ internal sealed class EffectRunner : IAsyncDisposable
     }
 
     /// <summary>Whether the process is an instance's own, as opposed to one started for a job or an exec session.</summary>
-    public static bool IsOfInstance(DriverInstance run) => !JobWork.IsRun(run.Instance) && !ShellContainer.Is(run.Instance);
+    public static bool IsOfInstance(DriverInstance run) => !JobWork.IsRun(run.Instance) && !LeasedContainer.Is(run.Instance);
 
     /// <summary>Sends the driver's process list to the agent core.</summary>
     private async Task ListAsync()

@@ -9,8 +9,9 @@ replace() {
     fail "$1. The data is set aside, and copied from the primary again."
 }
 
+# During a major upgrade, the primary may have another version, from which nothing can be copied.
 await_primary() {
-    until primary_timeline; do sleep 1; done
+    until [[ $(sql_primary "select current_setting('server_version_num')::int / 10000") == "$version" ]] && primary_timeline; do sleep 1; done
 }
 
 # The user may mount configuration into the data directory. A volume for one of PostgreSQL's own folders holds data instead.
@@ -191,6 +192,11 @@ rewind() {
 }
 
 prepare_follower() {
+    if [[ -e $state/version && ! -e $state/copying ]] && ! has "$state/version" "$version"; then
+        await_primary > /dev/null
+        record replace "the data is of PostgreSQL $(< "$state/version")"
+        fail 'the data is of another major version. It is set aside, and copied from the primary again.'
+    fi
     [[ ! -e $state/rewinding || -e $state/copying ]] || replace 'a rewind was interrupted'
     if [[ ! -s $PGDATA/PG_VERSION || -e $state/copying ]]; then
         copy_primary

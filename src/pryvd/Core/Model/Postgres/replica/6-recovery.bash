@@ -140,13 +140,13 @@ return_password() {
     has "$PGDATA/pryvd.password-before" "$(< "$PGDATA/pryvd.password")" && sql "$(password_change)" && rm "$PGDATA/pryvd.password-before"
 }
 
-# pg_upgrade makes another database of the data, which continues neither the archive nor anything else that was recorded.
+# Another major version has another database, which continues neither the archive nor anything else that was recorded.
 is_upgraded() {
-    [[ ! -e $PGDATA/pryvd.series ]] || { [[ -e $state/version ]] && ! cmp -s "$state/version" "$PGDATA/PG_VERSION"; }
+    [[ $role == alone && ! -e $PGDATA/pryvd.series ]] || { [[ -e $state/version ]] && ! cmp -s "$state/version" "$PGDATA/PG_VERSION"; }
 }
 
 prepare_primary() {
-    if [[ $role == alone && -e $state/started ]] && is_upgraded; then
+    if [[ -e $state/started ]] && is_upgraded; then
         rm -f "$PGDATA/pryvd.series" "$state/backup-end"
         forget started
     fi

@@ -24,7 +24,7 @@ prepare() {
     local version standbys=pryvd_nobody slot_settings=''
     [[ ! -e $state/replace ]] || fail "waiting until the data is set aside: $(< "$state/replace")"
     version=$(postgres -V | sed 's/^[^0-9]*\([0-9]*\).*/\1/')
-    [[ ! -s $PGDATA/PG_VERSION ]] || has "$PGDATA/PG_VERSION" "$version" ||
+    [[ $role == follower || ! -s $PGDATA/PG_VERSION ]] || has "$PGDATA/PG_VERSION" "$version" ||
         fail "the data is of PostgreSQL $(< "$PGDATA/PG_VERSION"), but the image has PostgreSQL $version"
     [[ -e $run/primary ]] || put "$run/primary" "${PRYVD_PRIMARY_ADDRESS:-/no-primary}"
     touch "$run/postgresql.conf"

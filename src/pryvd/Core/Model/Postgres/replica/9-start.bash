@@ -136,6 +136,6 @@ promote)
     note_promotion
     promote
     ;;
-start | prepare | watch | demote | backup | archive | spool | unspool) "$action" "$@" ;;
+start | prepare | watch | demote | backup | archive | spool | unspool | replay) "$action" "$@" ;;
 *) fail "unknown action $action" ;;
 esac

@@ -1,4 +1,6 @@
 using Pryv.Internal.V1;
+using Pryvd.Agent.Conversion;
+using Pryvd.Model.Components;
 using Pryvd.Rpc;
 using Kind = Pryv.Internal.V1.DataCall.KindOneofCase;
 
@@ -16,6 +18,7 @@ internal static class DataCalls
         call.KindCase switch
         {
             Kind.Measure => MeasureAsync(request, cancel),
+            Kind.MeasureDatabase => Task.Run(() => MeasureDatabase(request, call.MeasureDatabase), cancel),
             Kind.Swap => RoleSwap.AnswerAsync(request, cancel),
             Kind.DescribePatch or Kind.KeepPresent => PatchSource.For(request).AnswerAsync(call, cancel),
             Kind.TakeRestorePoint => RestorePointCopier.AnswerAsync(request, needsHistory: false, cancel),
@@ -29,6 +32,21 @@ internal static class DataCalls
             Kind.ListUserParts => UserReplicaCalls.ListPartsAsync(request, call.ListUserParts, cancel),
             _ => throw Errors.Invalid("This node's version of pryvd does not know the call."),
         };
+
+    private static DataReply MeasureDatabase(StreamRequest request, string name)
+    {
+        var (self, instance) = (
+            request.Context.Self,
+            request.State.Running.Assignments.Find(RequestParser.ParseInstance(request.Opening.Replica))
+        );
+        var service =
+            instance?.Node == self.Node
+                ? PartAssignments.For(instance).FirstOrDefault(item => item.Parent is null || item.Service == name)
+                : null;
+        return service is not null && DatabaseLocation.Measure(self.Paths, service, service.Spec) is { } bytes
+            ? new DataReply { Bytes = bytes }
+            : throw Errors.NotFound("the database is not on that node");
+    }
 
     private static async Task<DataReply> MeasureAsync(StreamRequest request, CancellationToken cancel)
     {
