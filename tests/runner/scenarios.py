@@ -7,6 +7,8 @@ from .suites import SUITES
 POSTGRES = "tests/postgres/run.py"
 MAJOR = "tests/postgres/major.sh"
 MIRROR = "tests/mirror/cluster.py"
+UPGRADES = "tests/upgrades/cases.py"
+QUICK_UPGRADES = "working harmless answered postgres sqlite consumed terminal"
 PROTECTION = "tests/protection/run.py"
 SITES = "tests/machines/prepare.sh out/machines apps; tests/mirror/sites.py"
 ON_DOCKER = 'PATH="$PWD/out/docker:$PATH" ENGINE=docker'
@@ -63,6 +65,10 @@ SCENARIOS = [
     with_steps("mirror-upgrade", f'RELEASED="$PWD/out/machines/released/pryvd" {MIRROR}', "upgrade_mirror machine_dies"),
     Scenario("mirror-released", RELEASED_HISTORY, RELEASED_HISTORY),
     Scenario("mirror-mixed", MIXED_MIRROR, MIXED_MIRROR),
+    Scenario("upgrades", f"{UPGRADES} --nodes 1", f"{UPGRADES} --nodes 1 {QUICK_UPGRADES} routed"),
+    Scenario("upgrades-cluster", UPGRADES, f"{UPGRADES} {QUICK_UPGRADES}"),
+    Scenario("upgrades-seeded", "tests/upgrades/seeded.py", "tests/upgrades/seeded.py --upgrades 20 --shops 4 --death-interval 30"),
+    Scenario("upgrades-planted", "tests/upgrades/planted.py"),
     Scenario("postgres", POSTGRES, POSTGRES),
     with_steps("postgres-user", f"{ON_DOCKER} {POSTGRES}", "create_with_own_user cut_primary"),
     with_steps("postgres-alone", f"{POSTGRES} --nodes 1", "create_plain add_archive restart_with_archive restore_to_second",
