@@ -48,6 +48,11 @@ internal static class ProjectSummaries
         var when = ageMs < 0 ? "when this node last heard from one" : $"{Age.Format(ageMs)} ago";
         var text = $"The state of {project.Name} is not known without a leader. It was '{project.Summary.State}' {when}.";
         project.Summary = Levels.Create(Levels.Warning, "unknown", text);
+        foreach (var summary in project.Instances.Select(item => item.Summary).Where(item => item.Level == Levels.Good))
+        {
+            summary.State = $"last seen {summary.State}";
+        }
+
         var summaries = project.Instances.Select(item => item.Summary).Concat(project.Services.Select(item => item.Summary));
         foreach (var summary in summaries.Where(item => item.Level == Levels.Good))
         {

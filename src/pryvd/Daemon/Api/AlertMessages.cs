@@ -26,6 +26,7 @@ internal static class AlertMessages
             Instances = { notice.Instances.Take(MaxInstances).Select(instance => instance.ToString()) },
             FailoverMs = notice.FailoverMs,
             Loss = notice.Code.IsLoss,
+            Acceptable = AcceptedAlerts.Codes.Contains(notice.Code.Name),
         };
 
     /// <summary>Returns null if this pryvd version does not know the incident's code.</summary>

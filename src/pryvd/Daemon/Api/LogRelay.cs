@@ -220,9 +220,8 @@ internal sealed class LogRelay(
         var name = session.Store.Read().State.Nodes.Find(assignment.Node) is { } node
             ? $"{node.Name} ({node.Address})"
             : assignment.Node.Value;
-        var reason =
-            $"Node {name}, which hosts {assignment.Instance}, cannot be reached: "
-            + $"{failure.Status.DebugException?.GetBaseException().Message ?? failure.Status.Detail}";
+        var cause = ConnectionFailure.Is(failure) ? "." : $": {failure.Status.Detail}";
+        var reason = $"Node {name}, which hosts {assignment.Instance}, cannot be reached{cause}";
         if (!request.Follow || !_hasWritten)
         {
             throw failure.StatusCode == StatusCode.Unavailable || ConnectionFailure.Is(failure)
@@ -235,7 +234,11 @@ internal sealed class LogRelay(
         if (!_isUnreachable)
         {
             _isUnreachable = true;
-            session.Context.Logger.LogInformation("Waiting for the output of {Instance}: {Reason}", assignment.Instance, reason);
+            session.Context.Logger.LogInformation(
+                "Waiting for the output of {Instance}: {Reason}",
+                assignment.Instance,
+                ConnectionFailure.Reason(failure)
+            );
             await WriteNoticeAsync($"{reason} The output resumes when the node is back.");
         }
     }

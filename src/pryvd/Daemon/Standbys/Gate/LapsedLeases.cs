@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Globalization;
 using Pryvd.Agent.Drivers;
 using Pryvd.Guard.Native;
 using Pryvd.Model;
@@ -37,15 +36,11 @@ internal sealed class LapsedLeases(Func<ClusterState> state, NodeId node)
         }
         else if (run.End is null && _kills.TryRemove(instance, out var kill) && kill.Generation == run.Generation)
         {
-            Note(instance, "was killed and restarted", kill.BootMs);
+            Note(instance, $"was killed, and restarted {Age.Format(BootClock.NowMs() - kill.BootMs)} later", kill.BootMs);
         }
         else if (run.Lapse is var (fromMs, untilMs))
         {
-            Note(
-                instance,
-                string.Create(CultureInfo.InvariantCulture, $"could send nothing for {(untilMs - fromMs) / 1e3:0.0} s"),
-                untilMs
-            );
+            Note(instance, $"could send nothing for {Age.Format(untilMs - fromMs)}", untilMs);
         }
     }
 

@@ -4,8 +4,8 @@ import { get, post } from './api.js';
 import { projectOf } from './cluster.js';
 import { ask, tellFailure } from './dialog.js';
 import { clock, count, h } from './dom.js';
-import { updateOf } from './states.js';
-import { newVariable, variableActions } from './variables.js';
+import { nodeList, updateOf } from './states.js';
+import { acceptAlert, newVariable, variableActions } from './variables.js';
 
 const STALE = { 'mode.stale': true };
 const MAX_INSTANCES = 1000;
@@ -48,10 +48,10 @@ const OF = {
       down && { label: `Fail over ${down.label} now`, open: () => failOver(down.id) },
       stopped && { label: 'Start', text: `${name} starts with its existing data.`, command: `pryvd component start ${name}`, does: change(name, 'start') },
       !stopped && isScheduled && { label: 'Run now', text: `${name} runs now, in addition to its schedule.`, command: `pryvd component trigger ${name}`, does: change(name, 'restart') },
-      !stopped && !isScheduled && running > 0 && {
+      !stopped && !isScheduled && running > 0 && unlessCutOff(instances, cluster, {
         label: 'Restart', command: `pryvd component restart ${name}`, does: change(name, running > 1 ? 'restart_in_turn' : 'restart'),
         text: running > 1 ? `The ${running} running instances of ${name} restart one at a time, each after the previous one is healthy.` : `The only running instance of ${name} restarts. The component is unavailable meanwhile.`,
-      },
+      }),
       updateOf(component).state === 'waiting' && { label: 'Continue the update', text: `All instances of ${name} get version ${component.version}, one at a time.`, command: `pryvd component promote ${name}`, does: change(name, 'promote') },
       updateOf(component).state === 'paused' && { label: 'Continue the update', text: `The update of ${name} continues where it was paused.`, command: `pryvd component resume ${name}`, does: change(name, 'resume') },
       !stopped && scale(component),
@@ -60,7 +60,7 @@ const OF = {
         command: `pryvd component stop ${name}`, does: change(name, 'stop'),
       },
       !stopped && move(instances, cluster),
-      backup(name),
+      instances.some(hasData) && backup(name),
       component.version > 1 && { label: 'Roll back', open: () => rollBack(name) },
       { label: 'Edit', open: () => edit(name) },
     ];
@@ -75,9 +75,9 @@ const OF = {
     return [
       instance.canFailOver && { label: 'Fail over now', open: () => failOver(id) },
       state === 'scheduled' ? { label: 'Run now', text: `${id} runs now, in addition to its schedule.`, command: `pryvd component trigger ${id}`, does: change(id, 'restart') }
-        : wanted && { label: 'Restart', text: `${id} restarts and is unavailable meanwhile.`, command: `pryvd component restart ${id}`, does: change(id, 'restart') },
+        : wanted && unlessCutOff([instance], cluster, { label: 'Restart', text: `${id} restarts and is unavailable meanwhile.`, command: `pryvd component restart ${id}`, does: change(id, 'restart') }),
       move([instance], cluster),
-      backup(id),
+      hasData(instance) && backup(id),
     ];
   },
   node({ name, state, cordoned }) {
@@ -92,7 +92,7 @@ const OF = {
     ];
   },
   copy: copy => [canRestore(copy) && { label: 'Restore', open: () => restore(copy) }],
-  alert: ({ subject }) => [{
+  alert: ({ subject, code, acceptable }) => [acceptable ? acceptAlert(code) : {
     label: 'Acknowledge', text: `The data losses and the ended incidents of ${subject} are removed from the alerts. No data is changed.`,
     command: `pryvd alert acknowledge ${subject}`, does: () => post('Receivers/AcknowledgeAlerts', { names: [subject] }),
   }],
@@ -127,6 +127,17 @@ async function failOver(id) {
     does: ({ off }) => post('Jobs/MoveInstance', { instance: id, fromStandby: true, machineOff: true, ignoreLease: Boolean(off) }),
     isJob: true,
   });
+}
+
+const hasData = ({ home }) => home !== 'anywhere';
+
+// The cluster records a restart for a node that is off, and nothing happens until that node returns.
+function unlessCutOff(instances, cluster, action) {
+  const wanted = instances.filter(instance => instance.wanted);
+  const nodes = nodeList(wanted.map(({ node }) => node), []);
+  const isCutOff = nodes.length > 0 && cluster.status?.quorum && nodes.every(name => ['dead', 'unreachable'].includes(cluster.nodes.get(name)?.state));
+  const refuse = () => Promise.reject(new Error(`Nothing can be restarted, because ${nodes.join(' and ')} ${nodes.length > 1 ? 'do' : 'does'} not answer. The programs start by themselves when their node is back.`));
+  return isCutOff ? { label: action.label, open: refuse } : action;
 }
 
 const backup = what => ({ label: 'Back up', text: `A backup of ${what} is made now, while it keeps running.`, command: `pryvd backup create ${what}`, does: () => post('Backups/CreateBackup', { subjects: [what] }), isJob: true });

@@ -65,6 +65,7 @@ export class Cluster {
   mayChange = false;
 
   #changed;
+  #recordedNodes = [];
   #dirty = new Set();
   #refreshing = false;
   #position = '';
@@ -114,6 +115,7 @@ export class Cluster {
         try {
           const hadQuorum = this.status?.quorum ?? true;
           this.status = await get('Cluster/GetStatus', {}, AbortSignal.timeout(ANSWER_TIMEOUT));
+          this.#updateNodes();
           this.#reloadUnsettled(hadQuorum && this.status.quorum);
           this.#answered();
         } catch (failure) {
@@ -211,7 +213,8 @@ export class Cluster {
     this.#dirty = new Set();
     if (dirty.delete(NODES)) {
       const { nodes, machines } = await get('Nodes/ListNodes', STALE);
-      this.nodes = new Map(nodes.map(node => [node.name, node]));
+      this.#recordedNodes = nodes;
+      this.#updateNodes();
       this.machines = machines.filter(machine => !machine.joined);
     }
 
@@ -226,6 +229,20 @@ export class Cluster {
     }
 
     this.#sortInstances();
+  }
+
+  // Only a leader records that a node is gone. Without one, the node that serves this page knows only about the voters that it calls.
+  #updateNodes() {
+    const { quorum = true, members = [], node: self } = this.status ?? {};
+    const current = node => {
+      if (quorum || node.name === self || ['dead', 'decommissioned'].includes(node.state)) {
+        return node;
+      }
+
+      const member = members.find(({ name }) => name === node.name);
+      return { ...node, drained: false, state: member?.problem ? 'unreachable' : 'unknown' };
+    };
+    this.nodes = new Map(this.#recordedNodes.map(node => [node.name, current(node)]));
   }
 
   async #loadComponents() {
@@ -285,7 +302,12 @@ export const componentOf = instance => instance.id.slice(0, instance.id.lastInde
 export const projectOf = (cluster, instance) =>
   cluster.components.get(componentOf(instance)) ?? [...cluster.components.values()].find(component => component.instances.some(({ id }) => id === instance.id));
 
-const isUnsettled = project => hasProblem(project) || project.summary.level === 'busy';
+// The notice of an update can end without an event.
+const isUnsettled = project => hasProblem(project) || project.summary.level === 'busy' || Boolean(project.update);
+
+// Returns the ids of the instances whose standby is on a node.
+export const standbysOn = (cluster, name) =>
+  [...cluster.components.values()].flatMap(({ instances }) => instances).filter(({ standby }) => standby?.node === name).map(({ id }) => id);
 
 async function explain(ids, signal) {
   const replies = await Promise.all(ids.map(instance => get('Components/ExplainInstance', { instance }, signal)));

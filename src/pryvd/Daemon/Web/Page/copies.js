@@ -4,24 +4,47 @@ import { actions } from './actions.js';
 import { get } from './api.js';
 import { bytes } from './chart.js';
 import { clock, count, h } from './dom.js';
-import { word } from './states.js';
+import { isOver, word } from './states.js';
 
 const MAX_COPIES = 200;
+const CHECK_INTERVAL = 1000;
 
 const REASONS = { none: '', replaced: 'replaced by a restore or by an operator' };
 
-// The list is read each time it is opened, because reading the backup repository takes a few seconds.
+// Reading the backup repository takes a few seconds. So the list is read only when it is opened, and after a change of its project.
 export function copyList(component, signal, cluster) {
   const box = h('div', {});
-  const load = async () => {
-    box.replaceChildren(note('Loading'));
+  const section = h('details', { class: 'copies', ontoggle: () => box.replaceChildren(note('Loading')) }, h('summary', {}, 'Copies and backups'), box);
+  let [shown, isLoading] = [null, false];
+  const refresh = async () => {
+    const current = section.open ? revisionOf(cluster, component) : null;
+    if (isLoading || current === shown) {
+      return;
+    }
+
+    [shown, isLoading] = [current, true];
     try {
-      box.replaceChildren(...draw(await get('DataCopies/ListCopies', { component, measure: true, withBackups: true }, signal), cluster));
+      section.open && box.replaceChildren(...draw(await get('DataCopies/ListCopies', { component, measure: true, withBackups: true }, signal), cluster));
     } catch (failure) {
       box.replaceChildren(note(failure.message));
+    } finally {
+      isLoading = false;
     }
   };
-  return h('details', { class: 'copies', ontoggle: event => event.target.open && load() }, h('summary', {}, 'Copies and backups'), box);
+  section.addEventListener('toggle', () => {
+    shown = null;
+    refresh();
+  });
+  const timer = setInterval(refresh, CHECK_INTERVAL);
+  signal.addEventListener('abort', () => clearInterval(timer));
+  return section;
+}
+
+// Copies change with the nodes of a project, and with the jobs that work on it.
+function revisionOf(cluster, component) {
+  const instances = cluster.components.get(component)?.instances ?? [];
+  const jobs = cluster.jobs.filter(job => isOver(job) && instances.some(({ id }) => job.subjects.includes(`instance/${id}`)));
+  return JSON.stringify([instances.map(({ node, standby }) => [node, standby?.node]), jobs[0]?.id]);
 }
 
 function draw({ copies, unlisted, backupError }, cluster) {

@@ -71,6 +71,7 @@ export function ask({ label, text, command, does, plan, checkPlan, after, fields
     }
   });
   inputs.forEach(element => element.addEventListener('input', update));
+  inputs.filter(element => element.matches('input')).forEach(element => element.addEventListener('keydown', event => event.key === 'Enter' && go.click()));
   guardEdits(dialog, cancel, inputs.filter(element => element.matches('textarea')));
   update();
   show(dialog);

@@ -3,7 +3,7 @@
 import { actions } from './actions.js';
 import { alertsOn, drawAlert, hasEnded, idOf, nameOf, periodOf } from './alerts.js';
 import { get, stream } from './api.js';
-import { canLookUp, projectOf } from './cluster.js';
+import { canLookUp, projectOf, standbysOn } from './cluster.js';
 import { copyList } from './copies.js';
 import { clock, count, duration, h, mark, since, visible } from './dom.js';
 import { showCharts, usageOfInstances } from './figures.js';
@@ -115,7 +115,7 @@ export class Panel {
   // The summary of a project is drawn on its own, because it may contain an age.
   #updateFacts(kind, id, found) {
     const nodes = [...this.#cluster.nodes.values()].map(nodeWord);
-    const look = JSON.stringify([kind === 'component' ? { ...found, summary: undefined, safety: undefined } : found, kind === 'node' ? this.#cluster.instancesOf.get(id) : nodes, this.#cluster.status?.quorum], withoutStandbys);
+    const look = JSON.stringify([kind === 'component' ? { ...found, summary: undefined, safety: undefined } : found, kind === 'node' ? [this.#cluster.instancesOf.get(id), standbysOn(this.#cluster, id)] : nodes, this.#cluster.status?.quorum], withoutStandbys);
     if (look !== this.#look) {
       this.#look = look;
       if (TITLE[kind]) {
@@ -290,6 +290,7 @@ const FACTS = {
     facts({
       State: stated(nodeKind(node), nodeWord(node)), Address: node.address, Datacenter: node.datacenter, Group: node.group, Duties: node.duties.join(', '),
       Tags: Object.entries(node.tags).map(([key, value]) => `${key}=${value}`).join(', '), Version: node.version, Logs: searchLink(node.name),
+      'Standby of': standbysOn(cluster, node.name).slice(0, MAX_INSTANCES).join(', '),
     }),
     ...actions('node', node, cluster),
     ...instances(cluster.instancesOf.get(node.name) ?? [], cluster, linkTo, () => ''),
@@ -332,7 +333,7 @@ const FACTS = {
   notice: (alert, cluster, linkTo) => [
     hasEnded(cluster, alert) ? h('p', { class: 'alert' }, alert.text) : drawAlert(alert),
     facts({ Subject: subjectLink(alert.subject, linkTo), When: hasEnded(cluster, alert) && periodOf(alert) }),
-    ...(alert.loss || hasEnded(cluster, alert) ? actions('alert', alert, cluster) : []),
+    ...(alert.loss || alert.acceptable || hasEnded(cluster, alert) ? actions('alert', alert, cluster) : []),
   ],
   host: ({ targets }, _, linkTo) => [facts({
     'Served by': targets.length > 0 ? h('span', {}, targets.flatMap((target, index) => [index ? ', ' : '', h('a', { href: linkTo(`instance:${target.instance}`) }, target.instance)])) : 'no healthy instance',
@@ -354,7 +355,7 @@ const FACTS = {
       Job: job.id, State: stated(jobKind(job), word(job.state)), Message: job.message, Cause: job.cause,
       Started: `${clock(job.startedMs)} by ${person(job.actor)}`, Changed: clock(job.changedMs), 'Works on': job.node,
     }),
-    h('ol', {}, job.steps.map(step => h('li', { 'aria-current': step === job.step && 'step' }, step))),
+    job.state === 'done' ? '' : h('ol', {}, job.steps.map(step => h('li', { 'aria-current': step === job.step && 'step' }, step))),
     ...(isOver(job) || job.state === 'cancelling' ? [] : cluster.mayChange ? actions('job', job, cluster) : [commandsOf(job)]),
   ],
 };

@@ -1,6 +1,6 @@
 // How states are displayed: a level, which decides shape and color, and a label. The daemon decides those of projects, services and instances.
 
-const NODE = { ready: 'good', draining: 'busy', maintenance: 'idle', unreachable: 'warning', dead: 'bad', decommissioned: 'idle' };
+const NODE = { ready: 'good', draining: 'busy', maintenance: 'idle', unreachable: 'warning', unknown: 'warning', dead: 'bad', decommissioned: 'idle' };
 
 const JOB = { running: 'busy', cancelling: 'busy', waiting: 'warning', halted: 'bad', failed: 'bad', done: 'good', cancelled: 'idle' };
 

@@ -7,12 +7,16 @@ import { readable } from './states.js';
 const STALE = { 'mode.stale': true };
 const EFFECT = 'Files that use it are rendered again at once. Instances that have it in their command or environment restart, one at a time.';
 
+const BACKUP_PASSWORD = 'pryvd.backup.password';
+const LOSS_OF_BACKUPS = "The repository keeps its present password. With any other, no backup can be made or restored, and without the present one all backups are lost. 'pryvd backup setup' checks a password before it stores it.";
+const ACCEPTED_ALERTS = { scope: 'cluster', key: 'pryvd.alerts.accepted' };
+
 // The daemon sends this in place of a password within a URL.
 const MASK = '***';
 
 export const variableActions = item => [{ label: item.secret ? 'Replace' : 'Change', open: () => change(item) }, {
   label: 'Delete',
-  text: `${item.key} is deleted from the scope ${item.scope}. An instance that needs it cannot start without it. 'pryvd var rollback' brings it back.`,
+  text: `${item.key} is deleted from the scope ${item.scope}. ${item.key === BACKUP_PASSWORD ? LOSS_OF_BACKUPS : 'An instance that needs it cannot start without it.'} 'pryvd var rollback' brings it back.`,
   command: `pryvd var delete${scopeFlag(item.scope)} ${item.key}`,
   does: () => post('Vars/DeleteVar', { scope: item.scope, key: item.key, ifVersion: item.version }).catch(failure => rethrow(failure, item)),
 }];
@@ -29,12 +33,23 @@ export const newVariable = secret => ({
   does: values => set({ scope: values.scope.trim(), key: values.key.trim(), secret, version: '0' }, values),
 });
 
+export const acceptAlert = code => ({
+  label: 'Accept',
+  text: `The cluster stays without this protection, and ${code} is not raised again. 'pryvd alert accept ${code} --undo' brings the alert back.`,
+  command: `pryvd alert accept ${code}`,
+  async does() {
+    const { vars } = await get('Vars/ListVars', { scope: ACCEPTED_ALERTS.scope, prefix: ACCEPTED_ALERTS.key });
+    const { json = '""', version = '0' } = vars.find(({ key }) => key === ACCEPTED_ALERTS.key) ?? {};
+    return set({ ...ACCEPTED_ALERTS, version }, { value: `${JSON.parse(json)} ${code}`.trim() });
+  },
+});
+
 async function change({ scope, key }) {
   const { var: item } = await get('Vars/GetVar', { scope, key, ...STALE });
   ask({
     label: item.secret ? 'Replace' : 'Change',
     fields: valueFields(item.secret, item.json),
-    text: `${key} gets a new value. ${EFFECT}`,
+    text: `${key} gets a new value. ${key === BACKUP_PASSWORD ? LOSS_OF_BACKUPS : EFFECT}`,
     command: values => commandOf({ ...item, ...values }),
     does: values => set(item, values),
   });

@@ -2,7 +2,7 @@
 
 import { failOverButton, newButtons } from './actions.js';
 import { alertKind, detailsOf, idOf, nameOf, periodOf } from './alerts.js';
-import { componentOf, projectOf } from './cluster.js';
+import { componentOf, projectOf, standbysOn } from './cluster.js';
 import { clock, count, h, line, mark, since } from './dom.js';
 import { usageOfInstances, usageOfNode, within } from './figures.js';
 import { logForm, logRows } from './logs.js';
@@ -92,6 +92,7 @@ function nodeRows(cluster, search, isSearch) {
     }
   }
 
+  rows.push(...maintenance(cluster, search));
   const found = cluster.machines.map(machineRow).filter(row => search(`${row.name} ${row.state} ${row.text}`));
   return found.length > 0 ? [...rows, { key: 'machines', title: 'Found', text: `${count(found.length, 'machine')} not in the cluster yet` }, ...found] : rows;
 }
@@ -108,8 +109,24 @@ function nodeRow(cluster, node, role, search) {
   const isWhole = search([node.name, nodeWord(node), role, node.datacenter, node.group, node.address, node.version, ...node.duties, ...tags].join(' '));
   const found = isWhole ? instances : instances.filter(instance => search(`${instance.id} ${instance.summary.state}`));
   return isWhole || found.length > 0
-    ? { key: `node:${node.name}`, kind: nodeKind(node), name: node.name, state: role ? `${nodeWord(node)}, ${role}` : nodeWord(node), usage: usageOfNode(node.state === 'dead' ? undefined : cluster.present.answer?.get(`node/${node.name}`)), instances: found, end: found.length > MAX_NAMED ? found.length : '' }
+    ? { key: `node:${node.name}`, kind: nodeKind(node), name: node.name, state: role ? `${nodeWord(node)}, ${role}` : nodeWord(node), usage: usageOfNode(node.state === 'dead' ? undefined : cluster.present.answer?.get(`node/${node.name}`)), instances: found, details: standbysOf(cluster, node), end: found.length > MAX_NAMED ? found.length : '' }
     : undefined;
+}
+
+// A drain leaves standbys where they are.
+function standbysOf(cluster, node) {
+  const ids = standbysOn(cluster, node.name);
+  return ids.length === 0 ? [] : [ids.length > MAX_LISTED_NODES ? count(ids.length, 'standby') : `Standby of ${ids.join(', ')}`];
+}
+
+function maintenance(cluster, search) {
+  const { window: when, nextMs, runningJob, progress, last } = cluster.status?.maintenance ?? {};
+  const run = (name, job, more) => ({ key: `window:${name}`, open: Number(job) ? `job:${job}` : '', name, end: '', ...more });
+  const rows = !when ? [] : [
+    Number(runningJob) ? run('This run', runningJob, { kind: 'busy', state: 'running', text: progress }) : run('Next run', 0, { kind: 'idle', state: '', text: clock(nextMs) }),
+    last && run('Last run', last.job, { kind: jobKind({ state: last.result }), state: last.result, text: clock(last.startedMs), details: last.report }),
+  ].filter(row => row && search(`maintenance window ${row.name} ${row.state}`));
+  return rows.length === 0 ? [] : [{ key: 'window', title: 'Maintenance window', text: when }, ...rows];
 }
 
 // The alerts, the worst first, with the problems that are too new to have an alert. A lost node is one entry for all that follows from it.
@@ -171,12 +188,12 @@ function lostNodeRow(cluster, node, alerts) {
   };
 }
 
-// A click opens the affected object if it has a panel. A loss opens its own panel, where it can be acknowledged.
+// A click opens the affected object if it has a panel. An alert that can be acknowledged or accepted opens its own panel.
 function alertRow(cluster, alert, index) {
   const [type] = alert.subject.split('/');
   const name = type === 'component' ? projectOf(cluster, { id: `${nameOf(alert)}/0` })?.name ?? nameOf(alert) : nameOf(alert);
   return {
-    key: `alert:${index}`, open: !alert.loss && ['node', 'component', 'instance', 'job'].includes(type) ? `${type}:${name}` : `notice:${idOf(alert)}`,
+    key: `alert:${index}`, open: !alert.loss && !alert.acceptable && ['node', 'component', 'instance', 'job'].includes(type) ? `${type}:${name}` : `notice:${idOf(alert)}`,
     kind: alertKind(alert), name: nameOf(alert) || 'more', state: word(alert.code), text: alert.text, details: detailsOf(alert), end: '',
   };
 }
