@@ -1,5 +1,6 @@
 using EndToEnd.Faults.Lab;
 using EndToEnd.Harness;
+using Pryvd.Tests.Snapshots;
 using Xunit.Abstractions;
 
 namespace EndToEnd.Dashboard;
@@ -9,10 +10,11 @@ public sealed class EverydayPageTests(ITestOutputHelper output) : AlertClusterTe
 {
     private const string Panel = "#panel";
 
-    [LabFact(BrowserFactAttribute.Browser, "restic")]
+    [LabFact(BrowserFactAttribute.Browser, "restic", "mkfs.ext4")]
+    [Trait("Length", "Long")]
     public async Task V1_the_pages_follow_a_window_a_move_a_restore_a_drain_and_the_loss_of_two_nodes()
     {
-        await Nodes.FormAsync(Habitat.Plain, Habitat.Plain, Habitat.Plain);
+        await Nodes.FormAsync(Habitat.Plain, OnExt4(), OnExt4());
         await RunAsync(["var", "set", .. PatientSettings]);
         await StartComponentsAsync(
             Component(
@@ -26,8 +28,10 @@ public sealed class EverydayPageTests(ITestOutputHelper output) : AlertClusterTe
                   db: { command: [sh, -c, 'echo row >"$PRYVD_DATA/rows"; exec sleep infinity'] }
                 """
             ),
-            Component("site", $"{Idle}\nhome: anywhere\n{On("n1")}")
+            Component("site", $"{Idle}\nhome: anywhere\n{On("n1")}"),
+            Component("notes", $"{Idle}\nstandby: continuous\nconstraints: [{{ tag: node, not: n1 }}]")
         );
+        await RunAsync("backup", "setup", Nodes[0].PathOf("backups"));
         using var ui = new CliLines(Nodes[0], "ui", "--no-browser");
         await using var browser = await DashboardSite.LaunchAsync();
         await using var tab = await DashboardTab.OpenAsync(browser, await DashboardTab.AddressOfAsync(ui));
@@ -36,6 +40,16 @@ public sealed class EverydayPageTests(ITestOutputHelper output) : AlertClusterTe
         await AcceptAndSetWindowAsync(tab);
         var (home, standby) = await MoveAsync(tab);
         await RestoreAsync(tab);
+
+        // The second frequent backup finds no change.
+        await tab.GoAsync("components/notes");
+        await WaitAsync("a backup is skipped", async () =>
+            (await Nodes[0].Components.GetComponentAsync(new() { Name = "notes" })).Component.Safety?.BackupPace?.UnchangedSinceMs
+            > 0
+        );
+        Assert.Contains("unchanged since", await RunAsync("component", "list"), StringComparison.Ordinal);
+        await tab.ShowsAsync("[data-live=safety]", "Last backup unchanged since the backup of");
+        await RunAsync("component", "delete", "notes", "--yes");
 
         await RunAsync("node", "drain", standby.Name);
         await tab.GoAsync("nodes");
@@ -53,7 +67,7 @@ public sealed class EverydayPageTests(ITestOutputHelper output) : AlertClusterTe
         await tab.ShowsAsync($"[id='row-node:{standby.Name}']", "unreachable");
         await tab.ShowsAsync("#summary", "1 ready.*2 last seen healthy");
         await tab.GoAsync("components/shop");
-        await tab.ShowsAsync("[data-live=safety]", "Last backup unknown; there is one from");
+        await tab.ShowsAsync("[data-live=safety]", "Last backup unknown while a node does not answer");
     }
 
     private static async Task ScaleWithEnterAsync(DashboardTab tab)
@@ -96,7 +110,6 @@ public sealed class EverydayPageTests(ITestOutputHelper output) : AlertClusterTe
 
     private async Task RestoreAsync(DashboardTab tab)
     {
-        await RunAsync("backup", "setup", Nodes[0].PathOf("backups"));
         await RunAsync("backup", "create", "shop");
         await RunAsync("backup", "restore", "shop", "--yes");
         var restore = (await Nodes[0].Jobs.ListJobsAsync(new())).Jobs.First(job => job.Kind == "restore");
@@ -109,5 +122,11 @@ public sealed class EverydayPageTests(ITestOutputHelper output) : AlertClusterTe
         await tab.ChooseAsync("Replace");
         await tab.ShowsAsync("dialog", "without the present one all backups are lost");
         await tab.CloseDialogAsync();
+    }
+
+    private Habitat OnExt4()
+    {
+        var disk = Own(new PrivateDisk("ext4", 8_000));
+        return new Habitat { Disk = disk.Shared, CommandPrefix = disk.Enter };
     }
 }

@@ -33,7 +33,7 @@ internal static class DataSafetyText
             },
             safety.StandbyMs > 0 && !safety.InSync ? $"standby {AgeOf(safety.StandbyMs)}" : null,
             safety.HistoryMs > 0 ? $"history {AgeOf(safety.HistoryMs)}" : null,
-            safety.BackupMs > 0 ? $"backup {AgeOf(safety.BackupMs)} ({backup})" : null,
+            safety.BackupMs > 0 ? $"backup {BackupAge()} ({backup})" : null,
             safety.NotBackedUp.Count > 0 && safety.Copy != "none" ? $"{problem} {Lines.Names([.. safety.NotBackedUp])}" : null,
         ];
         var summary = string.Join(", ", parts.OfType<string>());
@@ -41,6 +41,14 @@ internal static class DataSafetyText
         // The summary is empty if some instances have only a standby copy and the rest only a backup.
         var copies = summary.Length > 0 ? summary : $"{safety.Copy} {AgeOf(safety.CopyMs)}";
         return string.Join("; ", safety.Risks.Prepend(copies));
+
+        string BackupAge() =>
+            safety switch
+            {
+                { BackupMayBeNewer: true } => $"at most {AgeOf(safety.BackupMs)}",
+                { BackupPace.UnchangedSinceMs: > 0 and var savedMs } => $"{AgeOf(savedMs)}, unchanged since",
+                _ => AgeOf(safety.BackupMs),
+            };
 
         string AgeOf(long timeMs) => Age.Format(now.ToUnixTimeMilliseconds() - timeMs);
     }

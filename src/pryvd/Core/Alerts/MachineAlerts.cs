@@ -264,8 +264,8 @@ internal static class MachineAlerts
             NodeWarningKind.LeaseLapsed => new Notice(
                 AlertCode.LeaseLapsed,
                 $"instance/{warning.Subject}",
-                $"{warning.Subject} {warning.Detail}, because {node} was out of touch with the cluster for some seconds. Check its load "
-                    + "and its network. With 'standby_after: 30s', it outlasts such a silence, and a failover takes that much longer."
+                $"{warning.Subject} {warning.Detail}, because {node} had no contact with a majority of the voters. Check the "
+                    + "load and the network of the nodes. If such silences last only seconds, 'standby_after: 30s' outlasts them."
             ),
             NodeWarningKind.UnflushedWritesLost => new Notice(
                 AlertCode.UnflushedWritesLost,

@@ -35,7 +35,7 @@ internal static class BackupPaces
             .Where(_ => BackupSettings.From(state.Vars).To.Length > 0)
             .Select(item => PaceOf(state, item, reported.GetValueOrDefault($"{item.Instance}")))
             .OfType<BackupPace>()
-            .MaxBy(pace => pace.IntervalMs == 0 ? long.MaxValue : pace.IntervalMs);
+            .MaxBy(pace => (pace.IntervalMs == 0 ? long.MaxValue : pace.IntervalMs, pace.UnchangedSinceMs == 0));
 
     public static string Describe(BackupPace pace)
     {

@@ -19,6 +19,9 @@ internal sealed class SafetySummaries(ClusterState state, long nowMs, long state
         {
             var silentMs = safety.InSync ? standbys.Select(standby => standby.SilentMs).DefaultIfEmpty().Max() : 0;
             safety.AgeMs = Math.Max(stateAgeMs, silentMs);
+            var isDue = nowMs - safety.BackupMs > Operations.FrequentBackupSchedule.Interval.TotalMilliseconds;
+            var isNodeSilent = state.Nodes.Active.Any(node => node.IsUnresponsive);
+            safety.BackupMayBeNewer = safety.BackupMs > 0 && (stateAgeMs != 0 || (isDue && isNodeSilent));
             safety.Summary = Summarize(project, safety);
             if (safety.InSync || safety.Copy == "replica")
             {
@@ -59,7 +62,8 @@ internal sealed class SafetySummaries(ClusterState state, long nowMs, long state
         var hasOnlyReplicas =
             project.Instances.Any(instance => instance.Role == "follower")
             && project.Instances.All(instance => instance.Role != "" || instance.Home == "anywhere");
-        var atRisk = $"The writes of the last {Age.Format(nowMs - safety.CopyMs)} would be lost.";
+        var bound = safety is { Copy: "backup", BackupMayBeNewer: true } ? "At most the" : "The";
+        var atRisk = $"{bound} writes of the last {Age.Format(nowMs - safety.CopyMs)} would be lost.";
         var (level, text) = safety.Copy switch
         {
             "none" when hasOnlyReplicas => (Levels.Bad, "No follower is in sync at the moment, and there is no backup."),

@@ -92,10 +92,16 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop, NodeHost host
     private static Dictionary<string, long> BackupsIn(PlanInput input)
     {
         var doubtedMs = RecordedBackups.DoubtedUntilMs(input.State);
+
+        // The last backup may be from a node that had the instance or its standby until a moment ago.
+        var answering = input.State.Nodes.Active.Where(node => !node.IsUnresponsive).Select(node => node.Id).ToList();
         var times =
             from assignment in input.Running.Assignments.All
             let name = $"{assignment.Instance}"
-            let savedMs = Math.Max(ReportedBy(assignment.Node, name), ReportedBy(assignment.Standby ?? assignment.Node, name))
+            let savedMs = answering
+                .Append(assignment.Node)
+                .Append(assignment.Standby ?? assignment.Node)
+                .Max(node => ReportedBy(node, name))
             where savedMs > Math.Max(doubtedMs, assignment.History.ReplacedMs)
             select KeyValuePair.Create(name, savedMs);
         return times.ToDictionary(StringComparer.Ordinal);

@@ -215,15 +215,14 @@ const LIVE = {
 
     cluster.status.quorum && cluster.history.seek(project.name);
     const snapshots = cluster.history.answer?.name === project.name ? cluster.history.answer.times : undefined;
-    const { summary, backupMs, testedMs, notBackedUp, risks } = details.safety;
-    const ago = (ms, none) => (Number(ms) ? `${since(ms)} ago, at ${clock(ms)}` : none);
+    const { summary, testedMs, notBackedUp, risks } = details.safety;
     const standbys = project.instances.filter(instance => instance.standby).slice(0, MAX_HISTORY);
     const { level, text } = withAge(summary, details);
     return [h('h3', {}, 'Data'), facts({
       'If its machine is lost': stated(level, text),
       'At risk': risks.length > 0 && stated('warning', risks.join('; ')),
       Standby: standbys.length === 0 ? 'none' : h('span', {}, standbys.map(instance => drawStandby(instance, details, standbys.length > 1 ? `${instance.id}: ` : ''))),
-      'Last backup': ago(backupMs, 'none'),
+      'Last backup': lastBackupOf(details.safety),
       'Not backed up': notBackedUp.length > 0 && stated('bad', notBackedUp.join(', ')),
       'Last tested restore': ago(testedMs, 'never'),
       History: snapshots && (snapshots.length === 0 ? 'none' : `${count(snapshots.length, 'snapshot')}, back to ${clock(Math.min(...snapshots))}`),
@@ -252,6 +251,16 @@ const LIVE = {
     })];
   },
 };
+
+const ago = (ms, none) => (Number(ms) ? `${since(ms)} ago, at ${clock(ms)}` : none);
+
+function lastBackupOf({ backupMs, backupMayBeNewer, backupPace }) {
+  if (backupMayBeNewer) {
+    return `unknown while a node does not answer, but not before ${clock(backupMs)}`;
+  }
+
+  return Number(backupPace?.unchangedSinceMs) ? `unchanged since the backup of ${clock(backupPace.unchangedSinceMs)}` : ago(backupMs, 'none');
+}
 
 // Returns the project with what its nodes and the leader report, once that has arrived.
 function detailsOf(cluster, project) {

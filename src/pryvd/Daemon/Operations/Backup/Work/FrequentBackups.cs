@@ -156,6 +156,7 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
     {
         var (instance, isLive) = (assignment.Instance, assignment.Node == context.Self.Node);
         series.BeganAt = Stopwatch.GetTimestamp();
+        var previousMs = series.SavedMs;
         var dataMs = isLive ? context.Session.Time.NowMs : context.Standbys.Find(instance)?.SnapshotTimeMs ?? 0;
         try
         {
@@ -184,7 +185,14 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
             (series.Failures, series.Declined) = (0, 0);
             context.Backups.Record(instance, dataMs);
             series.Current = (series.BeganAt, DelayOf(series, isLive));
-            context.Backups.SetPace(instance, new BackupPace { IntervalMs = (long)series.Current.Delay.TotalMilliseconds });
+            context.Backups.SetPace(
+                instance,
+                new BackupPace
+                {
+                    IntervalMs = (long)series.Current.Delay.TotalMilliseconds,
+                    UnchangedSinceMs = series.SavedMs == previousMs ? previousMs : 0,
+                }
+            );
             context.Session.Problems.Set(TaskOf(instance), null);
         }
         catch (BackupDeclinedException declined)
