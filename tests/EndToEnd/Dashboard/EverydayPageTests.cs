@@ -1,3 +1,4 @@
+using EndToEnd.Components;
 using EndToEnd.Faults.Lab;
 using EndToEnd.Harness;
 using Pryvd.Tests.Snapshots;
