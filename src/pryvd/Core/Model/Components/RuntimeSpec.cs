@@ -61,6 +61,9 @@ public static class RuntimeSpec
                     {
                         Mount = file.Mount,
                         IsWritten = file.IsWritten,
+                        // A file with another owner is a new file, which a running container does not see.
+                        Uid = file.Uid,
+                        Gid = file.Gid,
                     }),
             ],
         };
