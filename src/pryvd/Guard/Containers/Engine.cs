@@ -68,6 +68,11 @@ internal sealed class Engine(string path)
                     throw;
                 }
             }
+            catch (EngineException damaged) when (tries < MaxAttempts && DamagedImages.FindId(damaged) is { } id)
+            {
+                // Without force, the engine keeps an image that a container uses.
+                Delete($"/images/{id}");
+            }
             catch (EngineException other)
                 when (tries < MaxAttempts
                     && target.StartsWith("/networks", StringComparison.Ordinal)

@@ -29,6 +29,27 @@ public sealed class ImagePullTests
         await Assert.ThrowsAsync<ImageTooLargeException>(() => PullAsync(registry));
     }
 
+    [ContainerFact]
+    public void An_image_whose_layer_a_power_cut_has_emptied_can_be_pulled_again()
+    {
+        using var registry = CreateRegistry();
+        using var service = ContainerEngine.New(registry: registry.Address);
+        var (engine, name) = (new Engine(service.Socket), $"{registry.Address}/team/core:1");
+        ImagePull.Run(engine, name, Login, timeoutMs: 60_000);
+        if (!engine.IsPodman())
+        {
+            return;
+        }
+
+        var layer = Assert.Single(Directory.GetDirectories($"{service.Images}/overlay"), path => File.Exists($"{path}/link"));
+        File.WriteAllText($"{layer}/link", "");
+        File.WriteAllText($"{layer}/lower", "");
+
+        Assert.Null(engine.Find($"/images/{name}/json"));
+        ImagePull.Run(engine, name, Login, timeoutMs: 60_000);
+        Assert.NotNull(engine.Find($"/images/{name}/json"));
+    }
+
     private static TinyRegistry CreateRegistry(long? layerBytes = null)
     {
         var archive = Path.GetTempFileName();

@@ -43,6 +43,8 @@ internal static class ImagePull
         {
             throw new EngineException("the registry answers 'too many requests'");
         }
+
+        EngineDisk.Flush(engine);
     }
 
     /// <summary>The engine names the size of each layer when its download begins. A closed connection ends the pull.</summary>

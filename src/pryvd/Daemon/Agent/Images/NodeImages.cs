@@ -332,6 +332,7 @@ internal sealed class NodeImages(string? enginePath)
             answer.EnsureSuccess();
             var output = answer.Text();
             EngineProgress.EnsureSuccess(output);
+            EngineDisk.Flush(engine);
             return engine.Find($"/images/{image.Id}/json")
                 ?? FindLoadedImage(engine, output)
                 ?? throw new EngineException(
