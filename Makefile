@@ -157,12 +157,12 @@ packages-test: new-packages
 # make e2e ONLY=apps does the same for Gitea and WordPress.
 # make e2e ONLY=restore tests more cases of 'cluster restore' on the same machines.
 # make e2e ONLY=defaults tests shutdown, NAT and a busy package manager on them.
-# make e2e ONLY=maintenance tests a maintenance window.
+# make e2e ONLY=maintenance tests maintenance windows, also with power cuts.
 # make e2e ONLY=visitors tests a delegated name with browsers, and failover drills.
 # SUITE=trixie, or SUITE=sid ENGINE=docker, gives the machines another system.
 e2e-story e2e-apps e2e-restore e2e-defaults e2e-maintenance e2e-visitors: new-packages
 	$(PREPARE) bare images released $(if $(filter e2e-apps,$@),apps)
-	$(ON_MACHINES) test_$(@:e2e-%=%)$(addprefix .,$(ONLY))
+	$(ON_MACHINES) test_$(@:e2e-%=%)$(addprefix .,$(ONLY)) $(if $(filter e2e-maintenance,$@),test_window_faults)
 
 # Follows the tutorial with the quick package, and replaces that with the native one. Requires root.
 e2e-tutorial: new-packages quick-package

@@ -42,6 +42,7 @@ LONG_MACHINE_TESTS = (
     *OTHER_DISTRIBUTIONS, "test_restore.RestoringTheShop", "test_setup.CreatingWithObstacles", "test_setup.UpgradingWithObstacles",
     "test_setup.OperatingFromLaptop", "test_network.Traffic", "test_network.Firewalls", "test_network.Moves", "test_network.Failovers",
     "test_machines.Rolling", "test_machines.Upgrading", "test_visitors.Visitors", "test_maintenance.Window",
+    "test_window_faults.PowerCutsWhilePatching", "test_window_faults.PowerCutsWhileUpdatingImages",
 )
 # CI runs one of these for each commit, and always the tests of the gate.
 CI_MIRROR_TESTS = ("rules.", "damage. likeness. versions. views.", "power_cuts. sqlite", "returns. folders.", "model.")
