@@ -29,6 +29,7 @@ public sealed class DataRollbackTests
     private readonly Dictionary<InstanceId, int> _oldWrites = [];
     private readonly HashSet<string> _crashing = [];
     private bool _copiesFail;
+    private bool _restoresFail;
     private long _steps;
 
     public DataRollbackTests()
@@ -205,6 +206,20 @@ public sealed class DataRollbackTests
         Until(() => Component.Update.Failed > 0);
         AssertRolledBack();
         Assert.Empty(State.Jobs);
+    }
+
+    [Fact]
+    public void A_restore_that_has_failed_once_is_repeated_within_seconds()
+    {
+        Apply("new");
+        Settle();
+        _restoresFail = true;
+        RollBack(withData: true);
+        Until(() => State.Jobs.Values.Any(job => job.State == JobState.Failed));
+        (_restoresFail, var failedMs) = (false, NowMs);
+
+        AssertRolledBack();
+        Assert.InRange(NowMs - failedMs, 10_000, 60_000);
     }
 
     [Fact]
@@ -398,6 +413,11 @@ public sealed class DataRollbackTests
             DestinationOf = (assignment, node) => Destinations.Choose(Input(), assignment, node),
             ResultOf = work =>
             {
+                if (_restoresFail)
+                {
+                    return new WorkResult(work.Id, WorkState.Failed, "the daemon has restarted");
+                }
+
                 var instance = MoveJob.InstanceOf(job);
                 if (work.Action == JobWork.Fetch)
                 {

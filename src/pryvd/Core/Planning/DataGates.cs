@@ -78,7 +78,7 @@ internal static class DataGates
         var error = DataRollbackScheduler.Obstacle(builder.Input.State, assignment, builder.Input.StandbyOf(assignment));
         if (error is null && DataRollbackScheduler.LastFailure(builder.Input.State, item.Component, assignment) is { } job)
         {
-            error = $"job {job.Id} did not finish ({job.Message}) and is retried every 10 minutes";
+            error = $"job {job.Id} did not finish ({job.Message}) and is retried within 10 minutes";
         }
 
         var reason = $"the instance's data is newer than version {assignment.Rollback.ReturnTo} and must be rolled back first";

@@ -13,10 +13,10 @@ public static class DataRollbackScheduler
 {
     private static readonly JobField<long?> ForVersion = JobField.OptionalInteger("for_version");
 
-    /// <summary>
-    /// How long to wait before trying again to restore an instance's data after a failure, such as a full disk.
-    /// </summary>
-    private const long RetryMs = 600_000;
+    /// <summary>The instance is down meanwhile, and a first failure is often only the restart of a daemon.</summary>
+    private const int FirstRetryMs = 10_000;
+
+    private const int MaxRetryMs = 600_000;
 
     /// <summary>Whether the job was started for a rollback that an operator has since replaced with one that keeps the data.</summary>
     public static bool IsWaived(Job job, Assignment assignment) =>
@@ -85,8 +85,10 @@ public static class DataRollbackScheduler
                 state.Nodes.Find(assignment.Node) is { IsRemoved: false, IsUnresponsive: false }
                 && JobRules.OpenJobOn(state, assignment.Instance) is null
                 && Obstacle(state, assignment, copyOf(assignment)) is null;
+            var attempts = JobsOf(state, assignment).Count(job => job.Get(ForVersion) == component.Version);
             var retryAtMs = LastFailure(state, component, assignment) is { } failure
-                ? state.PastMs(failure.ChangedMs) + RetryMs
+                ? state.PastMs(failure.ChangedMs)
+                    + (failure.State == JobState.Cancelled ? MaxRetryMs : Backoff.Delay(attempts, FirstRetryMs, MaxRetryMs))
                 : 0;
             if (isWanted && isPossible && nowMs >= retryAtMs)
             {
