@@ -6,6 +6,7 @@ may be lost, and no version may run on the data of a later one. The seed decides
 """
 
 import argparse
+import glob
 import itertools
 import os
 import random
@@ -21,7 +22,7 @@ from shops import IMAGES, STEPS, Machine, Queue, Shop, Site, call, open_site, sa
 # 'answer' and 'consume' fail after they have confirmed a write or a message.
 ENDINGS = {"succeed": 6, "fail": 5, "crash": 4, "hang": 1, "answer": 2, "consume": 2}
 NEW_IMAGE_SHARE = 0.1
-WORKER_PAUSE = 120
+WORKER_PAUSE = 180
 MAX_SECONDS_OFF = 30
 
 
@@ -98,8 +99,10 @@ class Run:
                 self.has_ended.wait(chance.uniform(0, MAX_SECONDS_OFF))
                 machine.power_on()
             else:
-                for pid in machine.find(f"run --name {machine.name}"):
+                pids = machine.find(f"run --name {machine.name}")
+                for pid in pids:
                     os.kill(pid, signal.SIGKILL)
+                until("the daemon has exited", lambda: not any(glob.glob(f"/proc/{pid}/task/*/fd/*") for pid in pids))
                 machine.start_daemon()
             until("the daemon is back", lambda: "members" in call(machine, "Cluster/GetStatus"), interval=1)
 
