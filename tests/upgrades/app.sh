@@ -7,21 +7,21 @@ STEPS=4
 
 sql() {
   if [ -n "$DATABASE" ]; then
-    PGPASSWORD=secret psql -qAt -v ON_ERROR_STOP=1 -h "$DATABASE" -U postgres -c "$1"
+    psql -qAt -v ON_ERROR_STOP=1 -h "$DATABASE" -U postgres -c "$1"
   else
     sqlite3 -bail -cmd '.timeout 20000' /data/ledger.db "$1"
   fi
 }
 
-store() { sql "insert into entries values ('$1', 0) on conflict do nothing"; }
+store() { sql "insert into entries values ('$1', 0) on conflict do nothing; $2"; }
 
 answer() {
+  state="select begun, finished from format"
   case $QUERY_STRING in
-    "") entries=$(sql "select id from entries") || exit 1 ;;
-    *) store "$QUERY_STRING" || exit 1 ;;
+    "") reply=$(sql "$state; select id from entries") || exit 1 ;;
+    *) reply=$(store "$QUERY_STRING" "$state") || exit 1 ;;
   esac
-  state=$(sql "select begun, finished from format") || exit 1
-  printf 'Content-Type: text/plain\r\n\r\n%s|%s\n%s\n' "$VERSION" "$state" "$entries"
+  printf 'Content-Type: text/plain\r\n\r\n%s|%s\n' "$VERSION" "$reply"
   touch /tmp/answered
 }
 

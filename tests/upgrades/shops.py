@@ -27,7 +27,7 @@ from lab import Machine, attempt, create_cluster, enter, run, say, until
 IMAGES = ("localhost/shop:1", "localhost/shop:2")
 QUEUE = ("10.77.0.254", 8100)
 STEPS = 4
-WRITE_INTERVAL = 0.25
+WRITE_INTERVAL = 0.4
 
 
 class Queue(http.server.BaseHTTPRequestHandler):
@@ -110,7 +110,7 @@ class Shop:
             self.services["worker"] = json.loads(json.dumps(self.web)) | {"command": ["app", "work", queue, str(worker_pause)]}
         if has_postgres:
             database = {"image": site.postgres, "restart": "always", "volumes": [f"data:{site.postgres_volume}"]}
-            self.services["db"] = database | {"environment": {"POSTGRES_PASSWORD": "secret"}}
+            self.services["db"] = database | {"environment": {"POSTGRES_PASSWORD": "secret", "POSTGRES_HOST_AUTH_METHOD": "trust"}}
         self.web["ports"] = [f"{self.port}:8000"]
         self.options: dict[str, Any] = {}
         self.file.parent.mkdir()
