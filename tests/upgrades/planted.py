@@ -19,11 +19,11 @@ BUGS = {
     "early_point": ("Operations/Restore/Work/DeploySnapshot.cs", ADVANCE, f"IS_PLANTED ? {PREPARED} : {ADVANCE}"),
     "uncounted_speech": ("Agent/Upgrades/ConnectionLog.cs", "add @speakers { ip saddr }", '{{(IS_PLANTED ? "accept" : "add @speakers { ip saddr }")}}'),
 }
-SHORT = "--nodes 1 --shops 1 --upgrades 6 --death-interval 0 --endings fail crash answer"
+SHORT = "--nodes 1 --shops 1 --upgrades 6 --death-interval 0 --endings answer answer fail"
 
 
 def build(copy: Path) -> None:
-    shutil.copytree(ROOT / "src", copy / "src")
+    shutil.copytree(ROOT / "src", copy / "src", ignore=shutil.ignore_patterns("linux-*"))
     for name in ("Directory.Build.props", "Directory.Packages.props"):
         shutil.copy(ROOT / name, copy / name)
     for bug, (name, text, replacement) in BUGS.items():
