@@ -19,7 +19,7 @@ WRITE_INTERVAL = 0.2
 MAX_LOSS = 300
 COMPOSE = f"""services:
   store:
-    image: localhost/ledger:1
+    image: ledger:1
     command: httpd -f -h /www
     stop_signal: SIGKILL
     restart: always
@@ -101,7 +101,7 @@ class Growth(OnMachines):
         (self.laptop.home / "append").write_text(APPEND)
         self.laptop.run("sh", "-ec", "mkdir -p image/bin ledger; cp /bin/busybox image/bin; image/bin/busybox --install image/bin;"
                                      "install -D append image/www/cgi-bin/append; tar -C image -cf image.tar .")
-        self.laptop.run("podman", "import", "-q", "--change=ENV PATH=/bin", "image.tar", "localhost/ledger:1")
+        self.laptop.run("podman", "import", "-q", "--change=ENV PATH=/bin", "image.tar", "docker.io/library/ledger:1")
         self.laptop.pryvd("cluster", "create", "prod", "root@n1", "--yes")
         self.laptop.pryvd("backup", "setup", REPOSITORY)
         self.laptop.folder = self.laptop.home / "ledger"
