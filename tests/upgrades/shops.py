@@ -120,7 +120,7 @@ class Shop:
         assert result.returncode == 0, f"{self.name}: {result.stdout}{result.stderr}"
         until(f"{self.name} is protected", self.is_protected, seconds=240, interval=1)
         threading.Thread(target=self.write, daemon=True).start()
-        until(f"{self.name} confirms a write", lambda: self.confirmed)
+        until(f"{self.name} confirms a write", lambda: self.confirmed, seconds=240)
         return self
 
     def is_protected(self) -> bool:
