@@ -122,6 +122,22 @@ public sealed class UserReplicaTests
         Assert.Equal((expected, expected == JobState.Failed ? Source : Target), (_world.Job.State, _world.User.Instance));
     }
 
+    [Theory]
+    [InlineData(0, false)]
+    [InlineData(LongLease.Lifted, true)]
+    public void Only_a_lease_that_ends_replaces_the_word_of_an_operator(long ttlMs, bool isRefused)
+    {
+        _world.Apply(Make.State("n2", "ready", "unreachable"));
+        var source = _world.Records.Assigned("core", 0);
+        var leased = source with
+        {
+            Spec = source.Spec with { Home = HomePolicy.Standby },
+            LongLease = new LongLease(ttlMs, ttlMs, 0),
+        };
+        var state = State with { Running = State.Running with { Assignments = State.Running.Assignments.Put(leased) } };
+        Assert.Equal(isRefused, TakeoverFence.FindError(state, Source, isMachineOff: false) is not null);
+    }
+
     [Fact]
     public void An_unhealthy_instance_is_restarted_before_the_replica_accepts_writes()
     {

@@ -12,7 +12,8 @@ internal static class TakeoverFence
     /// <summary>Returns an error if only an operator can know whether the instance still runs.</summary>
     public static string? FindError(ClusterState state, InstanceId source, bool isMachineOff) =>
         !isMachineOff
-        && state.Running.Assignments.ServingOf(source) is { IsLeased: false } assignment
+        && state.Running.Assignments.ServingOf(source) is { } assignment
+        && (!assignment.IsLeased || assignment.HasLiftedLease)
         && state.Nodes.Find(assignment.Node) is { IsRemoved: false, IsUnresponsive: true } node
             ? $"{source} may still accept writes on {node.Name}, which does not answer. Switch that machine off, and confirm "
                 + "that with --machine-off"
