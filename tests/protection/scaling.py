@@ -21,8 +21,6 @@ from ledger import FileLedger
 from remote import on_laptop
 
 LARGE, SMALL = 12, 3
-# Twelve machines on the same processors can be too slow for Raft's default timing, which they rightly report.
-SLOW_HOST = {"election_timeout_low"}
 
 
 class Group:
@@ -78,8 +76,7 @@ class Group:
         moments = [began, *sorted(write.acknowledged for write in self.ledger.since(began))]
         pause = max(later - earlier for earlier, later in itertools.pairwise(moments))
         say(f"{len(leaving)} machines are retired after {time.time() - began:.0f} s; writes paused for {pause:.1f} s")
-        until("all alerts end", lambda: self.alerts() <= SLOW_HOST, interval=2)
-        say(f"alerts: {sorted(self.alerts())}")
+        until("all alerts end", lambda: not self.alerts(), interval=2)
 
     def alerts(self) -> set[str]:
         return {alert["code"] for alert in json.loads(self.pryvd("alert", "list", "-o", "json"))["alerts"]}
@@ -144,7 +141,7 @@ def main() -> None:
         group.create()
         lose_the_standby(group)
         lose_the_project_and_the_leader(group)
-        say(f"all {len(group.ledger.writes)} acknowledged writes exist")
+        say(f"all {len(group.ledger.writes)} acknowledged writes exist, and there is no alert")
     except AssertionError:
         for machine in group.running[:1]:
             print(*list_alerts(lambda *words: attempt(*machine.command(*words, seconds=10))), sep="\n")
