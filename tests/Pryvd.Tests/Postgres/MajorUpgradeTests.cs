@@ -79,6 +79,21 @@ public sealed class MajorUpgradeTests
     }
 
     [Fact]
+    public void A_failed_conversion_of_the_primary_is_rolled_back()
+    {
+        _cluster.Deploy(ShopCluster.File);
+        _cluster.Apply(ComponentCommandBuilder.Put(_cluster.Read(WithMajor(ShopCluster.File, 18))));
+        _cluster.Plan();
+        var failure = ComponentCommandBuilder.Status(_cluster.Primary.Node.Value, _cluster.Primary, "failed", homeMade: true);
+        failure.RecordStatuses.Nodes[0].Statuses[0].Note = "given_up";
+        _cluster.Report(_cluster.Primary, "starting");
+        PlanWithPositions();
+        _cluster.Apply(failure);
+        PlanWithPositions();
+        Assert.Equal([17, 17, 17], Majors);
+    }
+
+    [Fact]
     public void Only_a_later_deploy_of_a_user_confirms_a_return()
     {
         _cluster.Deploy(Plain);

@@ -46,7 +46,7 @@ internal static class MajorUpdates
             .Where(member => member.Name != failed.Name || !returnsData)
             .SelectMany(member => running.Assignments.ForComponent(member.Name))
             .Where(item => item.Role != InstanceRole.Follower && running.StatusOf(item)?.Reason != StatusReason.GivenUp)
-            .Any(item => MajorVersions.Differ(target.Spec, item.Spec));
+            .Any(item => MajorVersions.Between(target.Spec, item.Spec).Any(change => !item.Spec.HasDatabase(change.Now.Name)));
         return mayHaveServed ? "the earlier PostgreSQL cannot read the converted data" : null;
     }
 
