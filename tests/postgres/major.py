@@ -12,6 +12,7 @@ from archive import pass_second, utc
 from backups import newest, restore_to_second
 from lab import TIMEOUT, Machine, attempt, run, say, until
 from shop import Shop
+from users import PEOPLE
 
 MEGABYTES = int(os.environ.get("MEGABYTES", "1024"))
 STEPS = ["starting the old server", "creating the new database", "copying the roles and databases", "comparing the row counts",
@@ -121,6 +122,31 @@ def upgrade_and_return(shop: Shop) -> None:
     shop.history.writing.clear()
     assert attempt(*shop.any.command("component", "rollback", "shop", "--yes")).returncode == 5
     shop.any.pryvd("component", "rollback", "shop", "--yes", "--postgres-major")
+    shop.values = values
+    forget_later_orders(shop, started)
+    await_update(shop)
+    assert major_of(shop) == before and psql(shop, FACTS) == facts
+
+
+def return_after_erasure(shop: Shop) -> None:
+    """Follows add_users. The old folder still has the user."""
+    old, started = shop.values["image"], time.monotonic()
+    upgrade(shop)
+    shop.any.pryvd("user", "erase", "ana", "--yes")
+    shop.history.writing.clear()
+    deploy(shop, image=old)
+    forget_later_orders(shop, started)
+    await_update(shop)
+    assert shop.query(PEOPLE) == [("ben1 cleo1 dan1 eve1",)]
+
+
+def return_with_data(shop: Shop) -> None:
+    """The code returns first, so the earlier image meets the converted data before the restore point is back."""
+    values, before, started = dict(shop.values), major_of(shop), time.monotonic()
+    upgrade(shop)
+    facts = psql(shop, FACTS)
+    shop.history.writing.clear()
+    shop.any.pryvd("component", "rollback", "shop", "--data", "--yes")
     shop.values = values
     forget_later_orders(shop, started)
     await_update(shop)
@@ -264,5 +290,6 @@ def restore_across_upgrade(shop: Shop) -> None:
     forget_later_orders(shop, stopped)
 
 
-ALL = [add_content, add_bulk, upgrade, upgrade_with_new_path, upgrade_and_return, lack_extension, fail_to_load, lose_rows,
-       cut_power_at_each_step, kill_daemon_at_each_step, kill_container_at_each_step, cut_converting_primary, restore_across_upgrade]
+ALL = [add_content, add_bulk, upgrade, upgrade_with_new_path, upgrade_and_return, return_with_data, lack_extension, fail_to_load,
+       lose_rows, cut_power_at_each_step, kill_daemon_at_each_step, kill_container_at_each_step, cut_converting_primary,
+       restore_across_upgrade, return_after_erasure]

@@ -5,7 +5,6 @@ using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Postgres;
 using Pryvd.Model.Projects;
-using Pryvd.Operations;
 using Pryvd.Operations.Work;
 using Pryvd.Rpc;
 using Pryvd.Sessions;

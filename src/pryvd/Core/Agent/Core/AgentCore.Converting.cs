@@ -64,10 +64,13 @@ public sealed partial class AgentCore
         }
         else if (result.Error is null)
         {
+            // Data that has returned may have erased users, which the check of the folder finds.
+            var hasChanged = conversion.Detail.Length > 0;
             _instances[result.Instance] = runtime with
             {
                 Conversion = conversion with { Stage = ConversionStage.Finished },
-                ConvertedAtMs = conversion.Detail.Length > 0 ? _nowMs : null,
+                ConvertedAtMs = hasChanged ? _nowMs : null,
+                Folder = hasChanged ? runtime.Folder with { RecheckAtMs = 0 } : runtime.Folder,
             };
         }
         else

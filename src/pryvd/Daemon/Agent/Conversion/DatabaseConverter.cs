@@ -190,7 +190,11 @@ internal sealed class DatabaseConverter(
         using var storage = await context.Storage.UseForStartAsync(service.Instance, cancel);
         using var mirror = await context.Senders.UseForStartAsync(service.Instance.Parent, cancel);
         var request = await completeAsync(RequestOf(service, configuration, withMachine: true));
-        await new ConversionRun(context, service, request).RemoveEarlierAsync(cancel);
+        await using (var earlierRun = new ConversionRun(context, service, request))
+        {
+            await earlierRun.RemoveEarlierAsync(cancel);
+        }
+
         folders.Recover();
 
         var variables = NodeImages.EnvironmentOf(request.Container!.Version, request.Environment);
@@ -216,6 +220,7 @@ internal sealed class DatabaseConverter(
 
         if (source.Major > major)
         {
+            await post(new AgentEvent.Converting(service.Instance, $"returns to its data of PostgreSQL {major}"));
             return Return(service, folders, found, target, root);
         }
 

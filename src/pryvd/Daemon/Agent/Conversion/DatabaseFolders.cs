@@ -92,9 +92,29 @@ internal sealed class DatabaseFolders(string home, string service)
             ["control"] = HashOfControl($"{Parent}/{service}/{kept ?? Loading}"),
             ["time"] = nowMs.ToString(CultureInfo.InvariantCulture),
         };
+        if (kept is null)
+        {
+            HomeMarker.Read(home)?.Write(Directory.CreateDirectory(MarkerFolderOf(current)).FullName);
+        }
+        else
+        {
+            RewindMarker($"{Parent}/{service}/{kept}");
+        }
+
         Record(journal, Retiring);
         Continue(journal);
     }
+
+    /// <summary>Returned data has the users who were erased since, so the hook 'delete' must run for them again.</summary>
+    private void RewindMarker(string data)
+    {
+        if (HomeMarker.Read(MarkerFolderOf(data)) is { } then && HomeMarker.Read(home) is { } now)
+        {
+            (now with { Left = then.Left, Given = then.Given, IsReturned = true }).Write(home);
+        }
+    }
+
+    private string MarkerFolderOf(string data) => string.Create(CultureInfo.InvariantCulture, $"{Folder}/marker.{MajorOf(data)}");
 
     private void Continue(Dictionary<string, string> journal)
     {
