@@ -1,4 +1,4 @@
-"""Major upgrades. Each --programs after the first is a later version of PostgreSQL."""
+"""Major upgrades. Each --programs after the first is a later version of PostgreSQL. AT selects the steps to interrupt, by a pattern."""
 
 import os
 import re
@@ -207,7 +207,7 @@ def await_step(machine: Machine, step: str) -> None:
 
 def interrupt_each(shop: Shop, steps: list[str], fault: Callable[[Machine, int], None]) -> None:
     old, before, facts = shop.values["image"], major_of(shop), psql(shop, FACTS)
-    for step in steps:
+    for step in [step for step in steps if re.search(os.environ.get("AT", ""), step)]:
         machine, started = shop.machines[0], time.monotonic()
         image, _ = next_image(shop)
         [daemon] = machine.find(f"^{machine.program} run --name")
