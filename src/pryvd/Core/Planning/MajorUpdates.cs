@@ -40,9 +40,8 @@ internal static class MajorUpdates
 
         // Both kinds of update decide for themselves whether the component's own data returns with the code.
         var returnsData = project == failed && (failed.RollsBackData || Upgrades.NeedsInspection(state, failed, target.Spec));
-        var mayHaveServed = running
-            .DerivedFrom(project.Name)
-            .Append(project)
+        var mayHaveServed = Target
+            .ComponentsOf(running, project)
             .Where(member => member.Name != failed.Name || !returnsData)
             .SelectMany(member => running.Assignments.ForComponent(member.Name))
             .Where(item => item.Role != InstanceRole.Follower && running.StatusOf(item)?.Reason != StatusReason.GivenUp)
