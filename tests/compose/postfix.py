@@ -35,9 +35,18 @@ def try_relay(client: str, node: lab.Machine) -> tuple[int, bytes] | None:
         return None
 
 
-def expect_no_relay(nodes: list[lab.Machine]) -> None:
+def start_engine_last(node: lab.Machine) -> None:
+    """At boot, nothing orders the two. Docker drops routed packets from its first moments on, and creates its chains later."""
+    if lab.ENGINE == "docker":
+        node.shell("iptables -P FORWARD DROP")
+    node.start_daemon()
+    lab.until(f"{node.name} forwards the port", lambda: node.shell("cat /proc/sys/net/ipv4/ip_forward").strip() == "1")
+    node.start_engine()
+
+
+def expect_no_relay(nodes: list[lab.Machine], seconds: int = 90) -> None:
     for node in nodes:
-        code, reply = lab.until(f"Postfix answers through {node.name}", lambda: try_relay(STRANGER, node), interval=1)
+        code, reply = lab.until(f"Postfix answers through {node.name}", lambda: try_relay(STRANGER, node), seconds, interval=1)
         assert code in (454, 554) and f"client={STRANGER}".encode() in reply, f"through {node.name}: {code} {reply!r}"
         accepted = try_relay(NEIGHBOUR, node)
         assert accepted and accepted[0] == 250, f"a private address may not relay through {node.name}: {accepted}"
@@ -71,9 +80,10 @@ def main() -> None:
         expect_no_relay([node for node in nodes if node is not home])
 
         home.boot()
+        home.shell("echo 0 >/proc/sys/net/ipv4/ip_forward")
         home.shell(f"ip route add {STRANGER} via {NEIGHBOUR}")
-        home.start()
-        expect_no_relay(nodes)
+        start_engine_last(home)
+        expect_no_relay(nodes, seconds=20)
     finally:
         for node in nodes:
             node.keep_logs()

@@ -45,6 +45,7 @@ SCENARIOS = [
     suite("compose", 'ARGS="files kept networks mastodon hooks protective_keys shuffled mounted_failover failover"', needs_micromamba=True),
     Scenario("traefik", TRAEFIK, TRAEFIK, needs_micromamba=True),
     Scenario("postfix", POSTFIX, POSTFIX),
+    Scenario("postfix-docker", f"export {ON_DOCKER}; {POSTFIX}"),
     Scenario("compose-upgrade", UPGRADED_PROJECT, UPGRADED_PROJECT, needs_micromamba=True),
     # Docker's own address pools are used up after about 30 networks.
     suite("crowd", "PROJECTS=40"),

@@ -148,11 +148,18 @@ internal sealed class Firewall(NetworkTools tools)
 
     private async Task AddDockerRuleAsync(string match, string range, CancellationToken cancel)
     {
-        if (
-            NetworkTools.Find("iptables") is not null
-            && (await tools.TryAsync(DockerRule("-C", match, range), cancel)).Error is not null
-            && (await tools.TryAsync(["iptables", "-w", "-S", DockerChain], cancel)).Error is null
-        )
+        if (NetworkTools.Find("iptables") is null || (await tools.TryAsync(DockerRule("-C", match, range), cancel)).Error is null)
+        {
+            return;
+        }
+
+        if (NetworkTools.Find("dockerd") is not null)
+        {
+            // At boot, Docker may create its chain only later, and then keeps the rules in it. This fails if the chain exists.
+            _ = await tools.TryAsync(["iptables", "-w", "-N", DockerChain], cancel);
+        }
+
+        if ((await tools.TryAsync(["iptables", "-w", "-S", DockerChain], cancel)).Error is null)
         {
             await tools.RunAsync(DockerRule("-I", match, range), cancel);
         }
