@@ -115,6 +115,9 @@ internal sealed class Firewall(NetworkTools tools)
             // A failure is ignored. The command fails if Docker is not installed, and then there is no rule to remove.
             _ = await tools.TryAsync(DockerRule("-D", ByDestination, range), cancel);
             _ = await tools.TryAsync(DockerRule("-D", ByTarget, range), cancel);
+
+            // The kernel refuses this while Docker or another program uses the chain.
+            _ = await tools.TryAsync(["iptables", "-w", "-X", DockerChain], cancel);
         }
     }
 
@@ -132,6 +135,12 @@ internal sealed class Firewall(NetworkTools tools)
     public async Task AllowForwardingAsync(string range, CancellationToken cancel)
     {
         await EnableForwardingAsync(tools, cancel);
+        if (NetworkTools.Find("iptables") is not null)
+        {
+            // At boot, Docker may create its chain only later, and then keeps the rules in it. This fails if the chain exists.
+            _ = await tools.TryAsync(["iptables", "-w", "-N", DockerChain], cancel);
+        }
+
         await AddDockerRuleAsync(ByTarget, range, cancel);
     }
 
@@ -148,18 +157,11 @@ internal sealed class Firewall(NetworkTools tools)
 
     private async Task AddDockerRuleAsync(string match, string range, CancellationToken cancel)
     {
-        if (NetworkTools.Find("iptables") is null || (await tools.TryAsync(DockerRule("-C", match, range), cancel)).Error is null)
-        {
-            return;
-        }
-
-        if (NetworkTools.Find("dockerd") is not null)
-        {
-            // At boot, Docker may create its chain only later, and then keeps the rules in it. This fails if the chain exists.
-            _ = await tools.TryAsync(["iptables", "-w", "-N", DockerChain], cancel);
-        }
-
-        if ((await tools.TryAsync(["iptables", "-w", "-S", DockerChain], cancel)).Error is null)
+        if (
+            NetworkTools.Find("iptables") is not null
+            && (await tools.TryAsync(DockerRule("-C", match, range), cancel)).Error is not null
+            && (await tools.TryAsync(["iptables", "-w", "-S", DockerChain], cancel)).Error is null
+        )
         {
             await tools.RunAsync(DockerRule("-I", match, range), cancel);
         }
