@@ -105,8 +105,11 @@ if [ $1 -eq 0 ] && [ -d /run/systemd/system ]; then
   # The private network lives in the kernel and in the hosts file, so it outlasts the daemon.
   if [ -d /var/lib/pryvd/network ]; then
     nft delete table inet pryvd 2>/dev/null || :
-    iptables -w -D DOCKER-USER -m conntrack --ctstate DNAT --ctorigdst "$(cat /var/lib/pryvd/network/range)" -j ACCEPT \
-      2>/dev/null || :
+    for match in --ctorigdst --ctreplsrc; do
+      iptables -w -D DOCKER-USER -m conntrack --ctstate DNAT "$match" "$(cat /var/lib/pryvd/network/range)" -j ACCEPT \
+        2>/dev/null || :
+    done
+    iptables -w -X DOCKER-USER 2>/dev/null || :
     nft delete table ip pryvd_forwarding 2>/dev/null || :
     for priority in 741 742 743; do ip rule delete priority "$priority" protocol kernel 2>/dev/null || :; done
     ip link delete pryvd0 2>/dev/null || :

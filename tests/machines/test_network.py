@@ -253,12 +253,13 @@ class Firewalls(WithClients):
         ufw.sh("ufw delete deny out 7411/udp; ufw allow 7411/udp")
         self.served()
 
-        # The daemon adds this rule on machines with docker.
-        rule = '-m conntrack --ctstate DNAT --ctorigdst "$(cat /var/lib/pryvd/network/range)" -j ACCEPT'
-        ufw.sh(f"iptables -N DOCKER-USER && {{ iptables -C DOCKER-USER {rule} || iptables -I DOCKER-USER {rule}; }}")
+        # The daemon adds these rules on machines with docker, or with forwarded ports.
+        ufw.sh("iptables -S DOCKER-USER || iptables -N DOCKER-USER")
+        for match in ("--ctorigdst", "--ctreplsrc"):
+            rule = f'-m conntrack --ctstate DNAT {match} "$(cat /var/lib/pryvd/network/range)" -j ACCEPT'
+            ufw.sh(f"iptables -C DOCKER-USER {rule} || iptables -I DOCKER-USER {rule}")
         ufw.run("dpkg", "--purge", "pryvd")
-        # Only an empty chain can be deleted.
-        ufw.sh("iptables -X DOCKER-USER")
+        ufw.sh("! iptables -S DOCKER-USER")
         self.assertEqual("", ufw.sh("{ nft list tables; ip -o link; cat /etc/hosts; } | grep pryvd || true").stdout)
         self.assertEqual(before[0], self.rules()[0])
 
