@@ -5,6 +5,7 @@ import re
 import signal
 import time
 from collections.abc import Callable
+from contextlib import suppress
 from functools import cache
 from pathlib import Path
 
@@ -251,7 +252,8 @@ def kill_daemon_at_each_step(shop: Shop) -> None:
 def kill_container_at_each_step(shop: Shop) -> None:
     def kill(machine: Machine, _: int) -> None:
         for process in machine.find("^bash -c .* conversion load "):
-            os.kill(process, signal.SIGKILL)
+            with suppress(ProcessLookupError):
+                os.kill(process, signal.SIGKILL)
 
     interrupt_each(shop, STEPS[:-2], kill)
 
