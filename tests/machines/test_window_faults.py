@@ -201,7 +201,9 @@ class PowerCutsWhileUpdatingImages(WindowTest):
         self.assertIn(f"Security updates were installed on {home.name}", self.cluster.run_window())
 
         self.assertRegex(home.pryvd("event", "list", "--limit", "200").stdout, f"node/{home.name} .*-> draining")
-        self.assertEqual([], outdated(home, "conmon"))
+        # podman keeps an idle monitor for five minutes after each exec, so only that of the container counts.
+        home, = self.find("echo second")
+        self.assertEqual("/usr/bin/conmon\n", home.sh("readlink /proc/$(($(ps -o ppid= -p $(pgrep -of 'echo s[e]cond'))))/exe").stdout)
 
     def publish(self, release: str, file: str) -> None:
         self.registry.publish("blog", {"release": release}, ["sh", "-c", BLOG_START.format(release=release, file=file)])
