@@ -355,6 +355,22 @@ public sealed class HealthyWaitTests : IDisposable
 
     [Fact]
     [Trait("Length", "Slow")]
+    public async Task Apply_does_not_give_up_while_the_cluster_inspects_a_failed_version()
+    {
+        await using var daemon = await StartDaemon();
+        var inspected = WithUpdate("updating", "", Web(NewInstance("web/0", "crash_loop")));
+        inspected.Update.Reason = "web/0 crashed";
+        WatchSends(daemon, inspected);
+        daemon.On<GetComponentRequest>(_ => new GetComponentReply { Component = inspected });
+        var run = new CliRun(daemon) { Clock = new FastClock() };
+
+        await run.ExecuteAsync(["component", "apply", Path_, "--yes", "--timeout", "4s"]);
+
+        Assert.Contains("after 4 s not all instances are healthy", run.Error.ToString(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    [Trait("Length", "Slow")]
     public async Task Scale_explains_early_why_an_instance_has_no_node_and_keeps_waiting()
     {
         await using var daemon = await StartDaemon();

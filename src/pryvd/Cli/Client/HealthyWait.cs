@@ -116,6 +116,10 @@ internal sealed class HealthyWait(Call call)
         return found;
     }
 
+    /// <summary>Whether the version has failed, and the cluster is about to roll it back or to halt. Its services may stop slowly.</summary>
+    private static bool IsInspected(Component component) =>
+        component.Update is { State: "updating", Failed: 0, Reason.Length: > 0 };
+
     /// <summary>An update that only waits, for example for a dead node, gives no reason to undo anything.</summary>
     private static bool MayHaveFailed(Component component) =>
         component.Update?.State == "halted"
@@ -181,7 +185,7 @@ internal sealed class HealthyWait(Call call)
             .SelectMany(component => component.Instances)
             .Where(instance => instance.Missing != "")
             .ToList();
-        ThrowIfStuck(missing);
+        ThrowIfStuck(components.Exists(IsInspected) ? [] : missing);
         ReportWorking(components);
         if (missing.Count > 0 && Dependencies is not null && components is [var only])
         {
