@@ -77,6 +77,11 @@ def forget_later_orders(shop: Shop, since: float) -> None:
     shop.history.writing.set()
 
 
+def create_with_standby(shop: Shop) -> None:
+    """On a mirror, the image needs longer than three failed checks to create the database."""
+    assert "gets a continuous standby" in shop.apply(check=", start_period: 2m")
+
+
 def add_content(shop: Shop) -> None:
     shop.settle()
     psql(shop, CONTENT)
@@ -294,4 +299,4 @@ def restore_across_upgrade(shop: Shop) -> None:
 
 ALL = [add_content, add_bulk, upgrade, upgrade_with_new_path, upgrade_and_return, return_with_data, lack_extension, fail_to_load,
        lose_rows, cut_power_at_each_step, kill_daemon_at_each_step, kill_container_at_each_step, cut_converting_primary,
-       restore_across_upgrade, return_after_erasure]
+       restore_across_upgrade, return_after_erasure, create_with_standby]

@@ -20,7 +20,7 @@ DATABASE = """  {name}:
     secrets: [password]
     stop_signal: SIGINT
     volumes: ["{name}data:{volume}", "./schema.sql:/docker-entrypoint-initdb.d/schema.sql:ro"{mounts}]
-    healthcheck: {{ test: [CMD, pg_isready, -h, 127.0.0.1], interval: 5s }}
+    healthcheck: {{ test: [CMD, pg_isready, -h, 127.0.0.1], interval: 5s{check} }}
     restart: always
     {keys}
     x-pryvd: {{ {hooks}{line} }}
@@ -46,7 +46,7 @@ class Shop:
         image, volume = machines[0].import_postgres(programs[0])
         machines[0].import_image("localhost/client:1", "image.tar")
         self.values = {"name": "db", "image": image, "volume": volume, "work_mem": "5MB", "hooks": "", "line": ""}
-        self.values |= {"mounts": "", "keys": ""}
+        self.values |= {"mounts": "", "keys": "", "check": ""}
         self.schema, self.volumes = SCHEMA, ["dbdata", "nextdata", "cache"]
         self.others, self.password = APPLICATION, "secret"
         self.history = History(machines, self.host_of)

@@ -85,7 +85,7 @@ SCENARIOS = [
              "kill_container_at_each_step", needs_micromamba=True),
     Scenario("postgres-major-replicas", f"{MAJOR} create add_content fail_to_load upgrade upgrade_and_return cut_converting_primary",
              needs_micromamba=True),
-    Scenario("postgres-major-standby", f"{MAJOR} create_plain add_content add_users return_after_erasure return_with_data", needs_micromamba=True),
+    Scenario("postgres-major-standby", f"{MAJOR} create_with_standby add_content add_users return_after_erasure return_with_data", needs_micromamba=True),
     Scenario("postgres-major-archive", f"{MAJOR} --nodes 1 create_plain add_archive add_content restore_across_upgrade", needs_micromamba=True),
     Scenario("wordpress-upgrade", "tests/machines/prepare.sh out/machines apps; tests/machines/apps/upgrade.py", needs_micromamba=True),
     Scenario("postgres-mounts", f"{POSTGRES} create_plain mount_into_data switchover halt_copies checkpoint_without_follower"),
