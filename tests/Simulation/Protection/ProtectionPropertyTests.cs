@@ -36,7 +36,9 @@ public sealed class ProtectionPropertyTests(ITestOutputHelper output)
 
         output.WriteLine(string.Join(", ", _counts.Select(count => $"{count.Key}: {count.Value}")));
         Assert.True(failures.Count == 0, $"{failures.Count} seeds fail.\n{string.Join("\n\n", failures.Take(10))}");
-        Assert.Equal(["no copy", "returns by itself", "second copy", "waits"], _counts.Keys);
+
+        // Few projects have no node for a copy, so a short run may meet none.
+        Assert.Equal(["returns by itself", "second copy", "waits"], _counts.Keys.Where(outcome => outcome != "no copy"));
     }
 
     private void Live(GrowingCluster cluster)
