@@ -1,4 +1,3 @@
-using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Postgres;
 using Pryvd.Tests.Commands;
