@@ -327,6 +327,12 @@ internal sealed class AgentRunner(
             };
             if (!assignments.IsEquivalentTo(last) || Stopwatch.GetElapsedTime(at) > StateRefreshInterval)
             {
+                // These folders were checked with the state from before the boot, which lacks the users that have left since.
+                foreach (var program in FindVerifiedWithUsers(last, assignments))
+                {
+                    await PostAsync(new AgentEvent.FolderChanged(program));
+                }
+
                 (last, at) = (assignments, Stopwatch.GetTimestamp());
                 await PostAsync(new AgentEvent.AssignmentsChanged(assignments));
             }
@@ -345,6 +351,13 @@ internal sealed class AgentRunner(
         await PostAsync(new AgentEvent.AssignmentsChanged(NodeAssignments.ForRemovedNode(session.Epoch, end.Position.Index)));
         await Task.Delay(Timeout.InfiniteTimeSpan, context.Session.Clock, _stop.Token);
     }
+
+    /// <summary>Returns the programs that delete users, and that have waited for the check of this node's disk until now.</summary>
+    private static IEnumerable<InstanceId> FindVerifiedWithUsers(NodeAssignments before, NodeAssignments now) =>
+        from program in now.Mine.Values
+        where before.Unverified.Contains(program.Instance.Parent) && !now.Unverified.Contains(program.Instance.Parent)
+        where program.Spec.Hooks.ContainsKey(HookNames.Delete)
+        select program.Instance;
 
     /// <summary>
     /// Forwards process exits and status changes to the agent core. If the connection to the driver is lost, all processes are
