@@ -9,7 +9,8 @@ sql() {
   if [ -n "$DATABASE" ]; then
     psql -qAt -v ON_ERROR_STOP=1 -h "$DATABASE" -U postgres -c "$1"
   else
-    sqlite3 -bail -cmd '.timeout 20000' /data/ledger.db "$1"
+    # By default, SQLite does not flush the deletion of its journal, so a power cut without a standby undoes the last commit.
+    sqlite3 -bail -cmd '.timeout 20000' -cmd 'pragma synchronous = extra' /data/ledger.db "$1"
   fi
 }
 
