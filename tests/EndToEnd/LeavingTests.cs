@@ -24,7 +24,7 @@ public sealed class LeavingTests(ITestOutputHelper output) : ClusterTest(output)
 
         await Until.Holds("its status opens with that", async () =>
             (await removed.Cli("status")).Ok().Out is var page
-            && page.StartsWith("REFUSED", StringComparison.Ordinal)
+            && page.StartsWith("NOT SAFE  the cluster refuses this node\nREFUSED", StringComparison.Ordinal)
             && !page.Contains("raft recover", StringComparison.Ordinal)
         );
 

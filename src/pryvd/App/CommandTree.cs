@@ -426,6 +426,7 @@ internal static class CommandTree
         Noun(
             "raft",
             "The cluster's Raft consensus group",
+            RaftStatus.Create(globals),
             RaftPeers.Create(globals),
             RaftTransfer.Create(globals),
             RaftRemove.Create(globals),

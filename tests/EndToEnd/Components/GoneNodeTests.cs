@@ -35,7 +35,8 @@ public sealed class GoneNodeTests(ITestOutputHelper output) : ClusterTest(output
             "status begins with what does not serve, and names both commands",
             async () =>
                 (await apiNode.Cli("status")).Ok().Out is var page
-                && page.StartsWith("NOT SERVING", StringComparison.Ordinal)
+                && page.StartsWith("NOT SAFE", StringComparison.Ordinal)
+                && page.Contains("NOT SERVING", StringComparison.Ordinal)
                 && page.Contains($"pryvd node decommission {lostNode.Name}", StringComparison.Ordinal)
                 && page.Contains("pryvd backup restore --lost", StringComparison.Ordinal),
             Timeout

@@ -137,7 +137,8 @@ public sealed class PlannedWorkTests(ITestOutputHelper output) : ClusterTest(out
     private static Task StatusBeginsAsync(Node node, string verdict) =>
         Until.Holds($"the status of {node.Name} begins with {verdict}", async () =>
             (await node.Cli("status")).Out is var page
-            && page.StartsWith(verdict, StringComparison.Ordinal)
+            && page.StartsWith("NOT SAFE", StringComparison.Ordinal)
+            && page.Split('\n')[1].StartsWith(verdict, StringComparison.Ordinal)
             && !page.Contains("raft recover", StringComparison.Ordinal)
         );
 

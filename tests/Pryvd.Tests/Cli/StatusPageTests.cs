@@ -1,3 +1,4 @@
+using Grpc.Core;
 using Pryv.V1;
 using Pryvd.Cli;
 
@@ -7,33 +8,95 @@ namespace Pryvd.Tests.Cli;
 public sealed class StatusPageTests
 {
     [Fact]
-    public async Task A_healthy_cluster_shows_leader_quorum_indexes_and_members()
+    public async Task A_safe_cluster_says_so_first_and_shows_no_terms_indexes_or_timers()
     {
-        var page = await Page(Healthy());
         Assert.Equal(
             """
+            SAFE  no alerts; projects: 1 healthy; their data has a copy on another machine
+
+            PROJECT   STATE     HEALTHY   NODES   DATA
+            shop      healthy   0/0               standby in sync
+
             cluster   prod (c1)
             node      n1, voter, running (pryvd 0.1.0)
-            quorum    yes
             leader    n2
+
+            MEMBER   ROLE      STATE   ADDRESS         DATACENTER
+            n1       voter     ready   10.0.0.1:7411   a
+            n2       voter     ready   10.0.0.2:7411   a
+            n3       learner   ready   10.0.0.3:7411   -
+
+            """.ReplaceLineEndings("\n"),
+            await Page(Quiet(), _ => new() { Components = { Shop() } })
+        );
+    }
+
+    [Theory]
+    [InlineData("status --verbose")]
+    [InlineData("raft status")]
+    public async Task Terms_indexes_and_timers_are_shown_on_request(string command)
+    {
+        Assert.EndsWith(
+            """
+            quorum    yes
             term      4, epoch 1, cluster version 1
             index     118 applied of 120 committed, 2 to go
-
-                MEMBER   ROLE      STATE   ADDRESS         LAST SEEN   BEHIND   DATACENTER
-                n1       voter     ready   10.0.0.1:7411   ?           ?        a
-            *   n2       voter     ready   10.0.0.2:7411   -           0        a
-                n3       learner   ready   10.0.0.3:7411   40 ms ago   20       -
-            * leader; the LAST SEEN and BEHIND columns are available only on the leader
-
             timing    heartbeat 50 ms, election 300 to 600 ms
             measured  round trip p99 2 ms, flush p99 30 ms
 
-            NOTICES
-              ! two voters never happen silently
+                MEMBER   ROLE      LAST SEEN   BEHIND
+                n1       voter     ?           ?
+            *   n2       voter     -           0
+                n3       learner   40 ms ago   20
+            * leader; the LAST SEEN and BEHIND columns are available only on the leader
 
             """.ReplaceLineEndings("\n"),
-            page
+            await Page(Healthy(), command: command),
+            StringComparison.Ordinal
         );
+    }
+
+    [Theory]
+    [InlineData("bad", "down", "good", "standby", "NOT SAFE  down: shop")]
+    [InlineData("good", "healthy", "bad", "none", "NOT SAFE  no copy of the data: shop")]
+    [InlineData("warning", "degraded", "bad", "none", "NOT SAFE  no copy of the data: shop; degraded: shop")]
+    [InlineData("good", "healthy", "warning", "backup", "AT RISK  not fully protected: shop")]
+    [InlineData("good", "healthy", "warning", "unknown", "UNKNOWN  copy not checked: shop")]
+    [InlineData("busy", "starting", "good", "standby", "UNKNOWN  starting: shop")]
+    [InlineData("warning", "unknown", "good", "standby", "UNKNOWN  unknown: shop")]
+    public async Task A_project_on_a_later_page_decides_the_verdict_without_an_alert(
+        string level,
+        string state,
+        string dataLevel,
+        string copy,
+        string verdict
+    )
+    {
+        var shop = Shop();
+        (shop.Summary.Level, shop.Summary.State) = (level, state);
+        (shop.Safety.Summary.Level, shop.Safety.Copy) = (dataLevel, copy);
+        var page = await Page(Quiet(), request => request.PageToken == "" ? new() { NextPageToken = "s" } : new() { Components = { shop } });
+        Assert.Equal(verdict, page.Split('\n')[0]);
+    }
+
+    [Fact]
+    public async Task Projects_that_are_unreadable_or_outdated_are_not_called_safe()
+    {
+        var unread = await Page(Quiet(), _ => throw new RpcException(new Status(StatusCode.DeadlineExceeded, "")));
+        Assert.StartsWith("UNKNOWN  not checked: the projects\n\nNOT CHECKED\n", unread, StringComparison.Ordinal);
+        var outdated = await Page(Quiet(), _ => new() { Components = { Shop() }, Info = new() { Stale = true } });
+        Assert.StartsWith("UNKNOWN  ", outdated, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("info", "SAFE  no alerts; no projects\n\nNOTICES\n")]
+    [InlineData("warning", "AT RISK  1 warning\n\nWARNINGS\n")]
+    [InlineData("critical", "NOT SAFE  1 critical alert\n\nCRITICAL\n")]
+    public async Task The_severity_of_an_alert_decides_the_verdict(string severity, string start)
+    {
+        var status = Healthy();
+        status.Needs.Add(new Need { Text = status.Notices[0], Severity = severity });
+        Assert.StartsWith(start, await Page(status), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -44,11 +107,11 @@ public sealed class StatusPageTests
         status.Notices.Insert(0, status.Outages[0]);
         var page = await Page(status);
         Assert.StartsWith(
-            "NOT SERVING\n  n3 is dead; core/1 cannot run until that node is back.\n\ncluster ",
+            "NOT SAFE  1 outage; 1 warning\n\nNOT SERVING\n  n3 is dead; core/1 cannot run until that node is back.\n\n"
+                + "WARNINGS\n  two voters never happen silently\n\ncluster ",
             page,
             StringComparison.Ordinal
         );
-        Assert.EndsWith("NOTICES\n  ! two voters never happen silently\n", page, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -78,12 +141,12 @@ public sealed class StatusPageTests
         );
         var page = await Page(status);
         Assert.StartsWith(
-            "CRITICAL NOTICES\n  db/0 failed over to n3.\n    Data is missing.\n"
-                + "    Next: pryvd data list db, then pryvd alert acknowledge db/0\n\ncluster ",
+            "NOT SAFE  1 critical alert; 1 warning\n\nCRITICAL\n  db/0 failed over to n3.\n    Data is missing.\n"
+                + "    Next: pryvd data list db, then pryvd alert acknowledge db/0\n\nWARNINGS",
             page,
             StringComparison.Ordinal
         );
-        Assert.Matches("\nNOTICES\n  ! two voters[^\n]*\n\nENDED RECENTLY\n  web/0: instance_down, [^\n]*, for 3 min\n", page);
+        Assert.Matches("\nWARNINGS\n  two voters[^\n]*\n\nENDED RECENTLY\n  web/0: instance_down, [^\n]*, for 3 min\n", page);
     }
 
     [Fact]
@@ -103,9 +166,9 @@ public sealed class StatusPageTests
         status.Leader = "";
         status.Members[1].Problem = "Connection refused (10.0.0.2:7411)";
         var page = await Page(status);
-        Assert.StartsWith("NO QUORUM", page, StringComparison.Ordinal);
+        Assert.StartsWith("NOT SAFE  this node reaches no leader\nNO QUORUM", page, StringComparison.Ordinal);
         Assert.Contains("n2 cannot be reached: Connection refused (10.0.0.2:7411)", page, StringComparison.Ordinal);
-        Assert.Matches(" n2 +voter +unknown ", page);
+        Assert.Matches("\nn2 +voter +unknown ", page);
         Assert.Contains("pryvd raft recover", page, StringComparison.Ordinal);
         Assert.Contains("leader    none known", page, StringComparison.Ordinal);
     }
@@ -117,7 +180,7 @@ public sealed class StatusPageTests
         var status = Healthy();
         (status.Quorum, status.Leader, status.WaitsFor) = (false, "", "The disk of n2 is full.");
         var page = await Page(status);
-        Assert.StartsWith("NO QUORUM", page, StringComparison.Ordinal);
+        Assert.StartsWith("NOT SAFE  this node reaches no leader\nNO QUORUM", page, StringComparison.Ordinal);
         Assert.Contains("The disk of n2 is full.", page, StringComparison.Ordinal);
         Assert.DoesNotContain("recover", page, StringComparison.Ordinal);
     }
@@ -133,7 +196,7 @@ public sealed class StatusPageTests
         );
         var page = await Page(status);
         Assert.StartsWith(
-            "REFUSED  the cluster no longer accepts this node. Node n1 was removed",
+            "NOT SAFE  the cluster refuses this node\nREFUSED  the cluster no longer accepts this node. Node n1 was removed",
             page,
             StringComparison.Ordinal
         );
@@ -147,7 +210,7 @@ public sealed class StatusPageTests
         var status = Healthy();
         status.State = "stopped";
         status.Problem = "The log is damaged at byte 7.";
-        Assert.StartsWith("STOPPED  The log is damaged at byte 7.", await Page(status), StringComparison.Ordinal);
+        Assert.StartsWith("NOT SAFE  this node has stopped\nSTOPPED  The log is damaged at byte 7.", await Page(status), StringComparison.Ordinal);
     }
 
     [Theory]
@@ -250,11 +313,36 @@ public sealed class StatusPageTests
             },
         };
 
-    private static async Task<string> Page(StatusReply status)
+    private static StatusReply Quiet()
+    {
+        var status = Healthy();
+        status.Notices.Clear();
+        return status;
+    }
+
+    private static Component Shop() =>
+        new()
+        {
+            Name = "shop",
+            Summary = new() { Level = "good", State = "healthy" },
+            Safety = new()
+            {
+                Copy = "standby",
+                InSync = true,
+                Summary = new() { Level = "good" },
+            },
+        };
+
+    private static async Task<string> Page(
+        StatusReply status,
+        Func<ListComponentsRequest, ListComponentsReply>? projects = null,
+        string command = "status"
+    )
     {
         await using var daemon = await FakeDaemon.Started();
         daemon.On<StatusRequest>(_ => status);
-        var run = await CliRun.RunAsync(daemon, "status");
+        daemon.On<ListComponentsRequest>(request => projects?.Invoke(request) ?? new ListComponentsReply());
+        var run = await CliRun.RunAsync(daemon, command.Split(' '));
         Assert.Equal((ExitCode.Done, ""), (run.ExitCode, run.Error.ToString()));
         return run.Out.ToString();
     }

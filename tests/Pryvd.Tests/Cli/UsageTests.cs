@@ -230,6 +230,7 @@ public sealed class UsageTests
             "ps",
             "raft digest",
             "raft peers",
+            "raft status",
             "route list",
             "route watch",
             "run",

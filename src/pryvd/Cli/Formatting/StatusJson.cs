@@ -43,6 +43,20 @@ internal static class StatusJson
             ["more_projects"] = projects.NextPageToken.Length > 0,
         };
 
+    public static JsonObject Raft(StatusReply status) =>
+        new()
+        {
+            ["leader"] = JsonText.OrNull(status.Leader),
+            ["term"] = status.Term,
+            ["quorum"] = status.Quorum,
+            ["commit_index"] = status.CommitIndex,
+            ["applied_index"] = status.AppliedIndex,
+            ["epoch"] = status.Epoch,
+            ["cluster_version"] = status.ClusterVersion,
+            ["members"] = JsonText.Array(status.Members, JsonViews.Member),
+            ["timing"] = Timing(status.Timing),
+        };
+
     public static JsonObject Alert(Need alert) =>
         new()
         {

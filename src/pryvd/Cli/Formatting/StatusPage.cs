@@ -1,39 +1,46 @@
 using Pryv.V1;
-using Pryvd.Cli.Parsing;
 using Pryvd.Model.Alerts;
 using Pryvd.Summaries;
+using static Pryvd.Cli.Formatting.StatusVerdict;
 
 namespace Pryvd.Cli.Formatting;
 
-/// <summary>Prints the status: first what is wrong and what to do, then the details.</summary>
+/// <summary>Prints the status: whether the cluster is safe, what is not and what to do about it, and then the details.</summary>
 internal sealed class StatusPage(Terminal terminal)
 {
     private const int MaxProjects = 20;
 
-    public void Print(StatusReply status, ListComponentsReply projects)
+    /// <param name="projects">Null if they could not be read.</param>
+    public void Print(StatusReply status, ListComponentsReply? projects, bool isVerbose)
     {
-        Verdict(status);
-        var critical = status.Needs.Where(AlertText.IsCritical).Select(alert => alert.Text).Except(status.Outages).ToList();
-        Urgent("NOT SERVING", status.Outages, status);
-        Urgent("CRITICAL NOTICES", critical, status);
-        switch (status.State)
+        var verdict = new StatusVerdict(status, projects);
+        Headline(verdict.Line, verdict.Worst);
+        NodeProblem(status);
+        if (status.State == "new")
         {
-            case "new":
-                NotInACluster(status);
-                break;
-            default:
-                Projects(projects);
-                Details(status);
-                Members(status);
-                Timing(status.Timing);
-                break;
+            NotInACluster(status);
+            return;
         }
 
-        Notices([.. status.Notices.Except(status.Outages).Except(critical)], status);
+        Findings("NOT SERVING", Rank.Outage, verdict);
+        Findings("CRITICAL", Rank.Critical, verdict);
+        Findings("WARNINGS", Rank.Warning, verdict);
+        Findings("NOT CHECKED", Rank.Unchecked, verdict);
+        Findings("NOTICES", Rank.Info, verdict);
         Ended(status);
+        Projects(projects?.Components ?? []);
+        Details(status);
+        Members(status);
+        if (isVerbose)
+        {
+            Line("");
+            new RaftPage(terminal).Print(status);
+        }
     }
 
-    private void Verdict(StatusReply status)
+    public static string FieldLine(string name, string value) => $"{name, -10}{Visible.Sanitize(value)}";
+
+    private void NodeProblem(StatusReply status)
     {
         if (status.State == "stopped" || (status.Problem != "" && status.State != "joining"))
         {
@@ -93,29 +100,30 @@ internal sealed class StatusPage(Terminal terminal)
         }
     }
 
-    private void Urgent(string title, IReadOnlyList<string> texts, StatusReply status)
+    /// <summary>The daemon has limited the number of alerts.</summary>
+    private void Findings(string title, Rank rank, StatusVerdict verdict)
     {
-        if (texts.Count == 0)
+        var findings = verdict.FindingsOf(rank);
+        if (findings.Count == 0)
         {
             return;
         }
 
-        Alarm(title);
-        foreach (var text in texts)
+        Line("");
+        Headline(title, rank);
+        var omitted = findings.Where(finding => finding.Name != "").Skip(MaxProjects).ToList();
+        foreach (var finding in findings.Except(omitted))
         {
-            Alert("  ", text, status);
+            Line("  " + Visible.Sanitize(finding.Text));
+            foreach (var line in AlertText.Details(finding.Alert ?? new(), terminal.Zone))
+            {
+                Line("    " + Visible.Sanitize(line));
+            }
         }
 
-        Line("");
-    }
-
-    /// <summary>Prints an alert with its details.</summary>
-    private void Alert(string prefix, string text, StatusReply status)
-    {
-        Line(prefix + Visible.Sanitize(text));
-        foreach (var line in AlertText.Details(status.Needs.FirstOrDefault(alert => alert.Text == text) ?? new(), terminal.Zone))
+        if (omitted.Count > 0)
         {
-            Line("    " + Visible.Sanitize(line));
+            Line($"  {omitted.Count} more; 'pryvd component list' shows all projects.");
         }
     }
 
@@ -126,18 +134,16 @@ internal sealed class StatusPage(Terminal terminal)
         Line("  An existing cluster:  pryvd join PEER --token-file FILE   ('pryvd token create' on a member creates the token)");
     }
 
-    private void Projects(ListComponentsReply list)
+    private void Projects(IReadOnlyList<Component> projects)
     {
-        if (list.Components.Count == 0)
+        if (projects.Count == 0)
         {
             return;
         }
 
+        Line("");
         var table = new TextTable("PROJECT", "STATE", "HEALTHY", "NODES", "DATA");
-        var shown = list
-            .Components.OrderBy(item => !Levels.IsProblem(ProjectSummaries.Read(item).Level))
-            .Take(MaxProjects)
-            .ToList();
+        var shown = projects.OrderBy(item => !Levels.IsProblem(ProjectSummaries.Read(item).Level)).Take(MaxProjects);
         foreach (var project in shown)
         {
             table.Row(
@@ -150,43 +156,19 @@ internal sealed class StatusPage(Terminal terminal)
         }
 
         table.Print(terminal);
-        foreach (var problem in ComponentFormatter.Problems(shown))
-        {
-            Line(Visible.Sanitize(problem));
-        }
-
-        if (list.Components.Count > MaxProjects || list.NextPageToken.Length > 0)
+        if (projects.Count > MaxProjects)
         {
             Line("There are more projects; 'pryvd component list' shows all.");
         }
-
-        if (list.Info is { Stale: true })
-        {
-            Line("These are the last states that this node knows.");
-        }
-
-        Line("");
     }
 
     private void Details(StatusReply status)
     {
+        Line("");
         Field("cluster", $"{status.Cluster} ({status.ClusterId})");
         Field("node", $"{status.Node}, {Or(status.Role, "no role yet")}, {status.State} (pryvd {status.Version})");
-        Field("quorum", status.Quorum ? "yes" : "NO");
         var leader = status.Leader == status.Node ? $"{status.Leader} (this node)" : status.Leader;
         Field("leader", status.Leader == "" ? "none known" : leader);
-        Field("term", $"{status.Term}, epoch {status.Epoch}, cluster version {status.ClusterVersion}");
-        Field("index", Index(status));
-        if (status.Upstream is { } upstream)
-        {
-            Field(
-                "upstream",
-                upstream.Name == ""
-                    ? "NONE"
-                    : $"{upstream.Name} at {upstream.Address}, {(upstream.Depth == 1 ? "a member" : $"{upstream.Depth} hops from a member")}"
-            );
-        }
-
         if (status.Backups.Length > 0)
         {
             Field("backups", status.Backups);
@@ -203,14 +185,6 @@ internal sealed class StatusPage(Terminal terminal)
         }
     }
 
-    private static string Index(StatusReply status)
-    {
-        var behind = status.CommitIndex - status.AppliedIndex;
-        return behind <= 0
-            ? $"{status.AppliedIndex}, all committed entries are applied"
-            : $"{status.AppliedIndex} applied of {status.CommitIndex} committed, {behind} to go";
-    }
-
     private void Members(StatusReply status)
     {
         if (status.Members.Count == 0)
@@ -219,64 +193,16 @@ internal sealed class StatusPage(Terminal terminal)
         }
 
         Line("");
-        var table = new TextTable("", "MEMBER", "ROLE", "STATE", "ADDRESS", "LAST SEEN", "BEHIND", "DATACENTER");
+        var table = new TextTable("MEMBER", "ROLE", "STATE", "ADDRESS", "DATACENTER");
         foreach (var member in status.Members)
         {
             // Without a quorum the cluster cannot record state changes, so the recorded state of an unreachable member is
             // outdated.
             var state = status.Quorum || member.Problem == "" ? member.State : "unknown";
-            table.Row(
-                member.Leader ? "*" : "",
-                member.Name,
-                member.Role,
-                state,
-                member.Address,
-                LastContact(member),
-                Behind(member, status.CommitIndex),
-                Or(member.Datacenter, "-")
-            );
+            table.Row(member.Name, member.Role, state, member.Address, Or(member.Datacenter, "-"));
         }
 
         table.Print(terminal);
-        Line("* leader; the LAST SEEN and BEHIND columns are available only on the leader");
-    }
-
-    private static string LastContact(Member member) =>
-        member.LastContactMs switch
-        {
-            _ when member.Leader => "-",
-            < 0 => "?",
-            var milliseconds => $"{DurationText.Format(TimeSpan.FromMilliseconds(milliseconds))} ago",
-        };
-
-    private static string Behind(Member member, long commitIndex) =>
-        member.MatchIndex < 0 ? "?" : $"{Math.Max(0, commitIndex - member.MatchIndex)}";
-
-    private void Timing(Timing? timing)
-    {
-        if (timing is null || timing.ElectionMinMs == 0)
-        {
-            return;
-        }
-
-        Line("");
-        Field("timing", $"heartbeat {timing.HeartbeatMs} ms, election {timing.ElectionMinMs} to {timing.ElectionMaxMs} ms");
-        Field("measured", $"round trip {Measured(timing.MeasuredRoundTripP99Ms)}, flush {Measured(timing.MeasuredFlushP99Ms)}");
-    }
-
-    private static string Measured(int milliseconds) => milliseconds == 0 ? "not yet" : $"p99 {milliseconds} ms";
-
-    private void Notices(IReadOnlyList<string> texts, StatusReply status)
-    {
-        if (texts.Count > 0)
-        {
-            Line("\nNOTICES");
-        }
-
-        foreach (var text in texts)
-        {
-            Alert("  ! ", text, status);
-        }
     }
 
     private void Ended(StatusReply status)
@@ -299,12 +225,20 @@ internal sealed class StatusPage(Terminal terminal)
         Line("  'pryvd alert list --all' shows the details, and 'pryvd alert acknowledge --all' clears this list.");
     }
 
-    private void Field(string name, string value) => Line($"{name, -10}{Visible.Sanitize(value)}");
+    private void Field(string name, string value) => Line(FieldLine(name, value));
 
-    private void Alarm(string text)
+    private void Alarm(string text) => Headline(text, Rank.Critical);
+
+    private void Headline(string text, Rank rank)
     {
         var visible = Visible.Sanitize(text);
-        terminal.Screen.WriteLine(terminal.Colours ? $"\u001b[1;31m{visible}\u001b[0m" : visible);
+        var colour = rank switch
+        {
+            Rank.Outage or Rank.Critical => "1;31",
+            Rank.Warning or Rank.Unchecked => "1;33",
+            _ => "1",
+        };
+        terminal.Screen.WriteLine(terminal.Colours ? $"\u001b[{colour}m{visible}\u001b[0m" : visible);
     }
 
     private void Line(string text) => terminal.Out.WriteLine(text);
