@@ -71,6 +71,66 @@ public sealed class ProjectCredentialTests(TenantCluster cluster) : IClassFixtur
         Assert.Equal(StatusCode.OK, (await client.CallAsync("Components/ApplyComponents", files)).Code);
     }
 
+    [Theory]
+    [InlineData("mail", "", "ports: { smtp: { part: web, port: 25, node: 25 } }", "node: 25", "node: 587")]
+    [InlineData("imap", "", "ports: { imap: { part: web, port: 143, node: 143, public: false } }", "false", "true")]
+    [InlineData("vpn", "container: { cap_add: [NET_ADMIN] }", "", "NET_ADMIN", "NET_ADMIN, SYS_NICE")]
+    [InlineData("search", "container: { oom_score_adj: -100 }", "", "-100", "-1000")]
+    public async Task The_project_keeps_a_privilege_that_an_administrator_has_deployed_and_cannot_widen_it(
+        string name,
+        string partKeys,
+        string keys,
+        string allowed,
+        string wider
+    )
+    {
+        using var client = await LogInAsync(name);
+        var changed = cluster.Files(name, $"environment: {{ A: b }}\n    {partKeys}", keys);
+        Assert.Equal(StatusCode.PermissionDenied, (await client.CallAsync("Components/ApplyComponents", changed)).Code);
+
+        await cluster.AsRootAsync("Components/ApplyComponents", cluster.Files(name, partKeys, keys));
+
+        var variable = $"'scope':'component/{name}','vars':[{{'key':'a','json':'1'}}]";
+        Assert.Equal(StatusCode.OK, (await client.CallAsync("Vars/SetVars", variable)).Code);
+        Assert.Equal(StatusCode.OK, (await client.CallAsync("Components/ApplyComponents", changed)).Code);
+        var widened = cluster.Files(name, partKeys.Replace(allowed, wider), keys.Replace(allowed, wider));
+        Assert.Equal(StatusCode.PermissionDenied, (await client.CallAsync("Components/ApplyComponents", widened)).Code);
+    }
+
+    [Theory]
+    [InlineData("admin-cap", "container: { cap_add: [NET_ADMIN, SYS_ADMIN] }", "")]
+    [InlineData("node-files", "container: { machine: [\"/etc:/host:ro\"] }", "")]
+    [InlineData("node-network", "network: node", "")]
+    [InlineData("ssh", "", "ports: { ssh: { part: web, port: 22, node: 22 } }")]
+    public async Task A_privilege_that_leads_to_root_is_never_allowed(string name, string partKeys, string keys)
+    {
+        using var client = await LogInAsync(name);
+        var files = cluster.Files(name, partKeys, keys);
+        await cluster.AsRootAsync("Components/ApplyComponents", files);
+
+        Assert.Equal(StatusCode.PermissionDenied, (await client.CallAsync("Components/ApplyComponents", files)).Code);
+        Assert.Equal(
+            StatusCode.PermissionDenied,
+            (await client.CallAsync("Components/CompareSecrets", $"'component':'{name}'")).Code
+        );
+    }
+
+    [Fact]
+    public async Task The_administrator_of_a_namespace_gains_no_privilege_by_granting_a_project()
+    {
+        var files = cluster.Files("pop", keys: "ports: { pop: { part: web, port: 110, node: 110 } }");
+        await cluster.AsRootAsync("Components/ApplyComponents", files);
+        using var admin = await cluster.LogInAsync("admin", "default");
+        var (_, granted) = await admin.CallAsync(
+            "Grants/CreateGrant",
+            "'name':'spare','role':'deploy','namespace':'default','projects':['pop']"
+        );
+        using var spare = new CredentialClient(cluster.Other.Host.Address, CreateGrantReply.Parser.ParseJson(granted).Credential);
+
+        Assert.Contains("port 110", (await admin.CallAsync("Components/ApplyComponents", files)).Text);
+        Assert.Contains("port 110", (await spare.CallAsync("Components/ApplyComponents", files)).Text);
+    }
+
     [Fact]
     public async Task The_project_may_have_networks_of_its_own_that_no_other_project_has_joined()
     {

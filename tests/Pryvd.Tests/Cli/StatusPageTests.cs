@@ -75,7 +75,9 @@ public sealed class StatusPageTests
         var shop = Shop();
         (shop.Summary.Level, shop.Summary.State) = (level, state);
         (shop.Safety.Summary.Level, shop.Safety.Copy) = (dataLevel, copy);
-        var page = await Page(Quiet(), request => request.PageToken == "" ? new() { NextPageToken = "s" } : new() { Components = { shop } });
+        var page = await Page(Quiet(), request =>
+            request.PageToken == "" ? new() { NextPageToken = "s" } : new() { Components = { shop } }
+        );
         Assert.Equal(verdict, page.Split('\n')[0]);
     }
 
@@ -84,7 +86,11 @@ public sealed class StatusPageTests
     {
         var unread = await Page(Quiet(), _ => throw new RpcException(new Status(StatusCode.DeadlineExceeded, "")));
         Assert.StartsWith("UNKNOWN  not checked: the projects\n\nNOT CHECKED\n", unread, StringComparison.Ordinal);
-        var outdated = await Page(Quiet(), _ => new() { Components = { Shop() }, Info = new() { Stale = true } });
+        var outdated = await Page(Quiet(), _ => new()
+            {
+                Components = { Shop() },
+                Info = new() { Stale = true },
+            });
         Assert.StartsWith("UNKNOWN  ", outdated, StringComparison.Ordinal);
     }
 
@@ -210,7 +216,11 @@ public sealed class StatusPageTests
         var status = Healthy();
         status.State = "stopped";
         status.Problem = "The log is damaged at byte 7.";
-        Assert.StartsWith("NOT SAFE  this node has stopped\nSTOPPED  The log is damaged at byte 7.", await Page(status), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "NOT SAFE  this node has stopped\nSTOPPED  The log is damaged at byte 7.",
+            await Page(status),
+            StringComparison.Ordinal
+        );
     }
 
     [Theory]

@@ -20,7 +20,10 @@ internal sealed class RaftPage(Terminal terminal)
         if (status.Timing is { ElectionMinMs: > 0 } timing)
         {
             Field("timing", $"heartbeat {timing.HeartbeatMs} ms, election {timing.ElectionMinMs} to {timing.ElectionMaxMs} ms");
-            Field("measured", $"round trip {Measured(timing.MeasuredRoundTripP99Ms)}, flush {Measured(timing.MeasuredFlushP99Ms)}");
+            Field(
+                "measured",
+                $"round trip {Measured(timing.MeasuredRoundTripP99Ms)}, flush {Measured(timing.MeasuredFlushP99Ms)}"
+            );
         }
 
         Progress(status);

@@ -26,12 +26,21 @@ internal sealed class StatusVerdict
 
         if (projects is null && status.State == "running")
         {
-            _findings.Add(new(Rank.Unchecked, "The projects could not be read. 'pryvd component list' says why.", "not checked", "the projects"));
+            _findings.Add(
+                new(
+                    Rank.Unchecked,
+                    "The projects could not be read. 'pryvd component list' says why.",
+                    "not checked",
+                    "the projects"
+                )
+            );
         }
 
         if (projects?.Info is { Stale: true })
         {
-            _findings.Add(new(Rank.Unchecked, "The projects are shown as this node knew them last.", "not checked", "the projects"));
+            _findings.Add(
+                new(Rank.Unchecked, "The projects are shown as this node knew them last.", "not checked", "the projects")
+            );
         }
 
         _findings.AddRange(Projects.SelectMany(project => new[] { FromState(project), FromData(project) }).OfType<Finding>());
@@ -94,7 +103,9 @@ internal sealed class StatusVerdict
 
     private string Checked()
     {
-        var states = Projects.CountBy(project => ProjectSummaries.Read(project).State).Select(state => $"{state.Value} {state.Key}");
+        var states = Projects
+            .CountBy(project => ProjectSummaries.Read(project).State)
+            .Select(state => $"{state.Value} {state.Key}");
         var projects = Projects.Any() ? $"projects: {string.Join(", ", states)}" : "no projects";
         var data = Projects.Any(project => project.Safety is not null) ? "; their data has a copy on another machine" : "";
         return $"no alerts; {projects}{data}";
@@ -124,7 +135,9 @@ internal sealed class StatusVerdict
             _ => Rank.Critical,
         };
         var state = project.Update is { State: "halted" } ? "update halted" : summary.State;
-        return rank is null ? null : new Finding(rank.Value, $"{project.Name}: {state}. {summary.Text}".TrimEnd(), state, project.Name);
+        return rank is null
+            ? null
+            : new Finding(rank.Value, $"{project.Name}: {state}. {summary.Text}".TrimEnd(), state, project.Name);
     }
 
     private static Finding? FromData(Component project)
@@ -136,7 +149,12 @@ internal sealed class StatusVerdict
 
         if (safety.Summary is null || safety.Copy == "unknown")
         {
-            return new Finding(Rank.Unchecked, $"{project.Name}: the age of its copy is not known.", "copy not checked", project.Name);
+            return new Finding(
+                Rank.Unchecked,
+                $"{project.Name}: the age of its copy is not known.",
+                "copy not checked",
+                project.Name
+            );
         }
 
         var risks = safety.Risks.Count > 0 ? $" Risks: {string.Join("; ", safety.Risks)}." : "";

@@ -64,7 +64,11 @@ internal static class StatusVerb
     /// <summary>Returns null after a failure, because the status is needed most when the cluster does not work.</summary>
     private static async Task<ListComponentsReply?> ReadProjectsAsync(Call call, bool isStale, string page = "")
     {
-        var request = new ListComponentsRequest { Mode = new ReadMode { Stale = isStale }, PageToken = page };
+        var request = new ListComponentsRequest
+        {
+            Mode = new ReadMode { Stale = isStale },
+            PageToken = page,
+        };
         try
         {
             var deadline = (call.Terminal.Clock.GetUtcNow() + ProjectsTimeout).UtcDateTime;

@@ -30,8 +30,8 @@ internal static partial class DeployLimits
                 throw Permit.Denied(grant, $"it cannot deploy {spec.Name}");
             }
 
-            var obstacle = FindObstacle(state, spec)
-                ?? FindObstacle(state, spec.Name)
+            var obstacle = FindObstacle(grant, state, spec, DeployedSpecs(state, spec.Name))
+                ?? FindObstacle(grant, state, spec.Name)
                 ?? ProjectClaims.FindForeign(grant, state, spec);
             if (obstacle is not null)
             {
@@ -50,7 +50,7 @@ internal static partial class DeployLimits
     }
 
     /// <summary>Returns why only an administrator of the cluster may change or enter a component, or null.</summary>
-    public static string? FindObstacle(ClusterState state, string name)
+    public static string? FindObstacle(Grant grant, ClusterState state, string name)
     {
         if (FrontDoorFile.Components.Contains(name))
         {
@@ -74,14 +74,22 @@ internal static partial class DeployLimits
                     )
             )
             .OfType<ComponentSpec>()
-            .Select(spec => FindObstacle(state, spec))
+            .Select(spec => FindObstacle(grant, state, spec, [spec]))
             .FirstOrDefault(obstacle => obstacle is not null);
     }
 
-    private static string? FindObstacle(ClusterState state, ComponentSpec spec)
+    /// <summary>Instances count too, so that an update that has dropped a privilege can be undone until it is complete.</summary>
+    private static IEnumerable<ComponentSpec> DeployedSpecs(ClusterState state, string name) =>
+        state.Running.Components.GetValueOrDefault(name) is { Deleting: false } component
+            ? state.Running.Assignments.ForComponent(name).Select(instance => instance.Spec).Append(component.Spec)
+            : [];
+
+    /// <param name="deployed">The specs whose privileges an administrator has allowed.</param>
+    private static string? FindObstacle(Grant grant, ClusterState state, ComponentSpec spec, IEnumerable<ComponentSpec> deployed)
     {
+        var examined = AllowedPrivileges.ApplyTo(state, grant) ? AllowedPrivileges.Without(spec, deployed) : spec;
         var errors = Confinement
-            .Check(Confinement.WithoutTimeZones(spec))
+            .Check(Confinement.WithoutTimeZones(examined))
             .Select(error => $"{error.Path}: {error.Message}")
             .ToList();
         if (!NamespaceName.IsQualified(spec.Name))

@@ -108,7 +108,7 @@ internal sealed class GrantService(NodeHost host, LeaderCalls leader, Reads read
             where component is { Deleting: false, Spec.Kind: MemberKind.Main }
             where
                 !Hosting.FrontDoorFile.Components.Contains(component.Name) && grant.CoversComponent(state.Running, component.Name)
-            let obstacle = DeployLimits.FindObstacle(state, component.Name)
+            let obstacle = DeployLimits.FindObstacle(grant, state, component.Name)
             where obstacle is not null
             select $"{grant.Name} can only view {NamespaceName.Describe(component.Name)}: {obstacle}.";
         return missing.Concat(refused);

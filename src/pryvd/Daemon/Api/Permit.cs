@@ -69,7 +69,7 @@ internal sealed class Permit(NodeHost host, ClusterBackups backups, ServerCallCo
     {
         Read(name).Require(name.Length > 0, "specify a component");
         Require(grant?.Role >= AccessRole.Deploy, "this needs the role deploy");
-        var obstacle = IsRestricted ? DeployLimits.FindObstacle(State, name.Split('/')[0]) : null;
+        var obstacle = IsRestricted ? DeployLimits.FindObstacle(grant!, State, name.Split('/')[0]) : null;
         return Require(obstacle is null, obstacle ?? "");
     }
 

@@ -13,7 +13,7 @@ internal static class Confinement
     private const int FirstUnprivilegedPort = 1024;
 
     /// <summary>The default numbers of the peer port, the dashboard, DNS and StatsD.</summary>
-    private static readonly int[] DaemonPorts = [7411, 7412, 7453, 8125];
+    public static readonly int[] DaemonPorts = [7411, 7412, 7453, 8125];
 
     /// <summary>Keys and stored fields with any value. The hooks, checks and commands of a container run inside it.</summary>
     private static readonly HashSet<string> HarmlessKeys = Words(
