@@ -20,7 +20,7 @@ WITHOUT_ANALYZERS = $(if $(CI),,-p:RunAnalyzers=false)
 COMPILER = DOTNET_TieredPGO=0 DOTNET_gcServer=0 DOTNET_gcConcurrent=0 DOTNET_GCgen0size=10000000 dotnet
 QUIET_BUILD = $(COMPILER) build --nologo -v quiet -clp:ErrorsOnly -c $(CONFIGURATION) -p:RunAnalyzers=false
 
-.PHONY: build format lint demo dev dev-parts install publish client docs picture deb quick-deb rpm release linux dpkg-deb rpmbuild packages new-packages old-package quick-package packages-test e2e-machines e2e-disks e2e-setup e2e-mesh e2e-systems e2e-copies e2e-proxy e2e-story e2e-apps e2e-restore e2e-defaults e2e-maintenance e2e-tutorial e2e-visitors e2e-release e2e-kernel reproducible test test-rest test-all soak sim sim-long e2e observers chaos fuzz bench clean needs
+.PHONY: build format lint demo dev dev-parts install publish client docs picture deb quick-deb rpm release linux dpkg-deb rpmbuild packages new-packages old-package quick-package packages-test e2e-machines e2e-disks e2e-setup e2e-mesh e2e-systems e2e-copies e2e-proxy e2e-story e2e-apps e2e-restore e2e-defaults e2e-hidden e2e-maintenance e2e-tutorial e2e-visitors e2e-release e2e-kernel reproducible test test-rest test-all soak sim sim-long e2e observers chaos fuzz bench clean needs
 
 .DEFAULT_GOAL := build
 
@@ -157,10 +157,11 @@ packages-test: new-packages
 # make e2e ONLY=apps does the same for Gitea and WordPress.
 # make e2e ONLY=restore tests more cases of 'cluster restore' on the same machines.
 # make e2e ONLY=defaults tests shutdown, NAT and a busy package manager on them.
+# make e2e ONLY=hidden tests failovers with machines behind NAT, and inside a VPN.
 # make e2e ONLY=maintenance tests maintenance windows, also with power cuts.
 # make e2e ONLY=visitors tests a delegated name with browsers, and failover drills.
 # SUITE=trixie, or SUITE=sid ENGINE=docker, gives the machines another system.
-e2e-story e2e-apps e2e-restore e2e-defaults e2e-maintenance e2e-visitors: new-packages
+e2e-story e2e-apps e2e-restore e2e-defaults e2e-hidden e2e-maintenance e2e-visitors: new-packages
 	$(PREPARE) bare images released $(if $(filter e2e-apps,$@),apps)
 	$(ON_MACHINES) test_$(@:e2e-%=%)$(addprefix .,$(ONLY)) $(if $(filter e2e-maintenance,$@),test_window_faults)
 
@@ -261,7 +262,7 @@ sim: build
 ifeq ($(ONLY),)
 e2e: build
 	$(TEST) tests/EndToEnd --filter "Category!=Observers30&Length!=Long" --logger "console;verbosity=normal"
-else ifneq ($(filter machines disks setup mesh systems copies proxy story apps restore defaults maintenance tutorial visitors release kernel,$(ONLY)),)
+else ifneq ($(filter machines disks setup mesh systems copies proxy story apps restore defaults hidden maintenance tutorial visitors release kernel,$(ONLY)),)
 e2e:
 	@$(MAKE) --no-print-directory e2e-$(ONLY) ONLY=$(CLASS)
 else

@@ -43,6 +43,7 @@ LONG_MACHINE_TESTS = (
     "test_setup.OperatingFromLaptop", "test_network.Traffic", "test_network.Firewalls", "test_network.Moves", "test_network.Failovers",
     "test_machines.Rolling", "test_machines.Upgrading", "test_visitors.Visitors", "test_maintenance.Window",
     "test_window_faults.PowerCutsWhilePatching", "test_window_faults.PowerCutsWhileUpdatingImages",
+    "test_hidden.WitnessAtHome", "test_hidden.InVpn",
 )
 # CI runs one of these for each commit, and always the tests of the gate.
 CI_MIRROR_TESTS = ("rules.", "damage. likeness. versions. views.", "power_cuts. sqlite", "returns. folders.", "model.")

@@ -147,6 +147,7 @@ internal sealed class SessionTasks(
             ),
             session.Faults.RunWithRestartAsync(report.Periodic, session.Ended),
             session.Faults.RunWithRestartAsync(new SeedPeerProber(host, session).Periodic, session.Ended),
+            session.Reachability.RunAsync(),
             agent?.RunAsync(session) ?? Task.CompletedTask,
             CheckIntegrityAsync(session),
         ];

@@ -82,15 +82,9 @@ public sealed class PlannedWorkTests(ITestOutputHelper output) : ClusterTest(out
     }
 
     [LabFact("ip", "nft")]
-    public async Task M9_a_closed_port_is_named_at_the_join_and_afterwards()
+    public async Task M9_a_port_that_closes_is_named_and_a_restart_does_without_it()
     {
-        await FormAsync(2, joined: 1);
-        var token = await TestCluster.TokenAsync(Nodes[0]);
-        _network.ClosePeerPort(1);
-        (await JoinAsync(Nodes[1], token, "12s")).Refused(3, "cannot connect back", "host2:7411");
-        _network.OpenPeerPort(1);
-        (await JoinAsync(Nodes[1], token, "90s")).Ok();
-
+        await FormAsync(2);
         using var watch = new CliWatch(Nodes[1], since: "1h");
         await Until.Holds("the watch has begun", () => Task.FromResult(watch.Positions.Count > 0));
         _network.ClosePeerPort(1);
@@ -107,6 +101,11 @@ public sealed class PlannedWorkTests(ITestOutputHelper output) : ClusterTest(out
         await Until.Holds("the lost majority is named", async () =>
             (await Nodes[1].Cli("status")).Out.Contains("raft recover", StringComparison.Ordinal)
         );
+
+        Nodes[0].Resume();
+        await Nodes[1].TerminateAsync();
+        await Nodes[1].StartAsync("--advertise", "host2");
+        (await Nodes[1].Cli("var", "set", "a=2", "--timeout", "60s")).Ok();
     }
 
     [LabFact("ip", "nft")]
@@ -146,7 +145,7 @@ public sealed class PlannedWorkTests(ITestOutputHelper output) : ClusterTest(out
         node.CliWithInput(token, "join", "host1", "--token-file", "-", "--timeout", timeout);
 
     /// <summary>The daemons listen only on IPv4, as by default. Every second machine drops IPv6 instead of refusing it.</summary>
-    private async Task FormAsync(int count, int? joined = null)
+    private async Task FormAsync(int count)
     {
         _network = Own(new LabNetwork(count));
         var hosts = string.Concat(Enumerable.Range(1, count).Select(n => $"fd77::{n} host{n}\n10.77.0.{n} host{n}\n"));
@@ -174,7 +173,7 @@ public sealed class PlannedWorkTests(ITestOutputHelper output) : ClusterTest(out
 
         await Task.WhenAll(Nodes.Nodes.Select((node, index) => node.StartAsync("--advertise", $"host{index + 1}")));
         await Nodes.InitAsync();
-        foreach (var node in Nodes.Nodes.Take(joined ?? count).Skip(1))
+        foreach (var node in Nodes.Nodes.Skip(1))
         {
             (await JoinAsync(node, await TestCluster.TokenAsync(Nodes[0]), "90s")).Ok();
         }

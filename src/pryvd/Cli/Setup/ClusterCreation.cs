@@ -27,20 +27,31 @@ internal sealed class ClusterCreation(Call call, MachineSetup setup, string name
         var folder = contexts.Folder;
         setup.UsePackagesOf(name);
         await setup.SurveyAsync();
+
+        // Only the private network carries the traffic of services to a machine that accepts no connections.
+        await setup.CheckPortsAsync(new Dictionary<string, HostAndPort>(), mayHide: node => withNetwork || node.IsWitness);
         var first = CheckMembership(contexts);
-        await setup.CheckPortsAsync(new Dictionary<string, HostAndPort>());
         setup.RequireNoProblems();
+        if (first!.IsWitness || first.HiddenFrom.Count > 0)
+        {
+            throw CliException.Failed(
+                "The machines join at one of them that is not the witness, but none of these accepts connections from all others.",
+                $"nothing was changed; forward TCP and UDP port {DaemonOptions.DefaultPeerPort} to one machine, and pass its public "
+                    + "address with --advertise, or put all machines into one VPN"
+            );
+        }
+
         await setup.InstallAsync($"The machines become the cluster {name}.", withNetwork);
         try
         {
-            var id = await InitAsync(first!);
-            var keyFile = await TakeRecoveryKeyAsync(first!, Path.Combine(folder, $"{name}-{id[..ShortIdLength]}.recovery.key"));
-            await JoinOthersAsync(first!, id);
-            SaveContext(first!, id);
+            var id = await InitAsync(first);
+            var keyFile = await TakeRecoveryKeyAsync(first, Path.Combine(folder, $"{name}-{id[..ShortIdLength]}.recovery.key"));
+            await JoinOthersAsync(first, id);
+            SaveContext(first, id);
             if (withNetwork)
             {
                 setup.Report(name, "enabling the private network");
-                await first!.Machine.RunAsync("enable the private network", "pryvd network enable --yes");
+                await first.Machine.RunAsync("enable the private network", "pryvd network enable --yes");
             }
 
             return (id, keyFile);
@@ -74,7 +85,8 @@ internal sealed class ClusterCreation(Call call, MachineSetup setup, string name
     /// </summary>
     private NewNode? CheckMembership(ContextFile contexts)
     {
-        var founder = setup.Nodes.FirstOrDefault(node => node.Survey.ClusterName == name);
+        var candidates = setup.Nodes.OrderBy(node => node.IsWitness || node.HiddenFrom.Count > 0).ToList();
+        var founder = candidates.Find(node => node.Survey.ClusterName == name);
         var id = founder?.Survey.ClusterId ?? "";
         foreach (var node in setup.Nodes.Where(node => node.Survey.ClusterId.Length > 0 && node.Survey.ClusterId != id))
         {
@@ -99,7 +111,7 @@ internal sealed class ClusterCreation(Call call, MachineSetup setup, string name
             }
         }
 
-        return founder ?? setup.Nodes.FirstOrDefault();
+        return founder ?? candidates.FirstOrDefault();
     }
 
     private async Task<string> InitAsync(NewNode first)
@@ -154,7 +166,8 @@ internal sealed class ClusterCreation(Call call, MachineSetup setup, string name
             return;
         }
 
-        var reply = await JsonAsync(first, "create a join token", "token create --ttl 15m --timeout 1m");
+        var role = node.IsWitness ? " --role witness" : "";
+        var reply = await JsonAsync(first, "create a join token", $"token create --ttl 15m --timeout 1m{role}");
         await setup.JoinAsync(node, [first.Peer!], $"{reply["token"]}");
     }
 

@@ -86,7 +86,14 @@ internal sealed class MachineSetup(Call call, SetupOptions options) : IDisposabl
     /// <summary>Checks that the machines reach each other and the cluster, and chooses the address of each machine.</summary>
     /// <param name="members">The addresses of the cluster's running members, by name.</param>
     /// <param name="member">An existing cluster member from which to test the connections to the new machines, or null.</param>
-    public async Task CheckPortsAsync(IReadOnlyDictionary<string, HostAndPort> members, RemoteMachine? member = null)
+    /// <param name="mayHide">Whether a new machine may open the connections that others cannot open to it.</param>
+    /// <param name="hiddenMembers">The names of the members that do so.</param>
+    public async Task CheckPortsAsync(
+        IReadOnlyDictionary<string, HostAndPort> members,
+        RemoteMachine? member = null,
+        Func<NewNode, bool>? mayHide = null,
+        IReadOnlyCollection<string>? hiddenMembers = null
+    )
     {
         var candidates = _nodes.ToDictionary(node => node.Machine, node => PeerAddresses.Candidates(node, _nodes, members));
         var sources = _nodes.Select(node => node.Machine).Append(member).OfType<RemoteMachine>().ToList();
@@ -96,17 +103,21 @@ internal sealed class MachineSetup(Call call, SetupOptions options) : IDisposabl
             results = await Task.WhenAll(sources.Select(source => PeerPortCheck.ReachableAsync(source, targets)))
         );
         var reached = sources.Zip(results).ToDictionary();
+        List<RemoteMachine> BlockedFrom(NewNode node, HostAndPort? address) =>
+            sources.FindAll(source => source != node.Machine && (address is null || !reached[source].Contains(address)));
+        _nodes.ForEach(node => node.Peer = candidates[node.Machine].MinBy(address => BlockedFrom(node, address).Count));
         foreach (var node in _nodes)
         {
-            List<string> BlockedFrom(HostAndPort? address) =>
-                [
-                    .. sources
-                        .Where(source => source != node.Machine && (address is null || !reached[source].Contains(address)))
-                        .Select(source => source.Host),
-                ];
+            // The connections to the members are checked below.
+            bool ConnectsTo(RemoteMachine source) =>
+                source == member
+                || _nodes.Find(other => other.Machine == source)!.Peer is { } peer && reached[node.Machine].Contains(peer);
 
-            node.Peer = candidates[node.Machine].MinBy(address => BlockedFrom(address).Count);
-            if (BlockedFrom(node.Peer) is { Count: > 0 } blocked)
+            // An address that the operator gave is meant to work.
+            var canHide = node.Requested is null && mayHide?.Invoke(node) == true;
+            var all = BlockedFrom(node, node.Peer);
+            node.HiddenFrom = [.. all.Select(source => source.Host)];
+            if (all.Where(source => !canHide || !ConnectsTo(source)).Select(source => source.Host).ToList() is [_, ..] blocked)
             {
                 var others = candidates[node.Machine].Where(address => address != node.Peer);
                 var advice =
@@ -120,6 +131,7 @@ internal sealed class MachineSetup(Call call, SetupOptions options) : IDisposabl
         {
             var blocked = _nodes
                 .Where(node => node.Name != name && !reached[node.Machine].Contains(address))
+                .Where(node => node.HiddenFrom.Count > 0 || hiddenMembers?.Contains(name) != true)
                 .Select(node => node.Machine.Host)
                 .ToList();
             if (blocked.Count > 0)
@@ -149,11 +161,16 @@ internal sealed class MachineSetup(Call call, SetupOptions options) : IDisposabl
     {
         var plans = _nodes.ToDictionary(
             node => node,
-            node => InstallPlan.Create(node.Survey, _packages, !call.Value(options.NoEngine), withNetwork)
+            node => InstallPlan.Create(node.Survey, _packages, !call.Value(options.NoEngine) && !node.IsWitness, withNetwork)
         );
         var unsupported = await Task.WhenAll(_nodes.Select(node => CheckProgramsAsync(node.Machine, plans[node])));
         _problems.AddRange(unsupported.SelectMany(problems => problems));
         RequireNoProblems();
+        foreach (var node in _nodes.Where(node => node.HiddenFrom.Count > 0))
+        {
+            Report(node.Machine.Host, $"accepts no connection from {Lines.Names(node.HiddenFrom)}, so it opens them itself");
+        }
+
         var addresses = _nodes
             .Where(node => node.MustAdvertise)
             .Select(node => $"{node.Machine.Host} gets the setting 'advertise: {node.Peer}' in /etc/pryvd/pryvd.yaml.");
@@ -245,6 +262,7 @@ internal sealed class MachineSetup(Call call, SetupOptions options) : IDisposabl
         )
         {
             Requested = _advertised.GetValueOrDefault(machine.Address),
+            IsWitness = machine.Address == options.WitnessAddress(call),
             SshAddresses = await machine.ResolveAsync(),
         };
     }

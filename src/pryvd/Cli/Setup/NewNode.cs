@@ -11,6 +11,12 @@ internal sealed record NewNode(RemoteMachine Machine, string User, MachineSurvey
     /// <summary>The address at which all other machines reach this one. Null until the ports have been checked.</summary>
     public HostAndPort? Peer { get; set; }
 
+    /// <summary>Whether the machine was given with --witness.</summary>
+    public bool IsWitness { get; init; }
+
+    /// <summary>The machines that cannot connect to this one, which therefore opens the connections to them.</summary>
+    public IReadOnlyList<string> HiddenFrom { get; set; } = [];
+
     /// <summary>The address that the operator gave with --advertise, or null.</summary>
     public HostAndPort? Requested { get; init; }
 

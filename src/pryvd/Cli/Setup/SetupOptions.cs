@@ -17,6 +17,14 @@ internal sealed class SetupOptions
             Arity = ArgumentArity.OneOrMore,
         };
 
+    public Option<string> Witness { get; } =
+        new("--witness")
+        {
+            Description =
+                "A further machine that only votes, so that two machines fail over by themselves; it needs no open port",
+            HelpName = "MACHINE",
+        };
+
     public Option<string[]> Packages { get; } =
         new("--package")
         {
@@ -51,12 +59,26 @@ internal sealed class SetupOptions
     public IReadOnlyList<ContextAddress> Addresses(Call call)
     {
         var addresses = (call.Optional<string[]>(Machines!) ?? []).Select(Parse).ToList();
+        if (WitnessAddress(call) is { } witness)
+        {
+            addresses.Add(
+                addresses.Count >= 2
+                    ? witness
+                    : throw CliException.Usage(
+                        "A witness needs at least two other machines, because it cannot take over their projects.",
+                        "write 'pryvd cluster create prod root@n1 root@n2 --witness root@n3'"
+                    )
+            );
+        }
+
         return
             addresses.CountBy(address => (address.Host, address.Port)).FirstOrDefault(same => same.Value > 1).Key.Host
                 is { } twice
             ? throw CliException.Usage($"{twice} is given twice.")
             : addresses;
     }
+
+    public ContextAddress? WitnessAddress(Call call) => call.Value(Witness) is { } text ? Parse(text) : null;
 
     /// <summary>Returns the addresses of <see cref="Advertise"/> by machine.</summary>
     /// <exception cref="CliException">A value is invalid, or does not name exactly one of the machines.</exception>

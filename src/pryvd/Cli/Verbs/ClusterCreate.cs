@@ -23,11 +23,13 @@ internal static class ClusterCreate
             "Check machines over ssh, install pryvd on them and join them into a cluster; can be run again after a failure",
             "pryvd cluster create prod root@n1 root@n2 root@n3",
             "pryvd cluster create prod root@n1 root@n2 root@n3 --https ops@example.com --backups /mnt/backups --notify https://ntfy.sh/prod",
+            "pryvd cluster create prod root@n1 root@n2 --witness pi@home",
             "pryvd cluster create test ubuntu@203.0.113.5 --package pryvd.deb --yes"
         )
         {
             name,
             options.Machines,
+            options.Witness,
             options.Packages,
             options.Advertise,
             options.NoEngine,

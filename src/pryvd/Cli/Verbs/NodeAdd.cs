@@ -58,13 +58,14 @@ internal static class NodeAdd
                 }
             }
 
+            var network = await call.Read(read => call.Daemon.Network.GetNetworkAsync(new GetNetworkRequest(), read));
+            var hidden = nodes.Nodes.Where(node => node.Tags.ContainsKey(Model.HiddenNodes.Tag)).Select(node => node.Name);
             using (var member = call.Daemon.Address is { } address ? new RemoteMachine(address, call.Terminal, call.Stop) : null)
             {
-                await setup.CheckPortsAsync(members, member);
+                await setup.CheckPortsAsync(members, member, _ => network.Enabled || call.Value(role) == "witness", [.. hidden]);
             }
 
             setup.RequireNoProblems();
-            var network = await call.Read(read => call.Daemon.Network.GetNetworkAsync(new GetNetworkRequest(), read));
             var addresses = await DelegatedName.TryReadAsync(call);
             await setup.InstallAsync($"The machines join the cluster {status.Cluster}.", network.Enabled);
             foreach (var node in setup.Nodes.Where(node => node.Survey.ClusterId != status.ClusterId))

@@ -88,6 +88,7 @@ public static class FeatureVersions
     internal const uint InspectedUpgrades = 11;
     internal const uint MajorUpgrades = 11;
     internal const uint ForwardedPorts = 11;
+    internal const uint HiddenNodes = 11;
     internal const uint StandbyCopies = 11;
     internal const uint LiftedLeases = 11;
     internal const uint StandbysOfTwo = 11;

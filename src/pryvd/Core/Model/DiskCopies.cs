@@ -57,5 +57,5 @@ public static class DiskCopies
             : null;
 
     /// <summary>Removes the internal tags, leaving those shown to operators.</summary>
-    public static TagSet StripInternalTags(TagSet tags) => tags.Without([StartsKey]);
+    public static TagSet StripInternalTags(TagSet tags) => tags.Without([StartsKey, HiddenNodes.NeighboursTag]);
 }

@@ -92,7 +92,14 @@ public sealed record NetworkPlan(
 
 /// <param name="Host">The node's address outside the private network: an IP address or a host name.</param>
 /// <param name="Addresses">The private addresses of the node and of its containers, separated by commas.</param>
-public sealed record WireGuardPeer(string Host, string Addresses);
+public sealed record WireGuardPeer(string Host, string Addresses)
+{
+    /// <summary>Whether only the peer can start a handshake. WireGuard then learns the endpoint from the peer's packets.</summary>
+    internal bool IsAwaited { get; init; }
+
+    /// <summary>Whether this node is hidden, and must keep the way through its NAT open for the peer.</summary>
+    internal bool IsKeptAlive { get; init; }
+}
 
 /// <summary>A port at a component's stable service address.</summary>
 /// <param name="Protocol">tcp or udp, or empty for all ports and protocols.</param>

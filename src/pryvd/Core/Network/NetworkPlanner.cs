@@ -71,11 +71,16 @@ public sealed partial class NetworkPlanner
         _elements.UnionWith(_local.Bridges.Select(name => new TableElement(Ruleset.Bridges, $"\"{name}\"")));
         var containers = _local.Containers.Values.Concat(_local.Serving.Values.SelectMany(addresses => addresses));
         _elements.UnionWith(containers.Select(own => new TableElement(Ruleset.Containers, $"{own}")));
+        var isHidden = _state.Nodes.Find(_local.Node)?.IsHidden() == true;
         var peers = _nodes
             .Values.Where(item => item.Node.Id != _local.Node)
             .ToDictionary(
                 item => item.Node.NetworkKey,
-                item => new WireGuardPeer(item.Node.Host, string.Join(',', item.Containers.Prepend(item.Address))),
+                item => new WireGuardPeer(item.Node.Host, string.Join(',', item.Containers.Prepend(item.Address)))
+                {
+                    IsAwaited = item.Node.IsHidden() && !isHidden,
+                    IsKeptAlive = isHidden,
+                },
                 StringComparer.Ordinal
             );
         var services = _services.ToDictionary(item => item.Key, item => item.Value.ToTargets());

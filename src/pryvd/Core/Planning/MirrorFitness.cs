@@ -21,6 +21,14 @@ internal sealed class MirrorFitness(ClusterState state, ClusterView view, NodeId
             return $"{withoutFuse.Name} has no /dev/fuse";
         }
 
+        if (
+            candidates.Where(node => (home ?? node.Id) == node.Id).Select(FindIsolation).OfType<string>().FirstOrDefault() is
+            { } apart
+        )
+        {
+            return apart;
+        }
+
         var others = candidates.FindAll(node => node.Id != home);
         var full = others.FindAll(node => view.Find(node.Id) is { LacksStandbySpace: true });
         if (full.Count > 0 && others.Count - full.Count < (home is null ? 2 : 1))
@@ -32,6 +40,16 @@ internal sealed class MirrorFitness(ClusterState state, ClusterView view, NodeId
         return spec.StandbyMaxLossMs > 0 && FindLongRoundTripMs(candidates) is { } ms
             ? $"the round trip between the nodes is {ms:0} ms, more than the {limit.Read(state.Vars)} ms of {limit.Key}"
             : null;
+
+        // Returns why no candidate can receive the writes of a node, or null if one can.
+        string? FindIsolation(Node source)
+        {
+            string? ObstacleOf(Node other) => HiddenNodes.FindObstacle(state, source, other, isMirrored: true);
+            var targets = candidates.Where(node => node.Id != source.Id);
+            return targets.All(node => ObstacleOf(node) is not null) && targets.FirstOrDefault() is { } first
+                ? $"{first.Name} {ObstacleOf(first)}"
+                : null;
+        }
     }
 
     /// <summary>Returns the round trip to the nearest standby, or null if that is short or unknown.</summary>

@@ -281,6 +281,14 @@ internal static class StandbyPlanner
             .ToList();
         if (shortages.Count == 0)
         {
+            foreach (var other in builder.Pool.All.Where(slot => slot.Ineligibility is null))
+            {
+                if (FindMissingConnection(builder.Input, assignment, other.Node) is { } missing)
+                {
+                    return $"node {other.Node.Name} {missing}";
+                }
+            }
+
             var distrusted = builder.Pool.All.FirstOrDefault(slot =>
                 FindDistrust(builder.Input, assignment, slot.Node) is not null
             );
@@ -348,6 +356,7 @@ internal static class StandbyPlanner
             _ when assignment.History.PreviousStandby is null && input.StandbyOf(assignment) is { IsBroken: true } =>
                 "cannot apply the writes",
             { } node when FindDistrust(input, assignment, node) is { } distrust => distrust,
+            { } node when FindMissingConnection(input, assignment, node) is { } missing => missing,
             { } node
                 when assignment.Spec.StaysIn is { Length: > 0 } key
                     && input.State.Nodes.Find(assignment.Node) is { } home
@@ -377,11 +386,17 @@ internal static class StandbyPlanner
     private static string? FindDistrust(PlanInput input, Assignment assignment, Node node) =>
         input.State.Nodes.Find(assignment.Node) is { } home ? CopyTrust.FindObstacle(assignment.Spec, home, node) : null;
 
+    private static string? FindMissingConnection(PlanInput input, Assignment assignment, Node node) =>
+        input.State.Nodes.Find(assignment.Node) is { } home && home.Id != node.Id
+            ? HiddenNodes.FindObstacle(input.State, home, node, Standbys.WantsMirror(assignment.Spec))
+            : null;
+
     private static IEnumerable<NodeSlot> Candidates(PlanBuilder builder, Assignment assignment) =>
         builder.Pool.All.Where(slot =>
             slot.Node.Id != assignment.Node
             && slot.Node.Id != assignment.Standby
             && FindDistrust(builder.Input, assignment, slot.Node) is null
+            && FindMissingConnection(builder.Input, assignment, slot.Node) is null
             && (
                 slot.Ineligibility is null
                 || (

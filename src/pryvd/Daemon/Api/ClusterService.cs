@@ -93,6 +93,11 @@ internal sealed class ClusterService(NodeHost host, LeaderCalls leader) : Cluste
             context.CancellationToken,
             until
         );
+        foreach (var note in await JoinNotes.CollectAsync(session, until, context.CancellationToken))
+        {
+            await ReportProgress(responseStream, "connections", note, 90);
+        }
+
         await ReportProgress(
             responseStream,
             "done",

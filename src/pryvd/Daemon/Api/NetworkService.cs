@@ -152,10 +152,11 @@ internal sealed class NetworkService(NodeHost host, Reads reads, Writes writes) 
         reply.Problems.Add(answers.SelectMany(answer => answer.Result.Problems.Select(problem => $"{answer.Name}: {problem}")));
 
         // Ignores nodes that could not run the UDP test. These nodes sent no datagrams, so missing datagrams from them do not
-        // indicate a firewall problem.
+        // indicate a firewall problem. A hidden node needs no open port, because it starts its tunnels itself.
         var failed = answers.Where(answer => answer.Result.Problems.Count > 0).Select(answer => answer.Name).ToList();
         reply.Problems.Add(
             from answer in answers
+            where !nodes.Exists(node => node.Name == answer.Name && node.IsHidden())
             let unheard = answer.Result.Unheard.Except(failed).ToList()
             where unheard.Count > 0
             select $"{answer.Name} receives nothing on UDP port {port} from {string.Join(", ", unheard)}; open it with "

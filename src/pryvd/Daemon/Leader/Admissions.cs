@@ -84,7 +84,16 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentLeaderLo
         record.Id = known?.Id.Value ?? MemberIds.NewNodeId();
         record.Member =
             IsManager(state, record) && IsMember(session, state, state.Tokens[token.Id].Role, record.Id) ? record.Member : "";
-        if (record.Member.Length > 0)
+        var isOld = record.CommandVersion < FeatureVersions.HiddenNodes;
+        if (isOld && state.Nodes.Active.FirstOrDefault(node => node.IsHidden()) is { } hidden)
+        {
+            throw Errors.Conflict(
+                $"Node {hidden.Name} accepts no connections, which needs pryvd "
+                    + $"{CommandVersions.ReleaseOf(FeatureVersions.HiddenNodes)} on all nodes. Upgrade the new node first."
+            );
+        }
+
+        if (isOld || CommandVersions.FindNodeBehind(state, FeatureVersions.HiddenNodes) is not null)
         {
             await RequireReachableAsync(session, record);
         }
@@ -119,7 +128,7 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentLeaderLo
     }
 
     /// <summary>
-    /// Connects back to a new member, which gets the log over connections that the leader opens. An observer needs no open port.
+    /// Connects back to a new node. Nodes of 0.10 neither open nor use spare connections, so a cluster with one has no hidden nodes.
     /// </summary>
     /// <exception cref="RpcException">The connection failed. The status makes the node retry until its join times out.</exception>
     private static async Task RequireReachableAsync(MemberSession session, NodeRecord record)
@@ -138,7 +147,8 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentLeaderLo
                 new Status(
                     StatusCode.DeadlineExceeded,
                     $"the leader {session.NodeName} cannot connect back to this node at {address} ({reason}). Open TCP port "
-                        + $"{address.Port} in this machine's firewall, or set 'advertise' to an address that the other nodes reach"
+                        + $"{address.Port} in this machine's firewall, or set 'advertise' to an address that the other nodes reach. "
+                        + $"With pryvd {CommandVersions.ReleaseOf(FeatureVersions.HiddenNodes)} on all nodes, the port may stay closed"
                 )
             );
         }

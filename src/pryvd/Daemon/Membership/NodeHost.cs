@@ -7,6 +7,7 @@ using Pryvd.Hosting;
 using Pryvd.Identity;
 using Pryvd.Peers;
 using Pryvd.Peers.Addresses;
+using Pryvd.Peers.Spares;
 using Pryvd.Rpc;
 using Pryvd.Sessions;
 using Pryvd.Sessions.Observer;
@@ -77,6 +78,9 @@ public sealed class NodeHost : IAsyncDisposable
     public TimeProvider Clock { get; }
 
     public CloneDetector CloneDetector { get; }
+
+    /// <summary>Outlasts the sessions, because a node also calls hidden peers while it starts or rejoins.</summary>
+    internal PeerDialer Dialer { get; } = new(TimeProvider.System);
 
     /// <summary>Cancelled when the daemon shuts down.</summary>
     internal CancellationToken Stopping => _stop.Token;
@@ -217,6 +221,7 @@ public sealed class NodeHost : IAsyncDisposable
         {
             Preloader = _preloadedState,
             RunId = CloneDetector.RunId,
+            Dialer = Dialer,
         };
         try
         {

@@ -134,6 +134,7 @@ internal sealed class NodeInfoReporter(
     {
         var tags = With(host.Tags, TagSet.From([KeyValuePair.Create(Architectures.Tag, Hosting.Processor.Architecture)]));
         tags = With(tags, LocalHardware.ReadTag());
+        tags = With(tags, session.Reachability.TagsOf(node));
         tags = !node.Has(Duty.Logs) && hasCollectedLogs() ? With(tags, Duties.RetainedLogsTag) : tags;
         tags = With(
             tags,

@@ -50,7 +50,10 @@ internal static class RejoinFlow
             () => identity.Certificate,
             new PeerCertificates(identity.Authority, _ => false),
             check => host.Logger.LogWarning("This node refused a peer: {Reason}", check.Reason)
-        );
+        )
+        {
+            Dialer = host.Dialer,
+        };
         var request = new RejoinRequest
         {
             NodeId = identity.Cluster.NodeId,

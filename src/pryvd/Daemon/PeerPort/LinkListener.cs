@@ -54,7 +54,7 @@ internal sealed class LinkListener(
         using var closed = CancellationTokenSource.CreateLinkedTokenSource(stopping, connection.ConnectionClosed);
         try
         {
-            if (connection.Features.Get<IConnectionSocketFeature>() is { } transport)
+            if (connection.Features.Get<IConnectionSocketFeature>() is { Socket.AddressFamily: not AddressFamily.Unix } transport)
             {
                 DeadPeerDetection.EnableForReceiver(transport.Socket);
             }

@@ -136,6 +136,7 @@ internal sealed class MessageLink(NodeHost host, PeerAccess access, ConnectionCo
                 known is null || !(session.LeaderSilence < StartCheck.ReminderInterval) ? 0 : DiskCopies.HoursOf(known, member),
             Commit = session.Commit.Value,
             Leads = session.Leads,
+            ConnectedFrom = host.Dialer.FindOtherRun(node, question.Run) ?? "",
             Standbys = { question.WithStandbys ? StandbysOf(new NodeId(node), session) : [] },
         };
     }

@@ -54,6 +54,22 @@ internal sealed class PeerAccess(NodeHost host)
     }
 
     /// <summary>
+    /// Like <see cref="RequireNode(IFeatureCollection)"/>, but a node that has no state yet checks only the certificate's issuer,
+    /// as it does for the peers that it asks before it starts.
+    /// </summary>
+    public string RequireNodeEvenAtStart(IFeatureCollection connection)
+    {
+        if (host.Phase == NodePhase.Running || host.Identity is not { } identity)
+        {
+            return RequireNode(connection);
+        }
+
+        var certificate = connection.Get<ITlsConnectionFeature>()?.ClientCertificate;
+        var check = new PeerCertificates(identity.Authority, _ => false).CheckClient(certificate);
+        return check.IsMember ? check.Name!.NodeId : throw Deny(check.Reason);
+    }
+
+    /// <summary>
     /// Whether the caller was removed from the cluster or replaced by another machine, according to this node's state.
     /// </summary>
     /// <exception cref="RpcException">The caller never belonged to the cluster.</exception>

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Security;
+using System.Net.Sockets;
 using System.Security.Authentication;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;
@@ -43,6 +44,7 @@ internal static class PeerListener
                 [PeerProtocol.Messages] = connection => new MessageLink(host, access, connection),
                 [PeerProtocol.Calls] = connection => new ForwardedCallHandler(host, leader, access, connection),
                 [PeerProtocol.Streams] = connection => new StreamLink(streams, access, connection),
+                [PeerProtocol.Spares] = connection => new SpareLink(host, access, connection),
                 [Credential.Protocol] = connection => new ClientLink(new Logins(host), api, new AuditLog(host, log), connection),
             }
         );
@@ -54,17 +56,21 @@ internal static class PeerListener
         builder.WebHost.ConfigureKestrel(kestrel =>
         {
             kestrel.Limits.MaxConcurrentConnections = 10_000;
-            kestrel.Listen(listen, endpoint =>
-                endpoint
-                    .UseHttps(
-                        new TlsHandshakeCallbackOptions
-                        {
-                            OnConnection = _ => ValueTask.FromResult(ServerOptions(host)),
-                            HandshakeTimeout = TimeSpan.FromSeconds(10),
-                        }
-                    )
-                    .Use(links.Dispatch)
-            );
+            EndPoint[] addresses = [listen, new UnixDomainSocketEndPoint(PeerProtocol.LocalPortOf(host.CloneDetector.RunId))];
+            foreach (var address in addresses)
+            {
+                kestrel.Listen(address, endpoint =>
+                    endpoint
+                        .UseHttps(
+                            new TlsHandshakeCallbackOptions
+                            {
+                                OnConnection = _ => ValueTask.FromResult(ServerOptions(host)),
+                                HandshakeTimeout = TimeSpan.FromSeconds(10),
+                            }
+                        )
+                        .Use(links.Dispatch)
+                );
+            }
         });
         var app = builder.BuildGrpcApp();
         try
@@ -99,6 +105,7 @@ internal static class PeerListener
                 PeerProtocol.Messages,
                 PeerProtocol.Calls,
                 PeerProtocol.Streams,
+                PeerProtocol.Spares,
                 Credential.Protocol,
             ],
             EnabledSslProtocols = SslProtocols.Tls13,

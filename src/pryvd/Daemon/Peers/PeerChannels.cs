@@ -4,9 +4,11 @@ using System.Security.Cryptography.X509Certificates;
 using Grpc.Core;
 using Grpc.Net.Client;
 using Pryv.Internal.V1;
+using Pryvd.Hosting;
 using Pryvd.Identity;
 using Pryvd.Peers.Addresses;
 using Pryvd.Peers.Links;
+using Pryvd.Peers.Spares;
 using Pryvd.Rpc;
 
 namespace Pryvd.Peers;
@@ -26,6 +28,9 @@ public sealed class PeerChannels(Func<X509Certificate2> certificate, PeerCertifi
 
     private static readonly TimeSpan DrainTime = TimeSpan.FromSeconds(2);
 
+    /// <summary>Has no spare connections, so it always connects to the address.</summary>
+    private static readonly PeerDialer Direct = new(TimeProvider.System);
+
     private readonly CancellationTokenSource _streamsEnd = new();
     private readonly ConcurrentDictionary<(string Node, string Address), GrpcChannel> _channels = new();
     private CancellationTokenSource _linksEnd = new();
@@ -33,6 +38,8 @@ public sealed class PeerChannels(Func<X509Certificate2> certificate, PeerCertifi
 
     /// <summary>The current addresses of nodes whose recorded address is outdated.</summary>
     public PeerAddressCache Addresses { get; } = new();
+
+    internal PeerDialer Dialer { get; init; } = Direct;
 
     /// <param name="node">The id of the node that must answer, or empty to accept any member.</param>
     /// <param name="address">The address as host:port.</param>
@@ -64,10 +71,31 @@ public sealed class PeerChannels(Func<X509Certificate2> certificate, PeerCertifi
         // A stream is authenticated only when it opens, so it can outlive its certificate.
         var end = protocol == PeerProtocol.Streams ? _streamsEnd.Token : _linksEnd.Token;
         var tls = PeerTls.Client(certificate(), validator, node, onRejected, protocol);
+        var dialer = protocol == PeerProtocol.Spares ? Direct : Dialer;
         var (stream, socket, source) = _closed
             ? throw SessionEnded()
-            : await Addresses.DialAsync(node, address, candidate => LinkDialer.DialAsync(candidate, tls, cancel));
+            : await Addresses.DialAsync(node, address, candidate => LinkDialer.DialAsync(dialer, node, candidate, tls, cancel));
         return new OpenLink(stream, end, source) { Socket = socket };
+    }
+
+    /// <summary>Returns why the node does not answer at the address, or null if it does. Another machine may have that address.</summary>
+    internal async Task<string?> FindFailureAsync(string node, string address, CancellationToken cancel)
+    {
+        if (HostAndPort.Parse(address, DaemonOptions.DefaultPeerPort) is not { } target)
+        {
+            return "the address is invalid";
+        }
+
+        try
+        {
+            var tls = PeerTls.Client(certificate(), validator, node, _ => { }, PeerProtocol.Spares);
+            await (await LinkDialer.DialAsync(Direct, node, $"{target}", tls, cancel)).Stream.DisposeAsync();
+            return null;
+        }
+        catch (RpcException failure)
+        {
+            return failure.Status.Detail;
+        }
     }
 
     /// <summary>Closes all connections and prevents new ones.</summary>
@@ -116,6 +144,8 @@ public sealed class PeerChannels(Func<X509Certificate2> certificate, PeerCertifi
     {
         var handler = GrpcTransport.MutualTls(certificate, (_, presented, _, _) => Accept(presented as X509Certificate2, node));
         (handler.KeepAlivePingDelay, handler.KeepAlivePingTimeout) = KeepAlive;
+        handler.ConnectCallback = async (context, cancel) =>
+            (await Dialer.ConnectAsync(node, context.DnsEndPoint.Host, context.DnsEndPoint.Port, _ => { }, cancel)).Stream;
         return GrpcChannel.ForAddress(
             $"https://{address}",
             new GrpcChannelOptions

@@ -24,6 +24,9 @@ public static class PeerProtocol
     /// <summary>The ALPN name of a connection that carries one stream.</summary>
     public static readonly SslApplicationProtocol Streams = new("pryvd-stream/1");
 
+    /// <summary>The ALPN name of a connection that a hidden node opens for the other node's use.</summary>
+    internal static readonly SslApplicationProtocol Spares = new("pryvd-spare/1");
+
     /// <summary>The prefix of the methods that operators call. A node's own requests use internal methods, except for leaving.</summary>
     internal const string PublicApi = "/pryv.v1.";
 
@@ -60,6 +63,9 @@ public static class PeerProtocol
                 Member = own.Member.Value,
             },
         };
+
+    /// <summary>Returns the abstract Unix socket at which a daemon also serves its peer port. No firewall applies to it.</summary>
+    internal static string LocalPortOf(string run) => $"\0pryvd-peer-{run}";
 
     public static bool Supports(uint version) => version is >= Oldest and <= Version;
 }

@@ -35,7 +35,11 @@ public abstract class ClusterSession : IAsyncDisposable
             () => Identity.Certificate,
             Certificates,
             check => context.Logger.LogWarning("This node refused a peer: {Reason}", check.Reason)
-        );
+        )
+        {
+            Dialer = context.Dialer,
+        };
+        Reachability = new Reachability(this);
         Forwarding = new ForwardLinks(Channels);
         StateMachine = new StoreStateMachine(
             store,
@@ -63,6 +67,8 @@ public abstract class ClusterSession : IAsyncDisposable
 
     /// <summary>Connections for forwarding the calls that only the leader can answer.</summary>
     internal ForwardLinks Forwarding { get; }
+
+    internal Reachability Reachability { get; }
 
     public PeerCertificates Certificates { get; }
 

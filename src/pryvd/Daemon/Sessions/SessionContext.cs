@@ -3,6 +3,7 @@ using Pryvd.Hosting;
 using Pryvd.Identity;
 using Pryvd.Peers;
 using Pryvd.Peers.Addresses;
+using Pryvd.Peers.Spares;
 using Pryvd.Store;
 
 namespace Pryvd.Sessions;
@@ -38,6 +39,8 @@ public sealed class SessionContext(
 
     /// <summary>Unique id of this daemon process.</summary>
     public string RunId { get; init; } = "";
+
+    internal PeerDialer Dialer { get; init; } = new(TimeProvider.System);
 
     /// <summary>How many times this node has started from this disk, and its total running hours.</summary>
     public (long Starts, long Hours) Counters { get; private set; } = StartCount.Read(folder);

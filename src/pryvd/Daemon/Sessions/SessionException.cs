@@ -8,7 +8,7 @@ public sealed class SessionException(string message) : Exception(message)
     /// <summary>If this machine is a clone of another node, that node's address.</summary>
     public string? RunsAt { get; init; }
 
-    /// <summary>Whether the error goes away once other nodes have been upgraded.</summary>
+    /// <summary>Whether the error can go away without a change on this machine, as when other nodes are upgraded.</summary>
     public bool IsTemporary { get; init; }
 
     /// <summary>

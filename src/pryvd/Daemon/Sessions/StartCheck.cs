@@ -196,6 +196,21 @@ internal static class StartCheck
                 .Concat(answers.SelectMany(answer => answer.Start?.Addresses ?? [])),
             stop
         );
+
+        // A hidden node's address does not lead to the original. The error is temporary, because the connections of a machine that
+        // has lost power stay open for a few seconds.
+        if (answers.Find(answer => answer.Start is { ConnectedFrom.Length: > 0 }) is { } withOriginal)
+        {
+            throw new SessionException(
+                $"another machine is connected to the cluster as node {context.Identity.Cluster.NodeName}, from "
+                    + $"{withOriginal.Start.ConnectedFrom}. This machine starts when that one is off. To make it a new node, run "
+                    + "'pryvd leave --force' here, give it another host name, and join with a new token."
+            )
+            {
+                IsTemporary = true,
+            };
+        }
+
         var newest = new Epoch(answers.Select(answer => answer.NewerEpoch).Append(own.Epoch.Value).Max());
         if (newest > own.Epoch && !own.Member.IsNone)
         {
@@ -257,7 +272,10 @@ internal static class StartCheck
     /// Creates separate channels that connect only to the given address and ignore other known addresses of the node.
     /// </summary>
     private static PeerChannels CreateChannels(SessionContext context) =>
-        new(() => context.Identity.Certificate, new PeerCertificates(context.Identity.Authority, _ => false), _ => { });
+        new(() => context.Identity.Certificate, new PeerCertificates(context.Identity.Authority, _ => false), _ => { })
+        {
+            Dialer = context.Dialer,
+        };
 
     /// <summary>
     /// Sends a query to one peer. Returns null if the peer does not answer; a missing answer does not block startup.

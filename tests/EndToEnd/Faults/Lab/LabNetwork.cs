@@ -47,15 +47,13 @@ public sealed class LabNetwork : IDisposable
                 + $"add rule inet limited input ip saddr 10.77.0.{from + 1} quota over {bytes} bytes drop"
         );
 
-    /// <summary>Drops all packets for a host's peer port, as a firewall does, until <see cref="OpenPeerPort"/> is called.</summary>
+    /// <summary>Drops all packets for a host's peer port, as a firewall does.</summary>
     public void ClosePeerPort(int host) =>
         Nft(
             host,
             "add table inet closed; add chain inet closed input { type filter hook input priority 1; }; "
                 + $"add rule inet closed input tcp dport {PeerPort} drop"
         );
-
-    public void OpenPeerPort(int host) => Nft(host, "delete table inet closed");
 
     public void DropIpv6(int host) => Nft(host, "add rule inet lab input meta nfproto ipv6 meta l4proto tcp drop");
 

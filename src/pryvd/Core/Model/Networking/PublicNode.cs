@@ -1,5 +1,6 @@
 using System.Net;
 using Pryvd.Model.Components;
+using Pryvd.Network;
 
 namespace Pryvd.Model.Networking;
 
@@ -52,8 +53,12 @@ internal sealed record PublicNode(Node Node, string Ipv4, string Ipv6, bool IsWi
             ? $"The tag {key} needs an address such as {example}, or 'none'."
             : null;
 
-    private static string AddressOf(Node node, string tag, bool isIpv6) =>
-        Parse(node.EffectiveTags.Items.GetValueOrDefault(tag, node.Host), isIpv6);
+    /// <summary>Visitors cannot reach the private address of a node that even the other nodes cannot reach.</summary>
+    private static string AddressOf(Node node, string tag, bool isIpv6)
+    {
+        var own = node.IsHidden() && !NetworkChecks.IsPublicAddress(node.Host) ? "" : node.Host;
+        return Parse(node.EffectiveTags.Items.GetValueOrDefault(tag, own), isIpv6);
+    }
 
     /// <summary>The parser would also accept "5" as an IPv4 address, and an interface after an IPv6 address.</summary>
     private static string Parse(string text, bool isIpv6) =>

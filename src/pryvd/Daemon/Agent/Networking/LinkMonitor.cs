@@ -79,15 +79,16 @@ internal sealed class LinkMonitor(Tunnel tunnel, NodeId self, TimeProvider clock
             link.HandshakeAgeMs = age is { } known ? Math.Max(0, (long)known.TotalMilliseconds) : -1;
             if (link.RoundTripUs < 0)
             {
-                (link.State, link.Advice) = Diagnose(state.Cluster!.Network!, node, age < SessionLifetime);
+                (link.State, link.Advice) = Diagnose(state, node, age < SessionLifetime);
             }
         }
 
         return links;
     }
 
-    private static (string State, string Advice) Diagnose(PrivateNetwork network, Node peer, bool hasSession)
+    private (string State, string Advice) Diagnose(ClusterState state, Node peer, bool hasSession)
     {
+        var network = state.Cluster!.Network!;
         var udp =
             $"a firewall probably drops UDP port {network.Port} between the two nodes ('ufw allow {network.Port}/udp', "
             + $"'firewall-cmd --permanent --add-port={network.Port}/udp && firewall-cmd --reload', "
@@ -100,6 +101,15 @@ internal sealed class LinkMonitor(Tunnel tunnel, NodeId self, TimeProvider clock
         if (peer.IsUnresponsive)
         {
             return ("no_handshake", $"{peer.Name} is {peer.State.Word()}");
+        }
+
+        if (!hasSession && state.Nodes.Find(self) is { } own && !HiddenNodes.AreConnected(own, peer))
+        {
+            return (
+                "no_handshake",
+                $"neither node accepts connections from the other; forward TCP and UDP port {network.Port} to one of them and set "
+                    + "its 'advertise', or put both into one VPN"
+            );
         }
 
         return hasSession

@@ -22,6 +22,9 @@ internal sealed class Tunnel(NetworkTools tools)
     /// </summary>
     private const string MirrorMac = "02:70:72:79:76:64";
 
+    /// <summary>Routers forget an idle UDP flow after as little as 20 s.</summary>
+    private const string KeepAliveSeconds = "10";
+
     private const int PeersPerCommand = 100;
     private static readonly TimeSpan LookupTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan HandshakeProbeTimeout = TimeSpan.FromMilliseconds(20);
@@ -155,12 +158,13 @@ internal sealed class Tunnel(NetworkTools tools)
 
             // An unchanged endpoint is not written again, because WireGuard may have learned a newer one from the peer itself.
             string[] endpoint =
-                address is null || address.Equals(old.Address)
+                address is null || peer.IsAwaited || (address.Equals(old.Address) && !old.Peer.IsAwaited)
                     ? []
                     : ["endpoint", $"{new IPEndPoint(address, plan.Network.Port)}"];
             if (old.Peer != peer || endpoint.Length > 0)
             {
-                changes.Add(["peer", key, .. endpoint, "allowed-ips", peer.Addresses]);
+                var keepAlive = peer.IsKeptAlive ? KeepAliveSeconds : "off";
+                changes.Add(["peer", key, .. endpoint, "persistent-keepalive", keepAlive, "allowed-ips", peer.Addresses]);
                 _peers[key] = (peer, address ?? old.Address);
             }
         }

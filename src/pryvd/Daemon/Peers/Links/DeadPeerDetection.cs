@@ -23,7 +23,13 @@ internal static class DeadPeerDetection
     }
 
     /// <summary>Configures a receiving socket with slow keep-alives, so that a dead connection is eventually closed.</summary>
-    public static void EnableForReceiver(Socket socket) => EnableKeepAlive(socket, afterSeconds: 10, everySeconds: 5);
+    public static void EnableForReceiver(Socket socket)
+    {
+        EnableKeepAlive(socket, afterSeconds: 10, everySeconds: 5);
+
+        // A spare connection has had the sender's limit, which would also end it when the other side is slow to read.
+        socket.SetRawSocketOption(Tcp, TcpUserTimeout, BitConverter.GetBytes(0));
+    }
 
     private static void EnableKeepAlive(Socket socket, int afterSeconds, int everySeconds)
     {

@@ -3,8 +3,8 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using Grpc.Core;
-using Pryvd.Net;
 using Pryvd.Peers.Addresses;
+using Pryvd.Peers.Spares;
 
 namespace Pryvd.Peers.Links;
 
@@ -18,6 +18,8 @@ internal static class LinkDialer
     /// <param name="tls">The TLS options. This method sets their target host.</param>
     /// <exception cref="RpcException">Nothing answers at the address, or a different node does.</exception>
     public static async Task<(SslStream Stream, Socket Socket, IPAddress? Source)> DialAsync(
+        PeerDialer dialer,
+        string node,
         string address,
         SslClientAuthenticationOptions tls,
         CancellationToken cancel
@@ -25,13 +27,12 @@ internal static class LinkDialer
     {
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         deadline.CancelAfter(ConnectTimeout);
-        Socket? socket = null;
         SslStream? stream = null;
         try
         {
             var target = new Uri($"https://{address}");
-            socket = await TcpDialer.ConnectAsync(target.DnsSafeHost, target.Port, Configure, deadline.Token);
-            stream = new SslStream(new NetworkStream(socket, ownsSocket: true));
+            var (plain, socket) = await dialer.ConnectAsync(node, target.DnsSafeHost, target.Port, Configure, deadline.Token);
+            stream = new SslStream(plain);
             tls.TargetHost = target.DnsSafeHost;
             await stream.AuthenticateAsClientAsync(tls, deadline.Token);
             return tls.ApplicationProtocols!.Contains(stream.NegotiatedApplicationProtocol)
@@ -43,7 +44,6 @@ internal static class LinkDialer
         catch (Exception failure)
         {
             stream?.Dispose();
-            socket?.Dispose();
             cancel.ThrowIfCancellationRequested();
             throw failure switch
             {

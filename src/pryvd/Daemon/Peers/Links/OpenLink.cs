@@ -17,7 +17,7 @@ public sealed record OpenLink(Stream Stream, CancellationToken Superseded, IPAdd
     private const int SmoothedRoundTripOffset = 68;
     private const int MinRoundTripOffset = 148;
 
-    /// <summary>The socket below <see cref="Stream"/>, which owns it.</summary>
+    /// <summary>The TCP socket that carries <see cref="Stream"/>, and is closed with it.</summary>
     internal Socket? Socket { get; init; }
 
     /// <summary>Returns the kernel's estimate, which includes the time in the network's queues. Zero if there is none.</summary>
