@@ -189,13 +189,12 @@ public sealed class MachineLoss(ClusterState state, IReadOnlyList<NodeId> voters
 
     /// <summary>Names the writable mounts of the machine, which no standby, replica or backup contains.</summary>
     private static IEnumerable<string> HostDataOf(ProcessSpec service) =>
-        from mount in service.Container.GetValueOrDefault(ContainerSettings.Machine, [])
-        let fields = mount.Split(':')
-        where !fields.Skip(2).SelectMany(options => options.Split(',')).Contains("ro")
+        from mount in HostMount.AllIn(service.Container)
         where
-            !fields[0].EndsWith(".sock", StringComparison.Ordinal)
-            && !SystemPaths.Any(path => $"{fields[0]}/".StartsWith($"{path}/", StringComparison.Ordinal))
-        select $"all of {fields[0]} is lost with the machine";
+            !mount.IsReadOnly
+            && !mount.Source.EndsWith(".sock", StringComparison.Ordinal)
+            && !SystemPaths.Any(path => $"{mount.Source}/".StartsWith($"{path}/", StringComparison.Ordinal))
+        select $"all of {mount.Source} is lost with the machine";
 
     private string? FindStandbyFault(Assignment assignment, NodeId standby)
     {

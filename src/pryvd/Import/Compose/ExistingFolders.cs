@@ -55,10 +55,7 @@ internal sealed partial class ExistingFolders(IReadOnlyList<ComponentSpec> versi
         MountsFile(service, target)
         || Parts.Any(part =>
             part.Name == service
-            && (
-                HasFilesBelow(part, target)
-                || part.Container.GetValueOrDefault(ContainerSettings.Machine, []).Any(mount => mount.Split(':').Contains(target))
-            )
+            && (HasFilesBelow(part, target) || HostMount.AllIn(part.Container).Any(mount => mount.Target == target))
         );
 
     /// <summary>Returns the initial content that a deployed service has for a written file, or null.</summary>

@@ -72,11 +72,8 @@ internal sealed partial class PartVolumes
     /// <summary>Formats a host mount in component file syntax.</summary>
     public static string FormatHostMount(ServiceVolume volume, ComposeEnvironment environment)
     {
-        var options = string.Join(
-            ',',
-            new[] { volume.IsReadOnly ? "ro" : "", volume.Propagation }.Where(option => option.Length > 0)
-        );
-        return $"{environment.Absolute(volume.Source)}:{volume.Target}{(options.Length > 0 ? $":{options}" : "")}";
+        string[] options = [volume.IsReadOnly ? HostMount.ReadOnly : "", volume.Propagation];
+        return $"{new HostMount(environment.Absolute(volume.Source), volume.Target, string.Join(',', options.Except([""])))}";
     }
 
     public void Write(ComponentFileWriter component)

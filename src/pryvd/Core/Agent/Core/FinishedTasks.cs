@@ -43,6 +43,5 @@ internal static class FinishedTasks
             is { Parent.Spec.Schedule: null, IsAuxiliary: false, Spec: { Image: not null, Schedule: null, EachBoot: false } spec }
         && RunOnce.AppliesTo(spec)
         && !spec.Container.ContainsKey("privileged")
-        && spec.Container.GetValueOrDefault(ContainerSettings.Machine, [])
-            .All(mount => mount.EndsWith(":ro", StringComparison.Ordinal));
+        && HostMount.AllIn(spec.Container).All(mount => mount.Options == HostMount.ReadOnly);
 }

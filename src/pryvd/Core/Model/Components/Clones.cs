@@ -10,7 +10,6 @@ public static class Clones
     /// <summary>With this adjustment, the kernel kills a clone before any other process when memory runs out.</summary>
     private const string OomScore = "1000";
 
-    private const string ReadOnly = "ro";
     private const string HostNamespace = "host";
 
     /// <summary>
@@ -225,10 +224,13 @@ public static class Clones
         {
             Array.ForEach(NetworkSettings, name => settings.Remove(name));
             settings.Remove(ContainerSettings.Machine, out var mounts);
-            var readOnly = (mounts ?? []).Select(mount => mount.Split(':')).Where(mount => !MayBeSocket(mount[0])).ToList();
+            var readOnly = (mounts ?? []).Select(HostMount.Parse).Where(mount => !MayBeSocket(mount.Source)).ToList();
             if (readOnly.Count > 0)
             {
-                settings[ContainerSettings.Machine] = [.. readOnly.Select(mount => $"{mount[0]}:{mount[1]}:{ReadOnly}")];
+                settings[ContainerSettings.Machine] =
+                [
+                    .. readOnly.Select(mount => $"{mount with { Options = HostMount.ReadOnly }}"),
+                ];
             }
         }
 

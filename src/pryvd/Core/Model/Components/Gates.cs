@@ -63,9 +63,9 @@ internal static class Gates
             return $"has the capability {capability}";
         }
 
-        if (settings.GetValueOrDefault(ContainerSettings.Machine, []).FirstOrDefault(LeadsOut) is { } mount)
+        if (HostMount.AllIn(settings).FirstOrDefault(LeadsOut) is { } mount)
         {
-            return $"mounts {mount.Split(':')[0]} of the node";
+            return $"mounts {mount.Source} of the node";
         }
 
         var shares = settings.GetValueOrDefault(ContainerSettings.Shares, []);
@@ -87,7 +87,7 @@ internal static class Gates
         );
 
     /// <summary>Any folder can get a socket or a pipe, which take data also through a read-only mount.</summary>
-    private static bool LeadsOut(string mount) => !MachineNeeds.IsTimeZoneFile(mount.Split(':')[0]);
+    private static bool LeadsOut(HostMount mount) => !MachineNeeds.IsTimeZoneFile(mount.Source);
 
     private static bool IsWritable(string share) =>
         FstabEntry.ParseFields(share) is not [_, _, _, var options] || !options.Split(',').Contains("ro");

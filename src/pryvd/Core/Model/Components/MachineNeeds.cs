@@ -112,15 +112,10 @@ internal static class MachineNeeds
     private static IEnumerable<MachineNeed?> NeedsOf(ProcessSpec container)
     {
         var settings = container.Container;
-        foreach (var mount in settings.GetValueOrDefault(ContainerSettings.Machine, []))
+        var devices = settings.GetValueOrDefault("devices", []).Select(HostMount.Parse);
+        foreach (var mount in HostMount.AllIn(settings).Concat(devices))
         {
-            var fields = mount.Split(':');
-            yield return NeedOf(fields[0], isReadOnly: fields is [_, _, var options] && options.Split(',').Contains("ro"));
-        }
-
-        foreach (var device in settings.GetValueOrDefault("devices", []))
-        {
-            yield return NeedOf(device.Split(':')[0], isReadOnly: false);
+            yield return NeedOf(mount.Source, mount.IsReadOnly);
         }
 
         foreach (var share in settings.GetValueOrDefault(ContainerSettings.Shares, []).Where(FstabEntry.IsOnNode))

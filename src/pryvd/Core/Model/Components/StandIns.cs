@@ -106,9 +106,7 @@ public static class StandIns
         return hasFolder
             || process.Files.Any(file => file.IsWritten)
             || process.Container.ContainsKey(ContainerSettings.Shares)
-            || process
-                .Container.GetValueOrDefault(ContainerSettings.Machine, [])
-                .Any(mount => !mount.EndsWith(":ro", StringComparison.Ordinal));
+            || HostMount.AllIn(process.Container).Any(mount => mount.Options != HostMount.ReadOnly);
     }
 
     private static bool IsSpare(string port) => port.Contains('/', StringComparison.Ordinal);

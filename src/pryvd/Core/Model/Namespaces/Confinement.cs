@@ -121,7 +121,7 @@ internal static class Confinement
     }
 
     private static bool IsTimeZone(string mount) =>
-        mount.Split(':') is [var source, _, "ro"]
+        HostMount.Parse(mount) is { Source: var source, Options: HostMount.ReadOnly }
         && (
             source is "/etc/localtime" or "/etc/timezone"
             || $"{source}/".StartsWith("/usr/share/zoneinfo/", StringComparison.Ordinal)

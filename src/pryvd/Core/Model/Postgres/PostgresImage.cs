@@ -68,9 +68,7 @@ public static partial class PostgresImage
             : before.Name == now.Name && !HasDataOnNode(before) && !HasDataOnNode(now);
 
         static bool HasDataOnNode(ProcessSpec process) =>
-            process
-                .Container.GetValueOrDefault(ContainerSettings.Machine, [])
-                .Any(mount => IsWithin(DataDirectoryOf(process), mount.Split(':')[1]));
+            HostMount.AllIn(process.Container).Any(mount => IsWithin(DataDirectoryOf(process), mount.Target));
     }
 
     /// <summary>Returns the data directory that the file names, or else that of the official image.</summary>

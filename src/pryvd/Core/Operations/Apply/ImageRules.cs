@@ -37,7 +37,7 @@ internal sealed class ImageRules(ClusterState state, IEnumerable<ComponentFile> 
         var mounts = part
             .Container.GetValueOrDefault("tmpfs", [])
             .Select(mount => mount.Split(':')[0])
-            .Concat(part.Container.GetValueOrDefault(ContainerSettings.Machine, []).Select(mount => mount.Split(':')[1]))
+            .Concat(HostMount.AllIn(part.Container).Select(mount => mount.Target))
             .Concat(
                 part.Container.GetValueOrDefault(ContainerSettings.Shares, []).Select(share => FstabEntry.ParseFields(share)[1])
             )

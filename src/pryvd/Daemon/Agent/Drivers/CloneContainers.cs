@@ -24,9 +24,9 @@ internal static class CloneContainers
             confined[ContainerSettings.Machine] =
             [
                 .. mounts
-                    .Select(mount => mount.Split(':'))
-                    .Where(fields => Path.Exists(fields[0]) && !HasSpecialFile(fields[0]))
-                    .Select(fields => $"{fields[0]}:{fields[1]}:ro"),
+                    .Select(HostMount.Parse)
+                    .Where(mount => Path.Exists(mount.Source) && !HasSpecialFile(mount.Source))
+                    .Select(mount => $"{mount with { Options = HostMount.ReadOnly }}"),
             ];
         }
 

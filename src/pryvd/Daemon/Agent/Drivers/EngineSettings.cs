@@ -31,13 +31,13 @@ internal static class EngineSettings
                 values.Select(text => text.Contains('=', StringComparison.Ordinal) ? text.Replace('=', ':') : text)
             ),
         ["dns"] = (_, host, values) => host["Dns"] = ToArray(values),
-        ["machine"] = (_, host, values) => Add(host, values.Select(text => text.Split(':')).Where(IsRequired).Select(Mount)),
+        ["machine"] = (_, host, values) => Add(host, values.Select(HostMount.Parse).Where(IsRequired).Select(Mount)),
         [ContainerSettings.Shares] = (_, _, _) => { },
         ["tmpfs"] = (_, host, values) => host["Tmpfs"] = Pairs(values, ':'),
         ["shm_size"] = (_, host, values) => host["ShmSize"] = long.Parse(values[0], CultureInfo.InvariantCulture),
         ["ulimits"] = (_, host, values) => host["Ulimits"] = new JsonArray([.. values.Select(Limit)]),
         ["sysctls"] = (_, host, values) => host["Sysctls"] = Pairs(values),
-        ["devices"] = (_, host, values) => host["Devices"] = new JsonArray([.. values.Select(text => Device(text.Split(':')))]),
+        ["devices"] = (_, host, values) => host["Devices"] = new JsonArray([.. values.Select(HostMount.Parse).Select(Device)]),
         ["gpus"] = (_, host, values) => host["DeviceRequests"] = new JsonArray(GpuRequest(values[0])),
         ["cap_add"] = (_, host, values) => host["CapAdd"] = ToArray(values),
         ["cap_drop"] = (_, host, values) => host["CapDrop"] = ToArray(values),
@@ -138,21 +138,17 @@ internal static class EngineSettings
         );
 
     /// <summary>Newer systems have no /etc/timezone, which must not stop a project that comes from an older one.</summary>
-    private static bool IsRequired(string[] mount) => !MachineNeeds.IsTimeZoneFile(mount[0]) || Path.Exists(mount[0]);
+    private static bool IsRequired(HostMount mount) => !MachineNeeds.IsTimeZoneFile(mount.Source) || Path.Exists(mount.Source);
 
-    private static JsonObject Mount(string[] fields) =>
+    private static JsonObject Mount(HostMount mount) =>
         new()
         {
             ["Type"] = "bind",
-            ["Source"] = fields[0],
-            ["Target"] = fields[1],
-            ["ReadOnly"] = OptionsOf(fields).Contains("ro"),
-            ["BindOptions"] = Array.Find(OptionsOf(fields), option => option != "ro") is { } propagation
-                ? new JsonObject { ["Propagation"] = propagation }
-                : null,
+            ["Source"] = mount.Source,
+            ["Target"] = mount.Target,
+            ["ReadOnly"] = mount.IsReadOnly,
+            ["BindOptions"] = mount.Propagation is { } propagation ? new JsonObject { ["Propagation"] = propagation } : null,
         };
-
-    private static string[] OptionsOf(string[] fields) => fields.Length > 2 ? fields[2].Split(',') : [];
 
     private static JsonObject Limit(string text)
     {
@@ -165,11 +161,11 @@ internal static class EngineSettings
         };
     }
 
-    private static JsonObject Device(string[] fields) =>
+    private static JsonObject Device(HostMount device) =>
         new()
         {
-            ["PathOnHost"] = fields[0],
-            ["PathInContainer"] = fields.ElementAtOrDefault(1) ?? fields[0],
-            ["CgroupPermissions"] = fields.ElementAtOrDefault(2) ?? "rwm",
+            ["PathOnHost"] = device.Source,
+            ["PathInContainer"] = device.Target,
+            ["CgroupPermissions"] = device.Options.Length > 0 ? device.Options : "rwm",
         };
 }

@@ -30,22 +30,21 @@ internal static class NodeMounts
 
         return new SortedDictionary<string, IReadOnlyList<string>>(settings.ToDictionary(), StringComparer.Ordinal)
         {
-            [ContainerSettings.Machine] = [.. mounts.Select(mount => Resolve(mount.Split(':'), engine))],
+            [ContainerSettings.Machine] = [.. mounts.Select(mount => Resolve(HostMount.Parse(mount), engine).ToString())],
         };
     }
 
-    private static string Resolve(string[] fields, string engine)
+    private static HostMount Resolve(HostMount mount, string engine)
     {
-        var source = fields[0];
+        var source = mount.Source;
         if (EngineSockets.Contains(source))
         {
             // Another spelling of the same socket would make the engine replace a kept container.
             var isEngine = File.Exists(source) && source == $"/var{engine}";
-            return string.Join(':', [isEngine ? source : engine, .. fields[1..]]);
+            return isEngine ? mount : mount with { Source = engine };
         }
 
-        var isReadOnly = fields.Length > 2 && fields[2].Split(',').Contains("ro");
-        var isForData = !isReadOnly && !source.EndsWith(".sock", StringComparison.Ordinal);
+        var isForData = !mount.IsReadOnly && !source.EndsWith(".sock", StringComparison.Ordinal);
         var isHidden = HiddenFolders.Any(folder => $"{source}/".StartsWith(folder, StringComparison.Ordinal));
         if (!isForData && !isHidden && !MachineNeeds.IsTimeZoneFile(source) && !Path.Exists(source))
         {
@@ -54,6 +53,6 @@ internal static class NodeMounts
             );
         }
 
-        return string.Join(':', fields);
+        return mount;
     }
 }

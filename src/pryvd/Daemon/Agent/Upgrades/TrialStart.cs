@@ -18,14 +18,9 @@ internal sealed record TrialStart(
     public static TrialStart From(Assignment program, StartRequest request, DateTimeOffset now, long bootMs)
     {
         var settings = request.Container?.Settings ?? program.Spec.Container;
-        var nodeMounts = settings
-            .GetValueOrDefault(ContainerSettings.Machine, [])
-            .Select(mount => mount.Split(':'))
-            .Select(fields => new ContainerMount(
-                fields[0],
-                fields[1],
-                fields is [_, _, var options] && options.Split(',').Contains("ro")
-            ))
+        var nodeMounts = HostMount
+            .AllIn(settings)
+            .Select(item => new ContainerMount(item.Source, item.Target, item.IsReadOnly))
             .ToList();
         var untraceable = request.Container switch
         {

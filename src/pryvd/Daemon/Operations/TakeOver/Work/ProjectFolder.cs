@@ -82,7 +82,7 @@ internal sealed record ProjectFolder(string Name, string Source, string HomePath
     private static bool IsMounted(ComponentSpec spec, ProjectMount mount) =>
         PartOf(spec, mount)
             ?.Container.GetValueOrDefault(ContainerSettings.Shares, [])
-            .Any(share => share.Split(' ')[1] == mount.Target) == true;
+            .Any(share => FstabEntry.ParseFields(share)[1] == mount.Target) == true;
 
     private static bool IsCache(ComponentSpec spec, ProjectMount mount) =>
         PartOf(spec, mount) is { } part && CacheMount.AllIn(part.Container).Any(cache => cache.Target == mount.Target);
