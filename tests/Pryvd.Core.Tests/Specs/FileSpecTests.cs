@@ -79,7 +79,7 @@ public sealed class FileSpecTests
     public void A_template_may_be_a_separate_file_next_to_the_component_file()
     {
         const string yaml = "component: a\ncommand: [/bin/a]\nfiles: [{ path: a, template: { file: a.liquid } }]";
-        Assert.Equal(["a.liquid"], SpecFiles.TemplatePaths(yaml));
+        Assert.Equal(["a.liquid"], SpecFiles.TemplatePaths(SpecFiles.Parse(yaml)));
         var file = new SpecFile("a.yaml", yaml, Files.Artifacts)
         {
             Templates = new Dictionary<string, string> { ["a.liquid"] = "text" },

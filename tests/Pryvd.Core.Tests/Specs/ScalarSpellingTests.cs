@@ -151,7 +151,9 @@ public sealed class ScalarSpellingTests
     /// <summary>Returns the stored form of a document, or null if the schema rejects the document.</summary>
     private static string? SpecOf(string yaml, bool isExtension)
     {
-        var document = Parse(isExtension ? ExtensionKeys.MergeInto("component: a", Parse($"x-pryvd: {yaml}")) : yaml);
+        string Merged() =>
+            SpecYaml.Format(ExtensionKeys.MergeInto(Parse("component: a"), Parse($"services: {{}}\nx-pryvd: {yaml}")));
+        var document = Parse(isExtension ? Merged() : yaml);
         return SpecFields.Document.Validate("the document", document).Any()
             ? null
             : SpecJson.Write(Build(new SpecBuilder(document, new Dictionary<string, string>())));

@@ -54,7 +54,7 @@ public sealed class SchemaTests
                     _ => new ArtifactInfo(new string('a', 64), 1, $"sha256:{new string('a', 64)}")
                 );
             var templates = SpecFiles
-                .TemplatePaths(example.Yaml)
+                .TemplatePaths(SpecFiles.Parse(example.Yaml))
                 .ToDictionary(path => path, path => File.ReadAllText(Path.Combine(Path.GetDirectoryName(example.Name)!, path)));
             Assert.Empty(SpecFiles.Read([new SpecFile(example.Name, example.Yaml, artifacts) { Templates = templates }]).Faults);
             Assert.All(Documents(example.Yaml), document => Assert.Empty(TinySchema.Validate(Schema, document)));

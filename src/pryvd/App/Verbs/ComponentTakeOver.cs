@@ -49,7 +49,7 @@ internal static class ComponentTakeOver
                 call.Value(file)![0],
                 call.Value(file)![1..]
             );
-            var (name, spec) = (call.Value(project) ?? input.Project, input.Spec);
+            var (name, spec) = (call.Value(project) ?? input.Spec.Name, input.Spec);
             if (spec.WithAllParts().Parts.FirstOrDefault(part => part.RunsApart) is { } database)
             {
                 var key = database.IsReplicated ? "replicas" : "archive";

@@ -3,6 +3,7 @@ using System.Text.Json;
 using Pryv.V1;
 using Pryvd.Agent.Images;
 using Pryvd.Cli.Folders;
+using Pryvd.Cli.Formatting;
 using Pryvd.Cli.Parsing;
 using Pryvd.Model.Schema;
 using Pryvd.Specs;
@@ -59,72 +60,87 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
 
         if (!sources.Exists(file => ComposeFile.IsComposeFile(file.Yaml)))
         {
-            return await FromSources(call, sources, new ImageResolver(call) { IsPulled = _ => isPulled });
+            return await FromSources(call, sources.Select(AsSource), new ImageResolver(call) { IsPulled = _ => isPulled });
         }
 
         // An override file need not have services.
-        var composed = sources.FindAll(file => !ComponentsIn(file.Yaml).Any());
-        var (first, others) = (composed[0], composed[1..]);
-
-        var (project, secrets) = await ProjectFile.ImportedAsync(
+        var composed = sources.FindAll(file => !HasComponent(file.Yaml));
+        List<string> names = [.. composed.Select(file => file.Path)];
+        selection = selection is null ? SelectNamed(call, names) : selection with { Files = names };
+        var secrets = await ProjectFile.ImportAsync(
             call,
-            first.Path,
-            first.Yaml,
-            running: null,
             selection,
+            composed[0].Yaml,
             choice ?? ConflictChoice.None,
-            mayClosePorts,
-            [.. others.Select(file => file.Path)]
+            mayClosePorts
         );
+        var project = secrets.Project!.Imported;
         ProjectFile.PrintNotes(call, project);
-        var main = selection?.InFolder(first.Path) ?? first.Path;
         await using var images = new ImageResolver(call)
         {
             IsPulled = image => project.Details.Any(service => service.Image == image && service.IsPulled(isPulled)),
             MayPull = project.MayPull,
-            Pinned = secrets.Project!.Existing.Record.StagedImages ?? new Dictionary<string, string>(),
+            Pinned = secrets.Project.Existing.Record.StagedImages ?? new Dictionary<string, string>(),
             Builds = isBuilt ? project.Builds : [],
             NeedsYes = needsYes,
             IsVerbose = isVerbose,
             IsChange = secrets.Values.Count > 0 || secrets.Project is { Existing.Versions: [] },
-            BuildFolder = ResolvePath(main, "."),
+            BuildFolder = selection.Folder!,
         };
         var loaded = await FromSources(
             call,
-            [.. sources.Except(composed), ($"{main} as a component", project.Yaml)],
+            [.. sources.Except(composed).Select(AsSource), ComponentSource.FromProject(selection, project)],
             images,
             secrets.Project.Folders
         );
-        loaded.Files[^1].FromCompose = true;
-        loaded.Files[^1].NamesHome = project.NamesHome;
         return loaded with { Secrets = secrets };
+
+        static ComponentSource AsSource((string Path, string Yaml) file) => ComponentSource.FromText(file.Path, file.Yaml);
     }
 
-    /// <param name="sources">Each file's content and path. Artifacts and templates are resolved relative to the path.</param>
+    /// <summary>Selects files as 'compose -f' does, and tells the user about an override file that is therefore not read.</summary>
+    private static ComposeSelection SelectNamed(Call call, List<string> files)
+    {
+        var selection = new ComposeSelection { Files = files }.Resolve(
+            Directory.GetCurrentDirectory(),
+            call.Terminal.Environment
+        );
+        var unread = Array.Find(ProjectDocument.DefaultOverrideNames, name => File.Exists(Path.Combine(selection.Folder!, name)));
+        if (files.Count == 1 && unread is not null)
+        {
+            Report.Note(
+                call.Terminal,
+                $"{unread} is not read. To deploy it too, name it after {Visible.Sanitize(selection.MainName)}."
+            );
+        }
+
+        return selection;
+    }
+
     /// <param name="resolver">
     /// Resolves image names to exact images. If null, existing images are used, and none is built or checked for updates.
     /// </param>
     public static async Task<ComponentFiles> FromSources(
         Call call,
-        IEnumerable<(string Path, string Yaml)> sources,
+        IEnumerable<ComponentSource> sources,
         ImageResolver? resolver = null,
         FolderSync? folders = null
     )
     {
         var files = new List<ComponentFile>();
-        var images = new List<(ComponentFile File, string Image)>();
+        var images = new List<(ComponentSource Source, string Image)>();
         var uploads = new Dictionary<string, string>(StringComparer.Ordinal);
         var bundles = new Dictionary<string, Func<FileStream>>(StringComparer.Ordinal);
-        foreach (var (path, yaml) in sources)
+        foreach (var source in sources)
         {
-            var file = new ComponentFile { Name = path, Yaml = yaml };
-            foreach (var content in SpecFiles.Contents(file.Yaml))
+            var (path, file, documents) = source;
+            foreach (var content in SpecFiles.Contents(documents))
             {
                 if (content.BundlePath is { } bundle)
                 {
                     // The daemon reports a missing bundle, with its line number.
                     var folder = Path.TrimEndingDirectorySeparator(ResolvePath(path, bundle));
-                    var hidden = SpecFiles.HiddenFiles(file.Yaml, bundle);
+                    var hidden = SpecFiles.HiddenFiles(documents, bundle);
                     var packed = folders?.Folders.FirstOrDefault(item => item.LocalPath == folder)?.Bundle;
                     if (packed is null && Path.Exists(folder))
                     {
@@ -159,12 +175,12 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
                 }
                 else if (content.Sha256.Length == 0)
                 {
-                    images.Add((file, content.Name));
+                    images.Add((source, content.Name));
                 }
             }
 
             foreach (
-                var template in SpecFiles.TemplatePaths(file.Yaml).Where(template => Path.Exists(ResolvePath(path, template)))
+                var template in SpecFiles.TemplatePaths(documents).Where(template => Path.Exists(ResolvePath(path, template)))
             )
             {
                 // Normalize line endings, so that the template does not depend on the platform that saved it.
@@ -186,7 +202,7 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
     private static async Task ResolveImages(
         Call call,
         List<ComponentFile> files,
-        List<(ComponentFile File, string Image)> images,
+        List<(ComponentSource Source, string Image)> images,
         ImageResolver resolver
     )
     {
@@ -195,21 +211,21 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
             return;
         }
 
-        images.ForEach(named => named.File.Artifacts[named.Image] = _placeholderImage);
+        images.ForEach(named => named.Source.File.Artifacts[named.Image] = _placeholderImage);
         var request = new PlanComponentsRequest { Files = { files }, Namespace = call.Namespace ?? "" };
         await call.Read(options => call.Daemon.Components.PlanComponentsAsync(request, options));
-        foreach (var (file, image) in images.Where(named => resolver.IsNeeded(named.Image)))
+        foreach (var (source, image) in images.Where(named => resolver.IsNeeded(named.Image)))
         {
-            file.Artifacts[image] = await resolver.ResolveAsync(image, [.. ComponentsIn(file.Yaml).Select(call.Qualify)]);
+            var components = source.Documents.Select(document => call.Qualify(document.Text("component")));
+            source.File.Artifacts[image] = await resolver.ResolveAsync(image, [.. components]);
         }
     }
 
-    private static IEnumerable<string> ComponentsIn(string yaml) =>
+    private static bool HasComponent(string yaml) =>
         YamlTreeReader
             .Read("", yaml, hasAliases: true)
             .Documents.OfType<YamlMap>()
-            .Select(document => document.Text("component"))
-            .Where(name => name.Length > 0);
+            .Any(item => item.Text("component").Length > 0);
 
     public static Task<string> Text(Call call, string path) =>
         path == "-"

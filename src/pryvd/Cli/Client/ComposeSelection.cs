@@ -12,6 +12,9 @@ internal sealed record ComposeSelection
 
     public IReadOnlyList<string> Files { get; init; } = [];
 
+    /// <summary>The first file, as messages name it.</summary>
+    public string MainName => Files[0] == "-" ? "standard input" : Files[0];
+
     public string? Name { get; init; }
 
     public IReadOnlyList<string> Profiles { get; init; } = [];
@@ -67,8 +70,7 @@ internal sealed record ComposeSelection
     }
 
     /// <summary>Call this on the result of <see cref="Resolve"/>.</summary>
-    /// <param name="overrides">The compose files after the first.</param>
-    public ComposeEnvironment CreateEnvironment(Func<string, string?> variable, IEnumerable<string> overrides)
+    public ComposeEnvironment CreateEnvironment(Func<string, string?> variable)
     {
         string? ValueOf(string name) =>
             name switch
@@ -83,7 +85,7 @@ internal sealed record ComposeSelection
         return local with
         {
             File = path => path == OverrideName ? Override : local.File(path),
-            OverrideFiles = [.. overrides.Select(Relative).Concat(Override is null ? [] : [OverrideName])],
+            OverrideFiles = [.. Files.Skip(1).Select(Relative).Concat(Override is null ? [] : [OverrideName])],
             EnvFiles =
             [
                 [.. EnvFiles.Select(Relative)],

@@ -64,38 +64,33 @@ internal sealed record ExistingProject(IReadOnlyList<Var> Vars, IReadOnlyList<Co
         };
     }
 
-    /// <param name="component">Name of the project.</param>
-    /// <param name="import">Converts the project. The recorded data folders decide which files become secrets.</param>
-    public static async Task<ExistingProject> LoadAsync(
-        Call call,
-        string component,
-        Func<ExistingProject, ImportedProject> import
-    )
+    /// <summary>Returns the project with the values of those secrets that the imported project has too.</summary>
+    public async Task<ExistingProject> CompareSecretsAsync(Call call, ImportedProject imported)
     {
-        var masked = await LoadAsync(call, component);
-        if (!masked.Vars.Any(item => item.Secret))
+        if (!Vars.Any(item => item.Secret))
         {
-            return masked;
+            return this;
         }
 
-        var values = import(masked).Secrets.Values.Distinct().ToDictionary(ReplacedSecrets.HashOf);
+        var component = call.Qualify(imported.Name);
+        var values = imported.Secrets.Values.Distinct().ToDictionary(ReplacedSecrets.HashOf);
         var request = new CompareSecretsRequest { Component = component, Hashes = { values.Keys } };
         try
         {
             var reply = await call.Read(options => call.Daemon.Components.CompareSecretsAsync(request, options));
-            foreach (var secret in masked.Vars.Where(item => item.Secret))
+            foreach (var secret in Vars.Where(item => item.Secret))
             {
                 // A secret with another value only occupies its key. No variable can contain the null character.
                 var value = reply.Matches.TryGetValue(secret.Key, out var hash) ? values[hash] : "\0";
                 secret.Json = JsonValue.Create(value).ToJsonString();
             }
 
-            return masked;
+            return this;
         }
         catch (RpcException failure) when (failure.StatusCode == StatusCode.PermissionDenied)
         {
             // A caller who may only read can still plan.
-            return masked with { Vars = await VarsAsync(call, component, reveal: true) };
+            return this with { Vars = await VarsAsync(call, component, reveal: true) };
         }
     }
 
@@ -112,7 +107,8 @@ internal sealed record ExistingProject(IReadOnlyList<Var> Vars, IReadOnlyList<Co
                 { State: "running" }
             )
             {
-                return await LoadAsync(call, call.Qualify(project.Name), _ => project);
+                var existing = await LoadAsync(call, call.Qualify(project.Name));
+                return await existing.CompareSecretsAsync(call, project);
             }
         }
         catch (Exception failure) when (failure is CliException or RpcException && !call.Stop.IsCancellationRequested) { }

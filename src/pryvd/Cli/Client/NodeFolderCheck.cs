@@ -1,7 +1,5 @@
 using Pryv.V1;
-using Pryvd.Model.Schema;
 using Pryvd.Specs.Compose;
-using Pryvd.Specs.Yaml;
 
 namespace Pryvd.Cli.Client;
 
@@ -15,10 +13,6 @@ internal sealed class NodeFolderCheck(AppliedProject project)
         project
             .Imported.Folders.Where(folder => folder is { IsPath: true, Source: ['/', ..] } && !IsDeployed(folder))
             .DistinctBy(folder => folder.Source);
-
-    private bool HasConstraints =>
-        YamlTreeReader.Read("", project.Imported.Yaml).Documents is [YamlMap component]
-        && component.Find("constraints") is not null;
 
     public IEnumerable<string> Paths => NewFolders.Select(folder => folder.Source).Union(project.Imported.NodeFolders);
 
@@ -45,7 +39,7 @@ internal sealed class NodeFolderCheck(AppliedProject project)
         }
 
         var lacking = plan.NodePaths.FirstOrDefault(found => !found.InUse && used.Contains(found.Path));
-        if (lacking is not null && !HasConstraints)
+        if (lacking is not null && project.Imported.Spec is not { Constraints.Count: > 0 })
         {
             throw CliException.Failed(
                 $"Nothing was changed: the project could start on {lacking.Node}, where {lacking.Path} is empty or missing.",

@@ -2,20 +2,18 @@ using Pryvd.Cli.Folders;
 using Pryvd.Cli.Formatting;
 using Pryvd.Cli.Parsing;
 using Pryvd.Model.Components;
-using Pryvd.Model.Schema;
+using Pryvd.Operations;
 using Pryvd.Specs;
 using Pryvd.Specs.Compose;
 using Pryvd.Specs.Crontabs;
 using Pryvd.Specs.Units;
-using Pryvd.Specs.Yaml;
 
 namespace Pryvd.Cli.Client;
 
 /// <summary>
 /// The component that replaces a compose project, read from a component file or converted from the compose file.
 /// </summary>
-/// <param name="Project">The compose project name.</param>
-internal sealed record ProjectFile(string Project, ComponentSpec Spec, ComponentFiles Files)
+internal sealed record ProjectFile(ComponentSpec Spec, ComponentFiles Files)
 {
     /// <param name="running">Looks up the settings with which a project's containers were created.</param>
     /// <param name="path">The component file or compose file.</param>
@@ -44,85 +42,54 @@ internal sealed record ProjectFile(string Project, ComponentSpec Spec, Component
             );
         }
 
-        if (YamlTreeReader.Read(path, text).Documents.OfType<YamlMap>().Any(document => document.Find("component") is not null))
+        var source = ComponentSource.FromText(path, text);
+        var secrets = ProjectSecrets.None;
+        if (!source.Documents.Any(document => document.Find("component") is not null))
         {
-            var loaded = await ComponentFiles.FromSources(call, [(path, text)]);
-            var spec = SpecOf(loaded);
-            return new ProjectFile(spec.Name, spec, loaded);
+            var selection = new ComposeSelection { Files = [path, .. others] }.Resolve(
+                Directory.GetCurrentDirectory(),
+                call.Terminal.Environment
+            );
+            secrets = await ImportAsync(call, selection, text, choice: null, mayClosePorts: false, running);
+            PrintNotes(call, secrets.Project!.Imported);
+            source = ComponentSource.FromProject(selection, secrets.Project.Imported);
+
+            // A take-over needs a data folder, which a project without volumes has only as long as this field is absent or true.
+            if (!source.File.NamesHome)
+            {
+                source.File.ClearNamesHome();
+            }
         }
 
-        var (imported, secrets) = await ImportedAsync(
-            call,
-            path,
-            text,
-            running,
-            selection: null,
-            choice: null,
-            mayClosePorts: false,
-            others
-        );
-        PrintNotes(call, imported);
-        var files = await ComponentFiles.FromSources(
-            call,
-            [(Path.Combine(Path.GetDirectoryName(Path.GetFullPath(path))!, $"{imported.Name}.yaml"), imported.Yaml)]
-        ) with
-        {
-            Secrets = secrets,
-        };
-        files.Files[0].FromCompose = true;
-
-        // A take-over needs a data folder, which a project without volumes has only as long as this field is absent or true.
-        if (imported.NamesHome)
-        {
-            files.Files[0].NamesHome = true;
-        }
-
-        return new ProjectFile(imported.Name, SpecOf(files), files);
+        var files = await ComponentFiles.FromSources(call, [source]) with { Secrets = secrets };
+        return new ProjectFile(SpecOf(files), files);
     }
 
     /// <param name="project">The compose project name.</param>
     public delegate IReadOnlyDictionary<string, ILookup<string, string>> ContainerSettingsLookup(string project);
 
-    /// <summary>
-    /// Converts a compose file to a component. The caller must upload the
-    /// returned secrets.
-    /// </summary>
+    /// <summary>Converts a compose project. Returns it with the secrets that the caller must upload.</summary>
+    /// <param name="text">The text of the first file, which may have come from standard input.</param>
     /// <param name="running">
     /// Looks up the project's running containers when a running compose project is migrated to pryvd. Null in all other cases.
     /// </param>
     /// <param name="choice">Null for a command that sends no files, and so need not compare them.</param>
     /// <exception cref="CliException">The file cannot be read.</exception>
-    public static async Task<(ImportedProject Project, ProjectSecrets Secrets)> ImportedAsync(
+    public static async Task<ProjectSecrets> ImportAsync(
         Call call,
-        string path,
+        ComposeSelection selection,
         string text,
-        ContainerSettingsLookup? running,
-        ComposeSelection? selection,
         ConflictChoice? choice,
         bool mayClosePorts,
-        params string[] others
+        ContainerSettingsLookup? running = null
     )
     {
-        var (file, folder) = path == "-" ? ("standard input", ".") : (path, Path.GetDirectoryName(Path.GetFullPath(path))!);
-        var space = await FindNamespaceAsync(call);
-        var local = selection?.CreateEnvironment(call.Terminal.Environment, others)
-            ?? ComposeFolder.CreateEnvironment(call.Terminal.Environment, path, folder, others);
-        if (running is not null && others.Length == 0)
-        {
-            // A running project was most likely started without -f.
-            local = local with { OverrideFiles = null };
-        }
-        else if (
-            selection is null
-            && others.Length == 0
-            && Array.Find(ProjectDocument.DefaultOverrideNames, name => local.IsFile(name) == true) is { } unread
-        )
-        {
-            Report.Note(call.Terminal, $"{unread} is not read. To deploy it too, name it after {Visible.Sanitize(file)}.");
-        }
-
+        var (file, space) = (selection.MainName, await FindNamespaceAsync(call));
+        var local = selection.CreateEnvironment(call.Terminal.Environment);
         var environment = local with
         {
+            // A running project was most likely started without -f.
+            OverrideFiles = running is not null && selection.Files.Count == 1 ? null : local.OverrideFiles,
             IsTakenOver = running is not null,
             IsApplied = true,
             MayClosePorts = mayClosePorts,
@@ -131,24 +98,22 @@ internal sealed record ProjectFile(string Project, ComponentSpec Spec, Component
             Domain = space?.Domain ?? "",
             NamespaceVariables = [.. space?.Variables ?? []],
         };
-        if (
-            running is not null
-            && ComposeProject.Import(file, text, environment) is { Fault: null } project
-            && running(project.Name) is { Count: > 0 } containers
-        )
+        var (name, fault) = ComposeProject.ReadName(file, text, environment);
+        if (name is null)
+        {
+            throw CliException.Failed($"{fault}");
+        }
+
+        if (running?.Invoke(name) is { Count: > 0 } containers)
         {
             environment = AsStarted(file, text, environment, containers);
         }
 
-        var (imported, secrets) = await ProjectSecrets.ImportAsync(call, environment, choice, known =>
-            ComposeProject.Import(file, text, known)
-        );
-        if (imported.Fault is { } fault)
+        return await ProjectSecrets.ImportAsync(call, call.Qualify(name), environment, choice, known =>
         {
-            throw CliException.Failed(fault.ToString());
-        }
-
-        return (imported, secrets);
+            var project = ComposeProject.Import(file, text, known);
+            return project.Fault is null ? project : throw CliException.Failed($"{project.Fault}");
+        });
     }
 
     /// <summary>
@@ -201,18 +166,7 @@ internal sealed record ProjectFile(string Project, ComponentSpec Spec, Component
 
     private static ComponentSpec SpecOf(ComponentFiles files)
     {
-        var read = files.Files.Select(file => new SpecFile(
-            file.Name,
-            file.Yaml,
-            file.Artifacts.ToDictionary(
-                item => item.Key,
-                item => new ArtifactInfo(item.Value.Sha256, item.Value.Size, item.Value.ImageId, item.Value.StopSignal),
-                StringComparer.Ordinal
-            )
-        )
-        {
-            Templates = file.Templates,
-        });
+        var read = files.Files.Select(file => ComponentFileCodec.Decode(file) with { InheritsImageChecks = false });
         return SpecFiles.Read([.. read]) switch
         {
             ({ Count: 0 }, var faults) => throw CliException.Failed(string.Join('\n', faults)),

@@ -37,41 +37,39 @@ internal sealed record ProjectSecrets(string Component, IReadOnlyDictionary<stri
         return count == 0 ? lines : lines.Append($"{sign} {count} sealed {(count == 1 ? "value" : "values")} of {project}");
     }
 
-    /// <param name="import">Converts the project to a component.</param>
-    public static async Task<(ImportedProject Project, ProjectSecrets Secrets)> ImportAsync(
+    /// <summary>
+    /// Converts a project for a deploy. The first result tells what to ask the cluster: which secrets it has under which keys, and
+    /// how the folders differ from their live data. Those answers decide on keys and mounts, so they need a second conversion.
+    /// </summary>
+    /// <param name="import">Converts the project to a component, or throws.</param>
+    public static async Task<ProjectSecrets> ImportAsync(
         Call call,
+        string component,
         ComposeEnvironment environment,
         ConflictChoice? choice,
         Func<ComposeEnvironment, ImportedProject> import
     )
     {
-        var project = import(environment);
-        if (project.Fault is not null)
-        {
-            return (project, None);
-        }
-
-        environment = environment with
-        {
-            ClusterKeys = await FindInClusterAsync(call, project.Unset),
-            HasProxy = project.PublishesRoutedPort && await HasProxyAsync(call),
-            CanIsolate = true,
-        };
-        var known = await ExistingProject.LoadAsync(call, call.Qualify(project.Name), existing =>
-            import(existing.AddTo(environment))
-        );
+        var known = await ExistingProject.LoadAsync(call, component);
+        var project = import(known.AddTo(environment) with { CanIsolate = true });
+        known = await known.CompareSecretsAsync(call, project);
+        var folders = choice is null
+            ? FolderSync.None
+            : await FolderSync.CompareAsync(call, new AppliedProject(project, known), environment, choice);
         environment = known.AddTo(environment) with
         {
+            CanIsolate = true,
+            ClusterKeys = await FindInClusterAsync(call, project.Unset),
+            HasProxy = project.PublishesRoutedPort && await HasProxyAsync(call),
             OtherProjects = choice is null ? [] : await OtherProjects.FindAsync(call, project),
+            Outgoing = folders.Contents,
         };
-        project = import(environment);
-        var folders =
-            choice is null || project.Fault is not null
-                ? FolderSync.None
-                : await FolderSync.CompareAsync(call, new AppliedProject(project, known), environment, choice);
-        if (folders.Contents.Count > 0)
+        if (
+            known.Vars.Any(item => item.Secret)
+            || environment is not { ClusterKeys.Count: 0, HasProxy: false, OtherProjects.Count: 0, Outgoing.Count: 0 }
+        )
         {
-            project = import(environment with { Outgoing = folders.Contents });
+            project = import(environment);
         }
 
         var added = project
@@ -80,10 +78,10 @@ internal sealed record ProjectSecrets(string Component, IReadOnlyDictionary<stri
         var applied = new AppliedProject(project, known)
         {
             Folders = folders,
-            PulledFiles = choice is null || project.Fault is not null ? [] : await PulledFiles.FindAsync(call, project, folders),
+            PulledFiles = choice is null ? [] : await PulledFiles.FindAsync(call, project, folders),
             SharedSecrets = await FindInProductionAsync(call, project.Name, added),
         };
-        return (project, new ProjectSecrets(call.Qualify(project.Name), added) { Project = applied });
+        return new ProjectSecrets(component, added) { Project = applied };
     }
 
     /// <summary>

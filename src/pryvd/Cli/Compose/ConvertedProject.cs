@@ -31,16 +31,7 @@ internal sealed class ConvertedProject
     )
     {
         var selection = local.Selection with { EnabledServices = local.Model.WithDependencies(enabled) };
-        var (_, secrets) = await ProjectFile.ImportedAsync(
-            local.Call,
-            selection.Files[0],
-            local.Text,
-            running: null,
-            selection,
-            choice,
-            mayClosePorts,
-            [.. selection.Files.Skip(1)]
-        );
+        var secrets = await ProjectFile.ImportAsync(local.Call, selection, local.Text, choice, mayClosePorts);
         return new ConvertedProject(local, secrets);
     }
 
@@ -125,14 +116,8 @@ internal sealed class ConvertedProject
         );
     }
 
-    private async Task<ComponentFiles> LoadFilesAsync(ImageResolver resolver)
-    {
-        var name = $"{_local.Selection.InFolder(_local.Selection.Files[0])} as a component";
-        var files = await ComponentFiles.FromSources(Call, [(name, Imported.Yaml)], resolver, Applied.Folders);
-        files.Files[0].FromCompose = true;
-        files.Files[0].NamesHome = Imported.NamesHome;
-        return files;
-    }
+    private Task<ComponentFiles> LoadFilesAsync(ImageResolver resolver) =>
+        ComponentFiles.FromSources(Call, [ComponentSource.FromProject(_local.Selection, Imported)], resolver, Applied.Folders);
 
     private async Task SaveAsync(ProjectRecord record, IReadOnlyDictionary<string, string> ids)
     {

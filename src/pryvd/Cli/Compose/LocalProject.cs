@@ -24,7 +24,7 @@ internal sealed record LocalProject(Call Call, ComposeSelection Selection, strin
         var (model, fault) = ComposeModel.Load(
             selection.Files[0],
             text,
-            selection.CreateEnvironment(call.Terminal.Environment, selection.Files.Skip(1)) with
+            selection.CreateEnvironment(call.Terminal.Environment) with
             {
                 Namespace = call.SelectedNamespace is { } space and not NamespaceName.Default ? space : "",
             }

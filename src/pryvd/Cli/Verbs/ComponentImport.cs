@@ -72,16 +72,24 @@ internal static class ComponentImport
                 environment = (await ExistingProject.IfReachableAsync(call, project)).AddTo(environment);
             }
 
-            if (call.Value(secrets))
+            if (call.Value(secrets) && Crontab.IsCrontab(text))
             {
-                await call.Terminal.Out.WriteAsync(Secrets(path, text, environment, isSeparate));
-                return;
+                throw CliException.Failed(
+                    "There are no separate secrets to import from a crontab.",
+                    "run the command without --secrets: the components that it creates contain all variables of the crontab"
+                );
             }
 
             var imported = Imported(path == "-" ? "standard input" : path, text, environment, isSeparate);
             if (imported.Fault is { } fault)
             {
                 throw CliException.Failed(fault.ToString());
+            }
+
+            if (call.Value(secrets))
+            {
+                await call.Terminal.Out.WriteAsync(Vars(imported.Secrets));
+                return;
             }
 
             var files = call.Value(folder) is { } target ? await Write(call, imported.Components, target, call.Value(yes)) : [];
@@ -103,28 +111,6 @@ internal static class ComponentImport
                 }
             }
         });
-    }
-
-    private static string Secrets(string path, string text, ComposeEnvironment environment, bool isSeparate)
-    {
-        if (Crontab.IsCrontab(text))
-        {
-            throw CliException.Failed(
-                "There are no separate secrets to import from a crontab.",
-                "run the command without --secrets: the components that it creates contain all variables of the crontab"
-            );
-        }
-
-        if (isSeparate || UnitFiles.IsUnit(text))
-        {
-            var components = Imported(path, text, environment, isSeparate);
-            return components.Fault is { } broken ? throw CliException.Failed(broken.ToString()) : Vars(components.Secrets);
-        }
-
-        var project = ComposeProject.Import(path, text, environment);
-        return project.Fault is { } fault
-            ? throw CliException.Failed(fault.ToString())
-            : Vars(project.Secrets.Select(secret => new ImportedSecret(project.Name, secret.Key, secret.Value)));
     }
 
     /// <summary>Each secret is scoped to its component, because other components may have a secret with the same name.</summary>
@@ -204,11 +190,12 @@ internal static class ComponentImport
 
         var project = ComposeProject.Import(name, text, environment);
         return new ImportedComponents(
-            project.Fault is null ? [new ImportedComponent(project.Name, project.Yaml)] : [],
+            project.Fault is null ? [new ImportedComponent(project.Document)] : [],
             project.Notes,
             project.Fault
         )
         {
+            Secrets = [.. project.Secrets.Select(secret => new ImportedSecret(project.Name, secret.Key, secret.Value))],
             KeepData = project.Folders.Any(folder => !folder.IsFile),
         };
     }

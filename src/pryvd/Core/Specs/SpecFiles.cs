@@ -46,19 +46,33 @@ public static class SpecFiles
     }
 
     /// <summary>
-    /// Lists the artifacts and images that a file references, as far as it can be parsed.
-    /// <see cref="Read(IReadOnlyList{SpecFile})"/> reports the errors.
+    /// Checks an imported document as the cluster would, with placeholders for its images and bundles. The spec is null if a
+    /// value has the wrong form, and is returned despite other faults.
     /// </summary>
-    public static IReadOnlyList<ContentReference> Contents(string yaml) =>
-        [
-            .. YamlTreeReader
-                .Read("", yaml)
-                .Documents.OfType<YamlMap>()
-                .Select(document => new SpecBuilder(document, NoTemplates))
-                .SelectMany(builder => builder.Parts().Prepend(builder))
-                .SelectMany(ContentsOf)
-                .Distinct(),
-        ];
+    internal static (ComponentSpec? Spec, IReadOnlyList<SpecFault> Faults) Draft(
+        string name,
+        YamlMap document,
+        IReadOnlyDictionary<string, string>? templates = null
+    )
+    {
+        var placeholder = new ArtifactInfo(new string('0', 64), 0, $"sha256:{new string('0', 64)}");
+        var artifacts = Contents([document]).DistinctBy(item => item.Name).ToDictionary(item => item.Name, _ => placeholder);
+        var faults = new List<SpecFault>();
+        var spec = Read(new SpecFile(name, "", artifacts) { Templates = templates ?? NoTemplates }, document, faults);
+        return (spec, [.. faults.Take(MaxFaults)]);
+    }
+
+    /// <summary>Returns the documents of a file, or none if it has a syntax error, which a deploy then reports.</summary>
+    internal static IReadOnlyList<YamlMap> Parse(string yaml) => [.. YamlTreeReader.Read("", yaml).Documents.OfType<YamlMap>()];
+
+    /// <summary>Lists the artifacts and images that documents reference. They need not be valid.</summary>
+    internal static IReadOnlyList<ContentReference> Contents(IEnumerable<YamlMap> documents) =>
+        [.. ProgramsOf(documents).SelectMany(ContentsOf).Distinct()];
+
+    public static IReadOnlyList<ContentReference> Contents(string yaml) => Contents(Parse(yaml));
+
+    private static IEnumerable<SpecBuilder> ProgramsOf(IEnumerable<YamlMap> documents) =>
+        documents.Select(item => new SpecBuilder(item, NoTemplates)).SelectMany(builder => builder.Parts().Prepend(builder));
 
     private static IEnumerable<ContentReference> ContentsOf(SpecBuilder builder)
     {
@@ -75,23 +89,16 @@ public static class SpecFiles
     }
 
     /// <summary>Lists the files of a bundle that no container sees, as paths such as /tls/site.key.</summary>
-    public static IReadOnlyList<string> HiddenFiles(string yaml, string source)
+    internal static IReadOnlyList<string> HiddenFiles(IEnumerable<YamlMap> documents, string source)
     {
-        var mounts = YamlTreeReader
-            .Read("", yaml)
-            .Documents.OfType<YamlMap>()
-            .Select(document => new SpecBuilder(document, NoTemplates))
-            .SelectMany(builder => builder.Parts().Prepend(builder))
-            .SelectMany(builder => builder.HiddenFiles(source));
+        var mounts = ProgramsOf(documents).SelectMany(builder => builder.HiddenFiles(source));
         return [.. mounts.DefaultIfEmpty([]).Aggregate((common, next) => common.Intersect(next))];
     }
 
-    /// <summary>Lists the external templates that a file references, as far as it can be parsed.</summary>
-    public static IReadOnlyList<string> TemplatePaths(string yaml) =>
+    /// <summary>Lists the external templates that documents reference.</summary>
+    internal static IReadOnlyList<string> TemplatePaths(IEnumerable<YamlMap> documents) =>
         [
-            .. YamlTreeReader
-                .Read("", yaml)
-                .Documents.OfType<YamlMap>()
+            .. documents
                 .SelectMany(document => new SpecBuilder(document, NoTemplates).Templates())
                 .Select(template => template.Path)
                 .Distinct(StringComparer.Ordinal),
@@ -194,8 +201,8 @@ public static class SpecFiles
             .. ValidateSchedule(spec),
             .. ValidateTemplates(spec),
         ];
-        faults.AddRange(errors.Select(error => Fault(file, positions.Find(error.Path), error.Message) with { Key = error.Path }));
-        return errors.Count == 0 ? spec : null;
+        faults.AddRange(errors.Select(error => Fault(file, positions.Find(error.Path), error.Message)));
+        return spec;
     }
 
     private static ComponentSpec Build(
@@ -348,8 +355,11 @@ public static class SpecFiles
         return isProvided;
     }
 
-    private static SpecFault Fault(SpecFile file, SourcePosition at, string message) =>
-        new(file.Name, at.Line, at.Column, message);
+    private static SpecFault Fault(SpecFile file, SourcePosition at, string message)
+    {
+        var origin = file.Origins.ElementAtOrDefault(at.Line - 1) is { Line: > 0 } known ? known : at;
+        return new SpecFault(origin.File ?? file.Name, origin.Line, origin.Column, message);
+    }
 }
 
 /// <summary>A component file as the client sent it.</summary>
@@ -359,6 +369,9 @@ public sealed record SpecFile(string Name, string Yaml, IReadOnlyDictionary<stri
 {
     /// <summary>Whether a container without checks gets the HEALTHCHECK of its image, as under compose.</summary>
     public bool InheritsImageChecks { get; init; }
+
+    /// <inheritdoc cref="SpecYaml.Origins"/>
+    public IReadOnlyList<SourcePosition> Origins { get; init; } = [];
 
     /// <summary>The text of each template, by path.</summary>
     public IReadOnlyDictionary<string, string> Templates { get; init; } = new Dictionary<string, string>();
@@ -402,9 +415,6 @@ public sealed record ContentReference(string Name, bool IsImage, bool IsFile, st
 /// <summary>An error in a component file: what is wrong, where, and what to do. Line and column are 1-based.</summary>
 public sealed record SpecFault(string File, int Line, int Column, string Message)
 {
-    /// <summary>The path of the rejected key, such as <c>parts.web.command[2]</c>; empty if the error has no key.</summary>
-    public string Key { get; init; } = "";
-
     public override string ToString() =>
         string.Create(System.Globalization.CultureInfo.InvariantCulture, $"{File}:{Line}:{Column}: {Message}");
 }

@@ -1,21 +1,29 @@
+using System.Text;
 using Pryvd.Model.Components;
 using Pryvd.Model.Schema;
 using Pryvd.Specs.Yaml;
 
 namespace Pryvd.Specs;
 
-/// <summary>Formats a spec as a component file. Applying that file yields the same spec.</summary>
-internal static class SpecYaml
+/// <summary>Prints a component file that is easy to read and edit. Short lists go on one line, and scripts are YAML blocks.</summary>
+internal sealed class SpecYaml
 {
+    private const int MaxLineLength = 120;
+
+    private readonly StringBuilder _text = new();
+    private readonly List<SourcePosition> _origins = [];
+
+    public SpecYaml(YamlMap document) => Write(document, "", "");
+
+    public string Text => _text.ToString();
+
+    /// <summary>For each line of <see cref="Text"/>, the position that its value has in the document.</summary>
+    public IReadOnlyList<SourcePosition> Origins => _origins;
+
+    /// <summary>Applying the result yields the same spec.</summary>
     public static string Format(ComponentSpec spec) => Format(SpecYamlWriter.ToYaml(spec));
 
-    /// <summary>Formats the document of a component file.</summary>
-    public static string Format(YamlMap document)
-    {
-        var file = new ComponentFileWriter();
-        Write(file, document);
-        return file.ToString();
-    }
+    public static string Format(YamlMap document) => new SpecYaml(document).Text;
 
     /// <summary>Formats a value in YAML flow style: <c>{http: /health, every: 5s}</c>.</summary>
     public static string FormatInline(YamlNode? value) =>
@@ -25,34 +33,100 @@ internal static class SpecYaml
             YamlText { IsPlain: true } plain => plain.Value,
             YamlText text => YamlQuoting.Format(text.Value),
             YamlList list => $"[{string.Join(", ", list.Items.Select(FormatInline))}]",
-            YamlMap map =>
-                $"{{{string.Join(", ", map.Entries.Select(entry => $"{FormatInline(entry.Key)}: {FormatInline(entry.Value)}"))}}}",
+            YamlMap { IsFlow: true } map => $"{{ {FormatEntries(map)} }}",
+            YamlMap map => $"{{{FormatEntries(map)}}}",
             _ => throw new ArgumentOutOfRangeException(nameof(value)),
         };
 
-    private static void Write(ComponentFileWriter file, YamlMap map) =>
-        map.Entries.ToList().ForEach(entry => Write(file, entry.Key.Value, entry.Value));
+    private static string FormatEntries(YamlMap map) =>
+        string.Join(", ", map.Entries.Select(entry => $"{FormatInline(entry.Key)}: {FormatInline(entry.Value)}"));
 
-    private static void Write(ComponentFileWriter file, string key, YamlNode value)
+    /// <param name="first">Replaces the indentation of the first key, which in a list follows a dash.</param>
+    private void Write(YamlMap map, string indent, string first)
     {
-        var name = YamlQuoting.Format(key);
+        for (var i = 0; i <= map.Entries.Count; i++)
+        {
+            foreach (var (_, comment) in map.Comments.Where(item => item.Before == i))
+            {
+                Line($"{indent}# {InOneLine(comment)}", map.At);
+            }
+
+            if (i < map.Entries.Count)
+            {
+                var (key, value) = map.Entries[i];
+                Write(i == 0 ? first : indent, key, value, $"{indent}  ");
+            }
+        }
+    }
+
+    private void Write(string indent, YamlText key, YamlNode value, string inner)
+    {
+        var name = $"{YamlQuoting.Format(key.Value)}:";
         switch (value)
         {
-            case YamlText { IsPlain: false } text:
-                file.Add(key, text.Value);
+            case YamlText text when !text.IsPlain || text.Value.Contains('\n', StringComparison.Ordinal):
+                Scalar(indent + name, text.Value, inner, key.At, key.Comment);
                 break;
             case YamlList list when list.Items.All(item => item is YamlText):
-                file.Add(name, [.. list.Items.Cast<YamlText>().Select(item => item.Value)]);
+                var items = list.Items.Cast<YamlText>().ToList();
+                var flow = $"{name} [{string.Join(", ", items.Select(item => YamlQuoting.Format(item.Value)))}]";
+                var isShort = flow.Length <= MaxLineLength && !items.Exists(item => IsBlock(item.Value));
+                Line(indent + (isShort ? flow : name), key.At, key.Comment);
+                foreach (var item in isShort ? [] : items)
+                {
+                    Scalar($"{inner}-", item.Value, $"{inner}  ", item.At, "");
+                }
+
                 break;
-            case YamlList list when list.Items.All(item => item is YamlMap):
-                file.Group(name, () => list.Items.Cast<YamlMap>().ToList().ForEach(item => file.Item(() => Write(file, item))));
+            case YamlList list when list.Items.All(item => item is YamlMap { IsFlow: false, Entries.Count: > 0 }):
+                Line(indent + name, key.At, key.Comment);
+                list.Items.Cast<YamlMap>().ToList().ForEach(item => Write(item, $"{inner}  ", $"{inner}- "));
                 break;
-            case YamlMap { Entries.Count: > 0 } map:
-                file.Group(name, () => Write(file, map));
+            case YamlMap map when !map.IsFlow || $"{name} {FormatInline(map)}".Length > MaxLineLength:
+                Line(indent + (map.Entries.Count > 0 ? name : $"{name} {{}}"), key.At, key.Comment);
+                Write(map, inner, inner);
                 break;
             default:
-                file.AddUnquoted(name, FormatInline(value));
+                Line($"{indent}{name} {FormatInline(value)}", key.At, key.Comment);
                 break;
         }
+    }
+
+    private void Scalar(string start, string value, string inner, SourcePosition at, string comment)
+    {
+        if (!IsBlock(value))
+        {
+            Line($"{start} {YamlQuoting.Format(value)}", at, comment);
+            return;
+        }
+
+        var ending = value switch
+        {
+            [.., '\n', '\n'] => "+",
+            [.., '\n'] => "",
+            _ => "-",
+        };
+        Line($"{start} |{ending}", at, comment);
+        foreach (var line in (ending == "-" ? value : value[..^1]).Split('\n'))
+        {
+            Line(line.Length == 0 ? "" : inner + line, at);
+        }
+    }
+
+    /// <summary>Whether the value has several lines and can be written as a YAML block scalar without changing it.</summary>
+    private static bool IsBlock(string value) =>
+        value.Contains('\n', StringComparison.Ordinal)
+        && value[0] is not (' ' or '\n')
+        && !value.Any(c => IsBreak(c) && c is not ('\n' or '\t'))
+        && !value.Contains("\n\t", StringComparison.Ordinal);
+
+    private static bool IsBreak(char c) => char.IsControl(c) || c is '\u2028' or '\u2029' or '\ufeff';
+
+    private static string InOneLine(string comment) => string.Concat(comment.Select(c => IsBreak(c) ? ' ' : c));
+
+    private void Line(string content, SourcePosition at, string comment = "")
+    {
+        _text.Append(content).Append(comment.Length > 0 ? $"  # {InOneLine(comment)}" : "").Append('\n');
+        _origins.Add(at);
     }
 }

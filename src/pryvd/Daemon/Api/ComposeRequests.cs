@@ -123,15 +123,9 @@ internal sealed class ComposeRequests(ProjectWrites projects, ArtifactService ar
         ServerCallContext context
     )
     {
-        var file = new ComponentFile
-        {
-            Name = $"{FileName} as a component",
-            Yaml = project.Yaml,
-            FromCompose = true,
-            NamesHome = project.NamesHome,
-            Artifacts = { source.Artifacts },
-        };
-        foreach (var path in SpecFiles.TemplatePaths(project.Yaml))
+        var file = ComponentFileCodec.Encode(FileName, project.Document, project.NamesHome);
+        file.Artifacts.Add(source.Artifacts);
+        foreach (var path in SpecFiles.TemplatePaths([project.Document]))
         {
             if (environment.File(path) is { } text)
             {
@@ -141,7 +135,7 @@ internal sealed class ComposeRequests(ProjectWrites projects, ArtifactService ar
 
         foreach (
             var image in SpecFiles
-                .Contents(project.Yaml)
+                .Contents([project.Document])
                 .Where(content => content is { IsImage: true, IsFile: false, Sha256: "" })
         )
         {

@@ -35,13 +35,14 @@ public static class ComposeFile
         }
 
         var components = Components(read, document, interpolator, notes, environment);
+        components.ToList().ForEach(component => notes.DropRouted(component.Document));
         return new ImportedComponents(components, notes.All(), null)
         {
             Secrets =
             [
                 .. components.SelectMany(component =>
                     interpolator
-                        .SecretsIn(component.Yaml)
+                        .SecretsIn(ComposeInterpolator.TextOf(component.Document))
                         .Select(secret => new ImportedSecret(component.Name, secret.Key, secret.Value))
                 ),
             ],
@@ -135,13 +136,12 @@ public static class ComposeFile
         ];
     }
 
-    private static ImportedComponent CheckComponent(Service service, string yaml)
+    private static ImportedComponent CheckComponent(Service service, ImportedComponent component)
     {
-        ImportValidator
-            .Validate(service.Name, yaml)
-            .ToList()
-            .ForEach(rejection => service.Keys.AddNote(service.Key.At, service.Name, rejection));
-        return new ImportedComponent(service.Name, yaml);
+        ImportNotes
+            .RejectionsOf(component.Document)
+            .ForEach(advice => service.Keys.AddNote(service.Key.At, service.Name, advice));
+        return component;
     }
 
     private static void NoteTopLevelKeys(ComposeSection document)

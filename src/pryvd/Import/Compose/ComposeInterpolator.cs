@@ -243,6 +243,9 @@ internal sealed partial class ComposeInterpolator
     public TextSource.Input? FindInput(string name, FileContext context) =>
         context.PublicValueOf(name) is { } value ? new TextSource.Input(name, value, _reads.GetValueOrDefault(name, [])) : null;
 
+    /// <summary>Joins the values of a document, for a search of the variables that it references.</summary>
+    public static string TextOf(YamlNode document) => string.Join('\n', ScalarsOf(document).Select(text => text.Value));
+
     /// <summary>Returns the values in a map or a list, at any depth.</summary>
     public static IEnumerable<YamlText> ScalarsOf(YamlNode? node) =>
         node switch

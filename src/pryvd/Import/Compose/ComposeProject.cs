@@ -21,7 +21,7 @@ public static partial class ComposeProject
         }
 
         var project = Convert(file, yaml, environment with { Variable = Observe });
-        return needsHost && SiteVariables.FindHost(project.Yaml, environment.Domain) is { } host
+        return needsHost && SiteVariables.FindHost(project.Spec, environment.Domain) is { } host
             ? Convert(
                 file,
                 yaml,
@@ -33,6 +33,18 @@ public static partial class ComposeProject
             : project;
     }
 
+    /// <summary>Returns the name that the project will have, without converting it. Null if its files cannot be read.</summary>
+    public static (string? Name, SpecFault? Fault) ReadName(string file, string yaml, ComposeEnvironment environment)
+    {
+        var notes = new ImportNotes(file, PartAdvice.For);
+        var interpolator = new ComposeInterpolator(environment, notes, notesEachSecret: false);
+        var (document, _, fault) = ComposeFile.Open(file, yaml, interpolator, environment);
+        return (
+            document is null ? null : NameOf(new ComposeSection(document, interpolator, notes), interpolator, environment),
+            fault
+        );
+    }
+
     private static ImportedProject Convert(string file, string yaml, ComposeEnvironment environment)
     {
         var notes = new ImportNotes(file, PartAdvice.For);
@@ -40,24 +52,13 @@ public static partial class ComposeProject
         var (document, read, fault) = ComposeFile.Open(file, yaml, interpolator, environment);
         if (document is null)
         {
-            return new ImportedProject("", "", [], new Dictionary<string, string>(), [], fault);
+            return ImportedProject.Failed(fault!);
         }
 
-        if (ExtensionKeys.FindRename(document) is { } position)
+        if (ExtensionKeys.FindRename(document) is { } at)
         {
-            return new ImportedProject(
-                "",
-                "",
-                [],
-                new Dictionary<string, string>(),
-                [],
-                new SpecFault(
-                    position.File ?? file,
-                    position.Line,
-                    position.Column,
-                    "the component always has the project's name; set 'name' at the top of the file instead"
-                )
-            );
+            const string reason = "the component always has the project's name; set 'name' at the top of the file instead";
+            return ImportedProject.Failed(new SpecFault(at.File ?? file, at.Line, at.Column, reason));
         }
 
         ComposeSchema.Check(document, notes);
@@ -66,7 +67,7 @@ public static partial class ComposeProject
         interpolator.Project = name;
         if (FindExcess(file, root, environment) is { } excess)
         {
-            return new ImportedProject("", "", [], new Dictionary<string, string>(), [], excess);
+            return ImportedProject.Failed(excess);
         }
 
         var files = new ProjectFiles(root, environment);
@@ -77,7 +78,7 @@ public static partial class ComposeProject
         var project = new ProjectComponent(name, root, services, files, environment);
         var component = ExtensionKeys.MergeInto(project.Write(), document);
         var secrets = interpolator
-            .SecretsIn(component)
+            .SecretsIn(ComposeInterpolator.TextOf(component))
             .Concat(files.Secrets)
             .DistinctBy(secret => secret.Key)
             .ToDictionary(StringComparer.Ordinal);
@@ -98,7 +99,8 @@ public static partial class ComposeProject
 
         foreach (var key in environment.NamespaceVariables.Intersect(environment.Record.Secrets ?? []))
         {
-            if (environment.StoredVariables.ContainsKey(key) && component.Contains($"${{var.{key}}}", StringComparison.Ordinal))
+            var isUsed = ComposeInterpolator.TextOf(component).Contains($"${{var.{key}}}", StringComparison.Ordinal);
+            if (isUsed && environment.StoredVariables.ContainsKey(key))
             {
                 root.AddNote(
                     new SourcePosition(1, 1),
@@ -109,19 +111,23 @@ public static partial class ComposeProject
             }
         }
 
+        notes.DropRouted(component);
         UnappliedKeys.Note(root, services);
-        ImportValidator.NoteRejections(name, component, ReferencedFiles(component, files, environment), root);
+        var (spec, faults) = SpecFiles.Draft(file, component, ReferencedFiles(component, files, environment));
+
+        // A deploy leaves the verdict to the cluster, which knows the images.
+        foreach (var rejection in environment.IsApplied ? [] : faults)
+        {
+            var key = KeyOf(rejection, document, file);
+            notes.Add(new ImportNote(rejection.File, rejection.Line, key, ImportNotes.AdviceFor(rejection)));
+        }
+
         var graph = new ServiceGraph(services);
         var details = services.Select(service => ImportedService.From(name, service, graph)).ToList();
-        return new ImportedProject(
-            name,
-            component,
-            project.Folders,
-            secrets,
-            notes.All(),
-            environment.BuildsImages ? notes.Refusal : null
-        )
+        return new ImportedProject(name, project.Folders, secrets, notes.All(), environment.BuildsImages ? notes.Refusal : null)
         {
+            Spec = spec,
+            Document = component,
             Details = details,
             PublishesRoutedPort = project.PublishesRoutedPort,
             Sources = project.Sources,
@@ -130,7 +136,7 @@ public static partial class ComposeProject
             Unset = interpolator.Unset,
             UnsetSecrets = new UnsetSecrets(environment, interpolator, secrets).Find(component, services),
             Record = project.Record,
-            Services = project.Services,
+            Services = [.. services.Select(service => service.Name)],
             MissingData = [.. notes.MissingData.DistinctBy(note => note.Advice)],
             Builds = builds,
         };
@@ -141,15 +147,29 @@ public static partial class ComposeProject
     /// named under the x-pryvd extension key.
     /// </summary>
     private static Dictionary<string, string> ReferencedFiles(
-        string component,
+        YamlMap component,
         ProjectFiles files,
         ComposeEnvironment environment
     ) =>
         SpecFiles
-            .TemplatePaths(component)
+            .TemplatePaths([component])
             .Select(path => (Path: path, Text: files.ExternalFiles.GetValueOrDefault(path) ?? environment.ReadConfigFile(path)))
             .Where(item => item.Text is not null)
             .ToDictionary(item => item.Path, item => item.Text!, StringComparer.Ordinal);
+
+    /// <summary>Returns the key of the compose file that is at the position of a fault, or last before it.</summary>
+    private static string KeyOf(SpecFault fault, YamlMap document, string main)
+    {
+        static IEnumerable<YamlText> KeysIn(YamlNode node) =>
+            ((node as YamlMap)?.Entries ?? []).SelectMany(entry => KeysIn(entry.Value).Prepend(entry.Key));
+
+        return KeysIn(document)
+            .Where(key => (key.At.File ?? main) == fault.File)
+            .Where(key => (key.At.Line, key.At.Column).CompareTo((fault.Line, fault.Column)) <= 0)
+            .MaxBy(key => (key.At.Line, key.At.Column))
+            ?.Value
+            ?? "services";
+    }
 
     /// <summary>Determines the project name as compose does: from the environment, then the file, then the folder name.</summary>
     internal static string NameOf(ComposeSection document, ComposeInterpolator interpolator, ComposeEnvironment environment)

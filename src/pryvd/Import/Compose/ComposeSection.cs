@@ -183,6 +183,16 @@ internal sealed class ComposeSection(YamlMap? map, ComposeInterpolator interpola
 
     public void AddNote(SourcePosition at, string key, string advice) => notes.Add(at, key, advice);
 
+    /// <summary>Tells the user why a key gives a host name no route, unless the name gets one in another way.</summary>
+    public void NoteUnrouted(string key, string host, string advice) =>
+        notes.AddUnrouted(
+            host,
+            new ImportNote(PositionOf(key).File ?? notes.File, PositionOf(key).Line, key, $"{host}: {advice}")
+        );
+
+    public void NoteUnrouted(ServiceVariable variable, string host, string advice) =>
+        notes.AddUnrouted(host, new ImportNote(variable.File ?? notes.File, variable.Line, variable.Name, $"{host}: {advice}"));
+
     /// <summary>Warns that the imported service would lack data that it has under compose.</summary>
     public void AddMissingData(SourcePosition at, string advice) =>
         notes.MissingData.Add(new ImportNote(at.File ?? notes.File, at.Line, "volumes", advice));

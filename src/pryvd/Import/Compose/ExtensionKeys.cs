@@ -1,5 +1,4 @@
 using Pryvd.Model.Schema;
-using Pryvd.Specs.Yaml;
 
 namespace Pryvd.Specs.Compose;
 
@@ -20,36 +19,16 @@ internal static class ExtensionKeys
     private const int MergeDepth = 2;
 
     /// <summary>Merges the extension keys into a generated component. They take precedence over the generated values.</summary>
-    /// <param name="component">The text of the component file that was generated from the compose project.</param>
     /// <param name="project">The compose file, merged with its overrides.</param>
-    public static string MergeInto(string component, YamlMap project)
+    public static YamlMap MergeInto(YamlMap component, YamlMap project)
     {
-        var services = project.Find("services") is YamlMap map
-            ? map
-                .Entries.Select(entry => (Name: entry.Key.Value, Own: (entry.Value as YamlMap)?.Find(ExtensionKey) as YamlMap))
-                .ToList()
-            : [];
-        if (project.Find(ExtensionKey) is not YamlMap && services.TrueForAll(service => service.Own is null))
-        {
-            return component;
-        }
-
-        // If the generated component file is too large to parse, return it unchanged. Validation rejects it later.
-        if (YamlTreeReader.Read("", component).Documents is not [YamlMap root])
-        {
-            return component;
-        }
-
-        var known = root.Find(Parts) as YamlMap;
-        return SpecYaml.Format(
-            services
-                .Where(service => service.Own is not null && known?.Find(service.Name) is not null)
-                .Select(service => YamlNodes.Map((Parts, YamlNodes.Map((service.Name, service.Own)))))
-                .Aggregate(
-                    project.Find(ExtensionKey) is YamlMap own ? Merge(root, ComponentKeys(own), MergeDepth) : root,
-                    (all, part) => Merge(all, part, MergeDepth)
-                )
-        );
+        var parts =
+            from service in ((YamlMap)project.Find("services")!).Entries
+            where (component.Find(Parts) as YamlMap)?.Find(service.Key.Value) is not null
+            select (service.Key.Value, (YamlNode?)((service.Value as YamlMap)?.Find(ExtensionKey) as YamlMap));
+        var own = project.Find(ExtensionKey) as YamlMap ?? YamlNodes.EmptyMap;
+        var merged = Merge(component, ComponentKeys(own), MergeDepth);
+        return YamlNodes.Map(parts).OrNull() is { } all ? Merge(merged, YamlNodes.Map((Parts, all)), MergeDepth) : merged;
     }
 
     /// <summary>
@@ -77,49 +56,50 @@ internal static class ExtensionKeys
         && (keys.Find("standby_after") ?? keys.Find("standby_max_loss")) is not null
         && (keys.Find("standby") ?? keys.Find("home")) is null;
 
-    /// <summary>Returns the host names, with their paths, of the routes in x-pryvd.</summary>
-    public static IEnumerable<string> RouteNames(ComposeSection project) =>
-        (((project.Peek(ExtensionKey) as YamlMap)?.Find("routes") as YamlMap)?.Entries ?? []).Select(route => route.Key.Value);
-
     /// <summary>Returns the port names that the routes in x-pryvd use, except for those that x-pryvd also declares.</summary>
-    public static IEnumerable<string> UndeclaredRoutePorts(ComposeSection project)
-    {
-        var own = project.Peek(ExtensionKey) as YamlMap;
-        return ((own?.Find("routes") as YamlMap)?.Entries ?? [])
-            .Select(route => route.Value is YamlMap map ? map.Find("port") : route.Value)
-            .OfType<YamlText>()
-            .Select(port => port.Value)
-            .Where(port => (own!.Find("ports") as YamlMap)?.Find(port) is null);
-    }
+    public static IEnumerable<string> UndeclaredRoutePorts(ComposeSection project) =>
+        RoutePorts(project, _ => true).Where(port => MapOf(project, "ports").Find(port) is null);
 
     /// <summary>Returns the names of the ports to which the project's routes lead, except those of private routes.</summary>
-    internal static IEnumerable<string> PublicRoutePorts(ComposeSection project) =>
-        (((project.Peek(ExtensionKey) as YamlMap)?.Find("routes") as YamlMap)?.Entries ?? [])
-            .Where(route => route.Value is not YamlMap keys || ComposeUnits.Flag(keys.Text("private")) != true)
-            .Select(route => route.Value is YamlMap map ? map.Find("port") : route.Value)
-            .OfType<YamlText>()
-            .Select(port => port.Value);
+    public static IEnumerable<string> PublicRoutePorts(ComposeSection project) =>
+        RoutePorts(project, keys => ComposeUnits.Flag(keys.Text("private")) != true);
 
-    private static YamlMap Merge(YamlMap lower, YamlMap upper, int depth) =>
-        depth == 0
-            ? upper
-            : lower with
+    private static IEnumerable<string> RoutePorts(ComposeSection project, Func<YamlMap, bool> isWanted) =>
+        from route in MapOf(project, "routes").Entries
+        let keys = route.Value as YamlMap ?? YamlNodes.Map(("port", route.Value))
+        where keys.Find("port") is YamlText && isWanted(keys)
+        select keys.Text("port");
+
+    private static YamlMap MapOf(ComposeSection project, string key) =>
+        (project.Peek(ExtensionKey) as YamlMap)?.Find(key) as YamlMap ?? YamlNodes.EmptyMap;
+
+    /// <summary>A value that replaces another one brings its key, so that an error in it is reported under x-pryvd.</summary>
+    private static YamlMap Merge(YamlMap lower, YamlMap upper, int depth)
+    {
+        var entries = lower.Entries.ToList();
+        foreach (var entry in upper.Entries)
+        {
+            var at = entries.FindIndex(known => known.Key.Value == entry.Key.Value);
+            var below = entry.Key.Value == Parts ? MergeDepth + 1 : depth - 1;
+            if (at < 0)
             {
-                Entries =
-                [
-                    .. lower.Entries.Select(entry =>
-                        upper.Find(entry.Key.Value) is not { } other
-                            ? entry
-                            : KeyValuePair.Create(
-                                entry.Key,
-                                entry.Value is YamlMap one && other is YamlMap two
-                                    ? Merge(one, two, entry.Key.Value == Parts ? MergeDepth + 1 : depth - 1)
-                                    : other
-                            )
-                    ),
-                    .. upper.Entries.Where(entry => lower.Find(entry.Key.Value) is null),
-                ],
-            };
+                entries.Add(entry);
+            }
+            else
+            {
+                entries[at] =
+                    below > 0 && entries[at].Value is YamlMap one && entry.Value is YamlMap two
+                        ? KeyValuePair.Create(entries[at].Key, (YamlNode)Merge(one, two, below))
+                        : entry;
+            }
+        }
+
+        return lower with
+        {
+            Entries = entries,
+            IsFlow = false,
+        };
+    }
 
     private static YamlMap ComponentKeys(YamlMap own) =>
         own with

@@ -11,8 +11,14 @@ namespace Pryvd.Specs.Compose;
 internal sealed class ImportNotes(string file, Func<string, string?> advice)
 {
     private readonly List<ImportNote> _notes = [];
+    private readonly List<(string Host, ImportNote Note)> _unrouted = [];
 
     public string File => file;
+
+    /// <summary>Returns the advice for each error for which the cluster would reject an imported component.</summary>
+    public static List<string> RejectionsOf(YamlMap component) => [.. SpecFiles.Draft("", component).Faults.Select(AdviceFor)];
+
+    public static string AdviceFor(SpecFault fault) => $"the cluster would reject this component: {fault.Message}";
 
     /// <summary>
     /// The first error for which docker compose rejects the project. It prevents a deploy, but not a conversion.
@@ -42,10 +48,21 @@ internal sealed class ImportNotes(string file, Func<string, string?> advice)
 
     public void Add(ImportNote note) => _notes.Add(note);
 
+    /// <summary>Adds the note that a host name, with its path, gets no route.</summary>
+    public void AddUnrouted(string host, ImportNote note) => _unrouted.Add((host, note));
+
+    /// <summary>Drops those notes for the host names to which another setting gives a route.</summary>
+    public void DropRouted(YamlMap component)
+    {
+        var hosts = ((component.Find("routes") as YamlMap)?.Entries ?? []).Select(route => route.Key.Value).ToList();
+        _unrouted.RemoveAll(item => hosts.Contains(item.Host, StringComparer.OrdinalIgnoreCase));
+    }
+
     /// <summary>Returns the notes, sorted by file and line.</summary>
     public IReadOnlyList<ImportNote> All() =>
         [
             .. _notes
+                .Concat(_unrouted.Select(item => item.Note))
                 .Distinct()
                 .OrderBy(note => note.File != file)
                 .ThenBy(note => note.File, StringComparer.Ordinal)

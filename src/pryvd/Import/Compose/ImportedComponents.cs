@@ -1,3 +1,5 @@
+using Pryvd.Model.Schema;
+
 namespace Pryvd.Specs.Compose;
 
 /// <summary>The result of importing a compose file.</summary>
@@ -30,8 +32,18 @@ public sealed record ImportedComponents(
     public bool KeepData { get; init; }
 }
 
-/// <summary>One imported component and the text of its component file.</summary>
-public sealed record ImportedComponent(string Name, string Yaml);
+/// <summary>One imported component.</summary>
+public sealed class ImportedComponent
+{
+    internal ImportedComponent(YamlMap document) => Document = document;
+
+    public string Name => Document.Text("component");
+
+    /// <summary>The text of its component file.</summary>
+    public string Yaml => SpecYaml.Format(Document);
+
+    internal YamlMap Document { get; }
+}
 
 /// <summary>A secret found during an import.</summary>
 /// <param name="Component">The component that references the secret.</param>

@@ -1,23 +1,33 @@
+using Pryvd.Model.Components;
+using Pryvd.Model.Schema;
+
 namespace Pryvd.Specs.Compose;
 
 /// <summary>
 /// The result of importing a compose project: one component, in which each compose service is one program (part).
 /// </summary>
 /// <param name="Name">Name of the compose project and of the component.</param>
-/// <param name="Yaml">The component file; empty if there is an error.</param>
 /// <param name="Folders">Maps the volumes and host paths to subfolders of the instance's data folder.</param>
 /// <param name="Secrets">The cluster variables that the component references, with their values from compose.</param>
 /// <param name="Notes">The differences from compose, with advice.</param>
 /// <param name="Fault">The reason why the file cannot be read, or null.</param>
 public sealed record ImportedProject(
     string Name,
-    string Yaml,
     IReadOnlyList<ImportedFolder> Folders,
     IReadOnlyDictionary<string, string> Secrets,
     IReadOnlyList<ImportNote> Notes,
     SpecFault? Fault
 )
 {
+    /// <summary>The component, with placeholders for its images and bundles. Null if a value has the wrong form.</summary>
+    public ComponentSpec? Spec { get; init; }
+
+    /// <summary>The keys of the component, each with its position in the compose files.</summary>
+    internal YamlMap Document { get; init; } = YamlNodes.EmptyMap;
+
+    /// <summary>The text of the component file, for people.</summary>
+    public string Yaml => SpecYaml.Format(Document);
+
     /// <summary>Variables that the project references but that have neither a value nor a default.</summary>
     public IReadOnlyCollection<string> Unset { get; init; } = [];
 
@@ -49,6 +59,8 @@ public sealed record ImportedProject(
 
     /// <inheritdoc cref="ProjectFolders.Sources"/>
     internal IReadOnlyList<string> Sources { get; init; } = [];
+
+    internal static ImportedProject Failed(SpecFault fault) => new("", [], new Dictionary<string, string>(), [], fault);
 
     internal bool MayPull(string image) => !Details.Any(service => service.Image == image && service.Pull == PullPolicy.Never);
 

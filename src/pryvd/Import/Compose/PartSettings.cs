@@ -48,8 +48,9 @@ internal sealed class PartSettings(
         }
     }
 
-    private static void Write(ComponentFileWriter component, ContainerSetting setting, IReadOnlyList<string> values)
+    private void Write(ComponentFileWriter component, ContainerSetting setting, IReadOnlyList<string> values)
     {
+        component.At = service.PositionOf(setting.Name, "volumes", "deploy");
         switch (setting.Kind)
         {
             case ContainerSettingKind.Flag:

@@ -1,4 +1,4 @@
-using Pryvd.Specs.Yaml;
+using Pryvd.Model.Schema;
 
 namespace Pryvd.Specs.Compose;
 
@@ -22,15 +22,13 @@ internal sealed class ProjectComponent(
 
     public IReadOnlyList<string> Sources => _folders.Sources;
 
-    public IReadOnlyList<string> Services => [.. services.Select(service => service.Name)];
-
     /// <summary>The updated project record, which maps volumes to data folders. Available after <see cref="Write"/>.</summary>
     public ProjectRecord Record => _folders.Names.ToRecord();
 
     /// <summary>Whether a route leads to a port that is also published. Available after <see cref="Write"/>.</summary>
     public bool PublishesRoutedPort { get; private set; }
 
-    public string Write()
+    public YamlMap Write()
     {
         var component = new ComponentFileWriter();
         component.Add("component", name);
@@ -57,25 +55,23 @@ internal sealed class ProjectComponent(
         );
         ports.CloseUnpublished(networks);
         ports.Write(component, opensFreePorts: !environment.IsInNamespace);
+        component.At = document.PositionOf("services");
         component.Group("parts", () =>
-            services
-                .ToList()
-                .ForEach(service =>
-                    component.Group(YamlQuoting.Format(service.Name), () =>
-                        new ServicePart(service, services, others, component, environment).Write(
-                            name,
-                            new PartVolumes(service, _folders, files, environment),
-                            networks,
-                            ports
-                        )
-                    )
-                )
-        );
+        {
+            foreach (var service in services)
+            {
+                var part = new ServicePart(service, services, others, component, environment);
+                component.At = service.Key.At;
+                component.Group(service.Name, () =>
+                    part.Write(name, new PartVolumes(service, _folders, files, environment), networks, ports)
+                );
+            }
+        });
         _folders.NoteUnmounted(document);
         _folders.NoteShared(document);
         document.Take("version");
         networks.AddNotes(document);
         document.NoteUnusedKeys();
-        return component.ToString();
+        return component.Document;
     }
 }

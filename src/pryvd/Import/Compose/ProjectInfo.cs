@@ -23,9 +23,6 @@ internal sealed partial record ProjectInfo(
     /// <summary>The definitions of the named volumes.</summary>
     public required NamedVolumes Volumes { get; init; }
 
-    /// <summary>The host names and paths that have a route under x-pryvd.</summary>
-    public required IReadOnlyList<string> DeclaredRoutes { get; init; }
-
     /// <summary>The services, by name.</summary>
     public required IReadOnlyDictionary<string, ComposeSection> Services { get; init; }
 
@@ -70,7 +67,6 @@ internal sealed partial record ProjectInfo(
         {
             Volumes = new NamedVolumes(document.Child("volumes"), interpolator),
             Services = services,
-            DeclaredRoutes = [.. ExtensionKeys.RouteNames(document)],
         };
 
     /// <summary>

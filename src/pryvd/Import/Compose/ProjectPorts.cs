@@ -95,7 +95,7 @@ internal sealed class ProjectPorts
                 open.Service.Keys.AddNote(
                     open.Port.At,
                     "ports",
-                    $"port {open.Port.Number} of '{open.Service.Name}' {effect}. 'x-pryvd: {{ public: true }}' in the port's long syntax keeps it open"
+                    $"{open.Description} {effect}. 'x-pryvd: {{ public: true }}' in the port's long syntax keeps it open"
                 );
             }
         }
@@ -128,7 +128,7 @@ internal sealed class ProjectPorts
                 open.Service.Keys.AddNote(
                     open.Port.At,
                     "ports",
-                    $"port {open.Port.Number} of '{open.Service.Name}' is closed to the outside, because all networks of the service "
+                    $"{open.Description} is closed to the outside, because all networks of the service "
                         + "are internal. 'x-pryvd: { public: true }' in the port's long syntax keeps it open"
                 );
             }
@@ -137,14 +137,27 @@ internal sealed class ProjectPorts
 
     public void Write(ComponentFileWriter component, bool opensFreePorts)
     {
+        void WriteRoute((HostRoute Route, string Port) known)
+        {
+            component.At = _published.First(port => port.Name == known.Port).Service.PositionOf("labels", "environment");
+            known.Route.Write(component, known.Port);
+        }
+
+        void WritePort(NodePortMapping port)
+        {
+            component.At = port.Port.At;
+            component.Add(port.Name, port.Entries(opensFreePorts));
+        }
+
         if (_routes.Count > 0)
         {
-            component.Group("routes", () => _routes.ForEach(known => known.Route.Write(component, known.Port)));
+            component.Group("routes", () => _routes.ForEach(WriteRoute));
         }
 
         if (_published.Count > 0)
         {
-            component.Group("ports", () => _published.ForEach(port => component.Add(port.Name, port.Entries(opensFreePorts))));
+            component.At = _published[^1].Port.At;
+            component.Group("ports", () => _published.ForEach(WritePort));
         }
     }
 
@@ -288,6 +301,12 @@ internal sealed class ProjectPorts
         public string Address { get; init; } = "";
 
         public bool IsClosed { get; init; }
+
+        /// <summary>Names a published port by the number to which visitors connect, if it has a fixed one.</summary>
+        public string Description =>
+            Port.IsEphemeral
+                ? $"the node's port for port {Port.Number} of '{Service.Name}'"
+                : $"port {Port.Published} of '{Service.Name}'";
 
         public IEnumerable<(string Key, string Value)> Entries(bool opensFreePorts)
         {

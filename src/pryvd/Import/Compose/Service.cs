@@ -41,4 +41,8 @@ internal sealed class Service(YamlText key, ComposeSection section)
 
     /// <summary>The names by which other services reach this service in compose.</summary>
     public required IReadOnlyList<string> HostNames { get; init; }
+
+    /// <summary>Returns the position of the first of these keys that the service has, or else that of its name.</summary>
+    public SourcePosition PositionOf(params string[] keys) =>
+        Array.Find(keys, name => section.Peek(name) is not null) is { } found ? section.PositionOf(found) : key.At;
 }

@@ -15,7 +15,7 @@ internal sealed class ServiceComponent(Service service, ServiceGraph others, Pro
     private readonly ComposeSection _deploy = service.Keys.Child("deploy");
     private readonly ServiceRestart _restart = ServiceRestart.Create(service, others);
 
-    public string Write()
+    public ImportedComponent Write()
     {
         var program = new CommonSettingsWriter(service, _component, environment);
         if (service.DependsOn.Count > 0)
@@ -60,7 +60,7 @@ internal sealed class ServiceComponent(Service service, ServiceGraph others, Pro
         program.Logs();
         _deploy.NoteUnusedKeys("deploy.");
         service.Keys.NoteUnusedKeys();
-        return _component.ToString();
+        return new ImportedComponent(_component.Document);
     }
 
     private void Count()

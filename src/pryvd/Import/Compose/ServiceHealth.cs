@@ -45,7 +45,7 @@ internal static class ServiceHealth
         else if (health.Exists && command is null)
         {
             // An empty list turns off the image's own check.
-            component.AddUnquoted("checks", "[]");
+            component.Add("checks", new YamlList(default, []));
         }
 
         return checks.Count > 0;

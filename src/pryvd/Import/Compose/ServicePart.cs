@@ -25,6 +25,7 @@ internal sealed class ServicePart(
     {
         var program = new CommonSettingsWriter(service, component, environment);
         var restart = ServiceRestart.Create(service, others);
+        From("image", "build");
         program.Image($"{project}-{service.Name}", () =>
             service.Keys.AddNote(
                 "build",
@@ -33,18 +34,25 @@ internal sealed class ServicePart(
         );
         if (service.Entrypoint is { } entrypoint)
         {
+            From("entrypoint");
             component.Add("entrypoint", Arguments("entrypoint", entrypoint));
         }
 
         if (Arguments("command", service.Command) is [_, ..] command)
         {
+            From("command");
             component.Add("command", command);
         }
 
+        From("environment", "env_file");
         Environment();
+        From("restart", "deploy");
         component.Add("run", restart.IsOnce ? "once" : null);
+        From("depends_on");
         After();
+        From("network_mode", "container_name", "hostname", "networks");
         Network();
+        From("networks");
         component.Add("address", networks.AddressOf(service));
         if (networks.MtuOf(service) is { } mtu)
         {
@@ -52,12 +60,15 @@ internal sealed class ServicePart(
         }
 
         networks.Write(service, component);
+        From("healthcheck", "restart", "deploy");
         program.Restart(
             restart,
             _deploy,
             ServiceHealth.Write(service, ComposeInterpolator.ForComponent, port => ports.NameOf(service, port), component)
         );
+        From("deploy", "mem_limit", "mem_reservation", "cpus", "cpu_quota", "pids_limit");
         ServiceResources.Write(service, _deploy, component);
+        From("volumes", "configs", "secrets");
         volumes.Write(component);
         new PartSettings(
             service,
@@ -66,10 +77,15 @@ internal sealed class ServicePart(
             NetworkOf(service, all) == PartNetwork.Node,
             environment
         ).Write(component);
+        From("post_start", "pre_stop");
         ServiceHook.WriteAll(service.Hooks, component);
+        From("stop_signal", "stop_grace_period");
         program.Stop();
+        From("user");
         program.User();
+        From("logging");
         program.Logs();
+        From("deploy", "scale");
         Order(restart);
         Replicas();
         service.Keys.NoteUnusedKeys();
@@ -97,6 +113,8 @@ internal sealed class ServicePart(
 
     public static bool IsScaledToZero(ComposeSection service) =>
         (service.Child("deploy").Number("replicas") ?? service.Number("scale")) == "0";
+
+    private void From(params string[] keys) => component.At = service.PositionOf(keys);
 
     private void Network()
     {

@@ -65,6 +65,7 @@ internal static partial class ServiceResources
         var known = deploys.SelectMany(deploy => ReadConstraints(deploy.Child("placement"))).Distinct().ToList();
         if (known.Count > 0)
         {
+            component.At = deploys.First(deploy => deploy.Peek("placement") is not null).PositionOf("placement");
             component.Group("constraints", () => known.ForEach(constraint => component.Item(() => Write(constraint))));
         }
 

@@ -36,18 +36,19 @@ internal sealed partial record ServiceRoutes(IReadOnlyList<HostRoute> All)
             .ToList();
         var labelled = routes.Select(route => route.Port).OfType<int>().ToList();
         var hasOnePort = ports.Where(port => port.IsTcp).Select(port => port.Number).Union(labelled).Count() == 1;
-        foreach (var route in routes.Where(route => route.Restriction.Length > 0 && !project.DeclaredRoutes.Contains(route.Host)))
+        foreach (var route in routes.Where(route => route.Restriction.Length > 0))
         {
             var port = hasOnePort ? name : $"{name}-{route.Port?.ToString(CultureInfo.InvariantCulture) ?? "PORT"}";
-            service.AddNote("labels", $"{route.Host}: {NoRouteAdvice(route.Restriction, $"{route.Host}: {port}")}");
+            service.NoteUnrouted("labels", route.Host, NoRouteAdvice(route.Restriction, $"{route.Host}: {port}"));
         }
 
         routes.RemoveAll(route => route.Restriction.Length > 0);
         foreach (var route in routes.Where(route => route.Port is null))
         {
-            service.AddNote(
+            service.NoteUnrouted(
                 "labels",
-                $"{route.Host}: no route was created, because the port is not known. Traefik reads it from the image, "
+                route.Host,
+                "no route was created, because the port is not known. Traefik reads it from the image, "
                     + "but pryvd needs it under 'expose'"
             );
         }
@@ -117,9 +118,9 @@ internal sealed partial record ServiceRoutes(IReadOnlyList<HostRoute> All)
 
         if (reason.Length > 0)
         {
-            service.AddNote(
-                environment.First(variable => variable.Name == "VIRTUAL_HOST"),
-                NoRouteAdvice(reason, "HOST: SERVICE")
+            var variable = environment.First(known => known.Name == "VIRTUAL_HOST");
+            Array.ForEach(names, name =>
+                service.NoteUnrouted(variable, Model.Clip.To(name + path, 256), NoRouteAdvice(reason, "HOST: SERVICE"))
             );
             return [];
         }

@@ -1,7 +1,5 @@
 using Pryvd.Model.Components;
 using Pryvd.Model.Namespaces;
-using Pryvd.Model.Schema;
-using Pryvd.Specs.Yaml;
 
 namespace Pryvd.Specs.Compose;
 
@@ -22,23 +20,13 @@ internal static class SiteVariables
         };
 
     /// <summary>Returns the first host name that visitors can open, or null.</summary>
-    /// <param name="component">The text of the component file.</param>
     /// <param name="domain">The domain of the namespace, or empty.</param>
-    public static string? FindHost(string component, string domain)
+    public static string? FindHost(ComponentSpec? spec, string domain)
     {
-        if (YamlTreeReader.Read("", component).Documents is not [YamlMap root] || root.Find("routes") is not YamlMap routes)
-        {
-            return null;
-        }
-
-        var host = routes
-            .Entries.Where(route => IsServed(route.Value))
-            .Select(route => route.Key.Value.Split('/')[0].ToLowerInvariant())
+        var host = spec
+            ?.Routes.Where(route => route is { Redirect: "", IsPrivate: false })
+            .Select(route => route.Host.ToLowerInvariant())
             .FirstOrDefault(name => SpecRules.IsHostName(name) && !HostPattern.IsPattern(name));
         return host is null || domain.Length == 0 ? host : HostOwnership.MoveBelow(domain, host);
     }
-
-    private static bool IsServed(YamlNode route) =>
-        route is not YamlMap keys
-        || (keys.Find("redirect") is null && keys.Find("private") is null or YamlText { Value: "false" });
 }

@@ -70,11 +70,15 @@ internal static partial class TraefikRoutes
 
         if (!isEnabled)
         {
-            service.AddNote(
-                "labels",
-                $"{string.Join(", ", routers.SelectMany(router => HostsOf(router.Rule)).Distinct())}: no route was created. "
-                    + "The label 'traefik.enable=true' opens it to everybody"
-            );
+            foreach (var host in routers.SelectMany(router => AddressesOf(router.Rule)))
+            {
+                service.NoteUnrouted(
+                    "labels",
+                    host,
+                    "no route was created. The label 'traefik.enable=true' opens it to everybody"
+                );
+            }
+
             return [];
         }
 
@@ -85,7 +89,8 @@ internal static partial class TraefikRoutes
             .ToLookup(item => item.Host, item => item.Reason, StringComparer.OrdinalIgnoreCase);
         foreach (var (rule, _, backend, _) in routers.Except(restricted).Where(router => router.Backend.Error.Length > 0))
         {
-            service.AddNote("labels", $"{string.Join(", ", HostsOf(rule))}: no route was created, because {backend.Error}");
+            AddressesOf(rule)
+                .ForEach(host => service.NoteUnrouted("labels", host, $"no route was created, because {backend.Error}"));
         }
 
         var routes = routers
@@ -129,6 +134,9 @@ internal static partial class TraefikRoutes
         // A host name often has one router for HTTP and one for HTTPS, of which only one redirects to another name.
         return [.. routes.GroupBy(route => route.Host).Select(same => same.MaxBy(route => route.Redirect.Length > 0)!)];
     }
+
+    private static List<string> AddressesOf(string rule) =>
+        [.. HostsOf(rule).SelectMany(host => PathsOf(rule).Select(path => host.ToLowerInvariant() + path))];
 
     private static void NoteUnsupportedRules(ComposeSection service, IReadOnlyList<string> labels, IEnumerable<string> httpRules)
     {

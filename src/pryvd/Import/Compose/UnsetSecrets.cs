@@ -3,7 +3,6 @@ using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Projects;
 using Pryvd.Model.Schema;
-using Pryvd.Specs.Yaml;
 
 namespace Pryvd.Specs.Compose;
 
@@ -18,20 +17,16 @@ internal sealed partial class UnsetSecrets(
 )
 {
     /// <summary>Returns the names of the variables by service.</summary>
-    /// <param name="component">The text of the new component file.</param>
-    public ILookup<string, string> Find(string component, IReadOnlyList<Service> services)
+    public ILookup<string, string> Find(YamlMap component, IReadOnlyList<Service> services)
     {
         var deployed = environment.Versions is [var current, ..] ? current.WithAllParts().Parts : [];
-        var parts =
-            deployed.Count > 0 && YamlTreeReader.Read("", component).Documents is [YamlMap root]
-                ? root.Find("parts") as YamlMap
-                : null;
+        var parts = component.Find("parts") as YamlMap;
         var found =
             from service in services
             join part in deployed on service.Name equals part.Name
             let written = parts?.Find(service.Name)
             where written is not null
-            from name in FindIn(service, part, KeysIn(written)).Distinct()
+            from name in FindIn(service, part, [.. KeysIn(ComposeInterpolator.TextOf(written))]).Distinct()
             select (Service: service.Name, Name: name);
         return found.ToLookup(item => item.Service, item => item.Name, StringComparer.Ordinal);
     }
@@ -88,9 +83,6 @@ internal sealed partial class UnsetSecrets(
                     .Any(key => lost.Contains(key) && (lacksFile || (isOtherCheckout && !SealedKeys.Includes(key))))
             select name;
     }
-
-    private static HashSet<string> KeysIn(YamlNode node) =>
-        [.. ComposeInterpolator.ScalarsOf(node).SelectMany(text => KeysIn(text.Value))];
 
     private static IEnumerable<string> KeysIn(string text) => Reference().Matches(text).Select(key => key.Value);
 

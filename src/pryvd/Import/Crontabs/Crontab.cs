@@ -78,7 +78,7 @@ public static partial class Crontab
         {
             var (user, command) = hasUsers ? entry.Split() : (owner, entry.Command);
             var name = names.Allocate(CronEntry.SplitInput(command).Line, entries.Count == 1);
-            var yaml = Write(name, entry, command, user, accounts.Find(user)?.Home, environment, advice =>
+            var component = Write(name, entry, command, user, accounts.Find(user)?.Home, environment, advice =>
                 notes.Add(new ImportNote(file, entry.Line, name, advice))
             );
             if (entry.Variables.GetValueOrDefault(Mail) is { Length: > 0 } address)
@@ -101,11 +101,10 @@ public static partial class Crontab
                     "delete this line from the crontab when you apply the component, or the command runs twice"
                 )
             );
-            ImportValidator
-                .Validate(name, yaml)
-                .ToList()
-                .ForEach(rejection => notes.Add(new ImportNote(file, entry.Line, name, rejection)));
-            return new ImportedComponent(name, yaml);
+            ImportNotes
+                .RejectionsOf(component.Document)
+                .ForEach(advice => notes.Add(new ImportNote(file, entry.Line, name, advice)));
+            return component;
         }
     }
 
@@ -121,7 +120,7 @@ public static partial class Crontab
             ? Paths.FileName(path)
             : environment.Variable("USER") ?? environment.Variable("LOGNAME") ?? Accounts.Root;
 
-    private static string Write(
+    private static ImportedComponent Write(
         string name,
         CronEntry entry,
         string command,
@@ -141,7 +140,7 @@ public static partial class Crontab
         Environment(component, entry, home);
         component.Add("user", user == Accounts.Root ? null : user);
         LocalNodeConstraint.Write(component, environment, addNote);
-        return component.ToString();
+        return new ImportedComponent(component.Document);
     }
 
     private static void Times(ComponentFileWriter component, CronEntry entry, string machineZone, Action<string> addNote)

@@ -18,10 +18,11 @@ internal static class LocalNodeConstraint
     {
         if (NodeName(environment) is { Length: > 0 } name)
         {
-            component.AddUnquoted(
+            var constraint = YamlNodes.Map(("tag", YamlNodes.From("node")), ("is", YamlNodes.From(name)));
+            component.Add(
                 "constraints",
-                $"[{{ tag: node, is: {YamlQuoting.Format(name)} }}]  # delete this line when other nodes also have the "
-                    + "service's programs and files"
+                new YamlList(default, [constraint with { IsFlow = true }]),
+                "delete this line when other nodes also have the service's programs and files"
             );
         }
         else

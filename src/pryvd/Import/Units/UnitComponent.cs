@@ -26,7 +26,7 @@ internal sealed partial class UnitComponent(
 
     /// <summary>Returns the component file.</summary>
     /// <param name="user">The user that the unit runs as.</param>
-    public string Write(UnitVariables variables, UnitUser user)
+    public ImportedComponent Write(UnitVariables variables, UnitUser user)
     {
         _component.Add("component", unit.Name.Component);
         var isScheduled = timer?.Write(_component) ?? false;
@@ -66,7 +66,7 @@ internal sealed partial class UnitComponent(
         NoteTemplate(user);
         unit.MarkForAdvice("StateDirectory", "ExecReload");
         unit.NoteUnusedKeys();
-        return _component.ToString();
+        return new ImportedComponent(_component.Document);
     }
 
     private void Restart(bool isScheduled)

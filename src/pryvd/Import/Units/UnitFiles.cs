@@ -66,7 +66,7 @@ public static class UnitFiles
                 [
                     .. components.SelectMany(component =>
                         secrets
-                            .ReferencedIn(component.Yaml)
+                            .ReferencedIn(ComposeInterpolator.TextOf(component.Document))
                             .Select(secret => new ImportedSecret(component.Name, secret.Key, secret.Value))
                     ),
                 ],
@@ -169,7 +169,7 @@ public static class UnitFiles
         var own = new UnitSettings(settings, name, notes);
         var user = new UnitUser(own, manager, accounts);
         var times = timer is null ? null : new UnitTimer(new UnitSettings(timer, name, notes), composeEnvironment.TimeZone);
-        var yaml = new UnitComponent(own, manager, times, composeEnvironment).Write(
+        var component = new UnitComponent(own, manager, times, composeEnvironment).Write(
             environment.Read(own, manager, user.Account),
             user
         );
@@ -182,8 +182,8 @@ public static class UnitFiles
             "Service",
             $"stop the unit with {disable} before you apply the component, or both will write to the same files"
         );
-        ImportValidator.Validate(name.Component, yaml).ToList().ForEach(rejection => own.AddNote("ExecStart", rejection));
-        return new ImportedComponent(name.Component, yaml);
+        ImportNotes.RejectionsOf(component.Document).ForEach(rejection => own.AddNote("ExecStart", rejection));
+        return component;
     }
 
     private static string DisableCommand(string unit, bool hasTimer, bool isUserUnit)

@@ -373,10 +373,7 @@ public sealed class ComposeProjectTests
             component: mywiki
             home: move
             ports:
-              web:
-                part: web
-                port: 80
-                node: 8080
+              web: { part: web, port: 80, node: 8080 }
               inner:
                 part: web
                 port: 81
@@ -526,7 +523,7 @@ public sealed class ComposeProjectTests
         var (specs, faults) = SpecFiles.Read([
             new SpecFile("", project.Yaml, SpecFiles.Contents(project.Yaml).ToDictionary(content => content.Name, _ => image))
             {
-                Templates = SpecFiles.TemplatePaths(project.Yaml).ToDictionary(path => path, _ => "text\n"),
+                Templates = SpecFiles.TemplatePaths([project.Document]).ToDictionary(path => path, _ => "text\n"),
             },
         ]);
         Assert.Empty(faults);

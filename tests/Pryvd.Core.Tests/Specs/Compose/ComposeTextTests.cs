@@ -211,7 +211,7 @@ public sealed class ComposeTextTests
                 var component = new ComponentFileWriter();
                 component.Group("map", () => component.Add(text.Length > 0 ? text : "x", text, "comment"));
                 component.Add("list", [text, "x"], text);
-                var (documents, fault) = YamlTreeReader.Read("", component.ToString());
+                var (documents, fault) = YamlTreeReader.Read("", SpecYaml.Format(component.Document));
 
                 Assert.Null(fault);
                 var map = (YamlMap)Assert.Single(documents);

@@ -47,6 +47,18 @@ public sealed class ProjectRoutesTests
     }
 
     [Theory]
+    [InlineData("labels: ['traefik.http.routers.r.rule=Host(`b.example`)']")]
+    [InlineData("environment: { VIRTUAL_HOST: b.example, NETWORK_ACCESS: internal }")]
+    [InlineData("labels: [traefik.enable=true, 'traefik.http.routers.r.rule=Host(`b.example`)', traefik.zone=office]")]
+    public void Only_a_host_name_without_a_route_is_said_to_have_none(string keys)
+    {
+        static bool SaysNone(ImportNote note) => note.Advice.Contains("no route was created", StringComparison.Ordinal);
+
+        Assert.Contains(Import(keys).Notes, SaysNone);
+        Assert.DoesNotContain(Import(keys, "web").Notes, SaysNone);
+    }
+
+    [Theory]
     [InlineData($"labels: [{Rule}]", false)]
     [InlineData("labels: { caddy: a.example }", false)]
     [InlineData("environment: { VIRTUAL_HOST: a.example }", false)]

@@ -248,7 +248,7 @@ public sealed class UnitFilesTests
         var fromTimer = Import("/etc/systemd/system/save.timer", $"[Timer]\n{times}\n", "[Service]\nExecStart=/bin/save");
 
         Assert.StartsWith($"component: save\n{written}\n", Assert.Single(fromService.Components).Yaml, StringComparison.Ordinal);
-        Assert.Equal(fromService.Components, fromTimer.Components);
+        Assert.Equal(fromService.Components[0].Yaml, Assert.Single(fromTimer.Components).Yaml);
         Assert.Equal(
             written.StartsWith("count", StringComparison.Ordinal),
             fromService.Notes.Any(note => note.Advice.Contains("five fields of cron", StringComparison.Ordinal))

@@ -32,6 +32,19 @@ public sealed class RoutedPortTests
         Assert.Contains("--close-ports", Assert.Single(unattended.Notes).Advice, StringComparison.Ordinal);
         Assert.Contains("public: true", Assert.Single(agreed.Notes).Advice, StringComparison.Ordinal);
         Assert.Empty(later.Notes);
+        Assert.StartsWith("port 8000 of 'web' is open", unattended.Notes[0].Advice, StringComparison.Ordinal);
+        Assert.StartsWith("port 8000 of 'web' will be closed", agreed.Notes[0].Advice, StringComparison.Ordinal);
+    }
+
+    /// <summary>Only the cluster knows whether the private network is on, so only its notes may give that advice.</summary>
+    [Fact]
+    public void An_import_does_not_recommend_to_enable_the_network()
+    {
+        const string yaml = "services: { web: { image: web, networks: [proxy] } }\nnetworks: { proxy: { external: true } }";
+
+        var notes = ComposeProject.Import("compose.yaml", yaml, Cluster).Notes;
+
+        Assert.DoesNotContain("network enable", Assert.Single(notes).Advice, StringComparison.Ordinal);
     }
 
     private static bool IsPublic(ImportedProject project) => Assert.Single(SuppliedValueTests.SpecOf(project).Ports).IsPublic;

@@ -26,6 +26,9 @@ internal abstract record YamlNode(SourcePosition At)
 /// <param name="IsPlain">True if the value is unquoted, so that it may be a number or a boolean.</param>
 internal sealed record YamlText(SourcePosition At, string Value, bool IsPlain) : YamlNode(At)
 {
+    /// <summary>For a key, a comment to print at the end of its line.</summary>
+    public string Comment { get; init; } = "";
+
     public bool IsNull => IsPlain && Value is "" or "~" or "null";
 
     public override string Kind => IsNull ? "nothing" : "one value";
@@ -41,6 +44,12 @@ internal sealed record YamlList(SourcePosition At, IReadOnlyList<YamlNode> Items
 internal sealed record YamlMap(SourcePosition At, IReadOnlyList<KeyValuePair<YamlText, YamlNode>> Entries) : YamlNode(At)
 {
     public override string Kind => "a mapping";
+
+    /// <summary>Whether to print the map on one line if it fits.</summary>
+    public bool IsFlow { get; init; }
+
+    /// <summary>Comment lines to print, each with the index of the entry that follows it.</summary>
+    public IReadOnlyList<(int Before, string Text)> Comments { get; init; } = [];
 
     public YamlNode? Find(string key) => Entries.FirstOrDefault(entry => entry.Key.Value == key).Value;
 }

@@ -108,7 +108,7 @@ internal static class SpecCompiler
         ];
 
         (IReadOnlyList<ComponentSpec> Specs, IReadOnlyList<SpecFault> Faults) Read(IEnumerable<ComponentFile> some) =>
-            SpecFiles.Read([.. some.Select(file => ToSpecFile(file) with { ClusterArtifacts = known })]);
+            SpecFiles.Read([.. some.Select(file => ComponentFileCodec.Decode(file) with { ClusterArtifacts = known })]);
     }
 
     private static ComponentSpec InNamespace(ClusterState state, string space, ComponentSpec spec)
@@ -164,24 +164,4 @@ internal static class SpecCompiler
             )
             : merged;
     }
-
-    private static SpecFile ToSpecFile(ComponentFile file) =>
-        new(
-            Clip.To(file.Name, 256),
-            file.Yaml,
-            file.Artifacts.ToDictionary(
-                item => item.Key,
-                item => new ArtifactInfo(item.Value.Sha256, item.Value.Size, item.Value.ImageId, item.Value.StopSignal)
-                {
-                    HealthCheck = item.Value.HealthCheck,
-                    BaseSha256 = item.Value.BaseSha256,
-                    BaseSize = item.Value.BaseSize,
-                },
-                StringComparer.Ordinal
-            )
-        )
-        {
-            Templates = file.Templates,
-            InheritsImageChecks = file.FromCompose,
-        };
 }
