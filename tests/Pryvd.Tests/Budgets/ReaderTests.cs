@@ -203,6 +203,7 @@ public sealed class ReaderTests
     [InlineData("$A")]
     [InlineData("a:80,")]
     [InlineData("a@")]
+    [InlineData(" ")]
     public void A_long_command_of_a_compose_service_has_a_linear_cost(string fragment)
     {
         var (maxLength, templates, read) = Parsers["project of compose"];

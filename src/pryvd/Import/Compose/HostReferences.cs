@@ -68,7 +68,7 @@ internal static partial class HostReferences
     // as host=NAME or "rpc.address: NAME". To keep the time linear, it looks back only from the last @, and takes a list of hosts at once.
     [GeneratedRegex(
         @"(?<=://(?:[^/\s]*(?=@(?>[^/\s@]*)(?!@))@)?)(?![^/\s]*@)(?<hosts>(?>(?:[^/?#\s""'@,]+,)*)[\w.-]*(?::\d{1,5})?)(?<![/@])"
-            + @"|(?<=(?:host|server|address|endpoint)[""']?[ \t]*[:=][ \t]*[""']?)(?<host>(?>[A-Za-z][\w.-]*))(?!://)(?::(?<port>\d{1,5}))?"
+            + @"|(?=[A-Za-z])(?<=(?:host|server|address|endpoint)[""']?[ \t]*[:=][ \t]*[""']?)(?<host>(?>[A-Za-z][\w.-]*))(?!://)(?::(?<port>\d{1,5}))?"
             + @"|(?<![\w./:-])(?<host>[A-Za-z][\w.-]*):(?<port>\d{2,5})(?![\w:.@])",
         RegexOptions.CultureInvariant | RegexOptions.IgnoreCase
     )]
