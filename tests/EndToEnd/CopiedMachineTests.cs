@@ -181,7 +181,7 @@ public sealed class CopiedMachineTests(ITestOutputHelper output) : ClusterTest(o
 
         var refused = await n1.Cli("component", "move", "db/0", "--to", other.Name);
         Assert.True(
-            refused.ExitCode != 0 && refused.Error.Contains("pryvd component failover db/0", StringComparison.Ordinal),
+            refused.ExitCode != 0 && refused.Error.Contains("pryvd failover db/0", StringComparison.Ordinal),
             $"{refused}"
         );
         (await n1.Cli("component", "failover", "db/0", "--yes")).Ok();

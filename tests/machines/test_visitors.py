@@ -149,10 +149,10 @@ class Drills(DelegatedShop):
         drill = ("component", "failover", "picky", "--drill", "--yes")
 
         with self.faulty_standby("crash", "failed") as standby:
-            self.assertRegex(self.laptop.pryvd(*drill, code=1), f"picky/0 did not become healthy on {standby}: .*code 1")
+            self.assertRegex(self.laptop.pryvd(*drill, code=1), f"picky did not become healthy on {standby}: .*code 1")
         with self.faulty_standby("sick", "failed") as standby:
             output = self.laptop.pryvd(*drill, code=1)
-            self.assertRegex(output, f"picky/0 did not become healthy on {standby}: .*check")
+            self.assertRegex(output, f"picky did not become healthy on {standby}: .*check")
             self.assertLess(float(re.findall(r"was down for at least ([\d.]+) s", output)[0]), MAX_FAILED_DRILL)
         with self.faulty_standby("error", "failed"):
             self.assertIn("on the standby, the request through the proxy", self.laptop.pryvd(*drill, code=1))

@@ -2,7 +2,6 @@ using Microsoft.Win32.SafeHandles;
 using Pryvd.Backup;
 using Pryvd.Cli.Formatting;
 using Pryvd.Hosting;
-using Pryvd.Model.Projects;
 using Serilog.Events;
 
 namespace Pryvd.Cli;
@@ -70,25 +69,6 @@ public sealed record Terminal
 
     /// <summary>Whether colours are wanted: on a terminal, unless NO_COLOR is set.</summary>
     public bool Colours => OutIsTerminal && string.IsNullOrEmpty(Environment("NO_COLOR")) && Environment("TERM") != "dumb";
-
-    /// <summary>Translates all text into the terms of a compose project, or is null.</summary>
-    internal ProjectWording? Wording { get; private init; }
-
-    /// <summary>This terminal without its <see cref="Wording"/>, for the output of the user's programs.</summary>
-    internal Terminal Verbatim
-    {
-        get => field ?? this;
-        private init;
-    }
-
-    internal Terminal WithWording(ProjectWording wording) =>
-        Verbatim with
-        {
-            Out = new WordingWriter(Verbatim.Screen, wording),
-            Error = new WordingWriter(Verbatim.Error, wording),
-            Wording = wording,
-            Verbatim = Verbatim,
-        };
 
     public static Terminal ForCurrentProcess()
     {

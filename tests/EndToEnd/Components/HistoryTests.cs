@@ -66,7 +66,7 @@ public sealed class HistoryTests(ITestOutputHelper output) : ClusterTest(output)
         Output.WriteLine($"{restore}");
         await AssertRestoredAsync("db");
 
-        var undo = Regex.Match(restore.Error, "pryvd data restore ([0-9a-f]+)").Groups[1].Value;
+        var undo = Regex.Match(restore.Error, "pryvd restore --from ([0-9a-f]+)").Groups[1].Value;
         (await Nodes[0].Cli("data", "restore", undo, "--yes")).Ok();
         Assert.Equal("dropped", await File.ReadAllTextAsync($"{home}/table"));
 

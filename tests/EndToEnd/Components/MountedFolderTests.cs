@@ -168,6 +168,26 @@ public sealed class MountedFolderTests(ITestOutputHelper output) : ClusterTest(o
         Assert.Contains("up to date", (await DataAsync("pull")).Ok().Out, StringComparison.Ordinal);
     }
 
+    [ContainerFact]
+    public async Task A_pull_names_the_special_files_that_it_skips_in_one_note()
+    {
+        await CreateAsync("web");
+        Write($"{Folder}/data", "here=1");
+        (await ComposeAsync("up", "-d")).Ok();
+        foreach (var name in (string[])["a.pipe", "b.pipe"])
+        {
+            using var mkfifo = System.Diagnostics.Process.Start("mkfifo", [$"{LiveFolder}/{name}"]);
+            await mkfifo.WaitForExitAsync();
+        }
+
+        var notes = (await DataAsync("pull")).Ok().Error.Split('\n');
+
+        Assert.Matches(
+            @"are not fetched: [ab]\.pipe, [ab]\.pipe\.$",
+            Assert.Single(notes, note => note.Contains(".pipe", StringComparison.Ordinal))
+        );
+    }
+
     private static void WriteLarge(string folder) =>
         File.WriteAllBytes($"{Directory.CreateDirectory(folder).FullName}/large", RandomNumberGenerator.GetBytes(LargeBytes));
 

@@ -60,7 +60,7 @@ public sealed class PartitionedNodeTests(ITestOutputHelper output) : BeatingTest
         Assert.Equal(waiter.Pid, On(victim, Waiter).Pid);
         Assert.Single(Beats.Lives(waiter.Instance));
         Assert.Contains(
-            "setting makes the instance wait",
+            "setting makes the project wait",
             await ExplainNextAsync(other, waiter.Instance),
             StringComparison.Ordinal
         );

@@ -69,7 +69,7 @@ public sealed class PortForwardTests(ITestOutputHelper output) : ClusterTest(out
         );
         using var neighbour = new CliLines(Nodes[0], "port-forward", "shop/sum", ":7000");
         await AssertResetAsync(() => ExchangeAsync(neighbour, []));
-        (await Nodes[0].Cli("port-forward", "shop/none", "7000")).Refused(4, "has no part none");
+        (await Nodes[0].Cli("port-forward", "shop/none", "7000")).Refused(4, "has no service none");
 
         var audit = (await Nodes[0].Cli("audit")).Ok().Out;
         Output.WriteLine(audit);

@@ -39,7 +39,7 @@ public sealed class TakeOverTests(ITestOutputHelper output) : ClusterTest(output
         (await node.Cli("component", "take-over", node.PathOf("ill.yaml"), "--yes", "--timeout", "4s")).Refused(1);
         await client.WaitForWritesAsync();
         Assert.Equal("db running,web running", States(podman));
-        Assert.Contains("There is no component", (await node.Cli("component", "show", "wiki")).Error, StringComparison.Ordinal);
+        Assert.Contains("There is no project", (await node.Cli("component", "show", "wiki")).Error, StringComparison.Ordinal);
 
         await File.WriteAllTextAsync(node.PathOf("wiki.yaml"), Wiki(database, web, "[test, -e, /db/log]"));
         (await node.Cli("component", "take-over", node.PathOf("wiki.yaml"), "--yes")).Ok();

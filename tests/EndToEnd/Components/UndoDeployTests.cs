@@ -101,7 +101,7 @@ public sealed class UndoDeployTests(ITestOutputHelper output) : StandbyDatabaseT
         await pair.Home.StartAsync();
 
         var advice = (await SucceedAsync("data", "lost", "notes/0")).Error;
-        var clone = Regex.Match(advice, "'pryvd (component clone [^']*)'").Groups[1].Value;
+        var clone = Regex.Match(advice, "'pryvd (clone [^']*)'").Groups[1].Value;
         (await RunAsync([.. clone.Replace("NAME", "old", StringComparison.Ordinal).Split(' '), "--yes"])).Ok();
 
         Assert.Equal("lost lost.txt", await NotesAsync("old", "list"));

@@ -35,7 +35,7 @@ public sealed class UpdateTests(ITestOutputHelper output) : ClusterTest(output)
         var wrong = await ApplyAsync(Good + "; true", "false");
         Assert.Equal(1, wrong.ExitCode);
         Assert.Contains(
-            "the instance's version was not verified: the command exited with code 1",
+            "the project's version was not verified: the command exited with code 1",
             wrong.Error,
             StringComparison.Ordinal
         );

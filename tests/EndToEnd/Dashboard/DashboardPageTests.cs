@@ -300,7 +300,7 @@ public sealed class DashboardPageTests(DashboardSite site) : IClassFixture<Dashb
                 {
                     await ShowsAsync(
                         page,
-                        "No leader: an election needs n1. Nothing can be changed. Running instances continue, except those with automatic failover, which stop when their leases expire. This is what n2 knew "
+                        "No leader: an election needs n1. Nothing can be changed. Running projects continue, except those with automatic failover, which stop when their leases expire. This is what n2 knew "
                     );
                     await HoldsAsync(page, @"/knew \d+ s ago\.$/.test(document.getElementById('banner').textContent)");
                     await ShowsAsync(page, "talker/0");
@@ -370,9 +370,9 @@ public sealed class DashboardPageTests(DashboardSite site) : IClassFixture<Dashb
                 await ShowsAsync(page, "Restart");
                 await ChooseAsync(page, "Restart");
                 await ShowsAsync(page, "The only running instance of idle restarts. The component is unavailable meanwhile.");
-                await ShowsAsync(page, "pryvd component restart idle");
+                await ShowsAsync(page, "pryvd restart idle");
                 await page.Keyboard.PressAsync("Escape");
-                await ShowsAsync(page, "pryvd component restart idle", isWanted: false);
+                await ShowsAsync(page, "pryvd restart idle", isWanted: false);
 
                 await ChooseAsync(page, "Edit");
                 await Until.Holds("the file is there", async () =>
@@ -415,7 +415,7 @@ public sealed class DashboardPageTests(DashboardSite site) : IClassFixture<Dashb
             await ShowsAsync(page, "last run failed");
             await page.EvaluateExpressionAsync("location.hash = 'nodes/nightly/0'");
             await ShowsAsync(page, "Last runs");
-            await ShowsAsync(page, "'pryvd component trigger nightly' runs it now");
+            await ShowsAsync(page, "'pryvd trigger nightly' runs it now");
             await ShowsAsync(page, "the disk is gone");
             await DashboardSite.ClickAsync(page, "#panel .runs button");
             await MarksLineAsync(page, "the disk is gone");

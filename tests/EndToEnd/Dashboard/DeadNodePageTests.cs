@@ -78,7 +78,7 @@ public sealed class DeadNodePageTests(ITestOutputHelper output) : AlertClusterTe
             await ReadAsync(page, "document.querySelectorAll('#list .bad[role=option]:not([id^=row-component])').length")
         );
         Assert.Equal("row bad", await ReadAsync(page, "document.querySelector('#list [role=option]').className"));
-        await LookAsync(page, "dead", "components/db", "Next: pryvd component explain db/0");
+        await LookAsync(page, "dead", "components/db", "Next: pryvd explain db/0");
 
         await page.EvaluateExpressionAsync("location.hash = ''");
         await DashboardSite.ClickAsync(page, "#list button", "Fail over db now");

@@ -45,8 +45,11 @@ public sealed class EverydayPageTests(ITestOutputHelper output) : AlertClusterTe
         // The second frequent backup finds no change.
         await tab.GoAsync("components/notes");
         await WaitAsync("a backup is skipped", async () =>
-            (await Nodes[0].Components.GetComponentAsync(new() { Name = "notes" })).Component.Safety?.BackupPace?.UnchangedSinceMs
-            > 0
+            (await Nodes[0].Components.GetComponentAsync(new() { Name = "notes" }))
+                .Component
+                .Safety
+                ?.BackupInterval
+                ?.UnchangedSinceMs > 0
         );
         Assert.Contains("unchanged since", await RunAsync("component", "list"), StringComparison.Ordinal);
         await tab.ShowsAsync("[data-live=safety]", "Last backup unchanged since the backup of");

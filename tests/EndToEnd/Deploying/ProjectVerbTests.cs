@@ -73,7 +73,7 @@ public sealed class ProjectVerbTests(ITestOutputHelper output) : NetworkTest(out
         ("data restore {replaced} --yes", 0, "done"),
         ("exec shop/db -- busybox ls /data/orders", 1, "No such file"),
         ("backup restore shop/0 --from {backup} --yes", 0, "done"),
-        ("backup restore --lost --yes", 0, "No instance has lost its data"),
+        ("backup restore --lost --yes", 0, "No project has lost its data"),
         ("data list shop", 0, @"(?<retired>\w+) +shop/0 +retired"),
         ("data copy shop --to staging --yes", 4, "pryvd up --namespace staging"),
         ("data lost shop", 4, "at a failover"),

@@ -22,7 +22,7 @@ public sealed class AlertSummaryTests
         );
 
         Assert.Equal(13, shown.Count);
-        Assert.Equal("490 more instances or components need attention. Run 'pryvd component list' to see them.", shown[10].Text);
+        Assert.Equal("490 more projects need attention. Run 'pryvd ps' to see them.", shown[10].Text);
         Assert.Equal(11, shown.Count(notice => notice.IsOutage));
         Assert.Equal(["instance/db/0", "node/n1"], shown.Skip(11).Select(notice => notice.Subject));
     }

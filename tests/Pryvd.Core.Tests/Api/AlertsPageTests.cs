@@ -34,7 +34,8 @@ public sealed partial class AlertsPageTests
 
     private static string CommandOf(AlertCode code) =>
         code
-            .Command.Replace("{name}", code.Kind == NoticeKind.Job ? "12" : "NAME", StringComparison.Ordinal)
+            .Command.Replace("{target}", "NAME", StringComparison.Ordinal)
+            .Replace("{name}", code.Kind == NoticeKind.Job ? "12" : "NAME", StringComparison.Ordinal)
             .Replace("{component}", "NAME", StringComparison.Ordinal);
 
     [GeneratedRegex(@"(?<=<!-- alerts -->\n).*?(?=<!-- end -->)", RegexOptions.Singleline)]

@@ -22,7 +22,7 @@ public sealed class InstanceAlertsTests
 
         world.SetStatus(new InstanceId("core", 1), InstanceState.DataLost, "no folder");
         world.SetStatus(new InstanceId("core", 2), InstanceState.Starting);
-        Assert.Equal(["core/1 is data_lost: no folder; 'pryvd component explain core/1' shows details."], All(world));
+        Assert.Equal(["core/1 is data_lost: no folder; 'pryvd explain core/1' shows details."], All(world));
 
         // An occasional failed check is not reported, but the second condition lasts until an operator fixes it.
         world.SetStatus(new InstanceId("core", 1), InstanceState.Unhealthy, "503");
@@ -35,7 +35,7 @@ public sealed class InstanceAlertsTests
         );
         Assert.Equal(
             [
-                $"core/1 is unhealthy: {StatusReasons.HasRemovedUsers}no space left on device; 'pryvd component explain core/1' shows details.",
+                $"core/1 is unhealthy: {StatusReasons.HasRemovedUsers}no space left on device; 'pryvd explain core/1' shows details.",
             ],
             All(world)
         );
@@ -122,7 +122,7 @@ public sealed class InstanceAlertsTests
             "n1 is dead; core/0 cannot run until that node is back. "
                 + "If the original machine is permanently down, "
                 + "run 'systemctl restart pryvd' on its copy at 10.0.0.9:7411 to let the copy take over. "
-                + "Instances then continue with data as old as the copy.",
+                + "Projects then continue with data as old as the copy.",
             Assert.Single(InstanceAlerts.Collect(state, world.Input.TimeMs)).Text
         );
     }
@@ -144,7 +144,7 @@ public sealed class InstanceAlertsTests
         Assert.Equal(
             "n1 came back with its disk as it was on 1970-01-01 00:01 UTC. "
                 + "The cluster has no newer data of core/0, so it continues with the old data. "
-                + "If you have newer data, stop the component and copy the data into homes/core/0 on that node.",
+                + "If you have newer data, stop the project and copy the data into homes/core/0 on that node.",
             MachineAlerts.Collect(state, 180_000).First().Text
         );
         Assert.DoesNotContain(MachineAlerts.Collect(state, 120_000 + 49 * 3_600_000), notice =>
@@ -193,7 +193,7 @@ public sealed class InstanceAlertsTests
         world.SetStatus(new InstanceId("setup", 0), InstanceState.Stopped, StatusReason.Done.Sentence());
         world.SetState("n1", NodeState.Dead);
 
-        Assert.Equal(["n1 is dead; no instance depends on it."], All(world));
+        Assert.Equal(["n1 is dead; no project depends on it."], All(world));
     }
 
     [Fact]
@@ -248,7 +248,7 @@ public sealed class InstanceAlertsTests
         Assert.Equal(
             (
                 NoticeKind.Run,
-                "hourly/0 was due 10 min ago and has not run; 'pryvd component explain hourly/0' shows why. The missed run starts as soon as possible."
+                "hourly/0 was due 10 min ago and has not run; 'pryvd explain hourly/0' shows why. The missed run starts as soon as possible."
             ),
             (notice.Kind, notice.Text)
         );

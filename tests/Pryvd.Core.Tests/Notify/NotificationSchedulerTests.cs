@@ -39,7 +39,7 @@ public sealed class NotificationSchedulerTests
     [Theory]
     [InlineData(
         "The last run of nightly/0 failed: it ended by itself with exit code 3. "
-            + "'pryvd logs nightly/0' shows its output, 'pryvd component trigger nightly' runs it now.",
+            + "'pryvd logs nightly/0' shows its output, 'pryvd trigger nightly' runs it now.",
         "[prod] The last run of nightly/0 failed: it ended by itself with exit code 3."
     )]
     [InlineData(

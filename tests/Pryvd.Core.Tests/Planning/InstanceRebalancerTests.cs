@@ -36,7 +36,7 @@ public sealed class InstanceRebalancerTests
         Scores(10, 50, 50);
         var move = Move()!;
         Assert.Null(move.To);
-        Assert.Contains("no node with a score of 60 or more can take the instance", move.Reason, StringComparison.Ordinal);
+        Assert.Contains("no node with a score of 60 or more can take the project", move.Reason, StringComparison.Ordinal);
         Scores(30, 50, 80);
         Assert.Null(Move());
     }

@@ -15,7 +15,7 @@ public sealed class PerNodeExplanationTests
 
         var explanation = script.Run("explain proxy/0").ToList();
 
-        Assert.Contains(explanation, line => line.EndsWith("port 80 is taken by an instance of door", StringComparison.Ordinal));
+        Assert.Contains(explanation, line => line.EndsWith("port 80 is taken by door", StringComparison.Ordinal));
         Assert.Contains("a person is needed", explanation);
     }
 }

@@ -17,7 +17,7 @@ public sealed class PlacementReasonTests
     [InlineData(HomePolicy.Wait, "node n1 is its home and has its data")]
     [InlineData(
         HomePolicy.Anywhere,
-        "the instance was placed on node n1, and stays there until that node is drained, dies or leaves the cluster"
+        "the project was placed on node n1, and stays there until that node is drained, dies or leaves the cluster"
     )]
     public void A_restarted_component_is_no_longer_explained_as_stopped(HomePolicy home, string why)
     {
@@ -30,7 +30,7 @@ public sealed class PlacementReasonTests
 
         _world.PutComponent(spec, stopped: true);
         _world.Settle();
-        Assert.Equal("component core is stopped", Why);
+        Assert.Equal("project core is stopped", Why);
 
         _world.PutComponent(spec);
         _world.Settle();

@@ -35,10 +35,10 @@ public sealed class ProcessSelectionTests
     [InlineData("wiki", false, "wiki/0/db, wiki/0/web")]
     [InlineData("core", false, "core/0, core/1")]
     [InlineData("db", true, "did you mean wiki/db?")]
-    [InlineData("nobody", true, "'pryvd component list'")]
+    [InlineData("nobody", true, "'pryvd ps'")]
     [InlineData("core/7", true, "core/7 is not placed on any node")]
-    [InlineData("wiki/cache", true, "wiki has no part cache; the valid names are wiki/0/db, wiki/0/web")]
-    [InlineData("alone/db", true, "alone has no parts")]
+    [InlineData("wiki/cache", true, "wiki has no service cache; the valid names are wiki/0/db, wiki/0/web")]
+    [InlineData("alone/db", true, "alone has no services")]
     [InlineData("a/b/c/d", true, "is not a valid instance name")]
     public void An_ambiguous_or_unknown_name_lists_the_choices(string name, bool isUnknown, string expected)
     {

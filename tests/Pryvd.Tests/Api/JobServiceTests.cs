@@ -93,7 +93,7 @@ public sealed class JobServiceTests(OneNode cluster) : IClassFixture<OneNode>
         rejection = await TestCalls.AssertRejectedAsync(StatusCode.NotFound, async () =>
             await Node.Jobs.RollNodesAsync(new RollNodesRequest { Reboot = true, Ignore = { "shpo" } }, TestCalls.WithDeadline)
         );
-        Assert.Contains("no component 'shpo' to ignore", rejection.Status.Detail, StringComparison.Ordinal);
+        Assert.Contains("no project 'shpo' to ignore", rejection.Status.Detail, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -40,6 +40,21 @@ public sealed class ProtectionTests
     }
 
     [Fact]
+    public void A_project_that_is_failing_over_is_not_said_to_have_no_failover()
+    {
+        _cluster.Apply(Make.State(NameOf(_blog.Standby!.Value), "ready", "unreachable"));
+        var (state, job) = (_cluster.State, Pryvd.Operations.FailoverJob.Create(_blog.Instance, machineOff: false));
+        IEnumerable<string> RisksIn(ClusterState now) =>
+            new MachineLoss(now, [.. now.Nodes.Active.Select(node => node.Id)]).RisksOf(_blog.Spec);
+
+        Assert.Contains("no failover, because no voter is spare", RisksIn(state));
+        Assert.Equal(
+            ["the standby's node does not answer"],
+            RisksIn(state with { Jobs = state.Jobs.Add(1, job with { Id = 1, State = Pryvd.Model.Jobs.JobState.Running }) })
+        );
+    }
+
+    [Fact]
     public void A_mirror_that_is_in_sync_outweighs_an_older_warning()
     {
         var warned = _cluster.State.Nodes.Find(_blog.Standby!.Value)! with

@@ -231,7 +231,7 @@ public sealed partial class BackupCatalogTests : IDisposable
             var run = await CliRun.RunAsync(daemon, "backup", "restore", "core/1", "--to", node);
 
             Assert.Equal("one\n", await File.ReadAllTextAsync($"{node}/data"));
-            Assert.Contains($"'pryvd component move core/1 --to {node}'", run.Error.ToString(), StringComparison.Ordinal);
+            Assert.Contains($"'pryvd move core/1 --to {node}'", run.Error.ToString(), StringComparison.Ordinal);
         }
         finally
         {

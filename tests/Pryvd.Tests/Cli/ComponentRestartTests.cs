@@ -75,7 +75,7 @@ public sealed class ComponentRestartTests : IAsyncLifetime
         Assert.EndsWith(
             """
             error: The restart of core is halted, because core/1 is crash_loop on n1 (broken).
-            hint: 'pryvd component explain core/1' shows why. The other instances restart when this one is healthy. To pause the restart, run 'pryvd component pause core'
+            hint: 'pryvd explain core/1' shows why. The others restart when this one is healthy. To pause the restart, run 'pryvd component pause core'
 
             """,
             run.Error.ToString(),
@@ -231,7 +231,7 @@ public sealed class ComponentRestartTests : IAsyncLifetime
         );
         _instances["core/0"].Outdated = false;
         Assert.StartsWith(
-            "core/1 is unreachable; the instance restarts when its node is back",
+            "core/1 is unreachable; the project restarts when its node is back",
             (await CliRun.RunAsync(_daemon, "component", "restart", "core/1")).Out.ToString(),
             StringComparison.Ordinal
         );

@@ -134,7 +134,7 @@ public sealed class ComponentVerbTests : IDisposable
             },
         });
         Assert.Contains(
-            "'pryvd component explain web/0' shows what it is waiting for",
+            "'pryvd explain web/0' shows what it is waiting for",
             (await CliRun.RunAsync(daemon, "component", "show", "web")).Out.ToString(),
             StringComparison.Ordinal
         );
@@ -155,7 +155,7 @@ public sealed class ComponentVerbTests : IDisposable
         var run = await CliRun.RunAsync(daemon, "component", "scale", "core=3", "--detach");
 
         Assert.Equal(
-            (ExitCode.Done, "core has 3 instances now; 'pryvd component show core' shows the progress.\n"),
+            (ExitCode.Done, "core has 3 instances now; 'pryvd show core' shows the progress.\n"),
             (run.ExitCode, run.Out.ToString())
         );
         Assert.Equal(
@@ -240,7 +240,7 @@ public sealed class ComponentVerbTests : IDisposable
 
     /// <summary>The standby then starts over from the empty folder, so its data is soon lost too.</summary>
     [Theory]
-    [InlineData(2_000, 0, "'pryvd component failover core/1' fails over to its standby on node n3")]
+    [InlineData(2_000, 0, "'pryvd failover core/1' fails over to its standby on node n3")]
     [InlineData(0, 1_000, "'pryvd backup restore core/1' restores its backup of")]
     [InlineData(0, 1_001, "node n2 was restored from a disk image of")]
     public async Task Invariant_11_the_prompt_to_abandon_data_names_the_copies_that_exist(

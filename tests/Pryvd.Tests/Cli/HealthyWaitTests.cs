@@ -162,7 +162,7 @@ public sealed class HealthyWaitTests : IDisposable
         var run = await CliRun.RunAsync(daemon, "component", "apply", Path_, "--yes");
         Assert.EndsWith("\n1 component applied, 1 changed.\n", run.Out.ToString(), StringComparison.Ordinal);
         Assert.Contains(
-            "component web is stopped, so no instances are running; 'pryvd component start web' starts it.",
+            "project web is stopped, so nothing runs; 'pryvd component start web' starts it.",
             run.Error.ToString(),
             StringComparison.Ordinal
         );
@@ -285,7 +285,7 @@ public sealed class HealthyWaitTests : IDisposable
         var run = await CliRun.RunAsync(daemon, "component", "apply", Path_, "--yes");
         Assert.Equal(ExitCode.NotFound, run.ExitCode);
         Assert.Contains(
-            "Component web was deleted before all instances were healthy.",
+            "Project web was deleted before all services were healthy.",
             run.Error.ToString(),
             StringComparison.Ordinal
         );
@@ -311,11 +311,11 @@ public sealed class HealthyWaitTests : IDisposable
         var run = await CliRun.RunAsync(daemon, "component", "apply", Path_, "--yes", "--timeout", "3s");
         Assert.Equal(ExitCode.Failed, run.ExitCode);
         Assert.Contains(
-            "after 3 s not all instances are healthy: web/0 is crash_loop; web/1 has no node yet.",
+            "after 3 s not all services are healthy: web/0 is crash_loop; web/1 has no node yet.",
             run.Error.ToString(),
             StringComparison.Ordinal
         );
-        Assert.Contains("pryvd component explain web/0", run.Error.ToString(), StringComparison.Ordinal);
+        Assert.Contains("pryvd explain web/0", run.Error.ToString(), StringComparison.Ordinal);
     }
 
     [Theory]
@@ -342,12 +342,12 @@ public sealed class HealthyWaitTests : IDisposable
         var run = new CliRun(daemon) { Clock = new FastClock() };
         Assert.Equal(ExitCode.Failed, await run.ExecuteAsync(["component", "apply", Path_, "--yes"]));
         Assert.Contains(
-            "some instances are not becoming healthy: web/0 is starting.",
+            "some services are not becoming healthy: web/0 is starting.",
             run.Error.ToString(),
             StringComparison.Ordinal
         );
         Assert.Contains(
-            "'pryvd component explain web/0' shows the reason and the instance's last output",
+            "'pryvd explain web/0' shows the reason and the project's last output",
             run.Error.ToString(),
             StringComparison.Ordinal
         );
@@ -366,7 +366,7 @@ public sealed class HealthyWaitTests : IDisposable
 
         await run.ExecuteAsync(["component", "apply", Path_, "--yes", "--timeout", "4s"]);
 
-        Assert.Contains("after 4 s not all instances are healthy", run.Error.ToString(), StringComparison.Ordinal);
+        Assert.Contains("after 4 s not all services are healthy", run.Error.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -59,12 +59,16 @@ public sealed class LogsVerbTests
             Id = "wiki/0",
             Node = "n1",
             State = "crash_loop",
-            Detail = "db: it ended by itself with exit code 1; web: waits until db is healthy",
             Parts = { "web", "db", "cache" },
         };
         daemon.On<ExplainInstanceRequest>(_ => new ExplainInstanceReply { Instance = wiki });
+        daemon.On<GetComponentRequest>(_ => new GetComponentReply
+        {
+            Component = new(),
+            FailedLogs = { "wiki/0/db", "wiki/1/web" },
+        });
         await CliRun.RunAsync(daemon, "component", "explain", "wiki/0");
-        Assert.Equal(["wiki/0/web", "wiki/0/db"], daemon.RequestsOf<ReadLogsRequest>().Select(request => request.Instance));
+        Assert.Equal(["wiki/0/db"], daemon.RequestsOf<ReadLogsRequest>().Select(request => request.Instance));
     }
 
     [Theory]

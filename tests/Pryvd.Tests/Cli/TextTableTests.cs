@@ -51,8 +51,8 @@ public sealed class TextTableTests
                 PLACEMENT: placed on node-in-frankfurt-17: it has the fewest instances of
                 the component, and the datacenter has the fewest of them
             registry/1                        pending                       0
-                PLACEMENT: it has no node; 'pryvd component explain registry/1' shows what
-                it is waiting for
+                PLACEMENT: it has no node; 'pryvd explain registry/1' shows what it is
+                waiting for
 
             """,
             run.Out.ToString()

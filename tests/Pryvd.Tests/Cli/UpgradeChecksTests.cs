@@ -104,7 +104,7 @@ public sealed class UpgradeChecksTests
 
         var note = Assert.Single(UpgradeChecks.OutdatedMirrors(components, upgraded: ["n1"]));
 
-        Assert.Contains("'pryvd component restart shop'", note, StringComparison.Ordinal);
+        Assert.Contains("'pryvd restart shop'", note, StringComparison.Ordinal);
 
         static Component Create(string name, string node, bool isMirrored)
         {

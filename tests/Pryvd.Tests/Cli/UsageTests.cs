@@ -5,6 +5,18 @@ namespace Pryvd.Tests.Cli;
 /// <summary>A usage error exits with code 2, prints a message and a hint, and does not contact the daemon.</summary>
 public sealed class UsageTests
 {
+    [Fact]
+    public async Task A_question_that_cannot_be_asked_is_not_printed_as_an_error()
+    {
+        var lines = (await CliRun.RunAsync(null, "leave")).Error.ToString().Split('\n');
+
+        Assert.DoesNotContain("error:", lines[0], StringComparison.Ordinal);
+        Assert.Equal(
+            "error: This needs confirmation, but there is no terminal on which to ask.",
+            Assert.Single(lines, line => line.StartsWith("error:", StringComparison.Ordinal))
+        );
+    }
+
     [Theory]
     [InlineData("statu", "Did you mean 'status'?")]
     [InlineData("copy core/0:/x .", "'pryvd' has no command 'copy'.\nhint: 'pryvd cp' copies files")]

@@ -293,7 +293,7 @@ public sealed class VerbTests
         daemon.On<DecommissionNodeRequest>(_ => new WriteReply());
         var run = await CliRun.RunAsync(daemon, "node", "decommission", "n1", "--yes");
         Assert.StartsWith(
-            "n1 is decommissioned. core/0 has no data now, and there is no backup: 'pryvd component explain core/0'",
+            "n1 is decommissioned. core/0 has no data now, and there is no backup: 'pryvd explain core/0'",
             run.Out.ToString(),
             StringComparison.Ordinal
         );

@@ -18,6 +18,7 @@ public sealed partial class ComposeAdviceTests
                 !file.Contains("/Cli/Verbs/", StringComparison.Ordinal)
                 && !file.Contains("/Cli/Parsing/", StringComparison.Ordinal)
                 && !file.EndsWith("/LegacyReplyText.cs", StringComparison.Ordinal)
+                && !file.EndsWith("/Suggestion.cs", StringComparison.Ordinal)
             )
             .Where(file =>
                 File.ReadLines(file)
@@ -32,7 +33,7 @@ public sealed partial class ComposeAdviceTests
 
     [GeneratedRegex(
         @"raft recover|node decommission|decommission (that|this|those|some|it\b)|--accept-loss|"
-            + @"component adopt|forget-data|restore --lost|leave --force|"
+            + @"Suggestion\.(Adopt|ForgetData)|component adopt|forget-data|restore --lost|leave --force|"
             + @"local\.db away|ResyncAdvice\.HowTo|HowToRejoin|log and state to another folder"
     )]
     private static partial Regex Advice();

@@ -122,7 +122,7 @@ public sealed class IntactStandbyTests
 
         var alert = Assert.Single(InstanceAlerts.Collect(_cluster.State, _cluster.State.TimeMs));
 
-        Assert.Equal((AlertCode.NodeDeadWithInstances, "pryvd component failover db/0"), (alert.Code, alert.Command));
+        Assert.Equal((AlertCode.NodeDeadWithInstances, "pryvd failover db/0"), (alert.Code, alert.Command));
         Assert.Contains("loses the writes that it has missed since", alert.Text, StringComparison.Ordinal);
     }
 

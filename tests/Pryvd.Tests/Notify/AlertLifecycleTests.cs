@@ -361,8 +361,8 @@ public sealed class AlertLifecycleTests
 
         var text = Assert.Single(new AlertRig(WithValidCertificates(world.State)).Active).Text;
         var flag = (home, lastState) is (HomePolicy.Standby, InstanceState.Healthy) ? " --machine-off" : "";
-        Assert.Contains($"'pryvd component failover db/0{flag}'", text, StringComparison.Ordinal);
-        Assert.Contains("'pryvd component explain db/0'", text, StringComparison.Ordinal);
+        Assert.Contains($"'pryvd failover db/0{flag}'", text, StringComparison.Ordinal);
+        Assert.Contains("'pryvd explain db/0'", text, StringComparison.Ordinal);
     }
 
     [Fact]

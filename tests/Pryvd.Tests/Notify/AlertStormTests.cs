@@ -31,7 +31,7 @@ public sealed class AlertStormTests : IDisposable
             .Select(name => new Notice(
                 AlertCode.InstanceDown,
                 $"instance/{name}",
-                $"{name} is crash_loop; 'pryvd component explain {name}' shows why."
+                $"{name} is crash_loop; 'pryvd explain {name}' shows why."
             )
             {
                 IsOutage = true,

@@ -54,7 +54,7 @@ public sealed class HttpApiTests(WebNode web) : IClassFixture<WebNode>
     [InlineData("v1/Nodes/ListNodes?stale=true", HttpStatusCode.BadRequest, "Valid parameters: mode.stale")]
     [InlineData("v1/Nodes/ListNodes?mode.stale=perhaps", HttpStatusCode.BadRequest, "not a valid ListNodesRequest")]
     [InlineData("v1/Events/ListEvents?limit=many", HttpStatusCode.BadRequest, "not a valid ListEventsRequest")]
-    [InlineData("v1/Components/GetComponent?name=nothing", HttpStatusCode.NotFound, "There is no component 'nothing'")]
+    [InlineData("v1/Components/GetComponent?name=nothing", HttpStatusCode.NotFound, "There is no project 'nothing'")]
     [InlineData("v1/Events/WatchEvents?since=x", HttpStatusCode.BadRequest, "not a valid position")]
     public async Task An_invalid_request_gets_the_reason(string path, HttpStatusCode status, string reason)
     {

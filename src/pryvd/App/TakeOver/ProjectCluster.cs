@@ -67,8 +67,8 @@ internal sealed class ProjectCluster(Call call, string component, ComponentFiles
             ? plan
             : throw new CliException(
                 ExitCode.Conflict,
-                $"The cluster already has a component {component}.",
-                "choose another name in the component file"
+                $"The cluster already has a project {component}.",
+                "choose another name in the file"
             );
     }
 

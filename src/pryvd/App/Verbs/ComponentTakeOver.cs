@@ -5,6 +5,7 @@ using Pryvd.Cli.Client;
 using Pryvd.Cli.Formatting;
 using Pryvd.Cli.Parsing;
 using Pryvd.Hosting;
+using Pryvd.Model.Messages;
 using Pryvd.Model.Projects;
 using Pryvd.Operations.Work;
 
@@ -20,7 +21,7 @@ internal static class ComponentTakeOver
     {
         var file = new Argument<string[]>("FILE")
         {
-            Description = "The compose file and its override files, or the component file imported from them",
+            Description = "The compose file and its override files, or the file imported from them",
             Arity = ArgumentArity.OneOrMore,
         };
         var project = new Option<string?>("--project")
@@ -90,7 +91,7 @@ internal static class ComponentTakeOver
             await Question.Confirm(
                 call,
                 call.Value(yes),
-                $"{name} stops while its last changes are copied, and {spec.Name} starts in its place. If the component "
+                $"{name} stops while its last changes are copied, and {spec.Name} starts in its place. If the project "
                     + $"does not become healthy, {name} is started again."
             );
 
@@ -105,7 +106,7 @@ internal static class ComponentTakeOver
             call.Output.Print(
                 new JsonObject { ["component"] = spec.Name, ["project"] = name },
                 $"When you no longer need the old containers, remove them with 'docker compose -p {name} rm', and their volumes with 'docker volume rm'.",
-                $"To roll back instead: 'pryvd component stop {spec.Name}', then 'docker compose up -d "
+                $"To roll back instead: '{Suggestion.Stop.For(spec.Name)}', then 'docker compose up -d "
                     + "--force-recreate' in the project folder. Data written since the take-over is in "
                     + $"{takeOver.HomeOf(spec.Name)}."
             );
@@ -134,7 +135,7 @@ internal static class ComponentTakeOver
         [
             $"Stops: {string.Join(", ", containers.Where(container => container.WasRunning).Reverse().Select(container => container.Name))}",
             .. folders.Zip(sizes, (folder, size) =>
-                $"Copies: {folder.Name} to {folder.HomePath[1..]} in the instance's data "
+                $"Copies: {folder.Name} to {folder.HomePath[1..]} in the project's data "
                 + $"folder{(folder.IsFile ? "" : $", {CurrentMetrics.Size(size)}")}"
             ),
             .. notCopied.Select(name => $"Leaves: {name}"),

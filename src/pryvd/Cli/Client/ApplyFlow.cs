@@ -3,6 +3,7 @@ using Pryv.V1;
 using Pryvd.Cli.Folders;
 using Pryvd.Cli.Formatting;
 using Pryvd.Model;
+using Pryvd.Model.Messages;
 using Pryvd.Model.Namespaces;
 
 namespace Pryvd.Cli.Client;
@@ -137,7 +138,7 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
                 isDetached,
                 isRunning && Start is not { IsPartial: true } && found.All(item => item.StoppedServices.Count == 0),
                 wait.AwaitingOperator,
-                isProject: report is not null
+                isProject: report is not null || call.Project is not null
             )
         );
         if (report is not null && isRunning)
@@ -155,7 +156,7 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
                 call.Terminal,
                 $"{component.Name} runs next at "
                     + $"{call.Output.Time(component.Instances.Where(instance => instance.NextRunMs > 0).Min(instance => instance.NextRunMs))}; "
-                    + $"'pryvd component trigger {component.Name}' runs it now."
+                    + $"'{Suggestion.Trigger.For(component.Name)}' runs it now."
             );
         }
     }
@@ -211,10 +212,10 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
         report is null
             ?
             [
-                .. ComponentFormatter.Lines(changes),
+                .. ComponentFormatter.Lines(changes, call.Project is not null),
                 .. files.Secrets.Lines,
                 .. OtherLines,
-                .. ComponentFormatter.Steps(plan),
+                .. ComponentFormatter.Steps(call, plan),
                 .. ComponentFormatter.Notes(plan),
             ]
             : [.. report.Changes(changes), .. files.Secrets.Lines, .. OtherLines, .. report.Notes(plan)];

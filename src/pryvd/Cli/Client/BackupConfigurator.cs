@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using Pryv.V1;
 using Pryvd.Backup;
+using Pryvd.Cli.Formatting;
 using Pryvd.Cli.Parsing;
 using Pryvd.Cli.Verbs;
 using Pryvd.Model;
@@ -69,10 +70,8 @@ internal sealed class BackupConfigurator(Call call, IReadOnlyDictionary<string, 
                 );
             }
 
-            throw CliException.Failed(
-                $"{failure.Message}\n{ssh.Instruction}",
-                "the backup location was not changed; run the command again afterwards"
-            );
+            await call.Terminal.Error.WriteLineAsync(Visible.Lines(ssh.Instruction));
+            throw CliException.Failed(failure.Message, "the backup location was not changed; run the command again afterwards");
         }
     }
 
@@ -87,7 +86,7 @@ internal sealed class BackupConfigurator(Call call, IReadOnlyDictionary<string, 
             var limit = Quantities.FormatApproximateSize(SettingRule.RestoreTestMaxMb.Default << 20);
             Remarks =
             [
-                $"Once a week, each component's newest backup is tested as an isolated clone ({weekly.Key}).",
+                $"Once a week, each project's newest backup is tested as an isolated clone ({weekly.Key}).",
                 $"By default, a test downloads at most {limit}, and samples a larger backup ({SettingRule.RestoreTestMaxMb.Key}).",
             ];
             return [.. settings, weekly];

@@ -4,9 +4,10 @@ using Pryv.V1;
 using Pryvd.Cli.Contexts;
 using Pryvd.Cli.Formatting;
 using Pryvd.Cli.Parsing;
+using Pryvd.Model.Messages;
 using Pryvd.Model.Namespaces;
-using Pryvd.Model.Projects;
 using Pryvd.Rpc;
+using ComponentSpec = Pryvd.Model.Components.ComponentSpec;
 
 namespace Pryvd.Cli.Client;
 
@@ -57,11 +58,7 @@ internal sealed class Call : IDisposable
     /// </summary>
     public bool WantsJsonErrors => Text(_globals.Output, "PRYVD_OUTPUT") == "json";
 
-    public Output Output
-    {
-        get => field ??= new Output(Terminal, IsJson);
-        private set;
-    }
+    public Output Output => field ??= new Output(Terminal, IsJson);
 
     /// <summary>
     /// The connection to the daemon. It is opened on first use, so that usage errors never reach the daemon, and reopened if its
@@ -146,11 +143,14 @@ internal sealed class Call : IDisposable
     /// <summary>Gives an argument a full name that was not typed, such as that of the project in this folder.</summary>
     public void SetTarget(Argument<string> argument, string name) => _target = (argument, name);
 
-    /// <summary>Prints all further text, including an error, in the terms of a compose project.</summary>
-    public void UseWording(ProjectWording wording)
+    /// <summary>The project that a command for projects is about, if it has services and one instance.</summary>
+    public ComponentSpec? Project { get; set; }
+
+    /// <summary>Returns the name that messages have for an id.</summary>
+    public string NameOf(string id)
     {
-        Terminal = Terminal.WithWording(wording);
-        Output = new Output(Terminal, IsJson);
+        var members = Project is null ? [] : Model.Projects.Project.MemberSpecsOf(Project);
+        return DisplayNames.Format(members.FirstOrDefault(member => member.Name == id.Split('/')[0]), id);
     }
 
     public T? Optional<T>(Argument<T?> argument) =>

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Pryv.V1;
 using Pryvd.Cli.Formatting;
+using Pryvd.Model.Messages;
 
 namespace Pryvd.Cli.Client;
 
@@ -18,7 +19,7 @@ internal static class ComponentChange
         call.Output.Print(
             JsonViews.Write(reply),
             Visible.Sanitize(
-                $"{target} {outcome}; {next ?? $"'pryvd component show {target.Split('/')[0]}' shows the progress"}."
+                $"{call.NameOf(target)} {outcome}; {next ?? $"'{Suggestion.Show.For(target.Split('/')[0])}' shows the progress"}."
             )
         );
     }
@@ -40,7 +41,7 @@ internal static class ComponentChange
         );
 
     public static Option<bool> Force() =>
-        new("--force") { Description = "Continue although other instances of the component do not serve" };
+        new("--force") { Description = "Continue although other copies of the service do not serve" };
 
     /// <summary>Reads the component, including all writes that completed before this call.</summary>
     public static async Task<Component> Get(Call call, string name) =>

@@ -108,11 +108,11 @@ internal sealed class CopyListing(Call call)
         if (copy.Role == BackupMessages.Role)
         {
             return RecoveryPoint.Parse(copy.Id).UntilMs is null
-                ? $"the backup of {copy.Instance} from {call.Output.Time(copy.TimeMs)}"
-                : $"the backup of {copy.Instance} and its archived commits up to {call.Output.Time(copy.TimeMs)}";
+                ? $"the backup of {call.NameOf(copy.Instance)} from {call.Output.Time(copy.TimeMs)}"
+                : $"the backup of {call.NameOf(copy.Instance)} and its archived commits up to {call.Output.Time(copy.TimeMs)}";
         }
 
-        var subject = copy.Instance.Length > 0 ? $" of {copy.Instance}" : "";
+        var subject = copy.Instance.Length > 0 ? $" of {call.NameOf(copy.Instance)}" : "";
         var time = copy.TimeMs > 0 ? $", from {call.Output.Time(copy.TimeMs)}" : "";
         return $"the {copy.Role.Replace('_', '-')} copy{subject} on {copy.Node} (homes/{copy.Folder}{time})";
     }

@@ -3,6 +3,7 @@ using Pryv.V1;
 using Pryvd.Cli.Formatting;
 using Pryvd.Model;
 using Pryvd.Model.Copies;
+using Pryvd.Model.Messages;
 using Pryvd.Model.Projects;
 
 namespace Pryvd.Cli.Client;
@@ -29,7 +30,7 @@ internal sealed class DataRollbackFlow(Call call, string project, ComponentVersi
             throw new CliException(
                 ExitCode.Conflict,
                 $"Nothing was changed, because updates of {project} are paused, and the newer version would run on the restored data.",
-                $"run 'pryvd component rollback {project} --to {target.Version} --detach' and 'pryvd component resume {project}' first"
+                $"run '{Suggestion.Rollback.For(project)} --to {target.Version} --detach' and '{Suggestion.Resume.For(project)}' first"
             );
         }
 
@@ -50,7 +51,9 @@ internal sealed class DataRollbackFlow(Call call, string project, ComponentVersi
             RestoreFlow.RequireNoMovedUsers(plan);
         }
 
-        code.Show(ComponentFormatter.Lines(changes.Components.Where(diff => diff.Change != "unchanged")));
+        code.Show(
+            ComponentFormatter.Lines(changes.Components.Where(diff => diff.Change != "unchanged"), call.Project is not null)
+        );
         Describe(plan).ToList().ForEach(line => Report.Note(call.Terminal, line));
         await Question.Confirm(call, yes, $"{project} returns to version {target.Version} and to that data.");
         var applied = await code.Apply(changes, ifVersion: null, project: null);
@@ -63,7 +66,7 @@ internal sealed class DataRollbackFlow(Call call, string project, ComponentVersi
             Report.Note(
                 call.Terminal,
                 "the code is rolled back, but the restore has not succeeded. "
-                    + $"'pryvd component rollback {project} --to {target.Version} --data' starts it again."
+                    + $"'{Suggestion.Rollback.For(project)} --to {target.Version} --data' starts it again."
             );
             throw;
         }
@@ -81,7 +84,7 @@ internal sealed class DataRollbackFlow(Call call, string project, ComponentVersi
         [
             .. plan.Warnings.Where(warning => warning.Code != RestoreCodes.EarlierMoment).Select(warning => warning.Message),
             .. plan.Copies.Select(copy =>
-                $"The data of {copy.Instance} is replaced with {new CopyListing(call).Describe(copy)}."
+                $"The data of {call.NameOf(copy.Instance)} is replaced with {new CopyListing(call).Describe(copy)}."
             ),
             $"This undoes all writes since {call.Output.Time(oldestMs)}, {DescribeMoment(target.RestorePointMs - oldestMs)}. "
                 + "The current data is kept for a day.",
@@ -126,7 +129,7 @@ internal sealed class DataRollbackFlow(Call call, string project, ComponentVersi
             : throw new CliException(
                 ExitCode.Conflict,
                 $"Nothing was changed. {plan.Obstacles.FirstOrDefault()?.Message ?? "The database of that version is not deployed."}",
-                $"'pryvd data list {project}' shows all copies. With 'standby: continuous', every deploy is preceded by one"
+                $"'{Suggestion.DataList.For(project)}' shows all copies. With 'standby: continuous', every deploy is preceded by one"
             );
     }
 

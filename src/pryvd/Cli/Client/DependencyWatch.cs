@@ -1,7 +1,7 @@
 using Pryv.V1;
-using Pryvd.Agent.Core;
 using Pryvd.Hosting;
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 using Pryvd.Model.Projects;
 using Pryvd.Specs.Compose;
 
@@ -48,8 +48,7 @@ internal sealed class DependencyWatch(Call call, IReadOnlyList<ImportedService> 
     private bool HasFailed(Pryv.V1.Component component, string service, Part container)
     {
         if (
-            container.State != "starting"
-            || !container.Detail.Contains($"{LocalDiff.ChecksNotPassed}:", StringComparison.Ordinal)
+            !container.HasFailedCheck
             || SpecJson
                 .Read(component.SpecJson)
                 .WithAllParts()
@@ -74,10 +73,10 @@ internal sealed class DependencyWatch(Call call, IReadOnlyList<ImportedService> 
             where HasFailed(component, need.Needed, failed.Container)
             select CliException.Failed(
                 $"{need.Service} cannot start, because {need.Needed} is unhealthy: {Model.Sentence.WithPeriod(failed.Container.Detail)}",
-                $"'pryvd logs {component.Name}/{need.Needed}' shows its output. The cluster keeps trying"
+                $"'{Suggestion.Logs.For($"{component.Name}/{need.Needed}")}' shows its output. The cluster keeps trying"
                     + (
                         component.Update?.State == "updating"
-                            ? $" until the update fails, and 'pryvd component rollback {component.Name}' ends it now"
+                            ? $" until the update fails, and '{Suggestion.Rollback.For(component.Name)}' ends it now"
                             : ""
                     )
             )

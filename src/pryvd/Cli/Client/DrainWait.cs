@@ -2,6 +2,7 @@ using Pryv.V1;
 using Pryvd.Cli.Formatting;
 using Pryvd.Cli.Parsing;
 using Pryvd.Hosting;
+using Pryvd.Model.Messages;
 
 namespace Pryvd.Cli.Client;
 
@@ -37,7 +38,7 @@ internal sealed class DrainWait(Call call, string node, IReadOnlyList<Instance> 
     private Deadline? _settleDeadline;
 
     /// <summary>One line for each instance that has moved but is not healthy yet.</summary>
-    public IEnumerable<string> Unhealthy => _moved.Where(IsUnhealthy).Select(ComponentFormatter.Line);
+    public IEnumerable<string> Unhealthy => _moved.Where(IsUnhealthy).Select(instance => ComponentFormatter.Line(call, instance));
 
     /// <summary>An instance that served before the drain and has failed on its new node, or null.</summary>
     public Instance? Failed =>
@@ -108,7 +109,7 @@ internal sealed class DrainWait(Call call, string node, IReadOnlyList<Instance> 
                 : "use --timeout to wait longer, or --detach to skip waiting";
         return CliException.Failed(
             $"The node is being drained, but after {DurationText.Format(call.LongTimeout)} it still has {string.Join(", ", leaving.Take(10))}.",
-            $"the drain continues. 'pryvd component explain {leaving[0]}' shows what the instance is waiting for; "
+            $"the drain continues. '{Suggestion.Explain.For(leaving[0])}' shows what the project is waiting for; "
                 + $"{howToWait}"
         );
     }

@@ -2,6 +2,7 @@ using Pryv.V1;
 using Pryvd.Cli.Formatting;
 using Pryvd.Cli.Parsing;
 using Pryvd.Hosting;
+using Pryvd.Model.Messages;
 
 namespace Pryvd.Cli.Client;
 
@@ -16,14 +17,14 @@ internal sealed class EndWait(Call call, string name)
     {
         var lines = new InstanceLines(call);
         IReadOnlyList<Instance> unreachable = [];
-        await new ComponentFollow(call, name) { InterruptHint = $"'pryvd component show {name}' shows the progress" }.Until(now =>
+        await new ComponentFollow(call, name) { InterruptHint = $"'{Suggestion.Show.For(name)}' shows the progress" }.Until(now =>
         {
             if (now.GetValueOrDefault(name) is not { Stopped: true } component)
             {
                 throw new CliException(
                     ExitCode.Conflict,
                     $"{name} was started or deleted in the meantime.",
-                    $"'pryvd component show {name}' shows the current state"
+                    $"'{Suggestion.Show.For(name)}' shows the current state"
                 );
             }
 
@@ -32,8 +33,8 @@ internal sealed class EndWait(Call call, string name)
             var remaining = component.Instances.FirstOrDefault(instance => instance.Missing != "");
             return remaining is not null && _deadline.IsExpired
                 ? throw CliException.Failed(
-                    $"{name} is being stopped, but after {DurationText.Format(call.LongTimeout)} {ComponentFormatter.Missing(remaining)}.",
-                    "the cluster keeps stopping the component. Use --timeout to wait longer, or --detach to skip waiting"
+                    $"{name} is being stopped, but after {DurationText.Format(call.LongTimeout)} {ComponentFormatter.Missing(call, remaining)}.",
+                    "the cluster keeps stopping the project. Use --timeout to wait longer, or --detach to skip waiting"
                 )
                 : Task.FromResult(remaining is null);
         });
@@ -57,11 +58,11 @@ internal sealed class EndWait(Call call, string name)
             if (isUnreachable || _deadline.IsExpired)
             {
                 var nodes = remaining.Count == 1 ? "node" : "nodes";
-                var firstRemaining = remaining.Count > 0 ? $": {ComponentFormatter.Line(remaining[0])}" : "";
+                var firstRemaining = remaining.Count > 0 ? $": {ComponentFormatter.Line(call, remaining[0])}" : "";
                 Report.Note(
                     call.Terminal,
                     isUnreachable
-                        ? $"the deletion of {name} completes when the {nodes} of {string.Join(", ", remaining.Select(instance => instance.Id))} can be reached."
+                        ? $"the deletion of {name} completes when the {nodes} of {string.Join(", ", remaining.Select(instance => call.NameOf(instance.Id)))} can be reached."
                         : $"after {DurationText.Format(call.LongTimeout)} {name} is still being "
                             + $"deleted{firstRemaining}; the deletion continues in the background."
                 );

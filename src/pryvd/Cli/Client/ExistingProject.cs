@@ -4,6 +4,7 @@ using Pryv.V1;
 using Pryvd.Cli.Formatting;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 using Pryvd.Model.Projects;
 using Pryvd.Planning;
 using Pryvd.Specs.Compose;
@@ -122,7 +123,7 @@ internal sealed record ExistingProject(IReadOnlyList<Var> Vars, IReadOnlyList<Co
             Report.Note(
                 call.Terminal,
                 $"no cluster was contacted. If {project.Name} already runs in a cluster, compare folder names such as "
-                    + $"{folder.Home} with 'pryvd component show {project.Name} -o json' before you apply this file. A folder "
+                    + $"{folder.Home} with '{Suggestion.Show.For(project.Name)} -o json' before you apply this file. A folder "
                     + "with a different name starts empty."
             );
         }

@@ -1,6 +1,7 @@
 using Pryv.V1;
 using Pryvd.Hosting;
 using Pryvd.Model;
+using Pryvd.Model.Messages;
 
 namespace Pryvd.Cli.Client;
 
@@ -17,14 +18,13 @@ internal sealed class FailedUpdate(Call call, IReadOnlyDictionary<string, long> 
     /// </summary>
     private static readonly TimeSpan HaltGracePeriod = TimeSpan.FromSeconds(15);
 
-    /// <summary>Returns the component whose failure caused a rollback, or null if none is rolled back.</summary>
-    public Component? FindCause(IReadOnlyDictionary<string, Component> now) =>
-        now.Values.Where(IsRolledBack).MaxBy(component => LastOutput.NamedIn(component, component.Update.Reason) is not null);
+    /// <summary>Returns the components that are rolled back, because one of them has failed.</summary>
+    public List<Component> FindRolledBack(IReadOnlyDictionary<string, Component> now) => [.. now.Values.Where(IsRolledBack)];
 
     /// <summary>Waits for the rollback to finish, so that the error message names the version that is actually running.</summary>
-    public async Task<CliException> ReportAsync(Component cause)
+    public async Task<CliException> ReportAsync(List<Component> failed)
     {
-        await LastOutput.ShowFailure(call, cause, cause.Update.Reason);
+        var cause = await LastOutput.ShowFailure(call, failed) ?? failed[0];
         var deadline = Deadline.In(call.LongTimeout);
         Deadline? halted = null;
         List<Component> components = [];
@@ -53,8 +53,8 @@ internal sealed class FailedUpdate(Call call, IReadOnlyDictionary<string, long> 
         ];
         return CliException.Failed(
             string.Join(' ', sentences.Where(sentence => sentence.Length > 0)),
-            $"'pryvd component history {cause.Name}' shows the versions, and 'pryvd logs {cause.Name}' shows the output "
-                + "of the instances. Then apply a corrected file"
+            $"'{Suggestion.History.For(cause.Name)}' shows the versions, and '{Suggestion.Logs.For(cause.Name)}' shows the output "
+                + "of the services. Then apply a corrected file"
         );
     }
 
@@ -74,7 +74,7 @@ internal sealed class FailedUpdate(Call call, IReadOnlyDictionary<string, long> 
     {
         var current = await ProjectReport.ReadAsync(call, new GetComponentRequest { Name = name, WithEffectOnData = true });
         var remedy =
-            $"any changes that it made remain. To undo them and all later writes, run 'pryvd component rollback {name} --data'.";
+            $"any changes that it made remain. To undo them and all later writes, run '{Suggestion.Rollback.For(name)} --data'.";
         return current?.Component.Update?.Data switch
         {
             "used" => $"The new version was started on the data of {name}, and {remedy}",

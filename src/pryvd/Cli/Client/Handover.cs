@@ -15,7 +15,7 @@ internal sealed class Handover(Call call, Instance instance, string to, string c
         await Question.Confirm(
             call,
             yes,
-            $"{instance.Node} works, so {instance.Id} moves to {node} with all its data, and restarts there. Nothing is lost."
+            $"{instance.Node} works, so {call.NameOf(instance.Id)} moves to {node} with all its data, and restarts there. Nothing is lost."
         );
         var request = new MoveInstanceRequest
         {
@@ -24,7 +24,7 @@ internal sealed class Handover(Call call, Instance instance, string to, string c
             Cause = cause,
         };
         var reply = await call.Write(request, options => call.Daemon.Jobs.MoveInstanceAsync(request, options));
-        return await JobStart.FollowAsync(call, reply, detach, $"moves {Visible.Sanitize(instance.Id)}");
+        return await JobStart.FollowAsync(call, reply, detach, $"moves {Visible.Sanitize(call.NameOf(instance.Id))}");
     }
 
     public async Task<int> SwitchOverAsync(bool acceptLoss, bool force)
@@ -38,6 +38,11 @@ internal sealed class Handover(Call call, Instance instance, string to, string c
             Cause = cause,
         };
         var reply = await call.Write(request, options => call.Daemon.Jobs.SwitchOverAsync(request, options));
-        return await JobStart.FollowAsync(call, reply, detach, $"switches {Visible.Sanitize(instance.Id)} to another primary");
+        return await JobStart.FollowAsync(
+            call,
+            reply,
+            detach,
+            $"switches {Visible.Sanitize(call.NameOf(instance.Id))} to another primary"
+        );
     }
 }

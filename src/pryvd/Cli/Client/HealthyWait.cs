@@ -4,6 +4,7 @@ using Pryvd.Cli.Formatting;
 using Pryvd.Cli.Parsing;
 using Pryvd.Hosting;
 using Pryvd.Model;
+using Pryvd.Model.Messages;
 using UpdatePolicy = Pryvd.Model.Components.UpdatePolicy;
 
 namespace Pryvd.Cli.Client;
@@ -81,28 +82,32 @@ internal sealed class HealthyWait(Call call)
         {
             InterruptHint = RollsBackOnFailure
                 ? null
-                : $"'pryvd component show {first}' shows the progress, 'pryvd component pause {first}' pauses the update",
+                : $"'{Suggestion.Show.For(first)}' shows the progress, '{Suggestion.Pause.For(first)}' pauses the update",
         };
         var rollback = new FailedUpdate(call, versions);
-        Component? failed = null;
+        List<Component> failed = [];
         try
         {
             await follow.Until(async now =>
             {
-                failed = rollback.FindCause(now);
-                found = failed is null ? [.. versions.Select(requested => Find(now, requested.Key, requested.Value))] : [];
-                return failed is not null || await IsOver([.. found.Where(ShouldRun)]);
+                failed = rollback.FindRolledBack(now);
+                found = failed.Count == 0 ? [.. versions.Select(requested => Find(now, requested.Key, requested.Value))] : [];
+                return failed.Count > 0 || await IsOver([.. found.Where(ShouldRun)]);
             });
         }
         catch (CliException failure) when (failure.ExitCode == ExitCode.Failed)
         {
             _lines.Leave();
-            await ShowFailure(found, failure.Message);
+            if (await LastOutput.ShowFailure(call, found) is null)
+            {
+                await LastOutput.Print(call, found.Select(FindUnready).FirstOrDefault(instance => instance is not null));
+            }
+
             var data = await rollback.DescribeDataAsync(found.Where(MayHaveFailed));
             throw CliException.Failed(string.Join(' ', data.Prepend(failure.Message)), failure.Hint).WithCode(failure.Code);
         }
 
-        if (failed is not null)
+        if (failed.Count > 0)
         {
             _lines.Leave();
             throw await rollback.ReportAsync(failed);
@@ -127,20 +132,16 @@ internal sealed class HealthyWait(Call call)
             instance is { Missing.Length: > 0, State: not ("healthy" or ComponentFormatter.Unknown) }
         );
 
-    /// <summary>Prints the output of the first failing instance mentioned in the error message.</summary>
-    private async Task ShowFailure(List<Component> components, string error)
-    {
-        if (components.Find(component => LastOutput.NamedIn(component, error) is not null) is { } named)
-        {
-            await LastOutput.ShowFailure(call, named, error);
-        }
-    }
+    private static Instance? FindUnready(Component component) =>
+        component
+            .Instances.Where(instance => instance.Missing != "")
+            .MaxBy(instance => (instance.State != "healthy", instance.SpecVersion));
 
     private static Component Find(IReadOnlyDictionary<string, Component> now, string name, long version)
     {
         if (now.GetValueOrDefault(name) is not { } found)
         {
-            throw new CliException(ExitCode.NotFound, $"Component {name} was deleted before all instances were healthy.");
+            throw new CliException(ExitCode.NotFound, $"Project {name} was deleted before all services were healthy.");
         }
 
         if (version == 0 || found.Version == version)
@@ -150,8 +151,8 @@ internal sealed class HealthyWait(Call call)
 
         throw new CliException(
             ExitCode.Conflict,
-            $"Version {version} of {name} was replaced by version {found.Version} before all instances were healthy.",
-            $"'pryvd component show {name}' shows the current state"
+            $"Version {version} of {name} was replaced by version {found.Version} before all services were healthy.",
+            $"'{Suggestion.Show.For(name)}' shows the current state"
         );
     }
 
@@ -161,7 +162,7 @@ internal sealed class HealthyWait(Call call)
         {
             Report.Note(
                 call.Terminal,
-                $"component {component.Name} is stopped, so no instances are running; 'pryvd component start {component.Name}' starts it."
+                $"project {component.Name} is stopped, so nothing runs; '{Suggestion.Start.For(component.Name)}' starts it."
             );
         }
 
@@ -241,14 +242,12 @@ internal sealed class HealthyWait(Call call)
         AwaitingOperator.Clear();
         updates["waiting"].ToList().ForEach(component => AwaitingOperator[component.Name] = component.Update.Detail);
         var halted = updates["halted"].FirstOrDefault()?.Update.Detail;
-        var stuck = updates["halted"]
-            .Select(item => LastOutput.NamedIn(item, item.Update.Detail)?.Id ?? item.Name)
-            .FirstOrDefault();
+        var stuck = updates["halted"].Select(item => FindUnready(item)?.Id ?? item.Name).FirstOrDefault();
         _halted = halted is null ? null : _halted ?? Deadline.In(HaltGracePeriod);
         return _halted is { IsExpired: true } || updates["halted"].Any(component => component.Update.Kept)
             ? throw CliException.Failed(
-                $"The change was applied, but its update is halted: {Sentence.WithPeriod(halted!)} Instances that were not replaced keep running.",
-                $"'pryvd component explain {stuck}' shows the reason and the instance's last output; "
+                $"The change was applied, but its update is halted: {Sentence.WithPeriod(halted!)} Services that were not replaced keep running.",
+                $"'{Suggestion.Explain.For(call.Project, stuck!)}' shows the reason and the project's last output; "
                     + "then apply a corrected file"
             )
             : halted is not null || updates["updating"].Concat(updates["rolling_back"]).Any();
@@ -263,7 +262,7 @@ internal sealed class HealthyWait(Call call)
         if (!ByService && _confirmNoticeDeadline is { IsExpired: true } && _reported.Add(""))
         {
             _lines.Leave();
-            Report.Note(call.Terminal, "all instances are healthy; waiting to confirm that they stay healthy.");
+            Report.Note(call.Terminal, "all services are healthy; waiting to confirm that they stay healthy.");
         }
     }
 
@@ -276,7 +275,7 @@ internal sealed class HealthyWait(Call call)
             _lines.Leave();
             Report.Note(
                 call.Terminal,
-                $"the new version is still computing or writing, and is not stopped. 'pryvd logs {working.Name} -f' shows its output."
+                $"the new version is still computing or writing, and is not stopped. '{Suggestion.Logs.For(working.Name)} -f' shows its output."
             );
         }
     }
@@ -290,16 +289,17 @@ internal sealed class HealthyWait(Call call)
         if (areAllStuck || missing.Exists(instance => _stuck.Has(instance) && CanRepair(instance)))
         {
             var retry = missing.Exists(instance => instance.State == ComponentFormatter.GaveUp)
-                ? "'pryvd component restart' retries it"
+                ? "'pryvd restart' retries it"
                 : "the cluster keeps retrying";
             throw missing.Find(instance => _blocked.Why(instance) is not null) is { } blocked
                 ? CliException.Failed(
-                    $"{ErrorPrefix}some instances are not becoming healthy: {Names(missing)}.",
-                    $"the cluster keeps trying; 'pryvd component explain {blocked.Id}' shows what prevents a start on each node"
+                    $"{ErrorPrefix}some services are not becoming healthy: {Names(missing)}.",
+                    $"the cluster keeps trying; '{Suggestion.Explain.For(call.Project, blocked.Id)}' shows what prevents a start on each node"
                 )
                 : CliException.Failed(
-                    $"{ErrorPrefix}some instances are not becoming healthy: {Names(missing)}.",
-                    $"'pryvd component explain {missing[0].Id}' shows the reason and the instance's last output; " + $"{retry}"
+                    $"{ErrorPrefix}some services are not becoming healthy: {Names(missing)}.",
+                    $"'{Suggestion.Explain.For(call.Project, missing[0].Id)}' shows the reason and the project's last output; "
+                        + $"{retry}"
                 );
         }
     }
@@ -313,9 +313,9 @@ internal sealed class HealthyWait(Call call)
             : $"there was no progress for {DurationText.Format(Call.DefaultLongTimeout)}, and";
         var unfinished = missing.Count > 0 ? Names(missing) : $"the update of {components[0].Name} has not finished";
         return CliException.Failed(
-            $"{ErrorPrefix}{when} not all instances are healthy: {unfinished}.",
-            "the cluster keeps trying; 'pryvd component explain "
-                + $"{(missing.Count > 0 ? missing[0].Id : $"{components[0].Name}/0")}' shows what it is waiting for. Use "
+            $"{ErrorPrefix}{when} not all services are healthy: {unfinished}.",
+            "the cluster keeps trying; "
+                + $"'{Suggestion.Explain.For(call.Project, missing.Count > 0 ? missing[0].Id : $"{components[0].Name}/0")}' shows what it is waiting for. Use "
                 + "--timeout to wait longer, or --detach to skip waiting"
         );
     }
@@ -326,7 +326,7 @@ internal sealed class HealthyWait(Call call)
             missing
                 .Take(10)
                 .Select(instance =>
-                    $"{ComponentFormatter.Missing(instance)}{(_blocked.Why(instance) is { } why ? $": {why}" : "")}"
+                    $"{ComponentFormatter.Missing(call, instance)}{(_blocked.Why(instance) is { } why ? $": {why}" : "")}"
                 )
         );
 }

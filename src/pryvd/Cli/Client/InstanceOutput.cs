@@ -108,7 +108,7 @@ internal sealed class InstanceOutput(Call call, ReadLogsRequest request, bool ha
             var parts = reply.Component.Instances[0].Parts;
             throw new CliException(
                 ExitCode.NotFound,
-                $"{request.Instance} has no part {Visible.Sanitize(Part)}{(parts.Count > 0 ? $"; it has {string.Join(", ", parts)}" : "")}."
+                $"{request.Instance} has no service {Visible.Sanitize(Part)}{(parts.Count > 0 ? $"; it has {string.Join(", ", parts)}" : "")}."
             );
         }
 

@@ -3,6 +3,9 @@ using Grpc.Core;
 using Pryv.V1;
 using Pryvd.Cli.Formatting;
 using Pryvd.Model;
+using Pryvd.Model.Messages;
+using Pryvd.Summaries;
+using InstanceId = Pryvd.Model.Components.InstanceId;
 
 namespace Pryvd.Cli.Client;
 
@@ -30,34 +33,43 @@ internal static class LastOutput
     }
 
     /// <summary>
-    /// Prints the last lines of output from the latest start of the instance, regardless of how its process exited.
+    /// Prints the last lines of output from the latest start of the instance, regardless of how its process exited. Of several
+    /// services, only those that fail are shown.
     /// </summary>
-    public static Task Show(Call call, Instance instance) => Show(call, instance, Sources(instance));
-
-    /// <summary>Returns the first instance of the component that is mentioned in a failure message, or null.</summary>
-    public static Instance? NamedIn(Component component, string failure) =>
-        NamesIn(failure)
-            .Select(name => component.Instances.FirstOrDefault(instance => instance.Id == name))
-            .FirstOrDefault(instance => instance is not null);
-
-    /// <summary>Prints the output of the process that is mentioned in a failure message.</summary>
-    public static async Task ShowFailure(Call call, Component component, string failure)
+    public static async Task Show(Call call, Instance instance)
     {
-        if (NamedIn(component, failure) is not { Node.Length: > 0, State: not ComponentFormatter.Unknown } instance)
-        {
-            return;
-        }
-
-        // Show the logs of the processes that the failure message names; a hook, for example, has its own log. Include the output
-        // from before the last restart, because a rollback may already have replaced the failed process.
-        var names = NamesIn(failure).ToList();
-        var logs = names.Where(name => name.StartsWith($"{instance.Id}/", StringComparison.Ordinal)).Distinct().ToList();
-        var parts = instance.Parts.Where(names.Contains).Select(part => $"{instance.Id}/{part}").ToList();
-        var sources = logs.Count > 0 ? logs : parts;
-        await Show(call, new Instance(instance) { State = Starting }, sources.Count > 0 ? sources : Sources(instance));
+        var failed = instance.Parts.Count > 0 ? await FailedLogsAsync(call, ProjectSummaries.MemberOf(instance)) : [];
+        await Show(call, instance, SourcesOf(instance, failed));
     }
 
-    private static string[] NamesIn(string text) => text.Split([' ', ',', ';', ':', '\'', '(', ')']);
+    /// <summary>Prints the output of the processes that made an update fail. Returns their component, or null if none is known.</summary>
+    public static async Task<Component?> ShowFailure(Call call, IEnumerable<Component> components)
+    {
+        foreach (var component in components)
+        {
+            var failed = await FailedLogsAsync(call, component.Name);
+            if (component.Instances.FirstOrDefault(item => failed.Any(log => IsOf(item, log))) is { } instance)
+            {
+                // The output from before the last restart is included, because a rollback may have replaced the failed process.
+                await Show(call, new Instance(instance) { State = Starting }, SourcesOf(instance, failed));
+                return component;
+            }
+        }
+
+        return null;
+    }
+
+    private static async Task<IReadOnlyList<string>> FailedLogsAsync(Call call, string component) =>
+        (await ProjectReport.ReadAsync(call, new GetComponentRequest { Name = component, WithFailedLogs = true }))?.FailedLogs
+        ?? [];
+
+    private static bool IsOf(Instance instance, string log) =>
+        InstanceId.TryParseWithPart(log, out var id) && $"{id.Parent}" == instance.Id;
+
+    private static IEnumerable<string> SourcesOf(Instance instance, IReadOnlyList<string> failed) =>
+        failed.Any(log => IsOf(instance, log))
+            ? failed.Where(log => IsOf(instance, log))
+            : instance.Parts.Select(part => $"{instance.Id}/{part}").DefaultIfEmpty(instance.Id);
 
     private static async Task Show(Call call, Instance instance, IEnumerable<string> sources)
     {
@@ -79,29 +91,8 @@ internal static class LastOutput
                 failure.StatusCode == StatusCode.DeadlineExceeded
                     ? $"node {instance.Node} did not answer in time"
                     : failure.Status.Detail;
-            Report.Note(call.Terminal, $"the last output of {instance.Id} cannot be shown: {why}");
+            Report.Note(call.Terminal, $"the last output of {call.NameOf(instance.Id)} cannot be shown: {why}");
         }
-    }
-
-    /// <summary>
-    /// Returns the names of the logs to show. If the instance has several services, prefers the unhealthy ones, which its status
-    /// text names.
-    /// </summary>
-    private static IEnumerable<string> Sources(Instance instance)
-    {
-        var unhealthy = instance
-            .Parts.Where(part =>
-                instance
-                    .Detail.Split("; ")
-                    .Any(clause =>
-                        clause.StartsWith($"{part}: ", StringComparison.Ordinal)
-                        || clause.StartsWith($"{part} is ", StringComparison.Ordinal)
-                    )
-            )
-            .ToList();
-        var parts = unhealthy.Count > 0 ? unhealthy : [.. instance.Parts];
-        var sources = parts.Count == 0 ? [instance.Id] : parts.Select(part => $"{instance.Id}/{part}");
-        return sources.Concat(NamesIn(instance.Detail).Intersect([$"{instance.Id}/{LogNotices.WithheldLog}"]));
     }
 
     private static async Task Print(Call call, Instance instance, string source)
@@ -117,8 +108,10 @@ internal static class LastOutput
             )
         )
         {
-            call.Terminal.Out.WriteLine($"last output of {source}; 'pryvd logs {source}' shows more:");
-            lines.ForEach(line => call.Terminal.Verbatim.Out.WriteLine("  " + Visible.Line(line)));
+            call.Terminal.Out.WriteLine(
+                $"last output of {call.NameOf(source)}; '{Suggestion.Logs.For(call.Project, source)}' shows more:"
+            );
+            lines.ForEach(line => call.Terminal.Out.WriteLine("  " + Visible.Line(line)));
         }
     }
 

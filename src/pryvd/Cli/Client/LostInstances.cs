@@ -1,5 +1,6 @@
 using Pryv.V1;
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 using Pryvd.Operations;
 
 namespace Pryvd.Cli.Client;
@@ -31,8 +32,8 @@ internal static class LostInstances
 
         Report.Note(
             call.Terminal,
-            $"{node} is treated as a folder, not a node, because {subject} still has its data. To move the instance to "
-                + $"that node, run 'pryvd component move {subject} --to {node}'."
+            $"{node} is treated as a folder, not a node, because {subject} still has its data. To move the project to "
+                + $"that node, run '{Suggestion.Move.For(subject)} --to {node}'."
         );
         return false;
     }
@@ -47,7 +48,7 @@ internal static class LostInstances
             : LostData.DescribeNewerData(lost, ms => call.Output.Time(ms))
                 ?? (
                     lost.SavedMs > 0
-                        ? $"'pryvd backup restore {subject}' restores its backup of {call.Output.Time(lost.SavedMs)}"
+                        ? $"'{Suggestion.BackupRestore.For(subject)}' restores its backup of {call.Output.Time(lost.SavedMs)}"
                         : null
                 );
 

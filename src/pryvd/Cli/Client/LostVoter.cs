@@ -77,7 +77,7 @@ internal sealed class LostVoter(Call call, string name, string survivor)
     public async Task<int> AwaitServingAsync(string id)
     {
         var instance = new Instance();
-        await UntilAsync($"{id} runs on {survivor}", async () =>
+        await UntilAsync($"{call.NameOf(id)} runs on {survivor}", async () =>
         {
             var request = new ExplainInstanceRequest { Instance = id };
             instance = (await call.Read(options => call.Daemon.Components.ExplainInstanceAsync(request, options))).Instance;
@@ -85,7 +85,7 @@ internal sealed class LostVoter(Call call, string name, string survivor)
         });
         call.Output.Print(
             new JsonObject { ["instance"] = id, ["node"] = instance.Node },
-            Visible.Sanitize($"{id} runs on {instance.Node}.")
+            Visible.Sanitize($"{call.NameOf(id)} runs on {instance.Node}.")
         );
         return ExitCode.Done;
     }

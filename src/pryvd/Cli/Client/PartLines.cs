@@ -11,7 +11,6 @@ namespace Pryvd.Cli.Client;
 internal static class PartLines
 {
     private const int MaxLineLength = 200;
-    private const string LastLineHeading = "LAST LINE";
     private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>
@@ -26,15 +25,12 @@ internal static class PartLines
         }
 
         var lastLines = await Task.WhenAll(parts.Select(part => IsHealthy(part) ? Task.FromResult("") : LastLine(call, part.Id)));
-        var name = call.Terminal.Wording is null ? "PART" : "CONTAINER";
-        var table = new TextTable(name, "STATE", "SINCE", "RESTARTS", "MEMORY", "PORTS", "DETAIL", LastLineHeading)
-        {
-            OutputColumn = LastLineHeading,
-        };
+        var name = call.Project is null ? "PART" : "CONTAINER";
+        var table = new TextTable(name, "STATE", "SINCE", "RESTARTS", "MEMORY", "PORTS", "DETAIL", "LAST LINE");
         foreach (var (part, last) in parts.Zip(lastLines))
         {
             table.Row(
-                part.Id,
+                call.NameOf(part.Id),
                 part.State,
                 part.SinceMs == 0 ? "" : call.Output.Time(part.SinceMs),
                 part.Restarts == 0 ? "" : $"{part.Restarts}",

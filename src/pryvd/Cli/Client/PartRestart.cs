@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using Pryv.V1;
 using Pryvd.Cli.Formatting;
 using Pryvd.Hosting;
+using Pryvd.Model.Messages;
 
 namespace Pryvd.Cli.Client;
 
@@ -27,7 +28,9 @@ internal sealed class PartRestart(Call call, string name)
             new JsonObject { ["part"] = restarted[0].Part, ["state"] = restarted[0].State },
             [
                 .. restarted.Select(item =>
-                    isDetached ? $"{item.Part} is being restarted." : $"{item.Part} has restarted and is {item.State}."
+                    isDetached
+                        ? $"{call.NameOf(item.Part)} is being restarted."
+                        : $"{call.NameOf(item.Part)} has restarted and is {item.State}."
                 ),
             ]
         );
@@ -50,8 +53,8 @@ internal sealed class PartRestart(Call call, string name)
         return last is { State: "healthy" or "done" } && last.Run > restart.Run
             ? last
             : throw CliException.Failed(
-                $"{restart.Part} was restarted, but it is {last?.State.Replace('_', ' ') ?? "gone"}{(last?.Detail is { Length: > 0 } why ? $": {why}" : "")}.",
-                $"'pryvd logs {restart.Part}' shows its output"
+                $"{call.NameOf(restart.Part)} was restarted, but it is {last?.State.Replace('_', ' ') ?? "gone"}{(last?.Detail is { Length: > 0 } why ? $": {why}" : "")}.",
+                $"'{Suggestion.Logs.For(call.Project, restart.Part)}' shows its output"
             );
     }
 }

@@ -3,6 +3,7 @@ using Pryv.V1;
 using Pryvd.Cli.Formatting;
 using Pryvd.Cli.Parsing;
 using Pryvd.Hosting;
+using Pryvd.Model.Messages;
 
 namespace Pryvd.Cli.Client;
 
@@ -23,13 +24,13 @@ internal sealed class PartTrigger(Call call, string name)
         {
             call.Output.Print(
                 JsonViews.Write(reply),
-                $"{name} was triggered; 'pryvd component show {Component}' shows the result."
+                $"{name} was triggered; '{Suggestion.Show.For(Component)}' shows the result."
             );
             return;
         }
 
         var part = await WaitAsync(before);
-        var output = $"'pryvd logs {name}' shows its output";
+        var output = $"'{Suggestion.Logs.For(name)}' shows its output";
         if (part.Runs[0].Failure is { Length: > 0 } failure)
         {
             throw CliException.Failed($"{name} failed: {failure}.", output);

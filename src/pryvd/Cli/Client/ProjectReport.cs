@@ -32,6 +32,7 @@ internal sealed class ProjectReport(Call call, string name, AppliedProject proje
     public IEnumerable<string> Notes(PlanComponentsReply plan) =>
         ComponentFormatter
             .Waits(
+                call,
                 from wait in plan.Waits
                 where !wait.WaitsForTurn
                 select new PlanWait(wait) { Instance = NamespaceName.Local(wait.Instance) }

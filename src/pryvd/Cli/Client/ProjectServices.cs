@@ -3,6 +3,7 @@ using Pryv.V1;
 using Pryvd.Cli.Formatting;
 using Pryvd.Cli.Parsing;
 using Pryvd.Hosting;
+using Pryvd.Model.Messages;
 using Pryvd.Model.Projects;
 
 namespace Pryvd.Cli.Client;
@@ -76,7 +77,7 @@ internal sealed class ProjectServices(Call call, string project)
                 .Where(item => item.Instance.State == ComponentFormatter.Unknown)
         )
         {
-            Report.Note(call.Terminal, $"{container.Id} may still run: {instance.Detail}.");
+            Report.Note(call.Terminal, $"{call.NameOf(container.Id)} may still run: {instance.Detail}.");
         }
     }
 
@@ -90,7 +91,7 @@ internal sealed class ProjectServices(Call call, string project)
         return await WaitAsync(async component =>
         {
             var awaited = component.Instances.FirstOrDefault(instance => IsAwaited(instance, services)) is { } idle
-                ? $"{idle.Id} {idle.Missing}"
+                ? $"{call.NameOf(idle.Id)} {idle.Missing}"
                 : null;
             foreach (
                 var (service, _, container) in ContainersOf(component, services)
@@ -115,7 +116,7 @@ internal sealed class ProjectServices(Call call, string project)
                 {
                     throw CliException.Failed(
                         Model.Sentence.WithPeriod(Describe(container)),
-                        $"'pryvd logs {project}/{service}' shows its output"
+                        $"'{Suggestion.Logs.For($"{project}/{service}")}' shows its output"
                     );
                 }
 

@@ -1,9 +1,7 @@
 using Grpc.Core;
 using Pryv.V1;
 using Pryvd.Cli.Compose;
-using Pryvd.Model;
-using Pryvd.Model.Projects;
-using Pryvd.Specs.Compose;
+using Pryvd.Model.Messages;
 using Pryvd.Summaries;
 
 namespace Pryvd.Cli.Client;
@@ -41,7 +39,7 @@ internal static class ProjectTerms
         project.RequireSame(await ExistingProject.LoadAsync(call, project.Name));
     }
 
-    /// <summary>Translates all further text of the command, if the target belongs to a compose project with one instance.</summary>
+    /// <summary>Sets <see cref="Call.Project"/>.</summary>
     public static async Task UseAsync(Call call, string target)
     {
         if (call.Output.IsJson)
@@ -53,24 +51,10 @@ internal static class ProjectTerms
         var (name, mode) = (target.Split('/')[0], new ReadMode { Stale = true });
         try
         {
-            var record = new ListVarsRequest
-            {
-                Scope = $"{VarScope.ForComponent(name)}",
-                Prefix = ProjectRecord.Key,
-                Mode = mode,
-            };
-            if ((await call.Read(options => call.Daemon.Vars.ListVarsAsync(record, options))).Vars.Count == 0)
-            {
-                return;
-            }
-
             // The history also knows a deleted project.
             var history = await Versions.Read(call, name, mode);
             var latest = new Component { SpecJson = history.Versions.FirstOrDefault()?.SpecJson ?? "" };
-            if (ServiceSummaries.SpecOf(latest) is { Count: 1 } spec)
-            {
-                call.UseWording(ProjectWording.Create(name, spec.WithAllParts().Parts.Select(part => part.Name)));
-            }
+            call.Project = ServiceSummaries.SpecOf(latest) is var spec && DisplayNames.IsSingle(spec) ? spec : null;
         }
         catch (RpcException failure)
             when (failure.StatusCode is StatusCode.NotFound or StatusCode.PermissionDenied or StatusCode.InvalidArgument)

@@ -17,8 +17,9 @@ internal static class Question
 
         if (!call.Terminal.CanPrompt)
         {
+            await call.Terminal.Error.WriteLineAsync(Visible.Lines(what));
             throw CliException.Usage(
-                $"{what} This needs confirmation, but there is no terminal on which to ask.",
+                "This needs confirmation, but there is no terminal on which to ask.",
                 "add --yes when you are sure"
             );
         }

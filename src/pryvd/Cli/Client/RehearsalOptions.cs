@@ -11,7 +11,7 @@ internal sealed class RehearsalOptions
     public Option<bool> Rehearse { get; } =
         new("--rehearse")
         {
-            Description = "Test the update on an isolated clone with the current data, without changing the component",
+            Description = "Test the update on an isolated clone with the current data, without changing the project",
         };
 
     public Option<bool> Keep { get; } =

@@ -3,6 +3,7 @@ using Pryvd.Cli.Formatting;
 using Pryvd.Cli.Parsing;
 using Pryvd.Hosting;
 using Pryvd.Model;
+using Pryvd.Model.Messages;
 
 namespace Pryvd.Cli.Client;
 
@@ -32,11 +33,11 @@ internal sealed class RestartWait(Call call, string name)
     {
         Component? found = null;
         _step = (Deadline.In(call.LongTimeout), "");
-        await new ComponentFollow(call, name) { InterruptHint = $"'pryvd component pause {name}' pauses it" }.Until(now =>
+        await new ComponentFollow(call, name) { InterruptHint = $"'{Suggestion.Pause.For(name)}' pauses it" }.Until(now =>
             Task.FromResult(
                 IsOver(
                     found = now.GetValueOrDefault(name)
-                        ?? throw new CliException(ExitCode.NotFound, $"Component {name} was deleted.")
+                        ?? throw new CliException(ExitCode.NotFound, $"Project {name} was deleted.")
                 )
             )
         );
@@ -50,7 +51,7 @@ internal sealed class RestartWait(Call call, string name)
             throw new CliException(
                 ExitCode.Conflict,
                 $"{name} was stopped in the meantime.",
-                $"'pryvd component start {name}' starts it"
+                $"'{Suggestion.Start.For(name)}' starts it"
             );
         }
 
@@ -100,22 +101,22 @@ internal sealed class RestartWait(Call call, string name)
     private CliException Halted(Component now, Instance? missing)
     {
         var what = missing is null
-            ? now.Update?.Detail ?? "the instance's state is unknown"
-            : ComponentFormatter.Missing(missing);
+            ? now.Update?.Detail ?? "the project's state is unknown"
+            : ComponentFormatter.Missing(call, missing);
         var elapsed = _step.End.IsExpired ? $"after {DurationText.Format(call.LongTimeout)} " : "";
         if (!IsRolling)
         {
             return CliException.Failed(
                 $"{name} was restarted, but {elapsed}{what}.",
-                $"'pryvd component explain {missing?.Id ?? name}' shows why"
+                $"'{Suggestion.Explain.For(call.Project, missing?.Id ?? name)}' shows why"
             );
         }
 
         var progress = now.Update is { State: "restarting" } update ? $" {Sentence.WithPeriod(update.Detail)}" : "";
         return CliException.Failed(
             $"The restart of {name} is halted, because {elapsed}{what}.{progress}",
-            $"'pryvd component explain {what.Split(' ')[0]}' shows why. The other instances restart when this one is "
-                + $"healthy. To pause the restart, run 'pryvd component pause {name}'"
+            $"'{Suggestion.Explain.For(call.Project, missing?.Id ?? name)}' shows why. The others restart when this one is "
+                + $"healthy. To pause the restart, run '{Suggestion.Pause.For(name)}'"
         );
     }
 }

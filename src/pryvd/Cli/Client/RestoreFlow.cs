@@ -4,6 +4,7 @@ using Pryv.V1;
 using Pryvd.Backup;
 using Pryvd.Cli.Formatting;
 using Pryvd.Model.Copies;
+using Pryvd.Model.Messages;
 using Pryvd.Operations;
 
 namespace Pryvd.Cli.Client;
@@ -14,7 +15,7 @@ internal sealed class RestoreFlow(Call call, RestoreDataRequest request)
     private readonly CopyListing _listing = new(call);
 
     public static Option<bool> WithoutMovedUsers() =>
-        new(MovedUsers.Flag) { Description = "Restore although users who have moved to the instance since then lose their data" };
+        new(MovedUsers.Flag) { Description = "Restore although users who have moved to the project since then lose their data" };
 
     /// <exception cref="CliException">The plan would leave a moved user without data.</exception>
     public static void RequireNoMovedUsers(RestorePlan plan)
@@ -65,7 +66,7 @@ internal sealed class RestoreFlow(Call call, RestoreDataRequest request)
             .Select(obstacle =>
                 CliException.Failed(
                     obstacle.Message,
-                    $"'pryvd component explain {obstacle.Instance}' shows other ways to recover it"
+                    $"'{Suggestion.Explain.For(obstacle.Instance)}' shows other ways to recover it"
                 )
             )
             .ToList();
@@ -74,8 +75,8 @@ internal sealed class RestoreFlow(Call call, RestoreDataRequest request)
             call.Output.Print(
                 new JsonObject { ["jobs"] = JsonText.Array(reply.Jobs, job => JsonValue.Create(job)) },
                 reply.Jobs.Count + failures.Count == 0
-                    ? "No instance has lost its data."
-                    : $"Jobs {string.Join(", ", reply.Jobs)} are restoring the instances; 'pryvd job list' shows the progress."
+                    ? "No project has lost its data."
+                    : $"Jobs {string.Join(", ", reply.Jobs)} are restoring the projects; 'pryvd job list' shows the progress."
             );
         }
         else
@@ -91,8 +92,8 @@ internal sealed class RestoreFlow(Call call, RestoreDataRequest request)
     public static CliException ErrorOf(RestoreNotice obstacle, bool onlyBackups)
     {
         var hint = onlyBackups
-            ? $"'pryvd backup list {obstacle.Instance}' shows the backups; --from selects any of them"
-            : $"'pryvd data list {obstacle.Instance}' shows all copies; 'pryvd data restore COPY' restores any of them";
+            ? $"'{Suggestion.BackupList.For(obstacle.Instance)}' shows the backups; --from selects any of them"
+            : $"'{Suggestion.DataList.For(obstacle.Instance)}' shows all copies; 'pryvd restore --from COPY' restores any of them";
         return obstacle.Code switch
         {
             RestoreCodes.NoInstance => new CliException(ExitCode.NotFound, obstacle.Message),
@@ -112,7 +113,7 @@ internal sealed class RestoreFlow(Call call, RestoreDataRequest request)
     private async Task ConfirmAsync(RestorePlan plan, bool yes)
     {
         var lines = plan
-            .Copies.Select(copy => $"The data of {copy.Instance} is replaced with {_listing.Describe(copy)}.")
+            .Copies.Select(copy => $"The data of {call.NameOf(copy.Instance)} is replaced with {_listing.Describe(copy)}.")
             .ToList();
         if (
             request is { HasAtMs: false, Lost: false }
@@ -154,7 +155,7 @@ internal sealed class RestoreFlow(Call call, RestoreDataRequest request)
                     call,
                     new WriteReply { Index = reply.Index, Versions = { job } },
                     detach,
-                    $"restores {source.Instance}"
+                    $"restores {call.NameOf(source.Instance)}"
                 );
                 if (!detach && !request.Lost)
                 {
@@ -163,7 +164,7 @@ internal sealed class RestoreFlow(Call call, RestoreDataRequest request)
             }
             catch (Exception) when (call.Stop.IsCancellationRequested && reply.Jobs.Count > 1)
             {
-                Report.Note(call.Terminal, "the restore jobs of the other instances also continue; 'pryvd job list' shows them.");
+                Report.Note(call.Terminal, "the restore jobs of the other projects also continue; 'pryvd job list' shows them.");
                 throw;
             }
             catch (CliException failure)
@@ -183,7 +184,10 @@ internal sealed class RestoreFlow(Call call, RestoreDataRequest request)
         // The restore job keeps the data that it replaced, one copy for each replica. Only the primary's copy has a time.
         if (reply.Copies.Where(copy => copy.Job == job && copy.Role == retired).MaxBy(copy => copy.TimeMs) is { } previous)
         {
-            Report.Note(call.Terminal, $"'pryvd data restore {previous.Id}' undoes the restore of {instance}.");
+            Report.Note(
+                call.Terminal,
+                $"'{Suggestion.RestoreCopy.For(previous.Id)}' undoes the restore of {call.NameOf(instance)}."
+            );
         }
     }
 }

@@ -6,6 +6,7 @@ using Pryvd.Cli.Parsing;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
+using Pryvd.Model.Messages;
 using Pryvd.Operations;
 
 namespace Pryvd.Cli.Client;
@@ -53,7 +54,7 @@ internal sealed class RestoreMenu(Call call, string target, IReadOnlyList<CopyIn
             throw new CliException(
                 ExitCode.NotFound,
                 $"{target} has no copy '{id}'.",
-                $"'pryvd data list {target}' shows its copies"
+                $"'{Suggestion.DataList.For(target)}' shows its copies"
             );
         }
     }
@@ -78,13 +79,23 @@ internal sealed class RestoreMenu(Call call, string target, IReadOnlyList<CopyIn
         foreach (var (index, point) in points.Index())
         {
             var age = Age.Format(Math.Max(0, nowMs - point.TimeMs));
-            table.Row($"{index + 1}", call.Output.Time(point.TimeMs), age, point.Instance, SourceOf(point), point.Id);
+            table.Row(
+                $"{index + 1}",
+                call.Output.Time(point.TimeMs),
+                age,
+                call.NameOf(point.Instance),
+                SourceOf(point),
+                point.Id
+            );
         }
 
         call.Output.Print(new JsonObject { ["points"] = JsonText.Array(usable, ToJson) }, table, "");
         if (points.Count < usable.Count && !call.Output.IsJson)
         {
-            Report.Note(call.Terminal, $"a time chooses among all {usable.Count} points; 'pryvd data list {target}' shows them.");
+            Report.Note(
+                call.Terminal,
+                $"a time chooses among all {usable.Count} points; '{Suggestion.DataList.For(target)}' shows them."
+            );
         }
 
         if (!call.Terminal.CanPrompt || call.Output.IsJson)

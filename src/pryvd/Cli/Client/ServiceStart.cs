@@ -1,4 +1,5 @@
 using Pryv.V1;
+using Pryvd.Model.Messages;
 
 namespace Pryvd.Cli.Client;
 
@@ -83,7 +84,7 @@ internal sealed class ServiceStart(Call call, string project, Component? before,
         {
             throw CliException.Failed(
                 $"{project}/{exited} has exited with code 0, so nothing serves its ports.",
-                $"'pryvd logs {project}/{exited}' shows its output"
+                $"'{Suggestion.Logs.For($"{project}/{exited}")}' shows its output"
             );
         }
     }

@@ -2,6 +2,7 @@ using Grpc.Core;
 using Pryv.V1;
 using Pryvd.Cli.Formatting;
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 
 namespace Pryvd.Cli.Client;
 
@@ -52,8 +53,8 @@ internal sealed class StrandedHomes
                 + (
                     IsUnresponsive
                         ? "Data that was not backed up exists only on that machine's disk."
-                        : $"'pryvd component move {Lost[0].Id}' moves the instance to another node first, and "
-                            + $"'pryvd backup create {string.Join(' ', Lost.Take(10).Select(instance => instance.Id))}' backs it up."
+                        : $"'{Suggestion.Move.For(Lost[0].Id)}' moves the project to another node first, and "
+                            + $"'{Suggestion.BackupCreate.For(string.Join(' ', Lost.Take(10).Select(instance => instance.Id)))}' backs it up."
                 );
 
     /// <summary>Names the users whose instance ends with the node, and offers to move them. This needs a leader.</summary>
@@ -77,7 +78,7 @@ internal sealed class StrandedHomes
                 : (await Pages.All(DaemonCall!, new ListComponentsRequest()))
                     .Components.SelectMany(component => component.Instances)
                     .FirstOrDefault(instance => instance.NewerData && Lost.Any(lost => lost.Id == instance.Id));
-        var others = Lost.Count > 1 ? " 'pryvd component list' shows the other instances without data." : "";
+        var others = Lost.Count > 1 ? " 'pryvd ps' shows the other projects without data." : "";
         return recoverable is null ? FromBackup : $" {recoverable.Id} has no data now: {recoverable.Detail}.{others}";
     }
 
@@ -93,7 +94,7 @@ internal sealed class StrandedHomes
             var noData = $" {Names} {(Lost.Count == 1 ? "has" : "have")} no data now";
             return Lost.Any(instance => instance.SavedMs > 0)
                 ? $"{noData}: 'pryvd backup restore --lost' restores the last backups on other nodes."
-                : $"{noData}, and there is no backup: 'pryvd component explain {Lost[0].Id}' shows how to recover the "
+                : $"{noData}, and there is no backup: '{Suggestion.Explain.For(Lost[0].Id)}' shows how to recover the "
                     + "instance.";
         }
     }

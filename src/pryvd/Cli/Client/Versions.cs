@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Pryv.V1;
 using Pryvd.Cli.Formatting;
+using Pryvd.Model.Messages;
 
 namespace Pryvd.Cli.Client;
 
@@ -23,7 +24,7 @@ internal static class Versions
         history.Versions.FirstOrDefault(item => item.Version == version)
         ?? throw new CliException(
             ExitCode.NotFound,
-            $"Version {version} of {Visible.Sanitize(component)} is not retained; 'pryvd component history "
-                + $"{Visible.Sanitize(component)}' shows the retained versions."
+            $"Version {version} of {Visible.Sanitize(component)} is not retained; "
+                + $"'{Suggestion.History.For(Visible.Sanitize(component))}' shows the retained versions."
         );
 }

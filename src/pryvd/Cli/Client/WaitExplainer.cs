@@ -32,7 +32,7 @@ internal sealed class WaitExplainer(Call call)
         {
             _lastPrinted[id] = text;
             beforePrint?.Invoke();
-            Report.Note(call.Terminal, Visible.Sanitize($"{id} {text}"));
+            Report.Note(call.Terminal, Visible.Sanitize($"{call.NameOf(id)} {text}"));
         }
     }
 

@@ -1,5 +1,6 @@
 using Pryv.V1;
 using Pryvd.Cli.Client;
+using Pryvd.Model.Messages;
 using Pryvd.Model.Projects;
 using Pryvd.Specs.Compose;
 
@@ -24,7 +25,7 @@ internal sealed class VolumeRemover(LocalProject project)
         {
             throw CliException.Failed(
                 $"The volumes of {project.Name} cannot be removed apart from its other data. Nothing was changed.",
-                $"'pryvd component delete {project.Name} --purge' deletes all of its data, and 'pryvd compose down' none"
+                $"'{Suggestion.Delete.For(project.Name)} --purge' deletes all of its data, and 'pryvd compose down' none"
             );
         }
 
@@ -41,7 +42,7 @@ internal sealed class VolumeRemover(LocalProject project)
         );
         project.Call.Output.Print(
             Formatting.JsonViews.Write(reply),
-            $"{project.Name} is deleted. Until the next deploy, 'pryvd component rollback {project.Name}' "
+            $"{project.Name} is deleted. Until the next deploy, '{Suggestion.Rollback.For(project.Name)}' "
                 + "restores it with its volumes."
         );
         Verbs.VarSet.PrintNotes(project.Call, reply.Notes);
@@ -65,7 +66,7 @@ internal sealed class VolumeRemover(LocalProject project)
         );
         Report.Note(
             project.Call.Terminal,
-            $"{project.Name} starts with empty volumes. 'pryvd data list {project.Name}' shows how long the removed ones are kept, "
+            $"{project.Name} starts with empty volumes. '{Suggestion.DataList.For(project.Name)}' shows how long the removed ones are kept, "
                 + "and 'pryvd data restore ID' brings them back."
         );
         return true;

@@ -9,6 +9,7 @@ using Pryvd.Hosting;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
+using Pryvd.Model.Messages;
 
 namespace Pryvd.Cli.Folders;
 
@@ -249,7 +250,7 @@ internal sealed class FolderPush(LocalProject project, ExistingProject existing,
         {
             Report.Note(
                 Call.Terminal,
-                $"for a day, 'pryvd data restore {id}' returns all data of {project.Name} to the moment before."
+                $"for a day, '{Suggestion.RestoreCopy.For(id)}' returns all data of {project.Name} to the moment before."
             );
         }
 

@@ -1,5 +1,7 @@
 using Pryv.V1;
+using Pryvd.Cli.Client;
 using Pryvd.Cli.Parsing;
+using Pryvd.Model.Messages;
 using Pryvd.Specs;
 using Pryvd.Summaries;
 
@@ -104,7 +106,7 @@ internal static class ComponentFormatter
         var stay = deleted.Nodes.Count == 0 ? "stays" : "stay";
         var until = deleted.EndsMs == 0 ? "" : $" until {output.Time(deleted.EndsMs)}";
         return $"{deleted.Name} was deleted; its last version{data} {stay}{until}. "
-            + $"'pryvd component rollback {deleted.Name}' restores it, 'pryvd component delete {deleted.Name} --purge' frees the space.";
+            + $"'{Suggestion.Rollback.For(deleted.Name)}' restores it, '{Suggestion.Delete.For(deleted.Name)} --purge' frees the space.";
     }
 
     /// <summary>
@@ -146,35 +148,43 @@ internal static class ComponentFormatter
         return instance.Role == "" ? instance.State : $"{instance.State} {instance.Role}{sync}";
     }
 
-    public static string Line(Instance instance) =>
-        $"{instance.Id}  {(instance.Node == "" ? "no node" : instance.Node)}  {StateOf(instance)}{(instance.Detail == "" ? "" : $"  ({instance.Detail})")}";
+    public static string Line(Call call, Instance instance) =>
+        $"{call.NameOf(instance.Id)}  {(instance.Node == "" ? "no node" : instance.Node)}  {StateOf(instance)}{(instance.Detail == "" ? "" : $"  ({instance.Detail})")}";
 
     /// <summary>Describes how an instance differs from its desired state.</summary>
-    public static string Missing(Instance instance) => $"{instance.Id} {instance.Missing}";
+    public static string Missing(Call call, Instance instance) => $"{call.NameOf(instance.Id)} {instance.Missing}";
 
     /// <summary>Formats the changes that applying the component files would make, one line per change.</summary>
-    public static IEnumerable<string> Lines(IEnumerable<ComponentDiff> components) =>
+    public static IEnumerable<string> Lines(IEnumerable<ComponentDiff> components, bool isProject = false) =>
         components.SelectMany(diff =>
             FieldChangeText
-                .Lines(diff.Words.Count > 0 ? diff.Words : diff.Fields)
-                .Prepend($"{Sign(diff.Change)} component {diff.Name} ({diff.Change})")
+                .Lines(InTermsOf(isProject, diff.Words.Count > 0 ? diff.Words : diff.Fields))
+                .Prepend($"{Sign(diff.Change)} {(isProject ? "project" : "component")} {diff.Name} ({diff.Change})")
+        );
+
+    /// <summary>The key 'parts' of a component file is 'services' in a compose file.</summary>
+    public static IEnumerable<FieldDiff> InTermsOf(bool isProject, IEnumerable<FieldDiff> fields) =>
+        fields.Select(field =>
+            isProject && field.Path.Split('.', 2) is ["parts", var rest]
+                ? new FieldDiff(field) { Path = $"services.{rest}" }
+                : field
         );
 
     /// <summary>Formats the preview of a change: what the cluster would do, and what it would wait for.</summary>
-    public static IEnumerable<string> Lines(PlanComponentsReply plan) =>
-        Lines(plan.Components).Concat(Steps(plan)).Concat(Notes(plan));
+    public static IEnumerable<string> Lines(Call call, PlanComponentsReply plan) =>
+        Lines(plan.Components).Concat(Steps(call, plan)).Concat(Notes(plan));
 
     public static IEnumerable<string> Notes(PlanComponentsReply plan) => plan.Notes.Select(note => $"  ! {note}");
 
-    public static IEnumerable<string> Steps(PlanComponentsReply plan) =>
+    public static IEnumerable<string> Steps(Call call, PlanComponentsReply plan) =>
         plan
             .Decisions.Select(item =>
-                $"  {item.Action} {item.Instance}{(item.Node == "" ? "" : $" on {item.Node}")}: {item.Reason}"
+                $"  {item.Action} {call.NameOf(item.Instance)}{(item.Node == "" ? "" : $" on {item.Node}")}: {item.Reason}"
             )
-            .Concat(Waits(plan.Waits));
+            .Concat(Waits(call, plan.Waits));
 
-    public static IEnumerable<string> Waits(IEnumerable<PlanWait> waits) =>
-        waits.Select(item => $"  {item.Instance} waits: {item.Reason}");
+    public static IEnumerable<string> Waits(Call call, IEnumerable<PlanWait> waits) =>
+        waits.Select(item => $"  {call.NameOf(item.Instance)} waits: {item.Reason}");
 
     public static bool Changes(PlanComponentsReply plan) =>
         plan.Decisions.Count > 0 || plan.Components.Any(diff => diff.Change != "unchanged");

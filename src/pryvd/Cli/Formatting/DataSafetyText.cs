@@ -46,7 +46,7 @@ internal static class DataSafetyText
             safety switch
             {
                 { BackupMayBeNewer: true } => $"at most {AgeOf(safety.BackupMs)}",
-                { BackupPace.UnchangedSinceMs: > 0 and var savedMs } => $"{AgeOf(savedMs)}, unchanged since",
+                { BackupInterval.UnchangedSinceMs: > 0 and var savedMs } => $"{AgeOf(savedMs)}, unchanged since",
                 _ => AgeOf(safety.BackupMs),
             };
 
@@ -64,7 +64,7 @@ internal static class DataSafetyText
                 ["standby"] = Times.Rfc3339(safety.StandbyMs),
                 ["history_since"] = Times.Rfc3339(safety.HistoryMs),
                 ["backup"] = Times.Rfc3339(safety.BackupMs),
-                ["backup_interval_ms"] = safety.BackupPace is { IntervalMs: > 0 } pace ? pace.IntervalMs : null,
+                ["backup_interval_ms"] = safety.BackupInterval is { IntervalMs: > 0 } interval ? interval.IntervalMs : null,
                 ["risks"] = JsonText.Array(safety.Risks, risk => JsonValue.Create(risk)),
                 ["restore_tested"] = Times.Rfc3339(safety.TestedMs),
                 ["not_backed_up"] = JsonText.Array(safety.NotBackedUp, name => JsonValue.Create(name)),

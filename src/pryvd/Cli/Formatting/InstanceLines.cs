@@ -24,13 +24,17 @@ internal sealed class InstanceLines(Call call)
         Show(
             instances
                 .Where(instance => instance.Node != "")
-                .ToDictionary(instance => instance.Id, ComponentFormatter.Line, StringComparer.Ordinal)
+                .ToDictionary(
+                    instance => instance.Id,
+                    instance => ComponentFormatter.Line(call, instance),
+                    StringComparer.Ordinal
+                )
         );
 
     /// <param name="lines">The current line of everything that is watched, by name.</param>
     public void Show(Dictionary<string, string> lines)
     {
-        _lines.Keys.Except(lines.Keys).ToList().ForEach(removed => lines[removed] = $"{removed}  removed");
+        _lines.Keys.Except(lines.Keys).ToList().ForEach(removed => lines[removed] = $"{call.NameOf(removed)}  removed");
         var changed = lines
             .Where(line => _lines.GetValueOrDefault(line.Key) != line.Value)
             .OrderBy(line => line.Key, StringComparer.Ordinal)

@@ -158,7 +158,7 @@ internal sealed class StatusPage(Terminal terminal)
         table.Print(terminal);
         if (projects.Count > MaxProjects)
         {
-            Line("There are more projects; 'pryvd component list' shows all.");
+            Line("There are more projects; 'pryvd ps' shows all.");
         }
     }
 

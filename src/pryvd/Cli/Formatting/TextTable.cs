@@ -1,5 +1,4 @@
 using System.Text;
-using Pryvd.Model.Projects;
 using Spectre.Console;
 using Spectre.Console.Rendering;
 
@@ -26,9 +25,6 @@ internal sealed class TextTable(params string[] headings)
 
     public int Count => _rows.Count;
 
-    /// <summary>The heading of a column with the output of the user's programs, which is never translated.</summary>
-    public string? OutputColumn { get; init; }
-
     public TextTable Row(params string[] cells)
     {
         _rows.Add([.. cells.Select(Visible.Sanitize)]);
@@ -37,12 +33,6 @@ internal sealed class TextTable(params string[] headings)
 
     public void Print(Terminal terminal)
     {
-        if (terminal.Wording is { } wording)
-        {
-            Translated(wording).Print(terminal.Verbatim);
-            return;
-        }
-
         if (!terminal.OutIsTerminal)
         {
             PrintLines(terminal.Out);
@@ -94,19 +84,6 @@ internal sealed class TextTable(params string[] headings)
 
     /// <summary>The number of terminal columns that a text takes. ASCII text avoids loading the Unicode width tables.</summary>
     private static int WidthOf(string text) => Ascii.IsValid(text) ? text.Length : text.GetCellWidth();
-
-    private TextTable Translated(ProjectWording wording)
-    {
-        var translated = new TextTable(headings);
-        foreach (var row in _rows)
-        {
-            translated._rows.Add([
-                .. row.Zip(headings, (cell, heading) => heading == OutputColumn ? cell : wording.Translate(cell)),
-            ]);
-        }
-
-        return translated;
-    }
 
     private void PrintLines(TextWriter to)
     {

@@ -31,7 +31,7 @@ internal sealed class TopPage(Terminal terminal)
                 ? $"{DurationText.Format(TimeSpan.FromMilliseconds(info.AgeMs))} ago"
                 : "last";
             Line(
-                "Nothing can be changed. Running instances continue, except those with automatic failover, which stop "
+                "Nothing can be changed. Running projects continue, except those with automatic failover, which stop "
                     + $"when their leases expire. This view shows the state of {status.Node} from {age}."
             );
         }

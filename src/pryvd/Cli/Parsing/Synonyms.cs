@@ -121,7 +121,7 @@ internal static class Synonyms
             "'pryvd component start core' starts a component, and 'systemctl start pryvd' starts this node's daemon. "
                 + "Stop works the same way"
         ),
-        ("get|describe|inspect|list", "commands start with the noun, as in 'pryvd node show n1', 'pryvd component list'"),
+        ("get|describe|inspect|list", "commands start with the noun, as in 'pryvd node show n1', 'pryvd ps'"),
         (
             "top|stats",
             "'pryvd top' shows the whole cluster. 'systemd-cgtop' and 'top' on a node show the resource use of its instances"
@@ -129,7 +129,7 @@ internal static class Synonyms
         ("copy", "'pryvd cp' copies files to and from a service, and 'pryvd data copy' copies all data into a namespace"),
         (
             "volume|volumes",
-            "an instance keeps its data on its node. 'pryvd component show COMPONENT' shows the node, and 'pryvd "
+            "an instance keeps its data on its node. 'pryvd show COMPONENT' shows the node, and 'pryvd "
                 + "component move core/0' moves the data to another node"
         ),
         ("proxy|expose|port", "'pryvd route list' shows the addresses of healthy instances"),

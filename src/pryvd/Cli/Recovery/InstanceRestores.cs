@@ -4,6 +4,7 @@ using Pryvd.Backup;
 using Pryvd.Cli.Client;
 using Pryvd.Cli.Formatting;
 using Pryvd.Model;
+using Pryvd.Model.Messages;
 using Pryvd.Operations;
 using SpecJson = Pryvd.Model.Components.SpecJson;
 
@@ -178,7 +179,7 @@ internal sealed class InstanceRestores(Call call, bool mayLeave, Action<string, 
         {
             Pending =>
                 $"{name} is not restored, so its component stays stopped: {Sentence.WithPeriod(_outcomes.GetValueOrDefault(name, ""))}",
-            "no_backup" => $"{name} has no backup. 'pryvd component forget-data {name}' starts it with an empty folder.",
+            "no_backup" => $"{name} has no backup. '{Suggestion.ForgetData.For(name)}' starts it with an empty folder.",
             "removed" => $"{name} is not restored, because the cluster no longer has this instance. Its backups still exist.",
             _ => null,
         };

@@ -2,6 +2,7 @@ using Pryv.V1;
 using Pryvd.Backup;
 using Pryvd.Cli.Formatting;
 using Pryvd.Model;
+using Pryvd.Model.Messages;
 
 namespace Pryvd.Cli.Recovery;
 
@@ -12,7 +13,7 @@ internal static class RestoreFindings
         from project in restore.Outdated
         let version = restore.Instances.Where(instance => instance.Project == project).Max(instance => instance.Version)
         select $"{project} stays stopped, because its data was written by version {version}, and the backups have only an earlier "
-            + $"version. Apply the file of version {version}, and then run 'pryvd component start {project}'.";
+            + $"version. Apply the file of version {version}, and then run '{Suggestion.Start.For(project)}'.";
 
     /// <summary>Returns by how much an instance's data is older than the archived database of its project, or 0.</summary>
     public static long BehindDatabaseMs(GetRestoreReply restore, RestoredInstance files)
@@ -45,7 +46,7 @@ internal static class RestoreFindings
             // After a drill, the command would go to the production cluster.
             if (!restore.Drill)
             {
-                yield return $"'pryvd component restore {project.Key} --at {Times.Rfc3339(oldest.BackupMs)}' returns both "
+                yield return $"'{Suggestion.Restore.For(project.Key)} --at {Times.Rfc3339(oldest.BackupMs)}' returns both "
                     + "to one moment, and loses the later commits.";
             }
         }

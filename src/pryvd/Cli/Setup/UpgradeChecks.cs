@@ -3,6 +3,7 @@ using Pryv.Consensus.Membership;
 using Pryv.V1;
 using Pryvd.Health;
 using Pryvd.Model.Alerts;
+using Pryvd.Model.Messages;
 using NodeRole = Pryvd.Model.NodeRole;
 
 namespace Pryvd.Cli.Setup;
@@ -91,7 +92,7 @@ internal static class UpgradeChecks
     public static IEnumerable<string> OutdatedMirrors(IEnumerable<Component> components, IReadOnlyList<string> upgraded) =>
         from component in components
         where component.Instances.Any(instance => instance.Standby is { Mirrored: true } && upgraded.Contains(instance.Node))
-        select $"The mirror of {component.Name} keeps its version until the next restart: 'pryvd component restart {component.Name}'.";
+        select $"The mirror of {component.Name} keeps its version until the next restart: '{Suggestion.Restart.For(component.Name)}'.";
 
     /// <summary>Lists the reasons not to restart a daemon now.</summary>
     /// <param name="ignored">The components that need not be healthy.</param>

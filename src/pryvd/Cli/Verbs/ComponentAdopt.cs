@@ -3,6 +3,7 @@ using Pryv.V1;
 using Pryvd.Cli.Client;
 using Pryvd.Cli.Formatting;
 using Pryvd.Cli.Parsing;
+using Pryvd.Model.Messages;
 
 namespace Pryvd.Cli.Verbs;
 
@@ -53,7 +54,7 @@ internal static class ComponentAdopt
             call.Output.Print(
                 ComponentForgetData.ToJson(name, reply),
                 Visible.Sanitize(
-                    $"{name} now uses the data from {folder}, in {reply.Folder} on node {reply.Node}; 'pryvd component explain {name}' shows the next steps."
+                    $"{name} now uses the data from {folder}, in {reply.Folder} on node {reply.Node}; '{Suggestion.Explain.For(name)}' shows the next steps."
                 )
             );
         });

@@ -35,13 +35,13 @@ internal static class ComponentApply
             Description = "A compose file and its override files (COMPOSE_FILE) [default: the file that compose would find]",
             Arity = ArgumentArity.ZeroOrMore,
         };
-        return ProjectVerbs.InProjectTerms(Complete(verb, globals, files, isUp: true));
+        return Complete(verb, globals, files, isUp: true);
     }
 
     private static Verb Complete(Verb verb, GlobalOptions globals, Argument<string[]> files, bool isUp)
     {
         var ifVersion = Flags.IfVersion();
-        ifVersion.Description = "Apply only if the component has this version; 0 means that it must not exist";
+        ifVersion.Description = "Apply only if the project has this version; 0 means that it must not exist";
         var detach = ComponentArguments.Detach();
         var pull = new Option<bool>("--pull")
         {
@@ -53,7 +53,7 @@ internal static class ComponentApply
         var verbose = new Option<bool>("--verbose")
         {
             Description =
-                "Show every setting and decision for a compose project, all build output, and the progress of each instance",
+                "Show every setting and decision for a compose project, all build output, and the progress of each service",
         };
         verb.Add(files);
         Option[] options =

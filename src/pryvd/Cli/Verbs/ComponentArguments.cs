@@ -16,7 +16,7 @@ internal static class ComponentArguments
             Arity = ArgumentArity.OneOrMore,
         };
 
-    public static Argument<string> Name() => new("COMPONENT") { Description = "Name of the component" };
+    public static Argument<string> Name() => new("COMPONENT") { Description = "Name of the project" };
 
     public static Argument<string> Instance() =>
         new("INSTANCE") { Description = "A project (shop), one of its services (shop/db) or an instance (core/1)" };
@@ -28,7 +28,7 @@ internal static class ComponentArguments
         new("--no-build") { Description = "Do not build the images of a compose file; use the existing images" };
 
     public static Option<bool> Detach() =>
-        new("--detach") { Description = "Do not wait until all instances are healthy [default: wait 5m, or --timeout]" };
+        new("--detach") { Description = "Do not wait until all services are healthy [default: wait 5m, or --timeout]" };
 
     public static Option<bool> ShortForm() => new(Synonyms.ShortFormFlag) { Hidden = true, Arity = ArgumentArity.Zero };
 

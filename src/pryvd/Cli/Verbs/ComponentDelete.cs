@@ -12,14 +12,14 @@ internal static class ComponentDelete
     {
         var name = ComponentArguments.Name();
         var ifVersion = Flags.IfVersion();
-        ifVersion.Description = "Only if the component has this version";
+        ifVersion.Description = "Only if the project has this version";
         var purge = new Option<bool>("--purge")
         {
-            Description = "Also delete its data immediately, even if the component was deleted earlier. This cannot be undone",
+            Description = "Also delete its data immediately, even if the project was deleted earlier. This cannot be undone",
         };
         var detach = new Option<bool>("--detach")
         {
-            Description = "Do not wait until all instances are gone [default: wait 5m, or --timeout]",
+            Description = "Do not wait until all services are gone [default: wait 5m, or --timeout]",
         };
         var yes = Flags.Yes();
         return new Verb(
@@ -55,7 +55,7 @@ internal static class ComponentDelete
                 await Question.Confirm(
                     call,
                     yes: false,
-                    $"All instances of {Visible.Sanitize(component)} will be stopped and removed; {Visible.Sanitize(dataOutcome)}"
+                    $"All services of {Visible.Sanitize(component)} will be stopped and removed; {Visible.Sanitize(dataOutcome)}"
                 );
             }
 
@@ -81,7 +81,7 @@ internal static class ComponentDelete
                 isPurge
                     ? $"{Visible.Sanitize(component)} is being deleted with all its data."
                     : $"{Visible.Sanitize(component)} is being deleted; the deletion is complete when "
-                        + "'pryvd component list' no longer shows it."
+                        + "'pryvd ps' no longer shows it."
             );
             VarSet.PrintNotes(call, reply.Notes);
             await (call.Value(detach) ? Task.CompletedTask : new EndWait(call, component).Deleted());

@@ -40,7 +40,7 @@ internal static class ComponentExplain
     {
         if (reply.Instance is { } instance)
         {
-            call.Terminal.Out.WriteLine(Visible.Sanitize(ComponentFormatter.Line(instance)));
+            call.Terminal.Out.WriteLine(Visible.Sanitize(ComponentFormatter.Line(call, instance)));
             PrintHistory(call, instance);
             if (instance.Reason.Length > 0)
             {

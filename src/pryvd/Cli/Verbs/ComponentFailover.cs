@@ -20,14 +20,14 @@ internal static class ComponentFailover
         var off = new Option<bool>("--machine-off")
         {
             Description =
-                "Confirm that the instance's previous machine is switched off, so that the failover does not wait for "
-                + "its lease. Required with --yes if the instance has no lease",
+                "Confirm that the project's previous machine is switched off, so that the failover does not wait for "
+                + "its lease. Required with --yes if the project has no lease",
         };
         var force = new Option<bool>("--force")
         {
             Description =
-                "Fail over although the instance's node still reports. That node counts as dead until the instance has left, "
-                + "so its other instances with automatic failover may leave too",
+                "Fail over although the project's node still reports. That node counts as dead until the project has left, "
+                + "so its other projects with automatic failover may leave too",
         };
         var drill = new Option<bool>("--drill")
         {
@@ -106,7 +106,7 @@ internal static class ComponentFailover
 
                 if (call.Value(to) is { } node && node != current.Standby?.Node)
                 {
-                    throw CliException.Usage($"Only the standby of {name} can take over now.", "omit --to");
+                    throw CliException.Usage($"Only the standby of {call.NameOf(name)} can take over now.", "omit --to");
                 }
             }
 
@@ -127,7 +127,7 @@ internal static class ComponentFailover
                 call,
                 reply,
                 call.Value(detach),
-                $"starts a failover of {Visible.Sanitize(name)} to its standby"
+                $"starts a failover of {Visible.Sanitize(call.NameOf(name))} to its standby"
             );
         });
         if (onProject is null)
@@ -155,7 +155,7 @@ internal static class ComponentFailover
         var (home, standby) = (reply.Instance?.Node ?? "", reply.Instance?.Standby);
         if (standby is { InSync: true } && reply.Instance!.Leased)
         {
-            return $"{Visible.Sanitize(name)} fails over to its standby on node {standby.Node}, which has every {(standby.Gated ? "confirmed" : "flushed")} write.";
+            return $"{Visible.Sanitize(call.NameOf(name))} fails over to its standby on node {standby.Node}, which has every {(standby.Gated ? "confirmed" : "flushed")} write.";
         }
 
         var age = standby is { MomentMs: > 0 }
@@ -175,8 +175,8 @@ internal static class ComponentFailover
                 ? $" The machine of node {home} must be off, or both machines may accept writes. Confirm only when it is off."
                 : "";
         return standby is null
-            ? $"{Visible.Sanitize(name)} has no standby to fail over to."
-            : $"{Visible.Sanitize(name)} fails over to its standby on node {standby.Node}, {age}. Later writes are "
+            ? $"{Visible.Sanitize(call.NameOf(name))} has no standby to fail over to."
+            : $"{Visible.Sanitize(call.NameOf(name))} fails over to its standby on node {standby.Node}, {age}. Later writes are "
                 + $"lost.{machineWarning}";
     }
 }

@@ -44,7 +44,7 @@ internal static class ComponentHistory
                     item.TimeMs == 0 ? "" : call.Output.Time(item.TimeMs),
                     Lines.ActorName(item.Actor),
                     outcome,
-                    Differs(item),
+                    Differs(call, item),
                     item.Reason == "" ? item.Cause : item.Reason
                 );
             }
@@ -71,9 +71,11 @@ internal static class ComponentHistory
         });
     }
 
-    private static string Differs(ComponentVersion item)
+    private static string Differs(Call call, ComponentVersion item)
     {
-        var fields = item.Words.Count > 0 ? item.Words : item.Fields;
+        var fields = ComponentFormatter
+            .InTermsOf(call.Project is not null, item.Words.Count > 0 ? item.Words : item.Fields)
+            .ToList();
         return string.Join(", ", fields.Take(MaxFields).Select(field => field.Path))
             + (fields.Count > MaxFields ? $" and {fields.Count - MaxFields} more" : "");
     }

@@ -24,7 +24,7 @@ internal static class ComponentMove
         );
         var maxDowntime = Flags.Duration(
             "--max-downtime",
-            "Fail without stopping the instance if copying its last changes is expected to take longer [default: no limit]",
+            "Fail without stopping the project if copying its last changes is expected to take longer [default: no limit]",
             isOptional: true
         );
         var verify = new Option<bool>("--verify")
@@ -74,7 +74,12 @@ internal static class ComponentMove
             }
 
             var reply = await call.Write(request, options => call.Daemon.Jobs.MoveInstanceAsync(request, options));
-            return await JobStart.FollowAsync(call, reply, call.Value(detach), $"moves {Visible.Sanitize(request.Instance)}");
+            return await JobStart.FollowAsync(
+                call,
+                reply,
+                call.Value(detach),
+                $"moves {Visible.Sanitize(call.NameOf(request.Instance))}"
+            );
         });
     }
 }

@@ -32,7 +32,7 @@ internal static class ComponentPlan
                 var sent = loaded.Secrets.Project?.Folders.Lines.ToList() ?? [];
                 call.Output.Print(
                     ComponentJson.Plan(plan),
-                    [.. ComponentFormatter.Lines(plan).Concat(loaded.Secrets.Lines).Concat(sent).Select(Visible.InFile)]
+                    [.. ComponentFormatter.Lines(call, plan).Concat(loaded.Secrets.Lines).Concat(sent).Select(Visible.InFile)]
                 );
                 return ComponentFormatter.Changes(plan) || loaded.Secrets.Values.Count + sent.Count > 0 ? Changes : ExitCode.Done;
             }

@@ -1,5 +1,6 @@
 using Pryvd.Cli.Client;
 using Pryvd.Cli.Parsing;
+using Pryvd.Model.Messages;
 
 namespace Pryvd.Cli.Verbs;
 
@@ -24,7 +25,7 @@ internal static class ComponentPromote
                 call.Value(name),
                 "promote",
                 before is { Update.State: "paused", Name: var paused }
-                    ? $"is promoted, but paused: the update continues after 'pryvd component resume {paused}'"
+                    ? $"is promoted, but paused: the update continues after '{Suggestion.Resume.For(paused)}'"
                     : "continues with its new version"
             );
         });

@@ -3,6 +3,7 @@ using Pryvd.Cli.Client;
 using Pryvd.Cli.Formatting;
 using Pryvd.Cli.Parsing;
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 using Pryvd.Model.Projects;
 
 namespace Pryvd.Cli.Verbs;
@@ -18,7 +19,7 @@ internal static class ComponentRestart
         target.Description = "A component (core), an instance (core/0) or a part (shop/worker)";
         var atOnce = new Option<bool>("--all-at-once")
         {
-            Description = "Restart all instances at the same time; this causes downtime",
+            Description = "Restart all services at the same time; this causes downtime",
         };
         var detach = new Option<bool>("--detach")
         {
@@ -103,7 +104,7 @@ internal static class ComponentRestart
                     name,
                     Change,
                     "is unreachable",
-                    $"the instance restarts when its node is back, and 'pryvd component explain {name}' shows what is wrong"
+                    $"the project restarts when its node is back, and '{Suggestion.Explain.For(name)}' shows what is wrong"
                 )
                 : ComponentChange.Run(call, name, Change, Outcome, force: force)
         );
@@ -121,7 +122,7 @@ internal static class ComponentRestart
                 name,
                 Change,
                 "runs now",
-                $"'pryvd component trigger {name}' also waits until the run has finished"
+                $"'{Suggestion.Trigger.For(name)}' also waits until the run has finished"
             );
             return;
         }
@@ -133,19 +134,19 @@ internal static class ComponentRestart
             {
                 await ComponentChange.Send(call, name, Change);
                 throw CliException.Failed(
-                    $"{name} has no running instance, so nothing was restarted.",
-                    $"'pryvd component show {name}' shows why"
+                    $"{name} is not running, so nothing was restarted.",
+                    $"'{Suggestion.Show.For(name)}' shows why"
                 );
             }
 
             var (outcome, next) = component.Stopped
-                ? ("is stopped, so nothing was restarted", $"'pryvd component start {name}' starts it")
-                : ("has no instance, so nothing was restarted", $"'pryvd component show {name}' shows why");
+                ? ("is stopped, so nothing was restarted", $"'{Suggestion.Start.For(name)}' starts it")
+                : ("has nothing to run, so nothing was restarted", $"'{Suggestion.Show.For(name)}' shows why");
             await ComponentChange.Run(call, name, Change, outcome, next);
             return;
         }
 
-        var announcement = call.Terminal.Wording is null
+        var announcement = call.Project is null
             ? Announcement(name, running, isRolling)
             : $"The containers of {name} restart{(isRolling ? ", on one node after the other" : ", and are unavailable meanwhile")}.";
         await ComponentChange.Announce(call, yes, announcement);
@@ -165,17 +166,17 @@ internal static class ComponentRestart
         {
             var reason = instance switch
             {
-                { Node: "" } => "the instance has no node yet",
+                { Node: "" } => "the project has no node yet",
                 { Wanted: true } => instance.Detail,
                 _ => "it is stopped",
             };
-            Report.Note(call.Terminal, $"{instance.Id} is skipped: {reason}.");
+            Report.Note(call.Terminal, $"{call.NameOf(instance.Id)} is skipped: {reason}.");
         }
 
         var count = $"{found.Instances.Count(ComponentFormatter.Runs)} of {found.Instances.Count}";
         call.Output.Print(
             JsonViews.Write(reply),
-            call.Terminal.Wording is null
+            call.Project is null
                 ? $"{count} instances of {name} restarted and healthy."
                 : $"{name} has restarted and is healthy in {count} places."
         );

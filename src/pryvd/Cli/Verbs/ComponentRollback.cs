@@ -3,6 +3,7 @@ using Pryv.V1;
 using Pryvd.Cli.Client;
 using Pryvd.Cli.Formatting;
 using Pryvd.Cli.Parsing;
+using Pryvd.Model.Messages;
 
 namespace Pryvd.Cli.Verbs;
 
@@ -51,7 +52,7 @@ internal static class ComponentRollback
                         ? history.RollbackTo
                         : throw CliException.Failed(
                             $"There is no earlier version of {Visible.Sanitize(component)} to go back to.",
-                            $"'pryvd component history {Visible.Sanitize(component)}' shows the stored versions"
+                            $"'{Suggestion.History.For(Visible.Sanitize(component))}' shows the stored versions"
                         )
                 );
             var target = history.Versions.FirstOrDefault(item => item.Version == version);
@@ -80,12 +81,12 @@ internal static class ComponentRollback
 
             if (history.Deleted is null && !call.Output.IsJson)
             {
-                var export = $" 'pryvd component export {Visible.Sanitize(component)}' prints the file of the running version.";
+                var export = $" '{Suggestion.Export.For(Visible.Sanitize(component))}' prints the file of the running version.";
                 Report.Note(
                     call.Terminal,
-                    call.Terminal.Wording is null
+                    call.Project is null
                         ? $"your component file is unchanged, so applying it again undoes this rollback.{export}"
-                        : "your compose file is unchanged, so the next 'pryvd up' undoes this rollback."
+                        : "your file is unchanged, so the next 'pryvd up' undoes this rollback."
                 );
             }
 

@@ -4,6 +4,7 @@ using Pryv.V1;
 using Pryvd.Cli.Client;
 using Pryvd.Cli.Parsing;
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 using Pryvd.Model.Rows;
 using Component = Pryv.V1.Component;
 
@@ -79,7 +80,7 @@ internal static class ComponentScale
                 );
             var isRunning = found.Any(component => !component.Stopped);
             var health = isRunning ? "all are healthy" : "none is running, because the component is stopped";
-            var how = call.Value(detach) ? $"'pryvd component show {name}' shows the progress" : health;
+            var how = call.Value(detach) ? $"'{Suggestion.Show.For(name)}' shows the progress" : health;
             call.Output.Print(
                 ApplyFlow.ToJson(reply, isRunning),
                 $"{scaled} has {count} {(isPart ? "program" : "instance")}{(count == 1 ? "" : "s")} now; {how}."

@@ -5,6 +5,7 @@ using Pryvd.Cli.Client;
 using Pryvd.Cli.Formatting;
 using Pryvd.Cli.Parsing;
 using Pryvd.Model;
+using Pryvd.Model.Messages;
 using Pryvd.Summaries;
 using HostPattern = Pryvd.Model.Components.HostPattern;
 using RouteSpec = Pryvd.Model.Components.RouteSpec;
@@ -66,19 +67,19 @@ internal static class ComponentShow
                     instance.Detail,
                     instance.Restarts is { } last ? $"{call.Output.Time(last.LastMs)}: {last.Last}" : "",
                     instance.Node == ""
-                        ? $"it has no node; 'pryvd component explain {instance.Id}' shows what it is waiting for"
+                        ? $"it has no node; '{Suggestion.Explain.For(instance.Id)}' shows what it is waiting for"
                         : instance.Reason,
                 ]);
             }
 
             call.Output.Print(
                 () => ToJson(reply, metrics),
-                call.Terminal.Wording is null ? table : ServiceStatus.Table(ServiceStatus.ListOf(component)),
-                $"component {component.Name} is {ComponentFormatter.State(component)} and has no instances."
+                call.Project is null ? table : ServiceStatus.Table(ServiceStatus.ListOf(component)),
+                $"project {component.Name} is {ComponentFormatter.State(component)} and runs nowhere."
             );
             if (!call.Output.IsJson && component.Update is { Approved: > 0 } update)
             {
-                Report.Note(call.Terminal, $"Until this update ends, new and moved instances get version {update.Approved}.");
+                Report.Note(call.Terminal, $"Until this update ends, new and moved containers get version {update.Approved}.");
             }
 
             if (!call.Output.IsJson && ComponentFormatter.UpdateNote(component) is { } note)
@@ -151,9 +152,9 @@ internal static class ComponentShow
             .Select(site => Describe(site, routes.FirstOrDefault(route => route.Host == site.Host)))
             .Concat(reply.MachineLoss)
             .ToList();
-        if (reply.Component.Safety?.BackupPace is { } pace)
+        if (reply.Component.Safety?.BackupInterval is { } interval)
         {
-            lines.Add(Planning.BackupPaces.Describe(pace));
+            lines.Add(Planning.BackupIntervals.Describe(interval));
         }
 
         if (reply.LastDrill is { } drill)
@@ -196,7 +197,7 @@ internal static class ComponentShow
             var (standby, now) = (instance.Standby, call.Terminal.Clock.GetUtcNow().ToUnixTimeMilliseconds());
             var age = standby.MomentMs == 0 ? "" : Age.Format(Math.Max(0, now - standby.MomentMs));
             table.Row(
-                instance.Id,
+                call.NameOf(instance.Id),
                 standby.Node,
                 standby.InSync ? standby.Summary?.State ?? "in sync" : age,
                 standby.HeldMs == 0 ? "" : $"{standby.HeldMs} ms",
@@ -245,7 +246,7 @@ internal static class ComponentShow
         foreach (var instance in scheduled)
         {
             table.Row(
-                instance.Id,
+                call.NameOf(instance.Id),
                 instance.NextRunMs == 0 ? "" : call.Output.Time(instance.NextRunMs),
                 "",
                 instance.NextRunMs == 0 ? "no further run" : "next"
@@ -253,7 +254,7 @@ internal static class ComponentShow
             foreach (var run in instance.Runs)
             {
                 table.Row(
-                    instance.Id,
+                    call.NameOf(instance.Id),
                     call.Output.Time(run.StartMs),
                     DurationText.Format(TimeSpan.FromMilliseconds(run.EndMs - run.StartMs)),
                     run.Failure == "" ? "done" : $"failed: {run.Failure}"
@@ -294,7 +295,7 @@ internal static class ComponentShow
         var instance = component.Instances.FirstOrDefault(item => item.Id == id)
             ?? throw new CliException(
                 ExitCode.NotFound,
-                $"There is no instance {Visible.Sanitize(id)}; 'pryvd component show {component.Name}' lists the instances."
+                $"There is no instance {Visible.Sanitize(id)}; '{Suggestion.Show.For(component.Name)}' lists the instances."
             );
         component.Services.Clear();
         component.Instances.Clear();

@@ -2,6 +2,7 @@ using System.CommandLine;
 using Pryvd.Cli.Client;
 using Pryvd.Cli.Formatting;
 using Pryvd.Cli.Parsing;
+using Pryvd.Model.Messages;
 
 namespace Pryvd.Cli.Verbs;
 
@@ -62,13 +63,13 @@ internal static class ComponentStop
 
             var reply = await ComponentChange.Send(call, component, "stop");
             await new EndWait(call, component).Stopped();
-            call.Output.Print(JsonViews.Write(reply), $"{component} is stopped; 'pryvd component start {component}' starts it.");
+            call.Output.Print(JsonViews.Write(reply), $"{component} is stopped; '{Suggestion.Start.For(component)}' starts it.");
         });
     }
 
     private static string Announcement(string component, int running)
     {
         var effect = running == 1 ? $"The only instance of {component} stops" : $"All {running} instances of {component} stop";
-        return $"{effect}. The component is unavailable until 'pryvd component start {component}'.";
+        return $"{effect}. The component is unavailable until '{Suggestion.Start.For(component)}'.";
     }
 }

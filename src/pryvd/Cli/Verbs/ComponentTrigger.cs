@@ -5,6 +5,7 @@ using Pryvd.Cli.Client;
 using Pryvd.Cli.Formatting;
 using Pryvd.Cli.Parsing;
 using Pryvd.Hosting;
+using Pryvd.Model.Messages;
 
 namespace Pryvd.Cli.Verbs;
 
@@ -42,7 +43,7 @@ internal static class ComponentTrigger
             {
                 call.Output.Print(
                     JsonViews.Write(reply),
-                    $"{name} was triggered; 'pryvd component show {name}' shows the result."
+                    $"{name} was triggered; '{Suggestion.Show.For(name)}' shows the result."
                 );
                 return;
             }
@@ -56,14 +57,14 @@ internal static class ComponentTrigger
         var chosen = component.Instances.Where(instance => name == component.Name || instance.Id == name).ToList();
         if (component.Stopped)
         {
-            throw CliException.Failed($"{component.Name} is stopped.", $"'pryvd component start {component.Name}' starts it");
+            throw CliException.Failed($"{component.Name} is stopped.", $"'{Suggestion.Start.For(component.Name)}' starts it");
         }
 
         if (chosen.Count == 0)
         {
             throw new CliException(
                 ExitCode.NotFound,
-                $"Instance {Visible.Sanitize(name)} does not exist; 'pryvd component show {component.Name}' lists the instances."
+                $"Instance {Visible.Sanitize(name)} does not exist; '{Suggestion.Show.For(component.Name)}' lists the instances."
             );
         }
 
@@ -71,7 +72,7 @@ internal static class ComponentTrigger
         {
             throw CliException.Failed(
                 $"{component.Name} has no schedule.",
-                $"'pryvd component restart {name}' restarts a service or reruns a one-time task"
+                $"'{Suggestion.Restart.For(name)}' restarts a service or reruns a one-time task"
             );
         }
 
@@ -79,7 +80,7 @@ internal static class ComponentTrigger
         {
             throw CliException.Failed(
                 $"{busy.Id} is not waiting for its next run: it is {busy.State.Replace('_', ' ')}.",
-                $"'pryvd logs {busy.Id} -f' follows its output; 'pryvd component restart {name}' restarts it"
+                $"'{Suggestion.Logs.For(busy.Id)} -f' follows its output; '{Suggestion.Restart.For(name)}' restarts it"
             );
         }
 
@@ -110,7 +111,7 @@ internal static class ComponentTrigger
                 finished.Add((instance, instance.Runs[0]));
                 Report.Note(
                     call.Terminal,
-                    $"{instance.Id} {(instance.Runs[0].Failure == "" ? "is done" : $"failed: {instance.Runs[0].Failure}")}"
+                    $"{call.NameOf(instance.Id)} {(instance.Runs[0].Failure == "" ? "is done" : $"failed: {instance.Runs[0].Failure}")}"
                 );
             }
 
@@ -138,7 +139,7 @@ internal static class ComponentTrigger
                 throw new CliException(
                     ExitCode.Conflict,
                     $"{name} was changed in the meantime, and {lost} no longer has a schedule.",
-                    $"'pryvd component show {name.Split('/')[0]}' shows the current state"
+                    $"'{Suggestion.Show.For(name.Split('/')[0])}' shows the current state"
                 );
             }
 
@@ -147,15 +148,15 @@ internal static class ComponentTrigger
                 throw new CliException(
                     ExitCode.Conflict,
                     $"{name} was stopped in the meantime.",
-                    $"'pryvd component start {name.Split('/')[0]}' starts it"
+                    $"'{Suggestion.Start.For(name.Split('/')[0])}' starts it"
                 );
             }
 
             if (remaining.TrueForAll(stuck.Has))
             {
                 throw CliException.Failed(
-                    $"{string.Join("; ", remaining.Select(instance => $"{instance.Id} cannot run on {instance.Node}: {instance.Detail.TrimEnd('.')}"))}.",
-                    $"'pryvd component explain {remaining[0].Id}' shows why; the cluster keeps retrying"
+                    $"{string.Join("; ", remaining.Select(instance => $"{call.NameOf(instance.Id)} cannot run on {instance.Node}: {instance.Detail.TrimEnd('.')}"))}.",
+                    $"'{Suggestion.Explain.For(call.Project, remaining[0].Id)}' shows why; the cluster keeps retrying"
                 );
             }
 
@@ -178,7 +179,10 @@ internal static class ComponentTrigger
         var failed = finished.Where(item => item.Run.Failure != "").Select(item => item.Instance.Id).ToList();
         if (failed.Count > 0)
         {
-            throw CliException.Failed($"{string.Join(", ", failed)} failed.", $"'pryvd logs {failed[0]}' shows its full output");
+            throw CliException.Failed(
+                $"{string.Join(", ", failed)} failed.",
+                $"'{Suggestion.Logs.For(failed[0])}' shows its full output"
+            );
         }
 
         call.Output.Print(

@@ -5,6 +5,7 @@ using Pryvd.Cli.Formatting;
 using Pryvd.Cli.Parsing;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
+using Pryvd.Model.Messages;
 using Pryvd.Model.Namespaces;
 using Pryvd.Model.Projects;
 using Pryvd.Operations;
@@ -91,8 +92,8 @@ internal static class DataCopyVerb
                 ExitCode.NotFound,
                 obstacle.Message,
                 request.HasAtMs
-                    ? $"'pryvd data list {request.Component}' shows all copies"
-                    : $"files and a replicated database are of one moment only in a backup; run 'pryvd backup create {request.Component}'"
+                    ? $"'{Suggestion.DataList.For(request.Component)}' shows all copies"
+                    : $"files and a replicated database are of one moment only in a backup; run '{Suggestion.BackupCreate.For(request.Component)}'"
             ),
         };
     }

@@ -5,6 +5,7 @@ using Pryvd.Cli.Client;
 using Pryvd.Cli.Formatting;
 using Pryvd.Cli.Parsing;
 using Pryvd.Model;
+using Pryvd.Model.Messages;
 
 namespace Pryvd.Cli.Verbs;
 
@@ -53,7 +54,7 @@ internal static class DataLost
                 var project = request.Instance.Split('/')[0];
                 Report.Note(
                     call.Terminal,
-                    $"to read the files and databases that differ, run 'pryvd component clone {project} NAME --from {reply.Copy}'."
+                    $"to read the files and databases that differ, run '{Suggestion.CloneProject.For(project)} NAME --from {reply.Copy}'."
                 );
             }
         });

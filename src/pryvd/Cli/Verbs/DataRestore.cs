@@ -14,8 +14,8 @@ internal static class DataRestore
         var machineOff = new Option<bool>("--machine-off")
         {
             Description =
-                "Confirm that the instance's machine is switched off. Needed to restore the standby while the "
-                + "instance's node is unresponsive",
+                "Confirm that the project's machine is switched off. Needed to restore the standby while the "
+                + "project's node is unresponsive",
         };
         var (cause, detach, yes) = (NodeOperation.Cause(), JobStart.Detach(), Flags.Yes());
         var withoutMoved = RestoreFlow.WithoutMovedUsers();
@@ -76,12 +76,12 @@ internal static class DataRestore
         {
             throw new CliException(
                 ExitCode.Conflict,
-                $"Copy {copy.Id} cannot be restored: it is incomplete, or belongs to no instance."
+                $"Copy {copy.Id} cannot be restored: it is incomplete, or belongs to no project."
             );
         }
 
-        var fence = copy.CanFailOver ? " The instance's previous machine must be off, or both machines may accept writes." : "";
-        await Question.Confirm(call, options.Yes, Warning(copy.Instance, description) + fence);
+        var fence = copy.CanFailOver ? " The project's previous machine must be off, or both machines may accept writes." : "";
+        await Question.Confirm(call, options.Yes, Warning(call.NameOf(copy.Instance), description) + fence);
         if (copy.CanFailOver)
         {
             var failover = new MoveInstanceRequest
@@ -97,7 +97,7 @@ internal static class DataRestore
                 call,
                 started,
                 options.Detach,
-                $"starts a failover of {copy.Instance} to its standby"
+                $"starts a failover of {call.NameOf(copy.Instance)} to its standby"
             );
         }
 
@@ -114,7 +114,7 @@ internal static class DataRestore
             var adopted = await ComponentForgetData.Decide(call, adoption);
             call.Output.Print(
                 ComponentForgetData.ToJson(copy.Instance, adopted),
-                Visible.Sanitize($"{copy.Instance} now uses {description}.")
+                Visible.Sanitize($"{call.NameOf(copy.Instance)} now uses {description}.")
             );
             return ExitCode.Done;
         }
@@ -126,7 +126,7 @@ internal static class DataRestore
             WithoutMovedUsers = options.WithoutMovedUsers,
         };
         var reply = await call.Write(request, callOptions => call.Daemon.Data.RestoreCopyAsync(request, callOptions));
-        return await JobStart.FollowAsync(call, reply, options.Detach, $"restores {copy.Instance}");
+        return await JobStart.FollowAsync(call, reply, options.Detach, $"restores {call.NameOf(copy.Instance)}");
     }
 
     private static string Warning(string instance, string description) =>

@@ -5,6 +5,7 @@ using Pryvd.Cli.Client;
 using Pryvd.Cli.Formatting;
 using Pryvd.Cli.Parsing;
 using Pryvd.Hosting;
+using Pryvd.Model.Messages;
 
 namespace Pryvd.Cli.Verbs;
 
@@ -136,7 +137,7 @@ internal static class HttpsEnable
             throw new CliException(
                 ExitCode.Conflict,
                 $"The component {Lines.Names(changed)} in the cluster differs from the built-in version.",
-                $"'pryvd component export {string.Join(' ', changed)}' saves that version, and --replace replaces it"
+                $"'{Suggestion.Export.For(string.Join(' ', changed))}' saves that version, and --replace replaces it"
             );
         }
     }

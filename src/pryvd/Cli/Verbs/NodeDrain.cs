@@ -4,6 +4,7 @@ using Pryv.V1;
 using Pryvd.Cli.Client;
 using Pryvd.Cli.Formatting;
 using Pryvd.Cli.Parsing;
+using Pryvd.Model.Messages;
 
 namespace Pryvd.Cli.Verbs;
 
@@ -86,7 +87,7 @@ internal static class NodeDrain
         {
             throw CliException.Failed(
                 $"The node is drained, but {failed.Id} has failed on {failed.Node}: {failed.Detail}",
-                $"see 'pryvd component explain {failed.Id}'; 'pryvd node restore {node}' lets it move back"
+                $"see '{Suggestion.Explain.For(failed.Id)}'; 'pryvd node restore {node}' lets it move back"
             );
         }
 
@@ -108,7 +109,7 @@ internal static class NodeDrain
         var end = "'pryvd node restore' ends the drain.";
         if (isDetached)
         {
-            return $"{node} is being drained; 'pryvd component list' shows where its instances are; {end}";
+            return $"{node} is being drained; 'pryvd ps' shows where its instances are; {end}";
         }
 
         if (stays.Count == 0)
@@ -117,7 +118,7 @@ internal static class NodeDrain
         }
 
         return $"{node} is drained, except for instances that have data on it or are not running: "
-            + $"{string.Join(", ", stays.Select(Visible.Sanitize))}; 'pryvd component move' moves an instance with its "
+            + $"{string.Join(", ", stays.Select(Visible.Sanitize))}; 'pryvd move' moves an instance with its "
             + $"data, {end}";
     }
 }

@@ -23,11 +23,11 @@ internal static class NodeOperation
     public static Option<bool> MayLeave() =>
         new("--may-leave")
         {
-            Description = "Allow the data to leave the location to which 'stays_in' in the component file restricts it",
+            Description = "Allow the data to leave the location to which 'stays_in' in the project's file restricts it",
         };
 
     public static Option<bool> AcceptLoss() =>
-        new("--accept-loss") { Description = "Proceed although the node has the only or newest copy of an instance's data" };
+        new("--accept-loss") { Description = "Proceed although the node has the only or newest copy of a project's data" };
 
     public static Option<bool> Force() => new("--force") { Description = "Proceed although the cluster could lose its quorum" };
 

@@ -4,6 +4,7 @@ using Pryv.V1;
 using Pryvd.Cli.Client;
 using Pryvd.Cli.Formatting;
 using Pryvd.Cli.Parsing;
+using Pryvd.Model.Messages;
 
 namespace Pryvd.Cli.Verbs;
 
@@ -89,7 +90,7 @@ internal static class NodeShow
             table.Row(
                 deleted.Name,
                 "deleted",
-                $"its data stays here{until}; 'pryvd component delete {deleted.Name} --purge' frees the space"
+                $"its data stays here{until}; '{Suggestion.Delete.For(deleted.Name)} --purge' frees the space"
             );
         }
 

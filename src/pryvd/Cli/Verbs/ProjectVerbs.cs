@@ -1,7 +1,6 @@
 using System.CommandLine;
 using Pryvd.Cli.Client;
 using Pryvd.Cli.Parsing;
-using Pryvd.Model.Projects;
 
 namespace Pryvd.Cli.Verbs;
 
@@ -41,17 +40,6 @@ internal static class ProjectVerbs
     public static Verb Describe(Verb verb, string description, params string[] examples)
     {
         (verb.Description, verb.Examples) = (description, examples);
-        return InProjectTerms(verb);
-    }
-
-    /// <summary>Translates the help of options that a verb shares with those of 'pryvd component'.</summary>
-    public static Verb InProjectTerms(Verb verb)
-    {
-        foreach (var symbol in verb.Options.Concat<Symbol>(verb.Arguments))
-        {
-            symbol.Description = ProjectWording.TranslateNouns(symbol.Description ?? "");
-        }
-
         return verb;
     }
 

@@ -38,5 +38,5 @@ internal static class RenewCertificatesVerb
 
     private static string Folder(Call call, string variable) =>
         call.Terminal.Environment(variable)
-        ?? throw CliException.Usage($"{variable} is not set. Start the check with 'pryvd component trigger certificates'.");
+        ?? throw CliException.Usage($"{variable} is not set. Start the check with 'pryvd trigger certificates'.");
 }

@@ -40,45 +40,40 @@ internal static class RestoreVerb
             detach,
             yes,
         };
-        return ProjectVerbs
-            .InProjectTerms(verb)
-            .WithAction(globals, async call =>
+        return verb.WithAction(globals, async call =>
+        {
+            var (typed, time, copy) = (call.Optional(target), call.Value(at), call.Value(from));
+            var options = new DataRestore.Options(
+                call.Value(yes),
+                MachineOff: false,
+                call.Value(cause) ?? "",
+                call.Value(detach),
+                call.Value(withoutMoved)
+            );
+            if (time is not null && copy is not null)
             {
-                var (typed, time, copy) = (call.Optional(target), call.Value(at), call.Value(from));
-                var options = new DataRestore.Options(
-                    call.Value(yes),
-                    MachineOff: false,
-                    call.Value(cause) ?? "",
-                    call.Value(detach),
-                    call.Value(withoutMoved)
-                );
-                if (time is not null && copy is not null)
-                {
-                    throw CliException.Usage("--at and --from cannot be combined.", "omit one of the two options");
-                }
+                throw CliException.Usage("--at and --from cannot be combined.", "omit one of the two options");
+            }
 
-                if (call.Value(lost))
-                {
-                    return (typed ?? time ?? copy) is null
-                        ? await RunAsync(
-                            call,
-                            new RestoreDataRequest
-                            {
-                                Lost = true,
-                                OnlyBackups = true,
-                                AcceptWarnings = true,
-                            },
-                            options
-                        )
-                        : throw CliException.Usage(
-                            "--lost takes no project, time or copy.",
-                            "omit --lost to restore one project"
-                        );
-                }
+            if (call.Value(lost))
+            {
+                return (typed ?? time ?? copy) is null
+                    ? await RunAsync(
+                        call,
+                        new RestoreDataRequest
+                        {
+                            Lost = true,
+                            OnlyBackups = true,
+                            AcceptWarnings = true,
+                        },
+                        options
+                    )
+                    : throw CliException.Usage("--lost takes no project, time or copy.", "omit --lost to restore one project");
+            }
 
-                var choice = new RestoreChoice(time is null ? null : RestoreMenu.ParseTime(call, time), copy);
-                return await RestoreAsync(call, typed, choice, options);
-            });
+            var choice = new RestoreChoice(time is null ? null : RestoreMenu.ParseTime(call, time), copy);
+            return await RestoreAsync(call, typed, choice, options);
+        });
     }
 
     private static async Task<int> RestoreAsync(Call call, string? typed, RestoreChoice choice, DataRestore.Options options)

@@ -8,6 +8,7 @@ using Pryvd.Cli.Formatting;
 using Pryvd.Cli.Parsing;
 using Pryvd.Hosting;
 using Pryvd.Model;
+using Pryvd.Model.Messages;
 using Pryvd.Model.Users;
 
 namespace Pryvd.Cli.Verbs;
@@ -56,7 +57,7 @@ internal static class UserExport
             {
                 throw CliException.Failed(
                     $"{home.User.Instance}, which stores the user's data, is not assigned to a node.",
-                    $"'pryvd component explain {home.User.Instance}' shows why"
+                    $"'{Suggestion.Explain.For(home.User.Instance)}' shows why"
                 );
             }
 

@@ -63,6 +63,6 @@ internal static class AlertSummary
                 $"{count} more nodes need attention; 'pryvd node list' shows them.",
             NoticeKind.Job => $"{count} more jobs are in progress; 'pryvd job list' shows them.",
             NoticeKind.Backup => $"{count} more backups are missing or failed; 'pryvd backup list' shows the existing backups.",
-            _ => $"{count} more instances or components need attention. Run 'pryvd component list' to see them.",
+            _ => $"{count} more projects need attention. Run 'pryvd ps' to see them.",
         };
 }

@@ -2,6 +2,7 @@ using Pryvd.Model;
 using Pryvd.Model.Alerts;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
+using Pryvd.Model.Messages;
 using Pryvd.Model.Projects;
 using Pryvd.Operations;
 
@@ -58,14 +59,14 @@ internal static class DataProtectionAlerts
                 && !state.Running.IsServing(assignment)
             )
             {
-                var text = $"{node.Name} is dead; {start.Instance} is starting from its standby on {start.To}.";
+                var text = $"{node.Name} is dead; {state.NameOf(start.Instance)} is starting from its standby on {start.To}.";
                 yield return new Notice(AlertCode.NodeDeadWithInstances, $"node/{node.Name}", text)
                 {
                     IsOutage = true,
                     SinceMs = downtime.SinceMs(node, start.AtMs),
                     Components = [start.Instance.Component],
                     Instances = [start.Instance],
-                    Effect = $"{start.Instance} does not serve.",
+                    Effect = $"{state.NameOf(start.Instance)} does not serve.",
                     Command = $"pryvd job watch {job.Id}",
                 };
             }
@@ -95,7 +96,8 @@ internal static class DataProtectionAlerts
                 ? $"an outage of {FormatOutage(servingMs - downMs)}"
                 : Age.Format(loss.AtMs - downMs);
             var after = downMs > 0 ? $" after {duration}" : "";
-            var text = $"{loss.Instance} failed over to {loss.To}{after}. {loss.Writes}; they may still be on {from}.";
+            var text =
+                $"{state.NameOf(loss.Instance)} failed over to {loss.To}{after}. {loss.Writes}; they may still be on {from}.";
             yield return new Notice(AlertCode.WritesLost, $"instance/{loss.Instance}", text) { SinceMs = loss.AtMs };
         }
     }
@@ -136,7 +138,7 @@ internal static class DataProtectionAlerts
         foreach (var instance in RepositoryDamage.Unreadable(state))
         {
             var text =
-                $"A backup of {instance} is damaged. Make a new one, and check it with 'pryvd backup verify {instance}'. If "
+                $"A backup of {state.NameOf(instance)} is damaged. Make a new one, and check it with '{Suggestion.BackupVerify.For(instance)}'. If "
                 + "that fails too, choose a new repository with 'pryvd backup setup'.";
             yield return new Notice(AlertCode.BackupDamaged, $"instance/{instance}", text);
         }
@@ -180,7 +182,7 @@ internal static class DataProtectionAlerts
         {
             Severity = nowMs - setupMs < RestoreTestGrace.TotalMilliseconds ? AlertSeverity.Info : AlertSeverity.Warning,
             SinceMs = setupMs,
-            Command = $"pryvd backup verify {VerifyTargetOf(untested[0])}",
+            Command = Suggestion.BackupVerify.For(VerifyTargetOf(untested[0])),
             Components = [.. untested.Select(data => data.Key)],
         };
     }
@@ -210,7 +212,7 @@ internal static class DataProtectionAlerts
         select new Notice(
             AlertCode.StandbyMissing,
             $"instance/{assignment.Instance}",
-            $"{assignment.Instance} has no standby, because {reason}."
+            $"{assignment.DisplayName} has no standby, because {reason}."
         );
 
     private static IEnumerable<Notice> MissingReplicas(ClusterState state, long nowMs) =>
@@ -221,7 +223,7 @@ internal static class DataProtectionAlerts
         select new Notice(
             AlertCode.ReplicaMissing,
             $"instance/{assignment.Instance}",
-            $"The replica {assignment.Instance} {problem}."
+            $"The replica {assignment.DisplayName} {problem}."
         );
 
     private static IEnumerable<Notice> LonePrimaries(ClusterState state, long nowMs) =>
@@ -237,7 +239,7 @@ internal static class DataProtectionAlerts
         select new Notice(
             AlertCode.ReplicaMissing,
             $"instance/{primary.Instance}",
-            $"The primary {primary.Instance} has no working follower, so {effect}."
+            $"The primary {primary.DisplayName} has no working follower, so {effect}."
         )
         {
             Effect = "No replica can take over.",

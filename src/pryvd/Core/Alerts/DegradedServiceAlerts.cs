@@ -1,6 +1,7 @@
 using Pryvd.Model;
 using Pryvd.Model.Alerts;
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 using Pryvd.Model.Projects;
 
 namespace Pryvd.Alerts;
@@ -55,7 +56,7 @@ internal static class DegradedServiceAlerts
             .Select(assignment => Project.NameOf(state.Running, assignment.Instance.Component))
             .Distinct()
             .ToList()
-        let hint = components.Count > 0 ? $" 'pryvd logs {components[0]}' may show why." : ""
+        let hint = components.Count > 0 ? $" '{Suggestion.Logs.For(components[0])}' may show why." : ""
         select new Notice(
             AlertCode.RouteFailing,
             $"host/{route}",
@@ -72,7 +73,7 @@ internal static class DegradedServiceAlerts
             AlertCode.ImageIncomplete,
             $"component/{reporters.Key.Subject}",
             $"The image {reporters.Key.Detail} of {reporters.Key.Subject} was stored without all its layers, so it starts only on "
-                + "nodes whose container engine already has it. Apply the component's file again to replace the stored copy."
+                + "nodes whose container engine already has it. Apply the project's file again to replace the stored copy."
         );
 
     /// <summary>Returns the names of the nodes that report each warning of a kind.</summary>
@@ -99,20 +100,23 @@ internal static class DegradedServiceAlerts
         var detail = status.Detail.Length > 0 ? $": {Sentence.WithPeriod(status.Detail)}" : ".";
         return status switch
         {
-            { Reason: StatusReason.ReloadFailed } => Create(AlertCode.ReloadFailed, $"{id} was not reloaded{detail}"),
+            { Reason: StatusReason.ReloadFailed } => Create(
+                AlertCode.ReloadFailed,
+                $"{state.NameOf(id)} was not reloaded{detail}"
+            ),
             { Reason: StatusReason.CannotRestart } => Create(
                 AlertCode.InstanceCannotRestart,
-                $"{id} runs, but {Sentence.WithPeriod(status.Detail)}"
+                $"{state.NameOf(id)} runs, but {Sentence.WithPeriod(status.Detail)}"
             ),
             { State: InstanceState.Unhealthy, Reason: not StatusReason.RemovedUsersRemain } when age >= FailureGrace(state) =>
-                Create(AlertCode.InstanceUnhealthy, $"{id} fails its health checks{detail}") with
+                Create(AlertCode.InstanceUnhealthy, $"{state.NameOf(id)} fails its health checks{detail}") with
                 {
                     IsOutage = true,
                     SinceMs = status.SinceMs,
                 },
             _ when age >= StartGrace && IsStarting(assignment, status) => Create(
                 AlertCode.InstanceNotStarting,
-                $"{id} has been {status.State.Word()} for {Age.Format((long)age.TotalMilliseconds)}{detail}"
+                $"{state.NameOf(id)} has been {status.State.Word()} for {Age.Format((long)age.TotalMilliseconds)}{detail}"
             ) with
             {
                 SinceMs = status.SinceMs,

@@ -1,6 +1,7 @@
 using Pryvd.Model;
 using Pryvd.Model.Alerts;
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 using Pryvd.Planning;
 
 namespace Pryvd.Alerts;
@@ -19,7 +20,7 @@ internal static class FailoverReports
             _ => "",
         };
         var text =
-            $"{failover.Instance} failed over from {failover.From} to {failover.To}, because {failover.Cause}.{outage} {failover.Loss}.";
+            $"{state.NameOf(failover.Instance)} failed over from {failover.From} to {failover.To}, because {failover.Cause}.{outage} {failover.Loss}.";
         return new Incident(
             KeyOf(failover),
             AlertCode.FailedOver.Name,
@@ -45,8 +46,8 @@ internal static class FailoverReports
         }
 
         var effect = FindProtection(state, instance) ?? "has no second copy that could take over";
-        notice = notice with { Effect = state.Running.Assignments.ServingOf(instance) is null ? "" : $"{instance} {effect}." };
-        return ProjectAlerts.Translate(state, notice);
+        var text = state.Running.Assignments.ServingOf(instance) is null ? "" : $"{state.NameOf(instance)} {effect}.";
+        return notice.WithNames(state) with { Effect = text };
     }
 
     /// <summary>Describes the copy that could take over now, or returns null if there is none.</summary>
@@ -66,7 +67,7 @@ internal static class FailoverReports
 
             // Only the leader knows whether a synced standby is complete.
             { Copy: SurvivingCopy.Standby, StandbyFault: null } when !Standbys.IsContinuous(assignment.Spec) =>
-                $"has a new standby on {standby}, whose age 'pryvd component list' shows",
+                $"has a new standby on {standby}, whose age 'pryvd ps' shows",
             _ => null,
         };
     }

@@ -1,6 +1,7 @@
 using Pryvd.Model;
 using Pryvd.Model.Alerts;
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 using Pryvd.Operations;
 
 namespace Pryvd.Alerts;
@@ -61,11 +62,11 @@ internal static class InstanceAlerts
                     AlertCode.LeasedInstancesStopped,
                     "cluster/leases",
                     $"{ListNames(leased)} {(leased.Count == 1 ? "stops" : "stop")} on this node until there is a quorum "
-                        + $"again{condition}. The reason is that another node may take over instances with 'home: anywhere', 'home: "
+                        + $"again{condition}. The reason is that another node may take over projects with 'home: anywhere', 'home: "
                         + "standby' or 'replicas'."
                         + (
                             leased.Exists(assignment => assignment.LongLease.TtlMs > 0)
-                                ? " An instance with 'home: standby' first keeps running for most of its failover delay."
+                                ? " A project with 'home: standby' first keeps running for most of its failover delay."
                                 : ""
                         )
                 ),
@@ -81,7 +82,7 @@ internal static class InstanceAlerts
                 item => new Notice(
                     AlertCode.UpdateStopped,
                     $"component/{item.Name}",
-                    $"The update of {item.Name} is {item.Story.Phase.Word().Replace('_', ' ')}: {item.Story.Detail}"
+                    $"The update of {state.NameOf(item.Name)} is {item.Story.Phase.Word().Replace('_', ' ')}: {item.Story.Detail}"
                 )
                 {
                     Severity =
@@ -151,9 +152,9 @@ internal static class InstanceAlerts
         {
             yield return Create(
                 needsMachine[true],
-                $"{node.Name} is dead; {ListNames([.. needsMachine[true]])} cannot run until that node is back. {tied.Instance} needs "
+                $"{node.Name} is dead; {ListNames([.. needsMachine[true]])} cannot run until that node is back. {tied.DisplayName} needs "
                     + $"{MachineNeeds.FindUnmetOnStandby(state, tied)!.Text} of that machine. When its standby's node has the same, "
-                    + $"'pryvd component failover {tied.Instance} --force' starts it there."
+                    + $"'{Suggestion.Failover.For(tied)} --force' starts it there."
             );
         }
 
@@ -166,8 +167,8 @@ internal static class InstanceAlerts
                 shutDown[true],
                 $"{node.Name} {CleanShutdown.Describe(state, shutDown[true].First())}; "
                     + $"{ListNames([.. shutDown[true]])} will fail over only if the standby has the last "
-                    + $"writes. 'pryvd component explain {first}' shows the state of the standby, and "
-                    + $"'pryvd component failover {first}' fails over now, and loses {LossOf(shutDown[true])}."
+                    + $"writes. '{Suggestion.Explain.For(state, first)}' shows the state of the standby, and "
+                    + $"'{Suggestion.Failover.For(state, first)}' fails over now, and loses {LossOf(shutDown[true])}."
             );
         }
 
@@ -175,7 +176,7 @@ internal static class InstanceAlerts
         if (needsDecision[true].Any())
         {
             var first = needsDecision[true].First();
-            var command = $"pryvd component failover {first.Instance}{(first.HasLiftedLease ? " --machine-off" : "")}";
+            var command = $"{Suggestion.Failover.For(first)}{(first.HasLiftedLease ? " --machine-off" : "")}";
             var condition = first.HasLiftedLease ? "If that machine is off, " : "";
             var loss =
                 first.History.Sync.BehindMs > 0
@@ -201,8 +202,8 @@ internal static class InstanceAlerts
             yield return Create(
                 isLimited[true],
                 $"{node.Name} is dead; {ListNames([.. isLimited[true]])} will fail over only if 'standby_max_loss' allows it. "
-                    + $"'pryvd component explain {first}' shows the state of the standby, and "
-                    + $"'pryvd component failover {first}' fails over now, and loses {LossOf(isLimited[true])}."
+                    + $"'{Suggestion.Explain.For(state, first)}' shows the state of the standby, and "
+                    + $"'{Suggestion.Failover.For(state, first)}' fails over now, and loses {LossOf(isLimited[true])}."
             );
         }
 
@@ -223,7 +224,7 @@ internal static class InstanceAlerts
             yield return Create(
                 isLimited[false],
                 $"{node.Name} is dead; {ListNames([.. isLimited[false]])} will fail over to a standby {when}. "
-                    + $"If the machine is off, 'pryvd component failover {isLimited[false].First().Instance} --machine-off' "
+                    + $"If the machine is off, '{Suggestion.Failover.For(isLimited[false].First())} --machine-off' "
                     + $"fails over now, and loses {LossOf(isLimited[false])}."
                     + WithoutStandby(state, node, isAutomatic[true])
             ) with
@@ -237,7 +238,7 @@ internal static class InstanceAlerts
             yield return Create(
                 isAutomatic[false],
                 $"{node.Name} is dead; {ListNames([.. isAutomatic[false]])} cannot run until that node is back. If that "
-                    + $"takes too long, 'pryvd component failover {isAutomatic[false].First().Instance}' fails over to the "
+                    + $"takes too long, '{Suggestion.Failover.For(isAutomatic[false].First())}' fails over to the "
                     + "standby and loses the latest writes."
                     + WithoutStandby(state, node, isAutomatic[false])
             );
@@ -260,7 +261,7 @@ internal static class InstanceAlerts
                 Components = [.. down.Select(assignment => assignment.Instance.Component).Distinct()],
                 Instances = [.. down.Select(assignment => assignment.Instance)],
                 Effect = $"{ListNames([.. down])} {(down.Count() == 1 ? "does" : "do")} not serve.",
-                Command = $"pryvd component explain {down.First().Instance}",
+                Command = Suggestion.Explain.For(down.First()),
             };
     }
 
@@ -271,7 +272,7 @@ internal static class InstanceAlerts
     /// the leader knows whether the copy is complete and current.
     /// </summary>
     private static string WithoutStandby(ClusterState state, Node node, IEnumerable<Assignment> instances) =>
-        $" 'pryvd component explain {instances.First().Instance}' shows whether the standby can be used. "
+        $" '{Suggestion.Explain.For(instances.First())}' shows whether the standby can be used. "
         + RecoveryAdvice(node, instances.Any(assignment => HasBackup(state, assignment)));
 
     private static string RecoveryAdvice(Node node, bool hasBackups) =>
@@ -327,7 +328,7 @@ internal static class InstanceAlerts
             copies.Add($"the {(followers.Count == 1 ? "replica" : "replicas")} {ListNames(followers)}");
         }
 
-        return copies.Count == 0 ? "no instance depends on it" : $"it had {string.Join(" and ", copies)}";
+        return copies.Count == 0 ? "no project depends on it" : $"it had {string.Join(" and ", copies)}";
     }
 
     /// <summary>
@@ -365,8 +366,8 @@ internal static class InstanceAlerts
                         InstanceNotice(
                             AlertCode.HomeLost,
                             assignment,
-                            $"{assignment.Instance} does not run: its node was removed from the cluster, and no other "
-                                + $"replica is healthy. 'pryvd component explain {assignment.Instance}' shows details."
+                            $"{assignment.DisplayName} does not run: its node was removed from the cluster, and no other "
+                                + $"replica is healthy. '{Suggestion.Explain.For(assignment)}' shows details."
                         )
                     )
             )
@@ -388,22 +389,25 @@ internal static class InstanceAlerts
             .Select(instances => new Notice(
                 AlertCode.InstanceUnplaced,
                 $"component/{instances[0].Component}",
-                DescribeUnplaced(instances[0], instances.Count - 1)
+                DescribeUnplaced(state, instances[0], instances.Count - 1)
             )
             {
                 IsOutage = true,
             });
 
-    private static string DescribeUnplaced(InstanceId first, int others)
+    private static string DescribeUnplaced(ClusterState state, InstanceId first, int others)
     {
-        var subject = others > 0 ? $"{first} and {others} more of {first.Component} have" : $"{first} has";
-        return $"{subject} no node; 'pryvd component explain {first}' shows why.";
+        var subject =
+            others > 0
+                ? $"{state.NameOf(first)} and {others} more of {state.NameOf(first.Component)} have"
+                : $"{state.NameOf(first)} has";
+        return $"{subject} no node; '{Suggestion.Explain.For(state, first)}' shows why.";
     }
 
     private static string DescribeLostHome(ClusterState state, Assignment assignment)
     {
         var noBackup = HasBackup(state, assignment) ? "" : ", and the cluster knows of no backup";
-        return $"{assignment.Instance} does not run{noBackup}: {LostHome.Explain(state, assignment)}.";
+        return $"{assignment.DisplayName} does not run{noBackup}: {LostHome.Explain(state, assignment)}.";
     }
 
     private static bool IsWanted(ClusterState state, Assignment assignment) =>
@@ -419,7 +423,7 @@ internal static class InstanceAlerts
         HasBackup(state, assignment) && !LostHome.HasNewerData(state, assignment);
 
     private static string ListNames(List<Assignment> assignments) =>
-        string.Join(", ", assignments.Take(MaxListedNames).Select(item => item.Instance))
+        string.Join(", ", assignments.Take(MaxListedNames).Select(item => item.DisplayName))
         + (assignments.Count > MaxListedNames ? $" and {assignments.Count - MaxListedNames} more" : "");
 
     /// <summary>Reports healthy instances that run with outdated files, because the new files could not be rendered.</summary>
@@ -434,7 +438,7 @@ internal static class InstanceAlerts
                 InstanceNotice(
                     AlertCode.ConfigFileOutdated,
                     assignment,
-                    $"{assignment.Instance} runs, but {state.Running.StatusOf(assignment)!.Detail}"
+                    $"{assignment.DisplayName} runs, but {state.Running.StatusOf(assignment)!.Detail}"
                 )
             );
 
@@ -455,9 +459,9 @@ internal static class InstanceAlerts
                 RunNotice(
                     AlertCode.RunFailed,
                     assignment,
-                    $"The last run of {assignment.Instance} failed: {assignment.Runs[^1].Failure}. "
-                        + $"'pryvd logs {assignment.Instance}' shows its output, "
-                        + $"'pryvd component trigger {assignment.Instance.Component}' runs it now."
+                    $"The last run of {assignment.DisplayName} failed: {assignment.Runs[^1].Failure}. "
+                        + $"'{Suggestion.Logs.For(assignment)}' shows its output, "
+                        + $"'{Suggestion.Trigger.For(assignment.Instance.Component)}' runs it now."
                 )
             );
 
@@ -473,8 +477,8 @@ internal static class InstanceAlerts
         select RunNotice(
             AlertCode.RunMissed,
             assignment,
-            $"{assignment.Instance} was due {Age.Format(nowMs - due.Value)} ago and has not run; "
-                + $"'pryvd component explain {assignment.Instance}' shows why. The missed run starts as soon as possible."
+            $"{assignment.DisplayName} was due {Age.Format(nowMs - due.Value)} ago and has not run; "
+                + $"'{Suggestion.Explain.For(assignment)}' shows why. The missed run starts as soon as possible."
         );
 
     /// <summary>A run that never ends keeps all later ones from starting.</summary>
@@ -489,7 +493,7 @@ internal static class InstanceAlerts
         select RunNotice(
             AlertCode.RunMissed,
             assignment,
-            $"{assignment.Instance} has missed a scheduled run, because its previous run has not ended; 'pryvd logs {assignment.Instance}' shows its output."
+            $"{assignment.DisplayName} has missed a scheduled run, because its previous run has not ended; '{Suggestion.Logs.For(assignment)}' shows its output."
         );
 
     private static IEnumerable<Notice> FailedPartRuns(ClusterState state) =>
@@ -497,13 +501,15 @@ internal static class InstanceAlerts
         where instance is { Wanted: true, PartSchedules.Count: > 0 }
         let failed = instance.PartSchedules.Where(part => part.Value.Runs is [.., { Failure.Length: > 0 }]).ToList()
         where failed.Count > 0
-        let name = $"{instance.Instance}/{failed[0].Key}"
+        let name = state.NameOf(instance.Instance with { Part = failed[0].Key })
         select RunNotice(
             AlertCode.RunFailed,
             instance,
             string.Concat(
-                failed.Select(part => $"The last run of {instance.Instance}/{part.Key} failed: {part.Value.Runs[^1].Failure}. ")
-            ) + $"'pryvd logs {name}' shows its output, 'pryvd component trigger {name}' runs it now."
+                failed.Select(part =>
+                    $"The last run of {state.NameOf(instance.Instance with { Part = part.Key })} failed: {part.Value.Runs[^1].Failure}. "
+                )
+            ) + $"'{Suggestion.Logs.For(name)}' shows its output, '{Suggestion.Trigger.For(name)}' runs it now."
         );
 
     /// <summary>A run that never ends keeps all later ones from starting.</summary>
@@ -514,11 +520,11 @@ internal static class InstanceAlerts
             .AllOf(instance)
             .FirstOrDefault(item => item.Schedule.NextMs(state, instance, item.Part) + LateRunGrace.TotalMilliseconds < nowMs)
         where late.Part is not null
-        let name = $"{instance.Instance}/{late.Part.Name}"
+        let name = state.NameOf(instance.Instance with { Part = late.Part.Name })
         select RunNotice(
             AlertCode.RunMissed,
             instance,
-            $"{name} has missed a scheduled run{(late.Schedule.Run > 0 ? ", because its previous run has not ended" : "")}; 'pryvd logs {name}' shows its output."
+            $"{name} has missed a scheduled run{(late.Schedule.Run > 0 ? ", because its previous run has not ended" : "")}; '{Suggestion.Logs.For(name)}' shows its output."
         );
 
     private static Notice RunNotice(AlertCode code, Assignment assignment, string text) =>
@@ -534,11 +540,7 @@ internal static class InstanceAlerts
                 && !IsReportedByUpdate(state, status)
             )
             .Select(assignment =>
-                InstanceNotice(
-                    AlertCode.InstanceDown,
-                    assignment,
-                    Why(assignment.Instance, state.Running.StatusOf(assignment)!)
-                ) with
+                InstanceNotice(AlertCode.InstanceDown, assignment, Why(assignment, state.Running.StatusOf(assignment)!)) with
                 {
                     IsOutage = true,
                 }
@@ -553,10 +555,10 @@ internal static class InstanceAlerts
         && status.SpecVersion == component.RunVersion
         && UpdateProgress.From(state, component).Phase == UpdatePhase.Halted;
 
-    private static string Why(InstanceId id, InstanceStatus status) =>
+    private static string Why(Assignment assignment, InstanceStatus status) =>
         status.Detail.Length > 0
-            ? $"{id} is {status.State.Word()}: {status.Detail}; 'pryvd component explain {id}' shows details."
-            : $"{id} is {status.State.Word()}; 'pryvd component explain {id}' shows why.";
+            ? $"{assignment.DisplayName} is {status.State.Word()}: {status.Detail}; '{Suggestion.Explain.For(assignment)}' shows details."
+            : $"{assignment.DisplayName} is {status.State.Word()}; '{Suggestion.Explain.For(assignment)}' shows why.";
 
     /// <summary>
     /// Whether an instance is stuck. An instance with failing health checks normally does not count as stuck, because it will be

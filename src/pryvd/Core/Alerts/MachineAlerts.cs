@@ -2,6 +2,7 @@ using System.Globalization;
 using Pryvd.Model;
 using Pryvd.Model.Alerts;
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 using Pryvd.Operations;
 
 namespace Pryvd.Alerts;
@@ -41,7 +42,7 @@ internal static class MachineAlerts
                 .Select(project => new Notice(
                     AlertCode.ComposeProjectRestarted,
                     $"node/{node.Name}",
-                    $"The compose project {project.Name} runs on {node.Name} again, although a component replaced it. "
+                    $"The compose project {project.Name} runs on {node.Name} again, although a project of the cluster replaced it. "
                         + "The project serves old data, and writes to it do not reach the cluster. Stop it with "
                         + $"'{project.Command}' on that node. Then find the unit, cron line or person that started it."
                 ))
@@ -86,7 +87,7 @@ internal static class MachineAlerts
                 $"{node.Name} came back with its disk as it was on {DateTimeOffset.FromUnixTimeMilliseconds(disk.Ms):yyyy-MM-dd HH:mm} UTC. "
             )
                 + $"The cluster has no newer data of {names}{more}, so {continues} with the old data. "
-                + $"If you have newer data, stop the component and copy the data into homes/{instances[0]} on that node."
+                + $"If you have newer data, stop the project and copy the data into homes/{instances[0]} on that node."
         )
         {
             SinceMs = disk.SinceMs,
@@ -124,14 +125,14 @@ internal static class MachineAlerts
             .Nodes.Active.Where(node => !node.IsUnresponsive)
             .SelectMany(node =>
                 node.Warnings.Where(warning => warning.Kind != NodeWarningKind.RebootRequired || !RollJob.WillReboot(state, node))
-                    .Select(warning => ToAlert(node.Name, warning, nowMs))
+                    .Select(warning => ToAlert(state, node.Name, warning, nowMs))
             )
             .OfType<Notice>();
 
     /// <summary>
     /// Converts a node warning to an alert. Returns null for warning kinds that are reported in a combined notice.
     /// </summary>
-    private static Notice? ToAlert(string node, NodeWarning warning, long nowMs) =>
+    private static Notice? ToAlert(ClusterState state, string node, NodeWarning warning, long nowMs) =>
         warning.Kind switch
         {
             NodeWarningKind.RebootRequired => new Notice(
@@ -149,24 +150,24 @@ internal static class MachineAlerts
             NodeWarningKind.StandbyOutdated => new Notice(
                 AlertCode.StandbyOutdated,
                 $"instance/{warning.Subject}",
-                $"The standby of {warning.Subject} on {node} is out of date{CauseOf(warning)}"
+                $"The standby of {state.NameOf(warning.Subject)} on {node} is out of date{CauseOf(state, warning)}"
             ),
             NodeWarningKind.StandbyMissing => new Notice(
                 AlertCode.StandbyMissing,
                 $"instance/{warning.Subject}",
-                $"{warning.Subject} has no standby, because no copy to {node} has succeeded{CauseOf(warning)}"
+                $"{state.NameOf(warning.Subject)} has no standby, because no copy to {node} has succeeded{CauseOf(state, warning)}"
             ),
             NodeWarningKind.StandbyNotReady => new Notice(
                 AlertCode.StandbyNotReady,
                 $"instance/{warning.Subject}",
-                $"{warning.Subject} could not start on {node}, which stores its standby{CauseOf(warning)}"
+                $"{state.NameOf(warning.Subject)} could not start on {node}, which stores its standby{CauseOf(state, warning)}"
             ),
             NodeWarningKind.FrequentCrashes => new Notice(
                 AlertCode.FrequentCrashes,
                 $"instance/{warning.Subject}",
-                $"{warning.Subject} keeps crashing on {node} and is restarted each time. "
-                    + $"'pryvd component explain {warning.Subject}' shows how it exited, "
-                    + $"and 'pryvd logs {warning.Subject}' shows its output."
+                $"{state.NameOf(warning.Subject)} keeps crashing on {node} and is restarted each time. "
+                    + $"'{Suggestion.Explain.For(state, warning.Subject)}' shows how it exited, "
+                    + $"and '{Suggestion.Logs.For(state, warning.Subject)}' shows its output."
             ),
             NodeWarningKind.InternalError => new Notice(
                 AlertCode.InternalError,
@@ -178,7 +179,7 @@ internal static class MachineAlerts
             NodeWarningKind.MachineFault when warning.Subject != MachineFaults.Space => new Notice(
                 AlertCode.MachineFault,
                 $"node/{node}",
-                $"{node} cannot run instances{CauseOf(warning)}"
+                $"{node} cannot run projects{CauseOf(state, warning)}"
             ),
             NodeWarningKind.ClockWrong => new Notice(
                 AlertCode.ClockWrong,
@@ -189,7 +190,7 @@ internal static class MachineAlerts
             NodeWarningKind.ForwardingFailed => new Notice(
                 AlertCode.ForwardingFailed,
                 $"node/{node}",
-                $"{node} cannot update the forwarding between its containers{CauseOf(warning)}"
+                $"{node} cannot update the forwarding between its containers{CauseOf(state, warning)}"
             ),
             NodeWarningKind.TagPluginFailed => new Notice(
                 AlertCode.TagPluginFailed,
@@ -199,95 +200,95 @@ internal static class MachineAlerts
             NodeWarningKind.CopyDamaged => new Notice(
                 AlertCode.CopyDamaged,
                 $"instance/{warning.Subject}",
-                $"{node} found damaged data of {warning.Subject}{CauseOf(warning)}"
+                $"{node} found damaged data of {state.NameOf(warning.Subject)}{CauseOf(state, warning)}"
             ),
             NodeWarningKind.ReplayLagging => new Notice(
                 AlertCode.ReplicaLagging,
                 $"instance/{warning.Subject}",
-                $"The follower {warning.Subject} on {node} is behind with replaying what it has received. Look for a long query "
+                $"The follower {state.NameOf(warning.Subject)} on {node} is behind with replaying what it has received. Look for a long query "
                     + "on it, or a slow disk."
             ),
             NodeWarningKind.CollationChanged => new Notice(
                 AlertCode.CollationChanged,
                 $"instance/{warning.Subject}",
-                $"The image of {warning.Subject} sorts text differently than its indexes, and they could not be rebuilt. 'pryvd logs "
-                    + $"{warning.Subject}' shows why. Remove the cause and restart the database, or return to the previous image."
+                $"The image of {state.NameOf(warning.Subject)} sorts text differently than its indexes, and they could not be rebuilt. "
+                    + $"'{Suggestion.Logs.For(state, warning.Subject)}' shows why. Remove the cause and restart the database, or return to the previous image."
             ),
             NodeWarningKind.NotReplicated => new Notice(
                 AlertCode.NotReplicated,
                 $"instance/{warning.Subject}",
-                $"A failover of {warning.Subject} would lose {warning.Detail}."
+                $"A failover of {state.NameOf(warning.Subject)} would lose {warning.Detail}."
             ),
             NodeWarningKind.CopyHalted => new Notice(
                 AlertCode.ReplicaMissing,
                 $"instance/{warning.Subject}",
-                $"The follower {warning.Subject} has stopped copying the database, because two copies failed in the same way: "
-                    + $"{warning.Detail}. It tries again in an hour, or after 'pryvd component restart {warning.Subject}'."
+                $"The follower {state.NameOf(warning.Subject)} has stopped copying the database, because two copies failed in the same way: "
+                    + $"{warning.Detail}. It tries again in an hour, or after '{Suggestion.Restart.For(state, warning.Subject)}'."
             ),
             NodeWarningKind.ArchiveFailed when warning.ExpiresMs > 0 => new Notice(
                 AlertCode.BackupFailed,
                 $"instance/{warning.Subject}",
-                $"The archive of {warning.Subject} has a gap, so the time until its next backup cannot be restored. That backup "
+                $"The archive of {state.NameOf(warning.Subject)} has a gap, so the time until its next backup cannot be restored. That backup "
                     + "starts by itself."
             ),
             NodeWarningKind.ArchiveFailed => new Notice(
                 AlertCode.BackupFailed,
                 $"instance/{warning.Subject}",
-                $"The WAL of {warning.Subject} on {node} is not being archived{CauseOf(warning)}"
+                $"The WAL of {state.NameOf(warning.Subject)} on {node} is not being archived{CauseOf(state, warning)}"
             ),
             NodeWarningKind.FrequentBackupFailed => new Notice(
                 AlertCode.BackupFailed,
                 $"instance/{warning.Subject}",
-                $"The files of {warning.Subject} on {node} are not being backed up every five minutes{CauseOf(warning)}"
+                $"The files of {state.NameOf(warning.Subject)} on {node} are not being backed up every five minutes{CauseOf(state, warning)}"
             ),
             NodeWarningKind.SnapshotStorageFailed => new Notice(
                 AlertCode.SnapshotStorageFailed,
                 $"component/{warning.Subject}",
-                $"The snapshot storage of {warning.Subject} on {node} has a problem{CauseOf(warning)}"
+                $"The snapshot storage of {state.NameOf(warning.Subject)} on {node} has a problem{CauseOf(state, warning)}"
             ),
             NodeWarningKind.MirrorFailed => new Notice(
                 AlertCode.MirrorFailed,
                 $"instance/{warning.Subject}",
-                $"The writes of {warning.Subject} on {node} are not mirrored{CauseOf(warning)}"
+                $"The writes of {state.NameOf(warning.Subject)} on {node} are not mirrored{CauseOf(state, warning)}"
             ),
             NodeWarningKind.GuardOutdated when warning.IsOutdatedMirror => new Notice(
                 AlertCode.MirrorOutdated,
                 $"instance/{warning.Subject}",
-                $"The mirror of {warning.Subject} on {node} still runs the program from before the upgrade. "
-                    + $"'pryvd component restart {warning.Subject.Split('/')[0]}' renews it."
+                $"The mirror of {state.NameOf(warning.Subject)} on {node} still runs the program from before the upgrade. "
+                    + $"'{Suggestion.Restart.For(warning.Subject.Split('/')[0])}' renews it."
             ),
             NodeWarningKind.StandbyBehind => new Notice(
                 AlertCode.StandbyBehind,
                 $"instance/{warning.Subject}",
-                $"The standby of {warning.Subject} does not stay in sync{CauseOf(warning)}"
+                $"The standby of {state.NameOf(warning.Subject)} does not stay in sync{CauseOf(state, warning)}"
             ),
             NodeWarningKind.LeaseLapsed => new Notice(
                 AlertCode.LeaseLapsed,
                 $"instance/{warning.Subject}",
-                $"{warning.Subject} {warning.Detail}, because {node} had no contact with a majority of the voters. Check the "
+                $"{state.NameOf(warning.Subject)} {warning.Detail}, because {node} had no contact with a majority of the voters. Check the "
                     + "load and the network of the nodes. If such silences last only seconds, 'standby_after: 30s' outlasts them."
             ),
             NodeWarningKind.UnflushedWritesLost => new Notice(
                 AlertCode.UnflushedWritesLost,
                 $"instance/{warning.Subject}",
-                $"{warning.Subject} has continued on {node} after a crash, because its standby could not take over. Writes of the last "
+                $"{state.NameOf(warning.Subject)} has continued on {node} after a crash, because its standby could not take over. Writes of the last "
                     + "two seconds before the crash may be missing, unless the program had flushed them."
             ),
             NodeWarningKind.HistoryFailed => new Notice(
                 AlertCode.HistoryFailed,
                 $"instance/{warning.Subject}",
-                $"The history of {warning.Subject} on {node} has a gap{CauseOf(warning)}"
+                $"The history of {state.NameOf(warning.Subject)} on {node} has a gap{CauseOf(state, warning)}"
             ),
             NodeWarningKind.UserTaskFailed => new Notice(
                 AlertCode.UserTaskFailed,
                 $"instance/{warning.Subject}",
-                $"{warning.Subject} keeps failing to {warning.Detail}; 'journalctl -u pryvd' on {node} shows why."
+                $"{state.NameOf(warning.Subject)} keeps failing to {warning.Detail}; 'journalctl -u pryvd' on {node} shows why."
             ),
             NodeWarningKind.DataLeftBehind => DataLeftBehindAlert(node, warning),
             NodeWarningKind.MountBlocksCleanup => new Notice(
                 AlertCode.MountBlocksCleanup,
                 $"node/{node}",
-                $"{node} cannot delete an old copy of instance data while a file system is mounted at "
+                $"{node} cannot delete an old copy of project data while a file system is mounted at "
                     + $"{warning.Subject}. Unmount it, and remove it from /etc/fstab."
             ),
             NodeWarningKind.MoreOmitted => new Notice(
@@ -302,10 +303,10 @@ internal static class MachineAlerts
             _ => null,
         };
 
-    private static string CauseOf(NodeWarning warning) =>
+    private static string CauseOf(ClusterState state, NodeWarning warning) =>
         warning.Detail.Length > 0
             ? $": {Sentence.WithPeriod(warning.Detail)}"
-            : $"; 'pryvd component explain {warning.Subject}' shows why.";
+            : $"; '{Suggestion.Explain.For(state, warning.Subject)}' shows why.";
 
     /// <summary>
     /// Builds the alert for an expiring HTTPS certificate. The text omits the node name, so that proxies sharing a certificate
@@ -329,7 +330,7 @@ internal static class MachineAlerts
         var expiry =
             warning.ExpiresMs > 0 ? $"the data is deleted on {warning.Expires:yyyy-MM-dd}" : "the data stays until you delete it";
         var text =
-            $"{node} has data in homes/{warning.Subject} of an instance that now runs elsewhere without this data. The "
+            $"{node} has data in homes/{warning.Subject} of a project that now runs elsewhere without this data. The "
             + $"folder may hold the only copy of the last writes; {expiry}. 'pryvd data list' shows all copies.";
         return new Notice(AlertCode.DataLeftBehind, $"node/{node}", text);
     }

@@ -1,6 +1,7 @@
 using Pryvd.Model;
 using Pryvd.Model.Alerts;
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 using Pryvd.Model.Projects;
 using Pryvd.Network;
 
@@ -96,7 +97,7 @@ internal static class NetworkAlerts
         select new Notice(
             AlertCode.PortExposed,
             $"ports/{port.Instance.Component}",
-            $"Port {port.Number} of {port.Instance} is open on the public address {port.Node.Host}, unless a firewall blocks it. "
+            $"Port {port.Number} of {state.NameOf(port.Instance)} is open on the public address {port.Node.Host}, unless a firewall blocks it. "
                 + "'pryvd network enable' closes such ports; 'public: true' marks a port that is meant to be open."
         );
 }

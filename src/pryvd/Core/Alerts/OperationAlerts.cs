@@ -1,6 +1,7 @@
 using Pryvd.Model;
 using Pryvd.Model.Alerts;
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 using Pryvd.Model.Projects;
 using Pryvd.Planning;
 
@@ -33,7 +34,7 @@ internal static class OperationAlerts
                 && !(blocked.Operation == BlockedOperation.Update && reportedUpdates.Contains(component.Name))
             )
             {
-                yield return Describe(component, blocked);
+                yield return Describe(state, component, blocked);
             }
 
             if (
@@ -49,14 +50,14 @@ internal static class OperationAlerts
         }
     }
 
-    private static Notice Describe(Component component, Blockage blocked) =>
+    private static Notice Describe(ClusterState state, Component component, Blockage blocked) =>
         new(
             blocked.Operation == BlockedOperation.Update ? AlertCode.UpdateStopped : AlertCode.OperationBlocked,
             $"component/{component.Name}",
-            $"The {blocked.Operation.Word()} of {blocked.Instance} cannot proceed: {Sentence.WithPeriod(blocked.Reason)}"
+            $"The {blocked.Operation.Word()} of {state.NameOf(blocked.Instance)} cannot proceed: {Sentence.WithPeriod(blocked.Reason)}"
         )
         {
-            Command = $"pryvd component explain {blocked.Instance}",
+            Command = Suggestion.Explain.For(state, blocked.Instance),
         };
 
     private static string? FindCrowding(ClusterState state, Component component, List<NodeSlot> workers)
@@ -81,7 +82,7 @@ internal static class OperationAlerts
             {
                 var remedy = component.Spec.MayRunElsewhere
                     ? "An instance moves by itself when all are healthy and there is room"
-                    : $"'pryvd component move {crowded.Last()} --to {free.Node.Name}' spreads them";
+                    : $"'{Suggestion.Move.For(state, crowded.Last())} --to {free.Node.Name}' spreads them";
                 return $"{crowded.Count()} instances of {component.Name} are in {key} '{crowded.Key}', and none is in '{Tags.ValueOf(free, key)}'. {remedy}.";
             }
         }

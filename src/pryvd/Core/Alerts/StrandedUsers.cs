@@ -1,6 +1,7 @@
 using Pryvd.Model;
 using Pryvd.Model.Alerts;
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 
 namespace Pryvd.Alerts;
 
@@ -30,7 +31,7 @@ internal static class StrandedUsers
                 )
                 {
                     IsTransient = true,
-                    Command = $"pryvd component rollback {instance.Component}",
+                    Command = Suggestion.Rollback.For(instance.Component),
                 };
             }
         }

@@ -1,6 +1,7 @@
 using Pryvd.Model;
 using Pryvd.Model.Alerts;
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 using Pryvd.Planning;
 
 namespace Pryvd.Alerts;
@@ -60,10 +61,10 @@ internal static class TakeoverAlerts
 
     private static string DescribeStart(ClusterState state, Assignment primary, List<Assignment> holders)
     {
-        var awaited = string.Join(" or ", holders.Select(copy => $"{copy.Instance} on {state.Nodes.Find(copy.Node)?.Name}"));
+        var awaited = string.Join(" or ", holders.Select(copy => $"{copy.DisplayName} on {state.Nodes.Find(copy.Node)?.Name}"));
         var node = state.Nodes.Find(primary.Node)?.Name;
-        return $"{primary.Instance.First} accepts no writes: after a restart of {node}, it waits for {awaited} to confirm that "
-            + $"{node} has every commit. 'pryvd component switchover {primary.Instance.First} --accept-loss' continues without "
+        return $"{state.NameOf(primary.Instance.First)} accepts no writes: after a restart of {node}, it waits for {awaited} to confirm that "
+            + $"{node} has every commit. '{Suggestion.Switchover.For(primary.Instance.First)} --accept-loss' continues without "
             + $"that. This loses nothing unless the disk of {node} was reset to an older image; it then loses the commits since.";
     }
 
@@ -74,7 +75,7 @@ internal static class TakeoverAlerts
             Succession
                 .UnavailableInSync(state, primary)
                 .Append(primary)
-                .Select(copy => $"{copy.Instance} on {state.Nodes.Find(copy.Node)?.Name}")
+                .Select(copy => $"{copy.DisplayName} on {state.Nodes.Find(copy.Node)?.Name}")
         );
         var successor = state
             .Running.Assignments.CopiesOf(primary.Instance)
@@ -82,16 +83,17 @@ internal static class TakeoverAlerts
             .OrderByDescending(copy => copy.InSync)
             .ThenByDescending(copy => copy.SyncMs)
             .FirstOrDefault();
-        var waits = $"{primary.Instance.First} has accepted no writes for {Age.Format(nowMs - since)}: it waits for {awaited}";
+        var waits =
+            $"{state.NameOf(primary.Instance.First)} has accepted no writes for {Age.Format(nowMs - since)}: it waits for {awaited}";
         return successor is null
             ? $"{waits}, because no other replica is healthy."
-            : $"{waits}, which may have writes that {successor.Instance} has not received. "
+            : $"{waits}, which may have writes that {successor.DisplayName} has not received. "
                 + (
                     Succession.FindNodeCondition(state, primary) is { } condition
                         ? condition.Text
-                        : $"'pryvd component switchover {primary.Instance.First} --accept-loss' lets "
-                            + $"{successor.Instance} take over and loses {Loss(state, successor, nowMs)}; 'pryvd component "
-                            + $"explain {primary.Instance}' shows details."
+                        : $"'{Suggestion.Switchover.For(primary.Instance.First)} --accept-loss' lets "
+                            + $"{successor.DisplayName} take over and loses {Loss(state, successor, nowMs)}; "
+                            + $"'{Suggestion.Explain.For(primary)}' shows details."
                 );
     }
 

@@ -47,7 +47,7 @@ internal static class UpgradeAlerts
             :
             [
                 $"The guard of {ListNames(waiting)} still runs the previous version. An upgrade does not restart this "
-                    + "process, which supervises the instances. Running instances are safe, but containers may need the new "
+                    + "process, which supervises the projects. They are safe, but containers may need the new "
                     + "guard. A reboot updates the guard: 'pryvd node roll --reboot' reboots the machines one at a time.",
             ];
     }

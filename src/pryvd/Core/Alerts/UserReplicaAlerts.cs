@@ -1,6 +1,7 @@
 using Pryvd.Model;
 using Pryvd.Model.Alerts;
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 
 namespace Pryvd.Alerts;
 
@@ -26,7 +27,7 @@ internal static class UserReplicaAlerts
                 )
                 {
                     IsTransient = state.Running.Assignments.ServingOf(instance) is { Wanted: false },
-                    Command = $"pryvd component show {instance.Component}",
+                    Command = Suggestion.Show.For(instance.Component),
                 };
             }
         }

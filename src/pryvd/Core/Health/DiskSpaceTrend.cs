@@ -93,7 +93,7 @@ public sealed record DiskSpaceTrend
                 Kind,
                 (Kind == NodeConditionKind.DiskFull ? $"The disk of {node} is full" : $"The disk of {node} is nearly full")
                     + $": {RemainingText}{forecast}. "
-                    + $"Largest use: {taken}. Delete unneeded files, enlarge the disk, or move instances to other nodes{reassurance}."
+                    + $"Largest use: {taken}. Delete unneeded files, enlarge the disk, or move projects to other nodes{reassurance}."
             );
     }
 

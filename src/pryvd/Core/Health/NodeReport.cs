@@ -82,7 +82,7 @@ public sealed record NodeReport
     public ImmutableDictionary<string, long> BackupMs { get; init; } = ImmutableDictionary<string, long>.Empty;
 
     /// <summary>How often the node backs up each instance between the scheduled backups.</summary>
-    public ImmutableDictionary<string, Pryv.V1.BackupPace> BackupPaces { get; init; } = [];
+    public ImmutableDictionary<string, Pryv.V1.BackupInterval> BackupIntervals { get; init; } = [];
 
     /// <summary>The time of the oldest history snapshot on the node, by instance.</summary>
     public ImmutableDictionary<string, long> HistoryMs { get; init; } = ImmutableDictionary<string, long>.Empty;

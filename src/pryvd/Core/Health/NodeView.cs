@@ -89,8 +89,8 @@ public sealed record NodeView
     /// <summary>The time of the data in the newest frequent backup or archived log, by instance.</summary>
     public ImmutableDictionary<string, long> BackupMs { get; init; } = ImmutableDictionary<string, long>.Empty;
 
-    /// <inheritdoc cref="NodeReport.BackupPaces"/>
-    public ImmutableDictionary<string, Pryv.V1.BackupPace> BackupPaces { get; init; } = [];
+    /// <inheritdoc cref="NodeReport.BackupIntervals"/>
+    public ImmutableDictionary<string, Pryv.V1.BackupInterval> BackupIntervals { get; init; } = [];
 
     /// <inheritdoc cref="NodeReport.HistoryMs"/>
     public ImmutableDictionary<string, long> HistoryMs { get; init; } = ImmutableDictionary<string, long>.Empty;
@@ -147,7 +147,7 @@ public sealed record NodeView
                 Restarts = report.Restarts,
                 Standbys = report.Standbys,
                 BackupMs = report.BackupMs,
-                BackupPaces = report.BackupPaces,
+                BackupIntervals = report.BackupIntervals,
                 HistoryMs = report.HistoryMs,
                 PreviousPositions = previous?.Positions ?? report.Positions,
             }

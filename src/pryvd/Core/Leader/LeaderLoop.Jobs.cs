@@ -174,7 +174,7 @@ public sealed partial class LeaderLoop
     /// <summary>Lets an operator's restart spend the budget, which it shares with the plans and jobs of this leader.</summary>
     private void OnStopRequested(LeaderEvent.StopRequested requested)
     {
-        StopHold? hold = new("the leader cannot check the other instances yet");
+        StopHold? hold = new("the leader cannot check the other projects yet");
         if (Input is { } input)
         {
             var assignment = _state.Running.Assignments.Find(requested.Instance);

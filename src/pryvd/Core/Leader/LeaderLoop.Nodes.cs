@@ -37,7 +37,7 @@ public sealed partial class LeaderLoop
         _evacuation.Update(_state, _now);
         if (_evacuation.Node != before && _evacuation.Node is { } id && _state.Nodes.Find(id) is { } node)
         {
-            Log(warning: true, $"node {node.Name} counts as dead until its instances have failed over: {EvacuationCause(node)}");
+            Log(warning: true, $"node {node.Name} counts as dead until its projects have failed over: {EvacuationCause(node)}");
         }
 
         if (_evacuation.Node == self && _now - _handedOverAt >= HandOverInterval)

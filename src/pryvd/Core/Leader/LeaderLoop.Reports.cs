@@ -69,7 +69,7 @@ public sealed partial class LeaderLoop
             return $"node {Clip.To(report.NodeId, Names.MaxName)} is unknown or was removed from the cluster";
         }
 
-        return IsEvacuated(node.Id) ? $"the instances of node {node.Name} are failing over" : ReportReader.Validate(report);
+        return IsEvacuated(node.Id) ? $"the projects of node {node.Name} are failing over" : ReportReader.Validate(report);
     }
 
     private void Observe(NodeReport report)

@@ -127,11 +127,11 @@ internal static class ReportReader
                     }
                 ),
             BackupMs = report.BackupMs.Take(MaxItems).ToImmutableDictionary(),
-            BackupPaces = report
-                .BackupPaces.Take(MaxItems)
+            BackupIntervals = report
+                .BackupIntervals.Take(MaxItems)
                 .ToImmutableDictionary(
                     item => item.Key,
-                    item => new Pryv.V1.BackupPace(item.Value) { Obstacle = Clip.To(item.Value.Obstacle, MaxTextLength) }
+                    item => new Pryv.V1.BackupInterval(item.Value) { Obstacle = Clip.To(item.Value.Obstacle, MaxTextLength) }
                 ),
             HistoryMs = report.HistoryMs.Take(MaxItems).ToImmutableDictionary(),
             Work = [.. report.Work.Take(MaxWorkResults).Select(Read).OfType<WorkResult>()],

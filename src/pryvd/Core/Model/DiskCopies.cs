@@ -53,7 +53,7 @@ public static class DiskCopies
     public static string? Advice(Node node) =>
         CloneAddressOf(node) is { } address
             ? $"If the original machine is permanently down, run 'systemctl restart pryvd' on its copy at {address} to "
-                + "let the copy take over. Instances then continue with data as old as the copy."
+                + "let the copy take over. Projects then continue with data as old as the copy."
             : null;
 
     /// <summary>Removes the internal tags, leaving those shown to operators.</summary>

@@ -129,8 +129,8 @@ internal static class IncidentPlanner
         var period = $"from {ClusterTimeText.Format(outage.SinceMs)} to {ClusterTimeText.Format(outage.EndedMs)}";
         var text = outage.IncludesRestart
             ? $"The cluster had no leader {period}. Some or all nodes were down, for example because of a power failure. "
-                + "Instances whose lease expired, and all instances on machines that were off, did not serve."
-            : $"The cluster had no leader {period}. Nothing could be changed, and instances whose lease expired did not serve.";
+                + "Projects whose lease expired, and all projects on machines that were off, did not serve."
+            : $"The cluster had no leader {period}. Nothing could be changed, and projects whose lease expired did not serve.";
         return Incident.From(OutageNotice(text), outage.SinceMs) with { EndedMs = outage.EndedMs };
     }
 

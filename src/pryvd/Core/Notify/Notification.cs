@@ -119,7 +119,7 @@ internal sealed record Notification(
         {
             _ when Failovers.Count > 0 && !Firing.Any(notice => notice.IsCritical) => Failovers.Count(IsFailover) <= 1
                 ? Failovers.FirstOrDefault(IsFailover, Failovers[^1]).Text
-                : $"{Failovers.Count(IsFailover)} instances failed over",
+                : $"{Failovers.Count(IsFailover)} projects failed over",
             0 when Resolved.FirstOrDefault(alert => alert is { WasNotified: false, Worst.IsCritical: true }) is { } unsent =>
                 $"Resolved: {unsent.Worst!.Text}",
             0 when IsAllClear => Resolved.Count == 1 ? $"Resolved: {Notice.NameOf(Resolved[0].Key)}" : "All alerts resolved",

@@ -1,5 +1,6 @@
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 using Pryvd.Operations;
 
 namespace Pryvd.Planning;
@@ -45,12 +46,16 @@ internal sealed record Absence(InstanceId Instance, AbsenceKind Kind, string Tex
 
         if (state.Nodes.Find(assignment.Node) is not { IsRemoved: false } node)
         {
-            return new Absence(instance, AbsenceKind.Stranded, $"the node of {instance} was removed");
+            return new Absence(instance, AbsenceKind.Stranded, $"the node of {state.NameOf(instance)} was removed");
         }
 
         if (IsStranded(state, component, assignment, node, silence))
         {
-            return new Absence(instance, AbsenceKind.Stranded, $"{instance} waits for node {node.Name} ({node.State.Word()})");
+            return new Absence(
+                instance,
+                AbsenceKind.Stranded,
+                $"{state.NameOf(instance)} waits for node {node.Name} ({node.State.Word()})"
+            );
         }
 
         return node.IsUnresponsive || silence > TimeSpan.Zero
@@ -90,7 +95,12 @@ internal sealed record Absence(InstanceId Instance, AbsenceKind Kind, string Tex
         Absence Lasting(AbsenceKind kind)
         {
             var detail = status is { Detail.Length: > 0 } ? status.Detail : (status?.State ?? InstanceState.Pending).Word();
-            return new Absence(instance, kind, $"{instance} does not serve on node {node.Name}: {detail}", duration);
+            return new Absence(
+                instance,
+                kind,
+                $"{state.NameOf(instance)} does not serve on node {node.Name}: {detail}",
+                duration
+            );
         }
 
         if (status?.State == InstanceState.DataLost)
@@ -109,7 +119,11 @@ internal sealed record Absence(InstanceId Instance, AbsenceKind Kind, string Tex
             var healthyForMs = component.Spec.EffectiveUpdatePolicy.HealthyForMs;
             var time = JobMessages.Time(TimeSpan.FromMilliseconds(healthyForMs));
             return nowMs - state.PastMs(status.SinceMs) < healthyForMs
-                ? new Absence(instance, AbsenceKind.Unproven, $"waiting until {instance} has been healthy for {time}")
+                ? new Absence(
+                    instance,
+                    AbsenceKind.Unproven,
+                    $"waiting until {state.NameOf(instance)} has been healthy for {time}"
+                )
                 : null;
         }
 

@@ -2,6 +2,7 @@ using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
 using Pryvd.Model.Jobs;
+using Pryvd.Model.Messages;
 using Pryvd.Model.Projects;
 using Pryvd.Operations;
 
@@ -42,7 +43,7 @@ internal static class Buckets
                         input,
                         component,
                         assignment,
-                        component.Deleting ? $"component {component.Name} is being deleted" : DescribeCount(component.Spec)
+                        component.Deleting ? $"project {component.Name} is being deleted" : DescribeCount(component.Spec)
                     )
                 );
             }
@@ -70,7 +71,7 @@ internal static class Buckets
         item with
         {
             Bucket = Bucket.Wait,
-            Reason = $"job {job.Id} ({job.Kind}) is using the instance; 'pryvd job watch {job.Id}' shows the progress",
+            Reason = $"job {job.Id} ({job.Kind}) is using the project; 'pryvd job watch {job.Id}' shows the progress",
         };
 
     public static bool IsSurplus(Component component, InstanceId instance) => component.Deleting || !component.Spec.Has(instance);
@@ -84,7 +85,7 @@ internal static class Buckets
 
     private static ClassifiedInstance Unassigned(Component component, InstanceId id) =>
         component.Stopped
-            ? new ClassifiedInstance(id, component, null, Bucket.Ignore, $"component {component.Name} is stopped")
+            ? new ClassifiedInstance(id, component, null, Bucket.Ignore, $"project {component.Name} is stopped")
             : new ClassifiedInstance(id, component, null, Bucket.Place, DescribeCount(component.Spec));
 
     private static string DescribeCount(ComponentSpec spec) =>
@@ -107,15 +108,15 @@ internal static class Buckets
         {
             var first = assignment.Instance.First;
             var next = ReplicationCheck.IsMissing(assignment.Spec)
-                ? $"No other replica has its data. To keep the data, run 'pryvd backup create {first}', 'pryvd component "
-                    + $"switchover {first} --accept-loss' and 'pryvd backup restore {first}'"
+                ? $"No other replica has its data. To keep the data, run '{Suggestion.BackupCreate.For(first)}', "
+                    + $"'{Suggestion.Switchover.For(first)} --accept-loss' and '{Suggestion.BackupRestore.For(input.State, first)}'"
                 : "A job switches over to another replica as soon as one is healthy";
             return new ClassifiedInstance(
                 assignment.Instance,
                 component,
                 assignment,
                 Bucket.Wait,
-                $"{reason}, and {assignment.Instance} is the primary. {next}"
+                $"{reason}, and {assignment.DisplayName} is the primary. {next}"
             );
         }
 
@@ -132,12 +133,12 @@ internal static class Buckets
     private static string DescribeRemainingData(PlanInput input, Assignment assignment) =>
         assignment is { Spec.KeepsData: true, HomeMade: true }
             ? $"; its data stays on node {input.NameOf(assignment.Node)} in homes/{assignment.Instance}, and a later "
-                + $"{assignment.Instance} continues with it{DescribeRemainingUsers(input, assignment.Instance)}"
+                + $"{assignment.DisplayName} continues with it{DescribeRemainingUsers(input, assignment.Instance)}"
             : "";
 
     private static string DescribeRemainingUsers(PlanInput input, InstanceId instance) =>
         input.State.UserCounts.TryGetValue(instance, out var users)
-            ? $"; {(users == 1 ? "a user whose" : $"{users} users whose")} data is in this instance will be unavailable "
+            ? $"; {(users == 1 ? "a user whose" : $"{users} users whose")} data is in this project will be unavailable "
                 + "until then, unless 'pryvd user move' moves them first"
             : "";
 
@@ -157,7 +158,7 @@ internal static class Buckets
                 component,
                 assignment,
                 Bucket.Wait,
-                $"{reason}; node {node} is dead and may still run the instance, so the instance is removed when the "
+                $"{reason}; node {node} is dead and may still run the project, so it is removed when the "
                     + "node is back or decommissioned"
             );
         }
@@ -186,7 +187,7 @@ internal static class Buckets
                 component,
                 assignment,
                 Bucket.Keep,
-                "the run-once instance has finished and is not started again, even if its node fails"
+                "the run-once project has finished and is not started again, even if its node fails"
             );
         }
 
@@ -203,14 +204,14 @@ internal static class Buckets
                     component,
                     assignment,
                     Bucket.Stop,
-                    $"component {component.Name} is stopped"
+                    $"project {component.Name} is stopped"
                 )
                 : new ClassifiedInstance(
                     assignment.Instance,
                     component,
                     assignment,
                     Bucket.Ignore,
-                    $"component {component.Name} is stopped"
+                    $"project {component.Name} is stopped"
                 );
         }
 
@@ -220,7 +221,7 @@ internal static class Buckets
                 component,
                 assignment,
                 Bucket.Lost,
-                $"the instance's data on node {node.Name} is lost: {lost.Detail}"
+                $"the project's data on node {node.Name} is lost: {lost.Detail}"
             )
             : ByNodeState(input, component, assignment, node);
     }
@@ -252,7 +253,7 @@ internal static class Buckets
                 assignment,
                 Bucket.Wait,
                 $"node {node} was removed from the cluster, and this replica cannot copy its data because "
-                    + $"{primary.Instance} is not running"
+                    + $"{primary.DisplayName} is not running"
             );
         }
 
@@ -262,7 +263,7 @@ internal static class Buckets
                 component,
                 assignment,
                 Bucket.Ignore,
-                $"component {component.Name} is stopped"
+                $"project {component.Name} is stopped"
             )
             : WhenLeaseEnded(input, component, assignment, Bucket.ReplaceFromDead, $"node {node} was removed from the cluster");
     }
@@ -274,7 +275,7 @@ internal static class Buckets
     private static string DescribeCopy(PlanInput input, InstanceId instance) =>
         input.State.Nodes.Active.FirstOrDefault(node => input.View.Find(node.Id)?.Homes.Instances.Contains(instance) == true)
             is { } holder
-            ? $"; node {holder.Name} has a copy of the instance's data in its data folder, in homes/{instance}"
+            ? $"; node {holder.Name} has a copy of the project's data in its data folder, in homes/{instance}"
             : "";
 
     private static bool IsNodeLost(PlanInput input, Assignment assignment) =>
@@ -298,7 +299,7 @@ internal static class Buckets
                 component,
                 assignment,
                 Bucket.WaitForHome,
-                $"node {node.Name}, which has the instance's data, is dead; {DescribeHomePolicy(input, assignment)}"
+                $"node {node.Name}, which has the project's data, is dead; {DescribeHomePolicy(input, assignment)}"
             ),
             NodeState.Draining when component.Spec.Schedule is not null && assignment.Wanted => ScheduledRuns.Classify(
                 input,
@@ -321,7 +322,7 @@ internal static class Buckets
                 component,
                 assignment,
                 Bucket.WaitForHome,
-                $"node {node.Name} is draining. A job moves the instance with its data as soon as another node can accept it"
+                $"node {node.Name} is draining. A job moves the project with its data as soon as another node can accept it"
             ),
             NodeState.Draining or NodeState.Ready when component.Spec.Schedule is not null => ScheduledRuns.Classify(
                 input,
@@ -336,7 +337,7 @@ internal static class Buckets
                 component,
                 assignment,
                 assignment.Wanted ? Bucket.Stop : Bucket.WaitForHome,
-                $"node {node.Name}, which has the instance's data, is being decommissioned"
+                $"node {node.Name}, which has the project's data, is being decommissioned"
             ),
             _ when assignment.Wanted && assignment.SpecVersion == component.Version => new ClassifiedInstance(
                 assignment.Instance,
@@ -360,13 +361,13 @@ internal static class Buckets
         {
             _ when (MachineNeeds.FindUnmetOnStandby(input.State, assignment) ?? MachineNeeds.FindTie(assignment.Spec))
                     is { } need =>
-                $"the instance waits until the node is back, because {need.Explain(assignment.Standby is { } other ? input.NameOf(other) : "another node")}",
+                $"the project waits until the node is back, because {need.Explain(assignment.Standby is { } other ? input.NameOf(other) : "another node")}",
             ({ } standbyNode, _) when UnusableStandby(input, assignment, input.NameOf(standbyNode)) is { } reason => reason,
             ({ } standbyNode, HomePolicy.Standby)
                 when CleanShutdown.LacksLastWrites(input.State, assignment, input.StandbyOf(assignment)) =>
                 $"the machine {CleanShutdown.Describe(input.State, assignment)}, and the standby on node "
                     + $"{input.NameOf(standbyNode)} lacks the last writes. Start the machine, "
-                    + $"or accept the loss of {LossOf(input, assignment)} with 'pryvd component failover {assignment.Instance}'",
+                    + $"or accept the loss of {LossOf(input, assignment)} with '{Suggestion.Failover.For(assignment)}'",
             ({ } standbyNode, HomePolicy.Standby)
                 when StandbyLoss.ExceedsLimit(
                     input.State,
@@ -375,19 +376,19 @@ internal static class Buckets
                     input.View.SilenceOf(assignment.Node, input.Now),
                     input.TimeMs
                 ) => $"the standby on node {input.NameOf(standbyNode)} {DescribeExcessLoss(input, assignment)}. Start the "
-                + $"machine, or accept the loss of {LossOf(input, assignment)} with 'pryvd component failover {assignment.Instance}'",
+                + $"machine, or accept the loss of {LossOf(input, assignment)} with '{Suggestion.Failover.For(assignment)}'",
             ({ } standbyNode, HomePolicy.Standby)
                 when Standbys.ShortestFailoverDelay(input.State, assignment) < Standbys.FailoverDelay(input.State, assignment) =>
-                $"the instance fails over to its standby on node {input.NameOf(standbyNode)} at once if that standby was "
+                $"the project fails over to its standby on node {input.NameOf(standbyNode)} at once if that standby was "
                     + $"current, and otherwise after {JobMessages.Time(Standbys.FailoverDelay(input.State, assignment))}",
             ({ } standbyNode, HomePolicy.Standby) =>
-                $"the instance fails over to its standby on node {input.NameOf(standbyNode)} once its node has been "
+                $"the project fails over to its standby on node {input.NameOf(standbyNode)} once its node has been "
                     + $"down for {JobMessages.Time(Standbys.FailoverDelay(input.State, assignment))}",
             ({ } standbyNode, _) =>
-                "automatic failover is off: the 'home' setting makes the instance wait until the node is back. 'pryvd "
-                    + $"component failover {assignment.Instance}' starts the instance from its standby on node "
+                "automatic failover is off: the 'home' setting makes the project wait until the node is back. "
+                    + $"'{Suggestion.Failover.For(assignment)}' starts the project from its standby on node "
                     + $"{input.NameOf(standbyNode)}, and loses {LossOf(input, assignment)}",
-            _ => "automatic failover is off: the 'home' setting makes the instance wait until the node is back",
+            _ => "automatic failover is off: the 'home' setting makes the project wait until the node is back",
         };
 
     private static string DescribeExcessLoss(PlanInput input, Assignment assignment) =>
@@ -409,13 +410,13 @@ internal static class Buckets
             return null;
         }
 
-        var failover = $"'pryvd component failover {assignment.Instance}'";
+        var failover = $"'{Suggestion.Failover.For(assignment)}'";
         return CopyPolicy.MayStartFromStandby(input.State, assignment, copy, input.TimeMs) switch
         {
             StandbyVerdict.Incomplete =>
-                $"node {standbyNode} has no complete standby, so the instance waits until its own node is back",
+                $"node {standbyNode} has no complete standby, so the project waits until its own node is back",
             StandbyVerdict.Replaced =>
-                $"its standby on node {standbyNode} was made before the instance's data was last replaced. {failover} "
+                $"its standby on node {standbyNode} was made before the project's data was last replaced. {failover} "
                     + "would restore that older data",
             StandbyVerdict.TooOld when assignment.Spec.Home == HomePolicy.Standby =>
                 $"its standby on node {standbyNode} is too old for an automatic failover. Run {failover} to fail over "
@@ -434,7 +435,7 @@ internal static class Buckets
                 component,
                 assignment,
                 Bucket.Update,
-                $"the instance runs version {assignment.SpecVersion} of {component.Name}, and the desired version is "
+                $"it runs version {assignment.SpecVersion} of {component.Name}, and the desired version is "
                     + $"{component.Version}"
             );
         }
@@ -446,7 +447,7 @@ internal static class Buckets
                 component,
                 assignment,
                 Bucket.Start,
-                $"{component.Name} should run, and {assignment.Instance} is stopped on node {node.Name}"
+                $"{component.Name} should run, and {assignment.DisplayName} is stopped on node {node.Name}"
             );
         }
 
@@ -470,7 +471,7 @@ internal static class Buckets
                 component,
                 assignment,
                 Bucket.Wait,
-                $"{reason}: waiting until node {input.NameOf(assignment.Node)} reports that the instance has stopped"
+                $"{reason}: waiting until node {input.NameOf(assignment.Node)} reports that the project has stopped"
             );
 
     /// <summary>

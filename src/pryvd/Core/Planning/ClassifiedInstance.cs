@@ -1,4 +1,5 @@
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 
 namespace Pryvd.Planning;
 
@@ -13,6 +14,8 @@ internal sealed record ClassifiedInstance(
     bool ByTime = false
 )
 {
+    public string DisplayName => Assignment?.DisplayName ?? DisplayNames.Format(Component.Spec, $"{Instance}");
+
     /// <summary>The cluster time at which the instance is next scheduled to start, or null if no start is scheduled.</summary>
     public long? DueMs { get; init; }
 

@@ -1,6 +1,7 @@
 using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 using Pryvd.Operations;
 
 namespace Pryvd.Planning;
@@ -47,9 +48,9 @@ internal static class DataGates
         {
             var isAbandoned = JobRules.OpenJobOn(builder.Input.State, item.Instance) is null;
             var reason = isAbandoned
-                ? $"the clone never received its data; 'pryvd component delete {item.Component.Name} --purge' deletes the "
+                ? $"the clone never received its data; '{Suggestion.Delete.For(item.Component.Name)} --purge' deletes the "
                     + "clone"
-                : "the instance's data is being copied from the original component";
+                : "the project's data is being copied from the original";
             builder.Wait(item, reason, isAbandoned);
             return false;
         }
@@ -81,10 +82,10 @@ internal static class DataGates
             error = $"job {job.Id} did not finish ({job.Message}) and is retried within 10 minutes";
         }
 
-        var reason = $"the instance's data is newer than version {assignment.Rollback.ReturnTo} and must be rolled back first";
+        var reason = $"the project's data is newer than version {assignment.Rollback.ReturnTo} and must be rolled back first";
         var advice =
-            $"restore a backup with 'pryvd backup restore {item.Instance}', or keep the newer data with 'pryvd "
-            + $"component rollback {item.Component.Name} --to {item.Component.Version}'";
+            $"restore a backup with '{Suggestion.BackupRestore.For(builder.Input.State, item.Instance)}', or keep the newer data with "
+            + $"'{Suggestion.Rollback.For(item.Component.Name)} --to {item.Component.Version}'";
         builder.Wait(item, error is null ? reason : $"{reason}, but {error}. {advice}", needsOperator: error is not null);
         return false;
     }
@@ -99,14 +100,14 @@ internal static class DataGates
             return null;
         }
 
-        const string reason = "the instance's data must be copied before the update";
+        const string reason = "the project's data must be copied before the update";
         if (assignment.Standby is not { } node)
         {
             // If the old version has no standby copy and only the new one needs it, do not wait for it. It is created after the
             // instance has stopped.
             var getsStandbyLater =
                 Standbys.IntervalMs(input.State.Settings, assignment.Spec) == 0 && HasStandbyCandidate(input, assignment);
-            return getsStandbyLater ? null : $"{reason}, and no other node has a standby of the instance yet";
+            return getsStandbyLater ? null : $"{reason}, and no other node has a standby of the project yet";
         }
 
         var standby = input.StandbyOf(assignment);
@@ -145,7 +146,7 @@ internal static class DataGates
         if (!DataRollbacks.AwaitsCopy(component, assignment))
         {
             var isStarting = item.Bucket == Bucket.Start && assignment.Rollback is { Copy: not null, ReturnTo: 0 };
-            return isStarting ? new Trial(item, TrialResult.Trying, $"waits until {item.Instance} has started") : null;
+            return isStarting ? new Trial(item, TrialResult.Trying, $"waits until {item.DisplayName} has started") : null;
         }
 
         var isLate = UpdateDeadline.HasPassedForCopy(input.State, input.TimeMs, component.Spec, assignment);
@@ -153,13 +154,13 @@ internal static class DataGates
             ? new Trial(
                 item,
                 TrialResult.Failed,
-                $"no copy of the data of {item.Instance} could be made{Error(input, assignment)}"
+                $"no copy of the data of {item.DisplayName} could be made{Error(input, assignment)}"
             )
             : new Trial(item, TrialResult.Trying, CopyWait(input, assignment));
     }
 
     private static string CopyWait(PlanInput input, Assignment assignment) =>
-        $"{assignment.Instance} is stopped until its data has been copied for a possible rollback{Error(input, assignment)}";
+        $"{assignment.DisplayName} is stopped until its data has been copied for a possible rollback{Error(input, assignment)}";
 
     private static string Error(PlanInput input, Assignment assignment)
     {

@@ -1,6 +1,7 @@
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
+using Pryvd.Model.Messages;
 using Pryvd.Operations;
 
 namespace Pryvd.Planning;
@@ -41,7 +42,7 @@ public static class Destinations
     {
         if (input.Running.Components.GetValueOrDefault(assignment.Instance.Component) is not { } component)
         {
-            return Destination.None("the instance's component no longer exists");
+            return Destination.None("the project no longer exists");
         }
 
         var builder = new PlanBuilder(OpenForFailover(WithCordoned(input, assignment.Node), assignment, requested));
@@ -63,7 +64,7 @@ public static class Destinations
         )
         {
             return Destination.None(
-                $"node {input.NameOf(node)} cannot accept the instance: {obstacle}{DescribeStaysIn(assignment, spec)}"
+                $"node {input.NameOf(node)} cannot accept the project: {obstacle}{DescribeStaysIn(assignment, spec)}"
             );
         }
 
@@ -97,7 +98,7 @@ public static class Destinations
     private static string DescribeStaysIn(Assignment assignment, ComponentSpec spec) =>
         ReferenceEquals(spec, assignment.Spec)
             ? ""
-            : $". {assignment.Instance} must stay on nodes with '{Tags.Text(spec.Constraints[^1])}' because of "
+            : $". {assignment.DisplayName} must stay on nodes with '{Tags.Text(spec.Constraints[^1])}' because of "
                 + "'stays_in'; --may-leave overrides this restriction";
 
     /// <summary>

@@ -53,7 +53,7 @@ internal static class Displacement
 
         var subject = assignment.Spec.Cloned is null ? "instance" : "clone";
         var reason =
-            $"other instances need the {subject}'s CPU or memory on node {input.NameOf(assignment.Node)}; "
+            $"other projects need the {subject}'s CPU or memory on node {input.NameOf(assignment.Node)}; "
             + $"the {subject} starts again when there is room";
         return new ClassifiedInstance(
             assignment.Instance,

@@ -49,7 +49,7 @@ internal sealed class ExistingHomes(PlanInput input, NodePool pool)
             return Obstacle.Find(home, spec, instance, parallel: null) is { } obstacle
                 ? new Placement(
                     null,
-                    $"its data is on node {home.Node.Name}, which cannot accept the instance now: "
+                    $"its data is on node {home.Node.Name}, which cannot accept the project now: "
                         + $"{obstacle}{DescribeAlternative(home.Node, instance, orphaned?.Standby is not null)}",
                     !home.IsInTransition
                 )
@@ -65,7 +65,7 @@ internal sealed class ExistingHomes(PlanInput input, NodePool pool)
         {
             return new Placement(
                 null,
-                $"several nodes have data of the instance ({string.Join(", ", homes.Select(slot => slot.Node.Name))}), "
+                $"several nodes have data of the project ({string.Join(", ", homes.Select(slot => slot.Node.Name))}), "
                     + $"but only one copy can be used. Move homes/{instance} away on the other nodes",
                 true
             );
@@ -75,7 +75,7 @@ internal sealed class ExistingHomes(PlanInput input, NodePool pool)
             null,
             _unreportedNode is null
                 ? null
-                : $"node {_unreportedNode} has not yet reported to this leader whether it has the instance's data"
+                : $"node {_unreportedNode} has not yet reported to this leader whether it has the project's data"
         );
     }
 
@@ -103,8 +103,8 @@ internal sealed class ExistingHomes(PlanInput input, NodePool pool)
         }
 
         var waits = standbyNode is null
-            ? $"the instance's data folder was on node {input.NameOf(orphaned.Node)}, which cannot run the instance now"
-            : "the node with the instance's data no longer exists. The instance must be assigned to another node before "
+            ? $"the project's data folder was on node {input.NameOf(orphaned.Node)}, which cannot run it now"
+            : "the node with the project's data no longer exists. It must be assigned to another node before "
                 + $"it can fail over to its standby on {standbyNode.Node.Name}";
         return new Placement(null, waits, NeedsOperator: !pool.All.Any(other => other.IsInTransition));
     }

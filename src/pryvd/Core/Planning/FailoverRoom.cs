@@ -1,6 +1,7 @@
 using Pryvd.Health;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 using Pryvd.Model.Namespaces;
 
 namespace Pryvd.Planning;
@@ -27,12 +28,12 @@ public static class FailoverRoom
         var needed = assignment.Spec.Resources;
         if (needed.MemoryMb > 0 && needed.MemoryMb + reserved.Sum(other => (long)other.MemoryMb) > capacity.MemoryMb)
         {
-            return $"other instances leave less than the {needed.MemoryMb} MiB of memory that it needs";
+            return $"other projects leave less than the {needed.MemoryMb} MiB of memory that it needs";
         }
 
         if (needed.CpuMillis > 0 && needed.CpuMillis + reserved.Sum(other => (long)other.CpuMillis) > capacity.CpuMillis)
         {
-            return $"other instances leave less than the {needed.CpuMillis} millicores of CPU that it needs";
+            return $"other projects leave less than the {needed.CpuMillis} millicores of CPU that it needs";
         }
 
         var conflicts =
@@ -41,7 +42,7 @@ public static class FailoverRoom
             from other in assignments.On(node)
             where other.AllPorts.Values.Contains(port.Fixed!.Value)
             select NamespaceName.OfComponent(other.Spec.Name) == NamespaceName.OfComponent(assignment.Spec.Name)
-                ? $"port {port.Fixed} is taken by {other.Instance}"
+                ? $"port {port.Fixed} is taken by {other.DisplayName}"
                 : $"port {port.Fixed} is taken by another namespace";
         return conflicts.FirstOrDefault();
     }

@@ -1,5 +1,6 @@
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 using Pryvd.Model.Projects;
 
 namespace Pryvd.Planning;
@@ -16,7 +17,7 @@ internal static class FirstReplica
         var first = homes.Find(home => home.WasPrimary)?.Instance ?? item.Instance.First;
         if (item.Instance != first)
         {
-            return $"{first} is placed first";
+            return $"{input.State.NameOf(first)} is placed first";
         }
 
         if (homes.Count > 0)
@@ -30,7 +31,7 @@ internal static class FirstReplica
             : !input.Running.Components[owner.Component].Spec.Has(owner);
         return isReady && NodeOfOwner(input, item) is not { IsRemoved: true }
             ? null
-            : $"it starts on the node of {owner}, when that instance has the new version";
+            : $"it starts on the node of {input.State.NameOf(owner)}, when that project has the new version";
     }
 
     /// <summary>Returns the node that may have data from the time when the owner ran the part, or null.</summary>

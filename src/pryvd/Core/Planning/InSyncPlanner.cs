@@ -2,6 +2,7 @@ using Pryv.Consensus;
 using Pryvd.Health;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 using Pryvd.Model.Projects;
 
 namespace Pryvd.Planning;
@@ -70,7 +71,7 @@ internal static class InSyncPlanner
             builder.Sync(
                 follower,
                 DecisionAction.OutOfSync,
-                $"the replica is more than half a minute behind {primary.Instance}",
+                $"the replica is more than half a minute behind {primary.DisplayName}",
                 primary
             );
             return;
@@ -83,7 +84,7 @@ internal static class InSyncPlanner
 
         if (isAvailable && Succession.IsCaughtUp(input, primary, copy))
         {
-            builder.Sync(follower, DecisionAction.InSync, $"the replica has caught up with {primary.Instance}", primary);
+            builder.Sync(follower, DecisionAction.InSync, $"the replica has caught up with {primary.DisplayName}", primary);
         }
         else if (
             !isAvailable
@@ -97,7 +98,7 @@ internal static class InSyncPlanner
             builder.Sync(
                 follower,
                 DecisionAction.OutOfSync,
-                $"{outage.Why}, and {primary.Instance} continues without this replica",
+                $"{outage.Why}, and {primary.DisplayName} continues without this replica",
                 primary
             );
         }

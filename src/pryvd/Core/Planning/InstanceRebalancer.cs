@@ -57,7 +57,7 @@ internal static class InstanceRebalancer
                 null,
                 string.Create(
                     CultureInfo.InvariantCulture,
-                    $"{reason}; no node with a score of {UserRebalancePlanner.GoodScore} or more can take the instance"
+                    $"{reason}; no node with a score of {UserRebalancePlanner.GoodScore} or more can take the project"
                 )
             );
         }

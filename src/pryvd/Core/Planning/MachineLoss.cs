@@ -145,7 +145,7 @@ public sealed class MachineLoss(ClusterState state, IReadOnlyList<NodeId> voters
             {
                 risks.Add($"no failover, because it needs {need.Text} of its machine");
             }
-            else if (assignment.IsLeased && !protection.KeepsQuorum)
+            else if (assignment.IsLeased && !protection.KeepsQuorum && !FailoverJob.IsUnderWay(state, assignment))
             {
                 risks.Add("no failover, because no voter is spare");
             }

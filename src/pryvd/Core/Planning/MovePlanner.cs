@@ -1,6 +1,7 @@
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
+using Pryvd.Model.Messages;
 using Pryvd.Model.Projects;
 using Pryvd.Operations;
 
@@ -143,7 +144,7 @@ internal static class MovePlanner
 
     private static StopHold? FindHoldForSpace(PlanInput input, Assignment assignment) =>
         Standbys.WantsMirror(assignment.Spec) && Destinations.Choose(input, assignment, null) is { Node: null } none
-            ? new StopHold($"the instance cannot be moved: {none.Error}", NeedsOperator: true)
+            ? new StopHold($"the project cannot be moved: {none.Error}", NeedsOperator: true)
             : null;
 
     private static StopHold? FindHold(PlanBuilder builder, ClassifiedInstance item, StopKind kind)
@@ -155,7 +156,7 @@ internal static class MovePlanner
 
         return builder.DestinationOf(item) is { } to
             ? StartErrors.FindForMove(builder.Input.State, item.Assignment!, to, item.Component)
-            : new StopHold($"the instance cannot be moved: {builder.WhyNoDestination(item)}", builder.NeedsOperatorToPlace(item));
+            : new StopHold($"the project cannot be moved: {builder.WhyNoDestination(item)}", builder.NeedsOperatorToPlace(item));
     }
 
     private static Assignment? FindSwitchingDatabase(PlanBuilder builder, Assignment assignment) =>
@@ -173,7 +174,7 @@ internal static class MovePlanner
         // The instance could not start without its database, so the two interruptions would add up to one long one.
         if (FindSwitchingDatabase(builder, item.Assignment!) is { } database)
         {
-            builder.Wait(item, $"{item.Reason}; the instance moves after the switchover of {database.Instance}");
+            builder.Wait(item, $"{item.Reason}; the project moves after the switchover of {database.DisplayName}");
             return false;
         }
 
@@ -183,7 +184,7 @@ internal static class MovePlanner
             return false;
         }
 
-        builder.Decide(item, DecisionAction.Stop, $"{item.Reason}: the instance is stopped here and will start on another node");
+        builder.Decide(item, DecisionAction.Stop, $"{item.Reason}: the project is stopped here and will start on another node");
         return true;
     }
 }

@@ -23,7 +23,7 @@ internal static class NodeEligibility
 
         if (node.Role == NodeRole.Witness)
         {
-            return "a witness runs no instances";
+            return "a witness runs no projects";
         }
 
         if (!node.Has(Duty.Worker))
@@ -50,7 +50,7 @@ internal static class NodeEligibility
         {
             { MachineEnds: true } => "its machine is shutting down",
             { Stopping: true } => "the node's daemon is being stopped",
-            { Score: <= 0 } => "the node reports that it cannot accept more instances",
+            { Score: <= 0 } => "the node reports that it cannot accept more projects",
             _ => null,
         };
     }

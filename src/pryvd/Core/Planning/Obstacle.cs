@@ -34,7 +34,7 @@ internal static class Obstacle
 
         if (slot.HasOtherCopyOf(instance))
         {
-            return "the node has another replica of the same instance";
+            return "the node has another of its replicas";
         }
 
         for (var i = 0; i < spec.Ports.Count; i++)
@@ -47,11 +47,11 @@ internal static class Obstacle
                     && !NamespaceName.IsQualified(instance.Component)
                 )
                 {
-                    return $"port {number} is taken by an instance of proxy (use a route instead, publish another port, or run 'pryvd component delete proxy')";
+                    return $"port {number} is taken by the proxy (use a route instead, publish another port, or run 'pryvd delete proxy')";
                 }
 
                 return NamespaceName.OfComponent(holder.Component) == NamespaceName.OfComponent(instance.Component)
-                    ? $"port {number} is taken by an instance of {holder.Component}"
+                    ? $"port {number} is taken by {holder.Component}"
                     : $"port {number} is taken by another namespace";
             }
 
@@ -63,7 +63,7 @@ internal static class Obstacle
             }
         }
 
-        return slot.Starting >= parallel ? $"the node is already starting {parallel} instances" : null;
+        return slot.Starting >= parallel ? $"the node is already starting {parallel} projects" : null;
     }
 
     public static string? FindInHardware(NodeSlot slot, ComponentSpec spec) =>

@@ -1,6 +1,7 @@
 using Pryvd.Health;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 
 namespace Pryvd.Planning;
 
@@ -70,7 +71,7 @@ internal static class PerNodePlanner
             && first != assignment
         )
         {
-            return $"{component.Name} has one instance on each node, and {first.Instance} is on node {node.Name}";
+            return $"{component.Name} has one instance on each node, and {first.DisplayName} is on node {node.Name}";
         }
 
         // Do not check the constraints until the node has reported its status, because the report can contain tags.

@@ -2,6 +2,7 @@ using System.Globalization;
 using Pryv.Consensus;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 using Pryvd.Model.Projects;
 using Pryvd.Operations;
 
@@ -207,7 +208,7 @@ internal sealed class PlanBuilder
                     Bucket = Bucket.Keep,
                 },
                 DecisionAction.CopyKept,
-                $"node {Input.NameOf(node)} has a copy of the instance's data"
+                $"node {Input.NameOf(node)} has a copy of the project's data"
             );
             _decisions[^1] = _decisions[^1] with { Node = node, CopySnapshotTimeMs = snapshotTimeMs };
         }
@@ -242,7 +243,7 @@ internal sealed class PlanBuilder
         Wait(
             item,
             $"{item.Reason}; its '{HookNames.Release}' hook must run "
-                + $"first{(releasing is null ? "" : $", on {releasing.Instance}")}"
+                + $"first{(releasing is null ? "" : $", on {releasing.DisplayName}")}"
         );
         return true;
     }
@@ -258,7 +259,10 @@ internal sealed class PlanBuilder
             return false;
         }
 
-        Wait(item, $"{item.Reason}; the instance starts when {new InstanceId(item.Component.Spec.ProjectName, 0)} is healthy");
+        Wait(
+            item,
+            $"{item.Reason}; the project starts when {Input.State.NameOf(new InstanceId(item.Component.Spec.ProjectName, 0))} is healthy"
+        );
         return true;
     }
 
@@ -495,7 +499,7 @@ internal sealed class PlanBuilder
 
         Wait(
             item,
-            $"{item.Reason}; node {node.Name} cannot accept the instance now: "
+            $"{item.Reason}; node {node.Name} cannot accept the project now: "
                 + $"{obstacle ?? "no port is free in the cluster's port range"}",
             !IsFreeingCapacity && !MayTake(slot, item)
         );
@@ -508,7 +512,7 @@ internal sealed class PlanBuilder
         var running = Input.Running;
         var wasPurged = running.IsPurged(instance.Component) || running.EmptyFrom(instance.Component) > 0;
         return wasPurged && !running.OrphanedHomes.ContainsKey(instance)
-            ? $"node {home.Node.Name} has reported a folder of the instance; data from before the purge is not used"
+            ? $"node {home.Node.Name} has reported a folder of the project; data from before the purge is not used"
             : $"its data is on node {home.Node.Name}, and it continues with that data";
     }
 
@@ -521,7 +525,7 @@ internal sealed class PlanBuilder
                 home,
                 ports,
                 placement.IsWithoutData
-                    ? $"no node has the instance's data folder. The instance waits on node {home.Node.Name} until you "
+                    ? $"no node has the project's data folder. It waits on node {home.Node.Name} until you "
                         + "restore its standby or a backup"
                     : DescribeHome(item.Instance, home)
             );

@@ -78,7 +78,7 @@ public static class PlanExplainer
 
         yield return string.Create(
             CultureInfo.InvariantCulture,
-            $"{Free(slot)}, {slot.ReportedScore} of 100 as its health score, {slot.Instances} {(slot.Instances == 1 ? "instance" : "instances")}"
+            $"{Free(slot)}, {slot.ReportedScore} of 100 as its health score, {slot.Instances} {(slot.Instances == 1 ? "project" : "projects")}"
         );
     }
 

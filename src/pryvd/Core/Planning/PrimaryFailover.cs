@@ -4,6 +4,7 @@ using Pryvd.Health;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
+using Pryvd.Model.Messages;
 using Pryvd.Operations;
 
 namespace Pryvd.Planning;
@@ -114,7 +115,7 @@ internal static class PrimaryFailover
             [
                 waiting with
                 {
-                    Reason = $"{reason}: waiting until {unreported.Instance} has reported its position",
+                    Reason = $"{reason}: waiting until {unreported.DisplayName} has reported its position",
                     ByTime = true,
                 },
             ];
@@ -135,7 +136,7 @@ internal static class PrimaryFailover
             [
                 waiting with
                 {
-                    Reason = $"{reason}: waiting for {returning.Instance}, which is starting and may have newer writes",
+                    Reason = $"{reason}: waiting for {returning.DisplayName}, which is starting and may have newer writes",
                     ByTime = true,
                 },
             ];
@@ -168,7 +169,7 @@ internal static class PrimaryFailover
                 primary with
                 {
                     Reason =
-                        $"{reason}: waiting until node {input.NameOf(successor.Assignment.Node)} with {successor.Instance} reports again, or is unreachable",
+                        $"{reason}: waiting until node {input.NameOf(successor.Assignment.Node)} with {successor.DisplayName} reports again, or is unreachable",
                     ByTime = true,
                 },
             ]
@@ -176,12 +177,12 @@ internal static class PrimaryFailover
             [
                 primary with
                 {
-                    Reason = $"{reason}; {successor.Instance} takes over",
+                    Reason = $"{reason}; {successor.DisplayName} takes over",
                 },
                 successor with
                 {
                     Bucket = Bucket.Promote,
-                    Reason = $"the primary {primary.Instance} has failed: {reason}; {choiceReason}",
+                    Reason = $"the primary {primary.DisplayName} has failed: {reason}; {choiceReason}",
                 },
             ];
 
@@ -195,7 +196,7 @@ internal static class PrimaryFailover
             last > position && !primary.Spec.IsSynchronous
                 ? string.Create(
                     CultureInfo.InvariantCulture,
-                    $", but {primary.Instance} last reported position {last}, so the writes between these positions are lost"
+                    $", but {primary.DisplayName} last reported position {last}, so the writes between these positions are lost"
                 )
                 : "";
         return string.Create(

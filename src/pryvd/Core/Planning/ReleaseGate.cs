@@ -1,5 +1,6 @@
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 
 namespace Pryvd.Planning;
 
@@ -25,7 +26,7 @@ internal static class ReleaseGate
         return releasing is null
             ? null
             : $"the '{HookNames.Release}' hook of version {releasing.SpecVersion} is still running on "
-                + $"{releasing.Instance}. The hook is not interrupted unless you run 'pryvd component stop {component.Name}'";
+                + $"{releasing.DisplayName}. The hook is not interrupted unless you run '{Suggestion.Stop.For(component.Name)}'";
     }
 
     /// <summary>
@@ -45,7 +46,7 @@ internal static class ReleaseGate
         );
         return first is null || first.Name == component.Name
             ? null
-            : $"{first.Name} was applied together with this component, and the release steps of {first.Name} must succeed "
+            : $"{first.Name} was applied together with this project, and the release steps of {first.Name} must succeed "
                 + "first";
     }
 

@@ -1,5 +1,6 @@
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 using Pryvd.Operations;
 
 namespace Pryvd.Planning;
@@ -36,9 +37,9 @@ internal static class RollingRestart
             {
                 var reason = IsRequested(item)
                     ? item.Reason
-                    : $"{item.Reason}, and the instance reads the configuration only at startup";
+                    : $"{item.Reason}, and the project reads the configuration only at startup";
                 builder.Decide(item, DecisionAction.Restart, reason);
-                common = new StopHold($"one instance at a time, so this one waits for {item.Instance}");
+                common = new StopHold($"one instance at a time, so this one waits for {item.DisplayName}");
             }
         }
     }
@@ -68,7 +69,7 @@ internal static class RollingRestart
 
         return IsRequested(item)
             ? $"a restart of {item.Component.Name} was requested"
-            : "the instance's configuration has changed";
+            : "the project's configuration has changed";
     }
 
     private static bool IsRequested(ClassifiedInstance item) => item.Assignment!.IsRestartPending(item.Component);
@@ -84,7 +85,7 @@ internal static class RollingRestart
         }
 
         return state.Running.IsServing(assignment) && StartErrors.Find(state, assignment, node) is { } error
-            ? new StopHold($"{item.Instance} would not start again: {error}", NeedsOperator: true)
+            ? new StopHold($"{item.DisplayName} would not start again: {error}", NeedsOperator: true)
             : null;
     }
 
@@ -92,7 +93,7 @@ internal static class RollingRestart
     {
         if (item.Component.Update.IsPaused)
         {
-            return new StopHold($"the component is paused; 'pryvd component resume {item.Component.Name}' continues");
+            return new StopHold($"the project is paused; '{Suggestion.Resume.For(item.Component.Name)}' continues");
         }
 
         if (
@@ -100,7 +101,7 @@ internal static class RollingRestart
             && builder.InstancesOf(item.Component).FirstOrDefault(other => other.Bucket == Bucket.Update) is { } outdated
         )
         {
-            return new StopHold($"waiting until {outdated.Instance} is updated");
+            return new StopHold($"waiting until {outdated.DisplayName} is updated");
         }
 
         return builder.Budget.FindHold(item.Assignment!, StopKind.Restart)?.WithHint(item.Component)

@@ -1,4 +1,5 @@
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 using Pryvd.Operations;
 
 namespace Pryvd.Planning;
@@ -28,7 +29,7 @@ internal static class RollingUpdate
             Hold(
                 builder,
                 [.. outdated, .. unplaced],
-                new StopHold($"the update is paused, 'pryvd component resume {component.Name}' continues it")
+                new StopHold($"the update is paused, '{Suggestion.Resume.For(component.Name)}' continues it")
             );
             return false;
         }
@@ -110,7 +111,7 @@ internal static class RollingUpdate
                 {
                     Component = ApprovedVersions.Of(item.Component, assignment),
                     Bucket = Bucket.Start,
-                    Reason = $"{item.Instance} starts with version {assignment.SpecVersion}, because its update must wait",
+                    Reason = $"{item.DisplayName} starts with version {assignment.SpecVersion}, because its update must wait",
                 }
             );
         }
@@ -144,7 +145,7 @@ internal static class RollingUpdate
             {
                 ByTime = true,
             },
-            $"{item.Reason}; another replica must first take over from {primary.Instance}, which is no longer needed"
+            $"{item.Reason}; another replica must first take over from {primary.DisplayName}, which is no longer needed"
         );
         return true;
     }
@@ -313,7 +314,7 @@ internal static class RollingUpdate
         // an update starts the new process before stopping the old one.
         if (AssignPorts(builder, item, builder.Pool.Find(assignment.Node)!) is { } ports)
         {
-            var reason = $"{item.Reason}. The process settings are unchanged, so the instance is not restarted";
+            var reason = $"{item.Reason}. The process settings are unchanged, so the project is not restarted";
             builder.Decide(item, DecisionAction.Update, reason, ports);
         }
 
@@ -344,14 +345,14 @@ internal static class RollingUpdate
             builder.Decide(
                 item,
                 DecisionAction.Stop,
-                $"{item.Reason}, which uses automatic failover. The instance is restarted once so that its process gets a lease"
+                $"{item.Reason}, which uses automatic failover. The project is restarted once so that its process gets a lease"
             );
             return true;
         }
 
         if (needsLease && !builder.Input.IsStopped(assignment))
         {
-            builder.Wait(item, $"{item.Reason}: waiting until node {slot.Node.Name} reports that the instance has stopped");
+            builder.Wait(item, $"{item.Reason}: waiting until node {slot.Node.Name} reports that the project has stopped");
             return true;
         }
 
@@ -448,7 +449,7 @@ internal static class RollingUpdate
         {
             builder.Wait(
                 item,
-                $"{reason}; change the component, free resources on that node, or move {item.Instance} with 'pryvd component move {item.Instance}'",
+                $"{reason}; change the project, free resources on that node, or move {item.DisplayName} with '{Suggestion.Move.For(builder.Input.State, item.Instance)}'",
                 needsOperator: !builder.IsFreeingCapacity
             );
             return false;

@@ -22,7 +22,7 @@ internal static class ScheduledRuns
                     component,
                     assignment,
                     Bucket.Stop,
-                    "the instance's run has finished"
+                    "the project's run has finished"
                 )
                 : new ClassifiedInstance(assignment.Instance, component, assignment, Bucket.Keep, assignment.Reason);
         }
@@ -34,7 +34,7 @@ internal static class ScheduledRuns
                 component,
                 assignment,
                 Bucket.Update,
-                $"the instance runs version {assignment.SpecVersion} of {component.Name}, and the desired version is "
+                $"it runs version {assignment.SpecVersion} of {component.Name}, and the desired version is "
                     + $"{component.Version}"
             );
         }

@@ -56,7 +56,7 @@ internal static class StandbyPlanner
         {
             if (Standbys.IntervalMs(input.State.Settings, item.Assignment!.Spec) == 0)
             {
-                builder.AssignStandby(item, null, "the instance no longer needs a standby");
+                builder.AssignStandby(item, null, "the project no longer needs a standby");
             }
             else if (Best(builder, item.Assignment, standbyCounts) is { } slot)
             {
@@ -131,7 +131,7 @@ internal static class StandbyPlanner
             return false;
         }
 
-        builder.AssignStandby(item, slot, $"node {slot.Node.Name} is back, and has most of the instance's data");
+        builder.AssignStandby(item, slot, $"node {slot.Node.Name} is back, and has most of the project's data");
         return true;
     }
 
@@ -167,7 +167,7 @@ internal static class StandbyPlanner
                     <= 0
             )
             {
-                builder.AssignStandby(item, best, $"the instance could not fail over to node {current.Node.Name}: {obstacle}");
+                builder.AssignStandby(item, best, $"the project could not fail over to node {current.Node.Name}: {obstacle}");
                 return;
             }
         }
@@ -199,7 +199,7 @@ internal static class StandbyPlanner
             builder.AssignStandby(
                 item,
                 successor,
-                $"node {successor.Node.Name} has a complete standby copy of the instance",
+                $"node {successor.Node.Name} has a complete standby copy of the project",
                 DecisionAction.StandbyReady
             );
             return;
@@ -213,7 +213,7 @@ internal static class StandbyPlanner
             builder.AssignStandby(
                 item,
                 previous,
-                $"the instance's data folder is unavailable, and only node {previous.Node.Name} has a complete standby copy"
+                $"the project's data folder is unavailable, and only node {previous.Node.Name} has a complete standby copy"
             );
             return;
         }
@@ -240,7 +240,7 @@ internal static class StandbyPlanner
         var isWanted = Standbys.IntervalMs(builder.Input.State.Settings, assignment.Spec) > 0;
         if (assignment.Standby is { } standbyNode && builder.Pool.Find(standbyNode) is { } slot)
         {
-            var text = $"node {slot.Node.Name} stores the instance's standby{DescribeDomain(builder, assignment, slot)}";
+            var text = $"node {slot.Node.Name} stores the project's standby{DescribeDomain(builder, assignment, slot)}";
             return
                 isWanted
                 && WhyUnsuitable(builder.Input, assignment, standbyNode) is { } why
@@ -256,15 +256,15 @@ internal static class StandbyPlanner
 
         if (!assignment.HomeMade)
         {
-            return "the instance gets a standby when its data folder has been created";
+            return "the project gets a standby when its data folder has been created";
         }
 
         if (ReturningCopies.FindAwaited(builder.Input, assignment) is { } awaited)
         {
-            return $"node {awaited.Name} has most of the instance's data, and becomes its standby if it is back within 10 minutes";
+            return $"node {awaited.Name} has most of the project's data, and becomes its standby if it is back within 10 minutes";
         }
 
-        return WhyNone(builder, assignment) ?? "a standby of the instance will be created shortly";
+        return WhyNone(builder, assignment) ?? "a standby of the project will be created shortly";
     }
 
     /// <summary>Returns why no node can take a new standby, or null if one can.</summary>
@@ -293,7 +293,7 @@ internal static class StandbyPlanner
                 FindDistrust(builder.Input, assignment, slot.Node) is not null
             );
             return distrusted is null
-                ? "no other node can store the instance's standby copy"
+                ? "no other node can store the project's standby copy"
                 : $"node {distrusted.Node.Name} {FindDistrust(builder.Input, assignment, distrusted.Node)}, so it gets a standby "
                     + "only if 'constraints' name it";
         }
@@ -301,7 +301,7 @@ internal static class StandbyPlanner
         return !builder.Space.AwaitsSize(assignment)
             ? $"no other node has the space for a standby: {string.Join("; ", shortages)}. Add a node, or free space there; "
                 + "'pryvd data list' shows the old copies"
-            : "a standby is chosen when the instance's data has been measured";
+            : "a standby is chosen when the project's data has been measured";
     }
 
     private static bool IsAboutToBeReplaced(PlanInput input, Assignment? assignment) =>
@@ -337,7 +337,7 @@ internal static class StandbyPlanner
         assignment.Standby is { } standbyNode
             ? $"the standby is moved to another node, because node {input.NameOf(standbyNode)} "
                 + $"{WhyUnsuitable(input, assignment, standbyNode)}"
-            : "the instance needs a standby";
+            : "the project needs a standby";
 
     /// <summary>Returns the reason why a node can no longer hold the standby, or null if it can.</summary>
     private static string? WhyUnsuitable(PlanInput input, Assignment assignment, NodeId standbyNode) =>
@@ -361,7 +361,7 @@ internal static class StandbyPlanner
                 when assignment.Spec.StaysIn is { Length: > 0 } key
                     && input.State.Nodes.Find(assignment.Node) is { } home
                     && DataResidency.TagOf(node, key) != DataResidency.TagOf(home, key) =>
-                $"has a different {key} than the instance's node",
+                $"has a different {key} than the project's node",
             _ => null,
         };
 
@@ -421,6 +421,6 @@ internal static class StandbyPlanner
 
     private static string DescribeDomain(PlanBuilder builder, Assignment assignment, NodeSlot slot) =>
         DomainSortKey(builder, assignment, slot).IndexOf('a', StringComparison.Ordinal) is >= 0 and var at
-            ? $", in a different {assignment.Spec.Spread[at]} than the instance's node"
+            ? $", in a different {assignment.Spec.Spread[at]} than the project's node"
             : "";
 }

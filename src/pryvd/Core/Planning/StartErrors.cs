@@ -1,5 +1,6 @@
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 using Pryvd.Operations;
 
 namespace Pryvd.Planning;
@@ -47,6 +48,8 @@ internal static class StartErrors
             first ??= error;
         }
 
-        return first is null ? null : new StopHold($"{assignment.Instance} would not start again: {first}", NeedsOperator: true);
+        return first is null
+            ? null
+            : new StopHold($"{assignment.DisplayName} would not start again: {first}", NeedsOperator: true);
     }
 }

@@ -1,5 +1,6 @@
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 using Pryvd.Operations;
 
 namespace Pryvd.Planning;
@@ -88,7 +89,7 @@ internal sealed class StopBudget(ClusterState state, long nowMs)
                 NeedsOperator: true
             ),
             _ => new StopHold(
-                $"{pace} at a time, so this one waits for {counted.First(absence => absence.Kind != AbsenceKind.Failed).Instance}",
+                $"{pace} at a time, so this one waits for {state.NameOf(counted.First(absence => absence.Kind != AbsenceKind.Failed).Instance)}",
                 ByTime: counted.Exists(absence => absence.Kind == AbsenceKind.Unproven)
             ),
         };
@@ -98,7 +99,8 @@ internal sealed class StopBudget(ClusterState state, long nowMs)
     public void Spend(InstanceId instance) => Set(Absence.Temporary(instance));
 
     /// <summary>Stops waiting for an instance that no node can take.</summary>
-    public void Strand(InstanceId instance) => Set(new Absence(instance, AbsenceKind.Stranded, $"no node can take {instance}"));
+    public void Strand(InstanceId instance) =>
+        Set(new Absence(instance, AbsenceKind.Stranded, $"no node can take {state.NameOf(instance)}"));
 
     public Absence? AbsenceOf(Component component, InstanceId instance) => AbsencesOf(component).GetValueOrDefault(instance);
 
@@ -150,7 +152,7 @@ internal sealed class StopBudget(ClusterState state, long nowMs)
             && state.Running.Assignments.ForComponent(component.Name).Count(other => component.Spec.Has(other.Instance))
                 == others.Count + 1;
         return isLast
-            ? new StopHold($"{others[0].Text}, and {assignment.Instance} is the last that serves", NeedsOperator: true)
+            ? new StopHold($"{others[0].Text}, and {assignment.DisplayName} is the last that serves", NeedsOperator: true)
             : null;
     }
 
@@ -198,7 +200,7 @@ internal sealed class StopBudget(ClusterState state, long nowMs)
     {
         if (IsDisplaced(assignment))
         {
-            return new Absence(assignment.Instance, AbsenceKind.Stranded, $"{assignment.Instance} waits for room");
+            return new Absence(assignment.Instance, AbsenceKind.Stranded, $"{assignment.DisplayName} waits for room");
         }
 
         var silence = state.Nodes.Find(assignment.Node) is { } node ? SilenceOf(node) : TimeSpan.Zero;

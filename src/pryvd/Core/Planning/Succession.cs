@@ -1,5 +1,6 @@
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 
 namespace Pryvd.Planning;
 
@@ -89,12 +90,12 @@ public static class Succession
         if (missing.Count > 0)
         {
             return $"waiting for {string.Join(" and ", missing.Select(copy => DescribeReplica(input, copy)))}, which may have "
-                + $"writes that {best.Instance} lacks{DescribeRemedy(input, primary, best, "without them")}";
+                + $"writes that {best.DisplayName} lacks{DescribeRemedy(input, primary, best, "without them")}";
         }
 
         return Successors(input, primary, withPositionHook).Count > 0
             ? null
-            : $"waiting for {primary.Instance}, because {best.Instance} {DescribeLag(input, best.Assignment!)}{DescribeRemedy(input, primary, best, "anyway")}";
+            : $"waiting for {primary.DisplayName}, because {best.DisplayName} {DescribeLag(input, best.Assignment!)}{DescribeRemedy(input, primary, best, "anyway")}";
     }
 
     /// <summary>
@@ -174,7 +175,7 @@ public static class Succession
             state = $"{status.State.Word()} for {Age.Format(input.TimeMs - input.State.PastMs(status.SinceMs))}";
         }
 
-        return $"{copy.Instance} on node {input.NameOf(copy.Node)} ({state})";
+        return $"{copy.DisplayName} on node {input.NameOf(copy.Node)} ({state})";
     }
 
     private static string DescribeLag(PlanInput input, Assignment copy) =>
@@ -185,5 +186,5 @@ public static class Succession
     private static string DescribeRemedy(PlanInput input, Assignment primary, ClassifiedInstance best, string how) =>
         FindNodeCondition(input.State, primary) is { } condition
             ? $". {condition.Text}"
-            : $"; 'pryvd component switchover {best.Instance.First} --accept-loss' lets {best.Instance} take over {how}";
+            : $"; '{Suggestion.Switchover.For(best.Instance.First)} --accept-loss' lets {best.DisplayName} take over {how}";
 }

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 
 namespace Pryvd.Planning;
 
@@ -51,13 +52,17 @@ internal sealed record Trial(ClassifiedInstance Item, TrialResult Result, string
             // A failure of the previous checks may be recorded after the instance has got the new ones.
             var trial = EvaluateUnhealthy(builder, item, assignment, status);
             return trial.Result == TrialResult.Failed && isChecksOnly && !HasReported(builder, assignment)
-                ? new Trial(item, TrialResult.Trying, $"waiting for the next report about {item.Instance}")
+                ? new Trial(item, TrialResult.Trying, $"waiting for the next report about {item.DisplayName}")
                 : trial;
         }
 
         if (isChecksOnly && (status?.Reason == StatusReason.ChecksAwaited || !HasReported(builder, assignment)))
         {
-            return new Trial(item, TrialResult.Trying, $"waiting until the changed health checks of {item.Instance} have passed");
+            return new Trial(
+                item,
+                TrialResult.Trying,
+                $"waiting until the changed health checks of {item.DisplayName} have passed"
+            );
         }
 
         return
@@ -72,7 +77,7 @@ internal sealed record Trial(ClassifiedInstance Item, TrialResult Result, string
         builder.Input.Running.StatusOf(item.Assignment!) is { State: InstanceState.Healthy } status
         && builder.Input.TimeMs - builder.Input.State.PastMs(status.SinceMs)
             < item.Component.Spec.EffectiveUpdatePolicy.HealthyForMs
-            ? $"waiting until {item.Instance} has been healthy for {Seconds(item.Component.Spec.EffectiveUpdatePolicy.HealthyForMs)}"
+            ? $"waiting until {item.DisplayName} has been healthy for {Seconds(item.Component.Spec.EffectiveUpdatePolicy.HealthyForMs)}"
             : null;
 
     /// <summary>A failure stays a failure when its machine goes away, so that it does not spread to the next instance.</summary>
@@ -94,7 +99,7 @@ internal sealed record Trial(ClassifiedInstance Item, TrialResult Result, string
         }
 
         return builder.Budget.AbsenceOf(item.Component, item.Instance)?.Kind == AbsenceKind.Temporary
-            ? new Trial(item, TrialResult.Trying, $"waiting until {item.Instance} runs again")
+            ? new Trial(item, TrialResult.Trying, $"waiting until {item.DisplayName} runs again")
             : null;
     }
 
@@ -118,13 +123,13 @@ internal sealed record Trial(ClassifiedInstance Item, TrialResult Result, string
             return new Trial(
                 item,
                 TrialResult.Failed,
-                $"{item.Instance} is {StateText.Describe(status.State)} with version {version}: {status.Detail}"
+                $"{item.DisplayName} is {StateText.Describe(status.State)} with version {version}: {status.Detail}"
             );
         }
 
         if (isTrial && status?.Reason == StatusReason.GivenUp && HasReported(builder, assignment))
         {
-            return new Trial(item, TrialResult.Failed, $"on {item.Instance}, {StatusReasons.WithoutVersions(status.Detail)}");
+            return new Trial(item, TrialResult.Failed, $"on {item.DisplayName}, {StatusReasons.WithoutVersions(status.Detail)}");
         }
 
         var isRestarting = isCurrentStatus && status!.State == InstanceState.Healthy;
@@ -136,10 +141,10 @@ internal sealed record Trial(ClassifiedInstance Item, TrialResult Result, string
             ? new Trial(
                 item,
                 TrialResult.Failed,
-                $"{item.Instance} was not healthy {Seconds(item.Component.Spec.EffectiveUpdatePolicy.DeadlineMs)} after "
+                $"{item.DisplayName} was not healthy {Seconds(item.Component.Spec.EffectiveUpdatePolicy.DeadlineMs)} after "
                     + $"it was updated to version {version}{DetailSuffix(status)}"
             )
-            : new Trial(item, TrialResult.Trying, $"waiting until {item.Instance} is healthy with version {version}");
+            : new Trial(item, TrialResult.Trying, $"waiting until {item.DisplayName} is healthy with version {version}");
     }
 
     /// <summary>A rollback could cut a migration off. The other services often fail only because they wait for it.</summary>
@@ -151,13 +156,13 @@ internal sealed record Trial(ClassifiedInstance Item, TrialResult Result, string
                 item,
                 TrialResult.Trying,
                 $"{working} after {Seconds(component.Spec.EffectiveUpdatePolicy.DeadlineMs)}, and is not stopped, because it "
-                    + $"may be converting its data. 'pryvd logs {component.Name}' shows its output, and 'pryvd rollback "
-                    + $"{component.Name} --data' ends it"
+                    + $"may be converting its data. '{Suggestion.Logs.For(component.Name)}' shows its output, and "
+                    + $"'{Suggestion.Rollback.For(component.Name)} --data' ends it"
             )
             {
                 IsOverdue = true,
             }
-            : new Trial(item, TrialResult.Trying, $"waiting for {item.Instance}, on which {working}");
+            : new Trial(item, TrialResult.Trying, $"waiting for {item.DisplayName}, on which {working}");
     }
 
     private static bool IsPastDeadline(PlanBuilder builder, Component component, Assignment assignment) =>

@@ -1,4 +1,5 @@
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 
 namespace Pryvd.Planning;
 
@@ -61,7 +62,7 @@ internal sealed record UpdateGate(int Free, string Reason, bool ByTime = false)
             if (available <= 0 && trying.Count == 0)
             {
                 var reason =
-                    $"the canary {absent[0].Instance} does not run; 'pryvd component promote {component.Name}' continues without it";
+                    $"the canary {absent[0].DisplayName} does not run; '{Suggestion.Promote.For(component.Name)}' continues without it";
                 return new UpdateGate(0, reason) { AwaitsOperator = true, IsBlocked = true };
             }
         }
@@ -121,8 +122,8 @@ internal sealed record UpdateGate(int Free, string Reason, bool ByTime = false)
                 ? Promote(builder, component, "the update is not waiting for a canary instance")
                 : new UpdateGate(
                     0,
-                    $"the new version is healthy on {Names(trials)}. Continue with 'pryvd component promote "
-                        + $"{component.Name}', or roll back with 'pryvd component rollback {component.Name}'"
+                    $"the new version is healthy on {Names(trials)}. Continue with "
+                        + $"'{Suggestion.Promote.For(component.Name)}', or roll back with '{Suggestion.Rollback.For(component.Name)}'"
                 )
                 {
                     AwaitsOperator = true,
@@ -132,7 +133,7 @@ internal sealed record UpdateGate(int Free, string Reason, bool ByTime = false)
         var canary = (trials.FirstOrDefault(trial => trial.Item.Assignment!.Verify == component.RunVersion) ?? trials[0]).Item;
         if (RunOnce.IsDone(canary.Assignment!, builder.Input.Running.StatusOf(canary.Assignment!)))
         {
-            return Promote(builder, component, $"{canary.Instance} has exited with code 0, so no process is left to verify");
+            return Promote(builder, component, $"{canary.DisplayName} has exited with code 0, so no process is left to verify");
         }
 
         // A plan changes an instance only once.
@@ -146,8 +147,8 @@ internal sealed record UpdateGate(int Free, string Reason, bool ByTime = false)
         }
 
         return builder.Input.Running.StatusOf(canary.Assignment)?.Reason == StatusReason.Verified
-            ? Promote(builder, component, $"version {component.Version} was verified on {canary.Instance}")
-            : new UpdateGate(0, $"waiting until version {component.Version} is verified on {canary.Instance}");
+            ? Promote(builder, component, $"version {component.Version} was verified on {canary.DisplayName}")
+            : new UpdateGate(0, $"waiting until version {component.Version} is verified on {canary.DisplayName}");
     }
 
     private static UpdateGate Halt(PlanBuilder builder, Component component, string cause) =>

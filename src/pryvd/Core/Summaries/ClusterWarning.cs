@@ -7,7 +7,7 @@ namespace Pryvd.Summaries;
 internal static class ClusterWarning
 {
     public const string EffectOfLostQuorum =
-        "Running instances continue, except those with automatic failover, which stop when their leases expire.";
+        "Running projects continue, except those with automatic failover, which stop when their leases expire.";
 
     /// <returns>An empty string for a running node that has a leader.</returns>
     public static string Describe(StatusReply status) =>

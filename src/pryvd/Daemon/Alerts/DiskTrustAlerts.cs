@@ -2,6 +2,7 @@ using Pryvd.Model;
 using Pryvd.Model.Alerts;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
+using Pryvd.Model.Messages;
 using Pryvd.Sessions;
 
 namespace Pryvd.Alerts;
@@ -28,10 +29,10 @@ internal static class DiskTrustAlerts
             .Select(assignment => new Notice(
                 AlertCode.DiskUnverified,
                 $"instance/{assignment.Instance}",
-                $"{assignment.Instance} is not started on this node until a leader confirms that the node's disk is up "
+                $"{assignment.DisplayName} is not started on this node until a leader confirms that the node's disk is up "
                     + "to date. If the disk was restored from an old image, a standby or a backup could have newer data. If "
-                    + "no leader is available and this machine was not restored from an image, run 'pryvd component adopt "
-                    + $"{assignment.Instance} --from {LostHome.Homes}{assignment.Instance}' on this node to start the "
+                    + "no leader is available and this machine was not restored from an image, run "
+                    + $"'{Suggestion.Adopt.For(assignment.Instance)} --from {LostHome.Homes}{assignment.Instance}' on this node to start the "
                     + "instance."
             ));
     }

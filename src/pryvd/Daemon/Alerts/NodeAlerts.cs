@@ -4,6 +4,7 @@ using Pryvd.Backup;
 using Pryvd.Health;
 using Pryvd.Model;
 using Pryvd.Model.Alerts;
+using Pryvd.Model.Messages;
 using Pryvd.Model.Receivers;
 using Pryvd.Operations;
 using Pryvd.Sessions;
@@ -188,7 +189,7 @@ internal static class NodeAlerts
             AlertCode.NodeFlapping,
             $"flapping/{node.Name}",
             $"{node.Name} has stopped answering {failures.Count} times in {Age.Format(nowMs - failures.FirstMs)}. Check its network, "
-                + $"load and power. No instance moves back to it until it has been stable for {Flapping.StableAfter.TotalMinutes:0} minutes."
+                + $"load and power. No project moves back to it until it has been stable for {Flapping.StableAfter.TotalMinutes:0} minutes."
         )
         {
             SinceMs = failures.FirstMs,
@@ -278,7 +279,7 @@ internal static class NodeAlerts
             yield return new Notice(
                 AlertCode.BackupFailed,
                 SubjectOf(name),
-                Sentence.WithPeriod($"The last backup of {BackupJob.DisplayName(name)} failed: {why}")
+                Sentence.WithPeriod($"The last backup of {cluster.NameOf(BackupJob.DisplayName(name))} failed: {why}")
             );
         }
     }

@@ -6,6 +6,7 @@ using Pryvd.Membership;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
+using Pryvd.Model.Messages;
 using Pryvd.Operations;
 using Pryvd.Operations.Work;
 using Pryvd.Rpc;
@@ -113,7 +114,7 @@ internal sealed class BackupService(NodeHost host, LeaderCalls leader, Writes wr
         else if (LostHome.IsHomeNodeRemoved(state, assignment))
         {
             throw Errors.Conflict(
-                $"{assignment.Instance} has no node on which to verify the backup: {LostHome.Explain(state, assignment)}."
+                $"{assignment.DisplayName} has no node on which to verify the backup: {LostHome.Explain(state, assignment)}."
             );
         }
     }
@@ -299,14 +300,14 @@ internal sealed class BackupService(NodeHost host, LeaderCalls leader, Writes wr
         )
         {
             throw Errors.NotFound(
-                $"There is no instance {Clip.To(request.Instance, Names.MaxName)} on any node; 'pryvd component list' "
+                $"There is no instance {Clip.To(request.Instance, Names.MaxName)} on any node; 'pryvd ps' "
                     + "shows the existing ones."
             );
         }
 
         if (!assignment.Spec.KeepsData)
         {
-            throw Errors.Invalid($"{instance} stores no data: its component has 'home: anywhere'.");
+            throw Errors.Invalid($"{state.NameOf(instance)} stores no data: its file has 'home: anywhere'.");
         }
 
         return request.OnlyVerify

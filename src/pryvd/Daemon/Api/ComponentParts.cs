@@ -3,6 +3,7 @@ using Pryv.V1;
 using Pryvd.Membership;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 using Pryvd.Model.Projects;
 using Pryvd.Rpc;
 using Node = Pryvd.Model.Node;
@@ -39,11 +40,7 @@ internal sealed class ComponentParts(NodeHost host)
             .SelectMany(item => state.Running.Assignments.ForComponent(item.Name))
             .Where(assignment => assignment.Spec.Parts.Count > 0)
             .ToDictionary(assignment => assignment.Instance.ToString());
-        var queries = assignments
-            .Values.Select(assignment => (Node: state.Nodes.Find(assignment.Node), assignment.Instance.Component))
-            .Where(query => !isStale && query.Node is { IsUnresponsive: false, IsRemoved: false })
-            .DistinctBy(query => (query.Node!.Id, query.Component));
-        var reported = (await Task.WhenAll(queries.Select(query => QueryNodeAsync(query.Node!, query.Component, cancel))))
+        var reported = (await QueryNodesAsync(state, isStale ? [] : assignments.Values, cancel))
             .SelectMany(reply => reply.Parts)
             .DistinctBy(part => part.Id)
             .ToDictionary(part => part.Id);
@@ -69,13 +66,19 @@ internal sealed class ComponentParts(NodeHost host)
         }
     }
 
+    /// <summary>Returns the value of <see cref="GetComponentReply.FailedLogs"/>.</summary>
+    public async Task<IEnumerable<string>> FindFailedLogsAsync(ClusterState state, string project, CancellationToken cancel) =>
+        (await QueryNodesAsync(state, Target.Resolve(state.Running, project)!.Assignments, cancel)).SelectMany(reply =>
+            reply.FailedLogs
+        );
+
     public Task<RestartPartReply> RestartAsync(RestartPartRequest request, ServerCallContext context)
     {
         InstanceNode.RequireOperator(host.RequireSession());
         var part = Resolve(host, request.Part);
         if (part.Part.Length == 0)
         {
-            throw Errors.Invalid($"{part} has no parts; 'pryvd component restart {part}' restarts it.");
+            throw Errors.Invalid($"{part} has no services; '{Suggestion.Restart.For(part)}' restarts it.");
         }
 
         request.Part = part.ToString();
@@ -83,7 +86,7 @@ internal sealed class ComponentParts(NodeHost host)
         return InstanceNode.ForwardAsync(
             host,
             part.Parent,
-            "only that node can restart its parts",
+            "only that node can restart its services",
             () => host.Workloads.RestartPartAsync(request, context.CancellationToken),
             node => node.RestartPartAsync(request, deadline: context.Deadline, cancellationToken: context.CancellationToken)
         );
@@ -135,6 +138,19 @@ internal sealed class ComponentParts(NodeHost host)
         );
         return !mayHaveMoved && replies.Count(reply => reply.HasFailedDeployStarted) == nodes.Count ? "untouched" : "unknown";
     }
+
+    private Task<ReadPartsReply[]> QueryNodesAsync(
+        ClusterState state,
+        IEnumerable<Assignment> assignments,
+        CancellationToken cancel
+    ) =>
+        Task.WhenAll(
+            assignments
+                .Select(assignment => (Node: state.Nodes.Find(assignment.Node), assignment.Instance.Component))
+                .Where(query => query.Node is { IsUnresponsive: false, IsRemoved: false })
+                .DistinctBy(query => (query.Node!.Id, query.Component))
+                .Select(query => QueryNodeAsync(query.Node!, query.Component, cancel))
+        );
 
     private async Task<ReadPartsReply> QueryNodeAsync(Node node, string component, CancellationToken cancel)
     {

@@ -46,7 +46,7 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop, NodeHost host
                     Instances = { RestartsIn(leaderLoop.InputNow) },
                     Standbys = { StandbysIn(leaderLoop.InputNow) },
                     BackupMs = { BackupsIn(leaderLoop.InputNow) },
-                    BackupPaces = { BackupPaces.ReportedIn(leaderLoop.InputNow) },
+                    BackupIntervals = { BackupIntervals.ReportedIn(leaderLoop.InputNow) },
                     MirrorSizes = { DiskNeeds.ReportedIn(leaderLoop.InputNow) },
                 }
             ));
@@ -238,8 +238,8 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop, NodeHost host
             specs
                 .Where(spec => NeedsNoLease(input.Running, spec))
                 .Select(spec =>
-                    $"{spec.Name} stops while the cluster has no quorum, so that no instance ever runs twice. If the "
-                    + "component is stateless and a duplicate instance is harmless, set 'exclusive: false'."
+                    $"{spec.Name} stops while the cluster has no quorum, so that no project ever runs twice. If the "
+                    + "project is stateless and a duplicate is harmless, set 'exclusive: false'."
                 )
         );
         reply.Versions.AddRange(specs.Select(spec => input.Running.Components.GetValueOrDefault(spec.Name)?.Version ?? 0));
@@ -300,7 +300,7 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop, NodeHost host
         var instance = RequestParser.ParseInstance(request.Instance);
         var explanation = PlanExplainer.Explain(input, instance)
             ?? throw Errors.NotFound(
-                $"There is no instance {instance}, and none is configured; 'pryvd component list' shows the existing ones."
+                $"There is no instance {instance}, and none is configured; 'pryvd ps' shows the existing ones."
             );
         var reply = new ExplainInstanceReply
         {
@@ -339,7 +339,7 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop, NodeHost host
     private static GetComponentReply Replicas(GetComponentRequest request, PlanInput input)
     {
         var component = input.Running.Components.GetValueOrDefault(request.Name)
-            ?? throw Errors.NotFound($"There is no component '{request.Name}'; 'pryvd component list' shows the existing ones.");
+            ?? throw Errors.NotFound($"There is no project '{request.Name}'; 'pryvd ps' shows the existing ones.");
         var shown = ComponentMessages.ToProto(input.State, component);
         shown.Instances.ToList().ForEach(instance => WithReports(instance, input));
         return new GetComponentReply { Component = shown };

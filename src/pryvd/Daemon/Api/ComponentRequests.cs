@@ -182,9 +182,9 @@ internal static class ComponentRequests
         {
             var knownParts =
                 component.Spec.Parts.Count > 0
-                    ? $"; its parts are {string.Join(", ", component.Spec.Parts.Select(other => other.Name))}"
+                    ? $"; its services are {string.Join(", ", component.Spec.Parts.Select(other => other.Name))}"
                     : "";
-            throw Errors.NotFound($"{component.Name} has no part " + $"'{Clip.To(part, Names.MaxName)}'{knownParts}.");
+            throw Errors.NotFound($"{component.Name} has no service " + $"'{Clip.To(part, Names.MaxName)}'{knownParts}.");
         }
 
         var spec = ScaledCounts.With(component.Spec, part, count);

@@ -183,6 +183,10 @@ internal sealed class ComponentService(
                 Planning.DiskNeeds.Describe(view.State, component.Spec, restarts.MirrorSizes),
             },
             LastDrill = JobMessages.LastDrillOf(view.State, component.Spec.ProjectName),
+            FailedLogs =
+            {
+                request.WithFailedLogs ? await _parts.FindFailedLogsAsync(view.State, name, context.CancellationToken) : [],
+            },
         };
     }
 
@@ -297,7 +301,7 @@ internal sealed class ComponentService(
             .ToProto(view.State, component)
             .Instances.FirstOrDefault(item => item.Id == instance.ToString())
             ?? throw Errors.NotFound(
-                $"Instance {instance} does not exist and is not configured; 'pryvd component list' shows the existing instances."
+                $"Instance {instance} does not exist and is not configured; 'pryvd ps' shows the existing projects."
             );
         return new ExplainInstanceReply
         {
@@ -466,5 +470,5 @@ internal sealed class ComponentService(
     }
 
     private static RpcException NotFound(string name) =>
-        Errors.NotFound($"There is no component '{name}'; 'pryvd component list' shows the existing ones.");
+        Errors.NotFound($"There is no project '{name}'; 'pryvd ps' shows the existing ones.");
 }

@@ -186,9 +186,7 @@ internal sealed class DataCopyService(
 
         if (!CopyPolicy.IsGood(copy))
         {
-            throw Errors.Conflict(
-                $"Copy {copy.Id} cannot be restored: it is incomplete, or has no marker file of this instance."
-            );
+            throw Errors.Conflict($"Copy {copy.Id} cannot be restored: it is incomplete, or has no marker file of this project.");
         }
 
         var instance = Restores.TargetOf(state, copy.Instance!.Value.First).Instance;

@@ -3,6 +3,7 @@ using Pryv.V1;
 using Pryvd.Hosting;
 using Pryvd.Membership;
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 using Pryvd.Model.Users;
 using Pryvd.Operations;
 using Pryvd.Rpc;
@@ -62,13 +63,13 @@ internal sealed class DataDecisions(NodeHost host, InstanceReassigner rehoming)
             DecideDataRequest.DecisionOneofCase.Adopt
                 when !request.Adopt.StartsWith('/') && !request.Adopt.StartsWith(LostHome.Homes, StringComparison.Ordinal) =>
                 throw Errors.Invalid(
-                    "The folder must be on the instance's node. Specify an absolute path, or a path in that node's "
+                    "The folder must be on the project's node. Specify an absolute path, or a path in that node's "
                         + $"data folder, such as {LostHome.Homes}core/0.moved-17."
                 ),
             DecideDataRequest.DecisionOneofCase.Adopt => RequestParser.ParseInstance(request.Instance),
             DecideDataRequest.DecisionOneofCase.Forget when request.Forget => RequestParser.ParseInstance(request.Instance),
             _ => throw Errors.Invalid(
-                "Specify the data that the instance should use: either a folder to adopt, or an empty folder."
+                "Specify the data that the project should use: either a folder to adopt, or an empty folder."
             ),
         };
 
@@ -100,7 +101,7 @@ internal sealed class DataDecisions(NodeHost host, InstanceReassigner rehoming)
         )
         {
             throw Errors.Invalid(
-                $"{instance} was on node {state.Nodes.Find(assignment.Node)?.Name ?? assignment.Node.Value}, which was "
+                $"{state.NameOf(instance)} was on node {state.Nodes.Find(assignment.Node)?.Name ?? assignment.Node.Value}, which was "
                     + $"removed from the cluster. Specify the node that has the folder: --from NODE:{request.Adopt}"
             );
         }

@@ -2,6 +2,7 @@ using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
+using Pryvd.Model.Messages;
 using Pryvd.Operations;
 using Pryvd.Planning;
 using Pryvd.Rpc;
@@ -33,7 +34,7 @@ internal static class DataRollbackPlans
         }
 
         var hook = spec.Hooks.ContainsKey(HookNames.Release) ? ", and the first one also while the release hook runs" : "";
-        return $"Each instance of {spec.Name} is stopped while its last changes are copied{hook}. If the new version fails, "
+        return $"{spec.Name} is stopped while its last changes are copied{hook}. If the new version fails, "
             + "the data is rolled back, and the new version's writes are kept in a separate copy.";
     }
 
@@ -55,7 +56,7 @@ internal static class DataRollbackPlans
         if (affected.Count == 0 && !hasOrphanedHomes)
         {
             throw Errors.Conflict(
-                $"No instance of {target.Component} has data newer than version {target.Version}. Roll back without --data."
+                $"Nothing in {target.Component} has data newer than version {target.Version}. Roll back without --data."
             );
         }
 
@@ -77,13 +78,13 @@ internal static class DataRollbackPlans
         if (isUnusable || DataRollbackScheduler.CopyOf(input.State, marked, input.StandbyOf(assignment)) is not { } copy)
         {
             throw Errors.Conflict(
-                $"{assignment.Instance} has no data copy from version {target.Version}. Nothing was changed. Such a "
+                $"{assignment.DisplayName} has no data copy from version {target.Version}. Nothing was changed. Such a "
                     + "copy is kept for a day, and only for the last update. Roll back without --data, and then run "
-                    + $"'pryvd component restore {target.Component} --at TIME', which uses the history or a backup."
+                    + $"'{Suggestion.Restore.For(target.Component)} --at TIME', which uses the history or a backup."
             );
         }
 
-        return $"The data of {assignment.Instance} is rolled back to {ClusterTimeText.Format(copy.MomentMs)}. The writes of "
+        return $"The data of {assignment.DisplayName} is rolled back to {ClusterTimeText.Format(copy.MomentMs)}. The writes of "
             + $"the last {Age.Format(Math.Max(0, input.TimeMs - copy.MomentMs))} are kept in a separate copy for a day.";
     }
 }

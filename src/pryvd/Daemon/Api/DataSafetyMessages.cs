@@ -49,7 +49,7 @@ internal static class DataSafetyMessages
             Risks = { loss.RisksOf(state.Running.Components[component].Spec) },
             StandbyMs = instances.Min(instance => instance.StandbyMs),
             BackupMs = instances.Min(instance => instance.BackupMs),
-            BackupPace = BackupPaces.SlowestOf(state, assignments, loss.Reported.BackupPaces),
+            BackupInterval = BackupIntervals.SlowestOf(state, assignments, loss.Reported.BackupIntervals),
             TestedMs = TestedRestores.LastMs(state, assignments.Select(assignment => assignment.Instance)),
             NotBackedUp = { FindNotBackedUp(state, assignments, loss).Select(target!.Project.DisplayNameOf) },
             HistoryMs = instances.All(instance => instance.HistoryMs > 0) ? instances.Max(instance => instance.HistoryMs) : 0,

@@ -6,6 +6,7 @@ using Pryvd.Commands;
 using Pryvd.Membership;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 using Pryvd.Model.Namespaces;
 using Pryvd.Model.Projects;
 using Pryvd.Operations;
@@ -143,7 +144,7 @@ internal sealed class ExecService(NodeHost host, AuditLog audit, ArtifactService
             || state.Nodes.Find(parent.Node) is not { IsRemoved: false } node
         )
         {
-            throw Errors.Conflict($"{project} is not running on any node; 'pryvd component explain {project}' shows why.");
+            throw Errors.Conflict($"{project} is not running on any node; '{Suggestion.Explain.For(project)}' shows why.");
         }
 
         if (spec.KeepsData && !parent.Spec.KeepsData)

@@ -10,6 +10,7 @@ using Pryvd.Backup;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
+using Pryvd.Model.Messages;
 using Pryvd.Model.Projects;
 using Pryvd.Operations.Work;
 using Pryvd.Rpc;
@@ -51,7 +52,7 @@ internal sealed class FileDownload(
         {
             _chosen = await ChooseAsync(onNodes.Copies, owner, request.AtMs)
                 ?? throw Errors.NotFound(
-                    $"{owner} has no copy from {source} or before; 'pryvd data list {owner}' shows its copies and backups."
+                    $"{State.NameOf(owner)} has no copy from {source} or before; '{Suggestion.DataList.For(State, owner)}' shows its copies and backups."
                 );
             copyId = _chosen.Id;
         }
@@ -66,7 +67,10 @@ internal sealed class FileDownload(
         var cluster = BackupLocations.NameOf(State.Cluster!);
         var backup = stored.FirstOrDefault(item =>
             (item.ShortId == copyId || item.Id == copyId) && item.Subject == $"{owner}" && item.Cluster == cluster
-        ) ?? throw Errors.NotFound($"{owner} has no copy '{copyId}'; 'pryvd data list {owner}' shows its copies and backups.");
+        )
+            ?? throw Errors.NotFound(
+                $"{State.NameOf(owner)} has no copy '{copyId}'; '{Suggestion.DataList.For(State, owner)}' shows its copies and backups."
+            );
         try
         {
             await SendBackupAsync(backup, owner, path);
@@ -83,7 +87,7 @@ internal sealed class FileDownload(
         if (path.Length > MaxPathLength || !HomePath.IsValid(path) || path.StartsWith('/') != isContainer)
         {
             var form = isContainer ? "absolute" : "relative to the data folder";
-            throw Errors.Invalid($"A path in a copy of {program.Instance} must be {form}, and must not contain '..'.");
+            throw Errors.Invalid($"A path in a copy of {program.DisplayName} must be {form}, and must not contain '..'.");
         }
 
         return isContainer

@@ -101,7 +101,7 @@ internal sealed class GrantService(NodeHost host, LeaderCalls leader, Reads read
         var missing =
             from name in grant.Projects
             where Project.Find(state.Running, name)?.Name != name
-            select $"There is no project {NamespaceName.Describe(name)} yet. 'pryvd component list' shows the existing ones.";
+            select $"There is no project {NamespaceName.Describe(name)} yet. 'pryvd ps' shows the existing ones.";
         var refused =
             from component in state.Running.Components.Values
             where grant is { IsRestricted: true, Role: >= AccessRole.Deploy }

@@ -3,6 +3,7 @@ using Pryv.Internal.V1;
 using Pryvd.Membership;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 using Pryvd.Rpc;
 using Pryvd.Sessions;
 
@@ -40,15 +41,13 @@ internal static class InstanceNode
         var session = host.RequireSession();
         var state = session.Store.Read().State;
         var assignment = state.Running.Assignments.Find(instance)
-            ?? throw Errors.NotFound(
-                $"There is no instance {instance} on any node; 'pryvd component list' shows the existing instances."
-            );
+            ?? throw Errors.NotFound($"There is no instance {instance} on any node; 'pryvd ps' shows the existing projects.");
         if (state.Nodes.Find(assignment.Node) is not { IsRemoved: false } node)
         {
             var reason = LostHome.IsHomeNodeRemoved(state, assignment)
                 ? LostHome.Explain(state, assignment)
                 : "its node was removed from the cluster, and no other node is assigned yet";
-            throw Errors.Conflict($"{instance} is not running on any node: {reason}.");
+            throw Errors.Conflict($"{state.NameOf(instance)} is not running on any node: {reason}.");
         }
 
         if (node.Id.Value == session.NodeId)
@@ -64,9 +63,9 @@ internal static class InstanceNode
         {
             throw Errors.Conflict(
                 failure.StatusCode == StatusCode.Unimplemented
-                    ? $"Node {node.Name}, which hosts {instance}, runs an older version that does not know this command. "
+                    ? $"Node {node.Name}, which hosts {state.NameOf(instance)}, runs an older version that does not know this command. "
                         + "Upgrade that node first."
-                    : $"Node {node.Name} hosts {instance}, and {why}, but "
+                    : $"Node {node.Name} hosts {state.NameOf(instance)}, and {why}, but "
                         + $"{ConnectionFailure.Reason(failure).TrimEnd('.')}. Try again when the node is back."
             );
         }

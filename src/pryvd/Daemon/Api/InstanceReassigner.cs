@@ -5,6 +5,7 @@ using Pryvd.Membership;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
+using Pryvd.Model.Messages;
 using Pryvd.Rpc;
 
 namespace Pryvd.Api;
@@ -91,8 +92,8 @@ internal sealed class InstanceReassigner(NodeHost host, LeaderCalls leader)
         if (to.Length > 0 && !LostHome.IsHomeNodeRemoved(state, assignment) && !LostHome.IsLost(state, assignment))
         {
             throw Errors.Conflict(
-                $"{instance} has its data on node {state.Nodes.Find(assignment.Node)?.Name}. "
-                    + $"'pryvd component move {instance} --to {to}' moves the instance and its data."
+                $"{state.NameOf(instance)} has its data on node {state.Nodes.Find(assignment.Node)?.Name}. "
+                    + $"'{Suggestion.Move.For(state, instance)} --to {to}' moves the project and its data."
             );
         }
 

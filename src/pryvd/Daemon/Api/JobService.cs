@@ -5,6 +5,7 @@ using Pryvd.Commands;
 using Pryvd.Membership;
 using Pryvd.Model;
 using Pryvd.Model.Jobs;
+using Pryvd.Model.Messages;
 using Pryvd.Operations;
 using Pryvd.Rpc;
 using Actor = Pryvd.Model.Actor;
@@ -167,7 +168,7 @@ internal sealed class JobService(NodeHost host, LeaderCalls leader, Reads reads,
     {
         if (assignment.Standby is not { } standby || JobPreemption.IsNodeDown(state, standby))
         {
-            throw Errors.Conflict($"{assignment.Instance} has no standby on a running node, so it cannot fail over.");
+            throw Errors.Conflict($"{assignment.DisplayName} has no standby on a running node, so it cannot fail over.");
         }
 
         var mayStillRun =
@@ -176,7 +177,7 @@ internal sealed class JobService(NodeHost host, LeaderCalls leader, Reads reads,
         if (mayStillRun && !isMachineOff)
         {
             throw Errors.Conflict(
-                $"{assignment.Instance} may still be running on its machine. Switch the machine off, then add --machine-off."
+                $"{assignment.DisplayName} may still be running on its machine. Switch the machine off, then add --machine-off."
             );
         }
     }

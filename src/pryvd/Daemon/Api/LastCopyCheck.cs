@@ -1,5 +1,6 @@
 using Pryvd.Model;
 using Pryvd.Model.Copies;
+using Pryvd.Model.Messages;
 using Pryvd.Rpc;
 using Pryvd.Sessions;
 
@@ -76,11 +77,12 @@ internal static class LastCopyCheck
 
         var advice = first.Kind switch
         {
-            LastCopyKind.Standby => $"Bring the instance's node back or run 'pryvd component failover {first.Instance}' first, "
-                + "which loses the writes that the standby lacks",
+            LastCopyKind.Standby =>
+                $"Bring the project's node back or run '{Suggestion.Failover.For(state, first.Instance)}' first, "
+                    + "which loses the writes that the standby lacks",
             LastCopyKind.ScaledDown =>
-                $"Scale {first.Instance.Component} up again and move {first.Instance} to another node first",
-            _ => $"'pryvd component explain {first.Instance}' shows how to recover the instance first",
+                $"Scale {first.Instance.Component} up again and move {state.NameOf(first.Instance)} to another node first",
+            _ => $"'{Suggestion.Explain.For(state, first.Instance)}' shows how to recover the project first",
         };
         throw Errors.Conflict($"{LastCopy.Warning(node.Name, refused)} Nothing was changed. {advice}, or pass --accept-loss.");
     }

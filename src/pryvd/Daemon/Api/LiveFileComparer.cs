@@ -9,6 +9,7 @@ using Pryvd.Hosting;
 using Pryvd.Membership;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
+using Pryvd.Model.Messages;
 using Pryvd.Rpc;
 
 namespace Pryvd.Api;
@@ -30,7 +31,7 @@ internal sealed class LiveFileComparer(NodeHost host)
         var node = session.Store.Read().State.Nodes.Find(assignment.Node);
         if (node is not { IsRemoved: false, IsUnresponsive: false })
         {
-            throw Errors.Conflict($"the node of {assignment.Instance} does not answer");
+            throw Errors.Conflict($"the node of {assignment.DisplayName} does not answer");
         }
 
         return await session

@@ -3,6 +3,7 @@ using Microsoft.Extensions.Logging;
 using Pryvd.Agent.Data;
 using Pryvd.Model;
 using Pryvd.Model.Copies;
+using Pryvd.Model.Messages;
 using Pryvd.Model.Projects;
 using Pryvd.Rpc;
 using Pryvd.Sessions;
@@ -78,10 +79,10 @@ internal static class LocalCopies
         var rejection = verdict switch
         {
             DeleteVerdict.Live =>
-                $"is the live data of {copy.Instance}. 'pryvd component delete {copy.Component} --purge' deletes the component and its data",
+                $"is the live data of {copy.Instance}. '{Suggestion.Delete.For(copy.Component)} --purge' deletes the project and its data",
             DeleteVerdict.InUse =>
                 $"is the current standby of {copy.Instance}, or is needed by a job or an update. Remove the standby "
-                    + "from the component, or wait for the operation to end",
+                    + "from the project, or wait for the operation to end",
             DeleteVerdict.Mounted => $"has a file system mounted at {copy.MountPoint}. Unmount it first",
             DeleteVerdict.LastGoodCopy when !acceptLoss =>
                 $"may be the last good copy of {copy.Instance} on any node. Add --accept-loss to delete it anyway",

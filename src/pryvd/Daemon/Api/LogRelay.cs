@@ -4,6 +4,7 @@ using Microsoft.Extensions.Logging;
 using Pryv.V1;
 using Pryvd.Agent.Logs;
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 using Pryvd.Rpc;
 using Pryvd.Sessions;
 
@@ -46,7 +47,7 @@ internal sealed class LogRelay(
         if (request.Follow && (FindAssignment(instance) is not { } first || !HasStarted(first)))
         {
             await WriteNoticeAsync(
-                $"{instance} is not running ('pryvd component explain {instance}' shows why); waiting for output"
+                $"{instance} is not running ('{Suggestion.Explain.For(instance)}' shows why); waiting for output"
             );
         }
 
@@ -100,7 +101,7 @@ internal sealed class LogRelay(
     private string NoOutputNotice(InstanceId instance) =>
         FindAssignment(instance) is { } assignment && HasStarted(assignment)
             ? $"{instance} has written nothing yet"
-            : $"{instance} has not run yet; 'pryvd component explain {instance}' shows what it is waiting for";
+            : $"{instance} has not run yet; '{Suggestion.Explain.For(instance)}' shows what it is waiting for";
 
     /// <summary>Sends the stored output of an instance that has run on other nodes. Returns false if there is no need to.</summary>
     private async Task<bool> CopyStoredAsync(Assignment assignment)
@@ -226,7 +227,7 @@ internal sealed class LogRelay(
         {
             throw failure.StatusCode == StatusCode.Unavailable || ConnectionFailure.Is(failure)
                 ? new RpcException(
-                    new Status(StatusCode.Unavailable, $"{reason} The instance's output is stored only on that node.")
+                    new Status(StatusCode.Unavailable, $"{reason} The project's output is stored only on that node.")
                 )
                 : failure;
         }

@@ -126,7 +126,7 @@ internal sealed class LogService(NodeHost host, Watches watches, AuditLog? audit
     {
         if (!FilesOf(instance).Exists && AssignmentOf(instance) is null)
         {
-            throw Errors.NotFound($"There is no instance {instance}; 'pryvd component list' shows the existing ones.");
+            throw Errors.NotFound($"There is no instance {instance}; 'pryvd ps' shows the existing ones.");
         }
 
         // Reject an invalid start position before sending any log lines.
@@ -168,8 +168,8 @@ internal sealed class LogService(NodeHost host, Watches watches, AuditLog? audit
         {
             throw Errors.Invalid(
                 parts.Count == 0
-                    ? $"{instance.Parent} has no parts; omit '/{instance.Part}'."
-                    : $"{instance.Parent} has these parts, each with its own output: {string.Join(", ", parts)}. "
+                    ? $"{instance.Parent} has no services; omit '/{instance.Part}'."
+                    : $"{instance.Parent} has these services, each with its own output: {string.Join(", ", parts)}. "
                         + $"Specify one, such as {instance.Parent}/{parts[0]}."
             );
         }

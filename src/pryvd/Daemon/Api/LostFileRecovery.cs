@@ -6,6 +6,7 @@ using Pryvd.Agent.Data;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
+using Pryvd.Model.Messages;
 using Pryvd.Operations;
 using Pryvd.Operations.Work;
 using Pryvd.Rpc;
@@ -32,9 +33,7 @@ internal sealed class LostFileRecovery(ClusterSession session, CancellationToken
             || State.Running.Assignments.Find(instance) is not { } assignment
         )
         {
-            throw Errors.NotFound(
-                $"There is no instance '{Clip.To(request.Instance, Names.MaxName)}'. 'pryvd component list' shows all."
-            );
+            throw Errors.NotFound($"There is no instance '{Clip.To(request.Instance, Names.MaxName)}'. 'pryvd ps' shows all.");
         }
 
         var (copy, snapshotMs) = await FindCopyAsync(instance, request.Copy);
@@ -140,11 +139,11 @@ internal sealed class LostFileRecovery(ClusterSession session, CancellationToken
         var remedy =
             silent.Count > 0
                 ? $"Try again when {string.Join(", ", silent)} is back"
-                : $"'pryvd data list {instance}' shows all copies";
+                : $"'{Suggestion.DataList.For(State, instance)}' shows all copies";
         var what =
             id.Length > 0
-                ? $"a retired copy '{Clip.To(id, Names.MaxName)}' of {instance}"
-                : $"data that {instance} left behind at a failover";
+                ? $"a retired copy '{Clip.To(id, Names.MaxName)}' of {State.NameOf(instance)}"
+                : $"data that {State.NameOf(instance)} left behind at a failover";
         throw Errors.NotFound($"No reachable node has {what}. {remedy}.");
     }
 

@@ -5,6 +5,7 @@ using Pryv.V1;
 using Pryvd.Commands;
 using Pryvd.Membership;
 using Pryvd.Model;
+using Pryvd.Model.Messages;
 using Pryvd.Model.Namespaces;
 using Pryvd.Rpc;
 
@@ -46,20 +47,20 @@ internal sealed class NamespaceService(NodeHost host, Reads reads, Writes writes
             (request.HasDomain && request.Domain != old.Domain) || (request.MemoryLimitMb > 0 && old.MemoryLimitMb == 0);
         if (changesSpecs && old.Components.Count > 0)
         {
-            reply.Notes.Add("Existing components keep their host names, ports and memory limits until they are applied again.");
+            reply.Notes.Add("Existing projects keep their host names, ports and memory limits until they are applied again.");
         }
 
         if (old is { Deleted: true, DeletedComponents: [var first, ..] })
         {
             reply.Notes.Add(
-                $"The namespace has its earlier data and variables again; 'pryvd component rollback {first}' restores a component."
+                $"The namespace has its earlier data and variables again; '{Suggestion.Rollback.For(first)}' restores a project."
             );
         }
 
         if (request.ExpiresInMs > 0)
         {
             reply.Notes.Add(
-                $"When the namespace expires, its components are deleted. Their data is kept for {before.Settings.DeletedHours} more hours."
+                $"When the namespace expires, its projects are deleted. Their data is kept for {before.Settings.DeletedHours} more hours."
             );
         }
 
@@ -77,8 +78,8 @@ internal sealed class NamespaceService(NodeHost host, Reads reads, Writes writes
         if (!request.Purge && before.ComponentsIn(request.Name).FirstOrDefault() is { } first)
         {
             reply.Notes.Add(
-                $"Its data is kept for {before.Settings.DeletedHours} hours. To restore a component, create the namespace again and "
-                    + $"run 'pryvd component rollback {first.Name}'."
+                $"Its data is kept for {before.Settings.DeletedHours} hours. To restore a project, create the namespace again and "
+                    + $"run '{Suggestion.Rollback.For(first.Name)}'."
             );
         }
 

@@ -3,6 +3,7 @@ using Pryv.V1;
 using Pryvd.Membership;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 using Pryvd.Model.Projects;
 using Pryvd.Operations;
 using Pryvd.Operations.Work;
@@ -118,7 +119,7 @@ internal sealed class NewImagePoints(
     }
 
     private static RpcException Refusal(Assignment assignment, string reason) =>
-        Errors.Conflict($"Nothing was deployed, because {assignment.Instance} has no restore point: {reason}.");
+        Errors.Conflict($"Nothing was deployed, because {assignment.DisplayName} has no restore point: {reason}.");
 
     /// <summary>Takes a snapshot, or else a backup.</summary>
     /// <param name="historyError">Why the mirror or the archive has taken no point. Null if there is neither.</param>
@@ -218,7 +219,7 @@ internal sealed class NewImagePoints(
             : await RestorePointRequests.RequestAsync(session, call, assignment, assignment.Node, cancel);
 
     private static string WithoutPoint(Assignment assignment, string reason) =>
-        $"{assignment.Instance} gets no restore point ({reason}), so changes that the new image makes to its data cannot be undone.";
+        $"{assignment.DisplayName} gets no restore point ({reason}), so changes that the new image makes to its data cannot be undone.";
 
     private static string? FindFailure(Job job, Assignment assignment) =>
         job.IsOpen || BackupJob.HasSaved(job, $"{assignment.Instance.First}") ? null : $"backup job {job.Id} has not saved it";
@@ -227,13 +228,13 @@ internal sealed class NewImagePoints(
     {
         if (FindEarlierBackup(assignment) is not { IsOpen: false } job)
         {
-            var risk = IsDown(assignment) ? " The instance is down, so the deploy continues even if that backup fails." : "";
-            return $"The deploy first waits for a backup of {assignment.Instance} as its restore point.{risk}";
+            var risk = IsDown(assignment) ? " The project is down, so the deploy continues even if that backup fails." : "";
+            return $"The deploy first waits for a backup of {assignment.DisplayName} as its restore point.{risk}";
         }
 
         return FindFailure(job, assignment) is { } failure
             ? WithoutPoint(assignment, failure)
-            : $"The restore point of {assignment.Instance} is its backup of {ClusterTimeText.Format(job.StartedMs)}.";
+            : $"The restore point of {assignment.DisplayName} is its backup of {ClusterTimeText.Format(job.StartedMs)}.";
     }
 
     /// <summary>Returns the backup job that an earlier attempt at this deploy has started, if it still counts.</summary>
@@ -268,7 +269,7 @@ internal sealed class NewImagePoints(
             return null;
         }
 
-        return isDown ? "the instance is down, and its backup did not finish" : throw Refusal(assignment, error);
+        return isDown ? "the project is down, and its backup did not finish" : throw Refusal(assignment, error);
     }
 
     /// <param name="id">The job to wait for, or null to start one.</param>

@@ -76,7 +76,7 @@ internal static class NodeStatus
         var conditions = NodeConditionAlerts
             .Collect(state, new NodeId(session.NodeId), host.Condition)
             .Concat(host.Phase == NodePhase.Running ? NodeAlerts.Collect(session, reply) : []);
-        return [.. Incidents.Active(state, conditions).Select(notice => ProjectAlerts.Translate(state, notice))];
+        return [.. Incidents.Active(state, conditions).Select(notice => notice.WithNames(state))];
     }
 
     private static StatusReply BaseStatus(NodeHost host)

@@ -29,7 +29,7 @@ internal static class ReplyFilters
         KeepInstances(sees, reply.Instances);
         KeepInstances(sees, reply.Standbys);
         KeepInstances(sees, reply.BackupMs);
-        KeepInstances(sees, reply.BackupPaces);
+        KeepInstances(sees, reply.BackupIntervals);
         KeepInstances(sees, reply.MirrorSizes);
     }
 

@@ -1,6 +1,7 @@
 using Pryv.Internal.V1;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 using Pryvd.Operations;
 using Pryvd.Planning;
 
@@ -13,7 +14,7 @@ internal static class RestartCheck
     public static readonly TimeSpan MaxWait = TimeSpan.FromMinutes(5);
 
     public static string Refusal(StopHold hold) =>
-        $"Nothing was restarted: {hold.Reason.TrimEnd('.')}. --force restarts the instance anyway.";
+        $"Nothing was restarted: {hold.Reason.TrimEnd('.')}. --force restarts the project anyway.";
 
     /// <summary>Returns why a running instance would not start again, or null.</summary>
     /// <param name="state">An up-to-date state, because nodes report missing variables with a delay.</param>
@@ -27,7 +28,7 @@ internal static class RestartCheck
                         or InstanceState.Starting
             let error = state.Nodes.Find(assignment.Node) is { } node ? StartErrors.Find(state, assignment, node) : null
             where error is not null
-            select $"{assignment.Instance} would fail to start again, so nothing is restarted: {error}"
+            select $"{assignment.DisplayName} would fail to start again, so nothing is restarted: {error}"
         ).FirstOrDefault();
 
     /// <summary>Returns why the budget does not allow the restart of single instances, or null.</summary>

@@ -2,6 +2,7 @@ using Grpc.Core;
 using Pryv.Internal.V1;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 using Pryvd.Model.Projects;
 using Pryvd.Operations;
 using Pryvd.Operations.Work;
@@ -54,7 +55,7 @@ internal static class RestorePointRequests
     }
 
     public static string Warning(Assignment assignment, string error) =>
-        $"The data of {assignment.Instance} was not copied before this deploy ({error}), so 'rollback --data' would need an older copy.";
+        $"The data of {assignment.DisplayName} was not copied before this deploy ({error}), so 'rollback --data' would need an older copy.";
 
     /// <returns>Why the node has not done its work, or null.</returns>
     public static async Task<string?> RequestAsync(

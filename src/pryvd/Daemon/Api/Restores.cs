@@ -8,6 +8,7 @@ using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
 using Pryvd.Model.Jobs;
+using Pryvd.Model.Messages;
 using Pryvd.Model.Projects;
 using Pryvd.Operations;
 using Pryvd.Rpc;
@@ -156,10 +157,10 @@ internal sealed class Restores(NodeHost host, LeaderCalls leader, Writes writes,
     public static Assignment TargetOf(ClusterState state, InstanceId instance)
     {
         var target = BackupJob.SourceAssignment(state, instance)
-            ?? throw Errors.NotFound($"There is no instance {instance}. Apply or scale its component first.");
+            ?? throw Errors.NotFound($"There is no instance {instance}. Apply or scale it first.");
         return target.Spec.KeepsData
             ? target
-            : throw Errors.Invalid($"{instance} stores no data: its component has 'home: anywhere'.");
+            : throw Errors.Invalid($"{state.NameOf(instance)} stores no data: its file has 'home: anywhere'.");
     }
 
     private static string CauseOf(RestoreDataRequest request)
@@ -216,7 +217,7 @@ internal sealed class Restores(NodeHost host, LeaderCalls leader, Writes writes,
             if (copy is null || copy.Instance?.First != instance || !CopyPolicy.IsGood(copy) || CopyPolicy.IsLive(State, copy))
             {
                 throw Errors.NotFound(
-                    $"{instance} has no copy {source.Id} that can be restored; 'pryvd data list' shows all copies."
+                    $"{State.NameOf(instance)} has no copy {source.Id} that can be restored; 'pryvd data list' shows all copies."
                 );
             }
         }

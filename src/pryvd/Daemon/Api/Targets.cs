@@ -52,7 +52,7 @@ internal static class Targets
         if (Project.Find(running, component) is not { } project)
         {
             throw Errors.NotFound(
-                $"There is no component '{Clip.To(component, Names.MaxName)}'; 'pryvd component list' shows the existing ones."
+                $"There is no project '{Clip.To(component, Names.MaxName)}'; 'pryvd ps' shows the existing ones."
             );
         }
 

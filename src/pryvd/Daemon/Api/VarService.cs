@@ -299,7 +299,7 @@ internal sealed class VarService(NodeHost host, Reads reads, Writes writes, Watc
         catch (Exception failure) when (failure is RpcException or OperationCanceledException)
         {
             reply.Notes.Add(
-                $"Could not determine which components use the variable: {(failure as RpcException)?.Status.Detail ?? "timed out"}"
+                $"Could not determine which projects use the variable: {(failure as RpcException)?.Status.Detail ?? "timed out"}"
             );
         }
 

@@ -4,6 +4,7 @@ using Pryv.V1;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
+using Pryvd.Model.Messages;
 using Pryvd.Model.Projects;
 using Pryvd.Rpc;
 using Pryvd.Specs;
@@ -78,7 +79,7 @@ internal static class VersionMessages
         if (command.Data == DataRetention.Purged.Word())
         {
             return command.KeepsCopies
-                ? $"its data stays as a copy; 'pryvd data list {command.Name}' shows until when."
+                ? $"its data stays as a copy; '{Suggestion.DataList.For(command.Name)}' shows until when."
                 : "its data is deleted; offline nodes delete their copies as soon as they are back.";
         }
 
@@ -86,8 +87,8 @@ internal static class VersionMessages
             CultureInfo.InvariantCulture,
             $"its last version and its data stay until "
                 + $"{DateTimeOffset.FromUnixTimeMilliseconds(state.TimeMs + (state.Settings.DeletedHours * MsPerHour)):yyyy-MM-dd HH:mm} "
-                + $"UTC. 'pryvd component rollback {command.Name}' restores both, and "
-                + $"'pryvd component delete {command.Name} --purge' deletes them now."
+                + $"UTC. '{Suggestion.Rollback.For(command.Name)}' restores both, and "
+                + $"'{Suggestion.Delete.For(command.Name)} --purge' deletes them now."
         );
     }
 

@@ -4,6 +4,7 @@ using Pryvd.Model;
 using Pryvd.Model.Alerts;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
+using Pryvd.Model.Messages;
 using Pryvd.Model.Namespaces;
 using Pryvd.Model.Users;
 using Pryvd.Operations;
@@ -106,7 +107,7 @@ internal sealed class Visibility(Grant? grant, string selected, ClusterState sta
             Components = own,
             Instances = [.. notice.Instances.Where(instance => Component(instance.Component))],
             Effect = "",
-            Command = $"pryvd component show {own[0]}",
+            Command = Suggestion.Show.For(own[0]),
         };
     }
 

@@ -458,7 +458,7 @@ internal sealed class LeaderDuties(
             var deleted in state.Running.Deleted.Values.Where(item => item.ExpiresMs > 0 && item.ExpiresMs <= session.Time.NowMs)
         )
         {
-            await ProposeAsync("the retention period of the deleted component has expired", e => e.DeleteComponent =
+            await ProposeAsync("the retention period of the deleted project has expired", e => e.DeleteComponent =
                     new DeleteComponent
                     {
                         Name = deleted.Name,

@@ -3,6 +3,7 @@ using Pryvd.Backup;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
+using Pryvd.Model.Messages;
 using Pryvd.Operations;
 using Pryvd.Rpc;
 
@@ -88,7 +89,7 @@ internal sealed record LostClusterBackups(
             {
                 reportWarning(
                     $"{instance.Component} was purged and created again after the state was saved. The earlier project returns; "
-                        + $"'pryvd backup list {instance}' also shows the backups of the later one."
+                        + $"'{Suggestion.BackupList.For(instance)}' also shows the backups of the later one."
                 );
             }
         }

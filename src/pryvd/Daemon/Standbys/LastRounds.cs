@@ -139,6 +139,6 @@ internal static class LastRounds
         }
 
         Exception NoStandby() =>
-            Errors.Conflict($"Node {self.Name} has no standby for the instance that node {request.Caller} requested.");
+            Errors.Conflict($"Node {self.Name} has no standby for the project that node {request.Caller} requested.");
     }
 }

@@ -121,9 +121,7 @@ internal static class StandbyStream
             || assignment.Standby != request.Caller
         )
         {
-            throw Errors.Conflict(
-                $"Node {request.Caller} is not the standby node of the requested instance on node {self.Name}."
-            );
+            throw Errors.Conflict($"Node {request.Caller} is not the standby node of the requested project on node {self.Name}.");
         }
 
         if (!CopyPolicy.MayOverwriteStandby(assignment, request.Caller, request.Context.Session.Context.Trust.IsVerified))

@@ -193,9 +193,9 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
             return IsFromComposeProject(component, other, requested.Range)
                 ? other
                 : throw new EngineException(
-                    $"The parts have fixed addresses in {requested.Range}, but the unrelated container network "
+                    $"The services have fixed addresses in {requested.Range}, but the unrelated container network "
                         + $"{other.Name} already uses {RangeOf(other).Subnet}. Remove that network if it is unused "
-                        + $"('docker network rm {other.Name}'), or change or remove the parts' 'address'."
+                        + $"('docker network rm {other.Name}'), or change or remove the services' addresses."
                 );
         }
     }
@@ -281,7 +281,7 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
         catch (EngineException rejection) when (rejection.Message.Contains(PoolErrorKeyword, StringComparison.Ordinal))
         {
             throw new EngineException(
-                $"{rejection.Message.TrimEnd('.', '\n')}. No subnet is left for the containers of the instance. Remove "
+                $"{rejection.Message.TrimEnd('.', '\n')}. No subnet is left for the containers of the project. Remove "
                     + "unused networks ('docker network prune' or 'podman network prune'), or give the engine more subnets: "
                     + "'default-address-pools' in /etc/docker/daemon.json, 'default_subnet_pools' in containers.conf."
             );

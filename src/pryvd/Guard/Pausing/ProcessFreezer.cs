@@ -35,7 +35,7 @@ internal sealed class ProcessFreezer(InstanceProcesses processes, string file, i
     public int Processes => _stopped.Count;
 
     /// <summary>
-    /// How long the instance was paused, measured from when its first process was stopped until it was resumed.
+    /// How long the project was paused, measured from when its first process was stopped until it was resumed.
     /// </summary>
     public int FrozenMs { get; private set; }
 
@@ -65,7 +65,7 @@ internal sealed class ProcessFreezer(InstanceProcesses processes, string file, i
                 onFrozen();
                 if (!_end.Wait(RemainingMs))
                 {
-                    End($"the instance was paused for the maximum of {timeoutMs} ms");
+                    End($"the project was paused for the maximum of {timeoutMs} ms");
                 }
             }
             else

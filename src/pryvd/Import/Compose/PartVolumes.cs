@@ -10,7 +10,7 @@ namespace Pryvd.Specs.Compose;
 internal sealed partial class PartVolumes
 {
     private const string HowToCopy =
-        "to keep the data, use 'pryvd component take-over' where the project runs, or 'pryvd compose create --without-data' and then 'pryvd data push'";
+        "to keep the data, use 'pryvd take-over' where the project runs, or 'pryvd compose create --without-data' and then 'pryvd data push'";
 
     /// <summary>
     /// A local folder is suspected to be incomplete if at least this many of its files are missing. More than half of the

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Runtime.Versioning;
 using System.Text.Json;
 using Pryvd.Backup.Snapshots;
+using Pryvd.Model.Messages;
 
 namespace Pryvd.Backup;
 
@@ -194,8 +195,8 @@ public static class BackupProcess
 
         var salvage = await SalvageAsync(writer, task, folder, hooks, cancel);
         throw new IOException(
-            $"no point-in-time copy was possible: {reason}. A backup after 'pryvd component stop "
-                + $"{StoredBackup.ComponentOf(task.Subject)}' needs no snapshot. {salvage}"
+            $"no point-in-time copy was possible: {reason}. A backup after "
+                + $"'{Suggestion.Stop.For(StoredBackup.ComponentOf(task.Subject)!)}' needs no snapshot. {salvage}"
         );
     }
 

@@ -108,7 +108,7 @@ internal sealed partial class HomeFolders
         if (!assignment.Spec.KeepsData)
         {
             throw new IOException(
-                $"{assignment.Instance} stores no persistent data: its component sets 'home: anywhere', so each start "
+                $"{assignment.Instance} stores no persistent data: its file sets 'home: anywhere', so each start "
                     + "on another node begins with an empty folder."
             );
         }
@@ -117,7 +117,7 @@ internal sealed partial class HomeFolders
         {
             throw new IOException(
                 $"{assignment.Instance} already has its data in {paths.Home(assignment.Instance)}; nothing was changed. "
-                    + "To replace that data, stop the component and move the folder away first."
+                    + "To replace that data, stop the project and move the folder away first."
             );
         }
     }
@@ -136,7 +136,7 @@ internal sealed partial class HomeFolders
             && !(InstanceId.TryParse(Path.GetRelativePath(paths.Homes, source), out var instance) && isHome(instance));
         if (isOfMachine || (isOfNode && !isOrphanedHome))
         {
-            throw new IOException($"{source} is in use by the machine, pryvd or another instance; nothing was changed.");
+            throw new IOException($"{source} is in use by the machine, pryvd or another project; nothing was changed.");
         }
     }
 
@@ -170,7 +170,7 @@ internal sealed partial class HomeFolders
         {
             throw new IOException(
                 $"{home} already contains files that pryvd did not create, and pryvd never merges folders. If these "
-                    + "files are the instance's data, pass that folder with --from. Otherwise move the folder away first."
+                    + "files are the project's data, pass that folder with --from. Otherwise move the folder away first."
             );
         }
 

@@ -4,6 +4,7 @@ using System.Text;
 using Pryvd.Agent.Core;
 using Pryvd.Hosting;
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 
 namespace Pryvd.Agent.Data;
 
@@ -151,7 +152,7 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
         if (Libc.EffectiveUser() == 0 && FileStat.FromPath(folder) is { IsFolder: false, Owner: not 0 })
         {
             throw new IOException(
-                $"{folder} is a symbolic link that the instance created earlier, and pryvd does not follow it. Delete the link."
+                $"{folder} is a symbolic link that the project created earlier, and pryvd does not follow it. Delete the link."
             );
         }
     }
@@ -237,22 +238,22 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
 
         var fromStandby = assignment.Standby is null
             ? ""
-            : $"from its standby with 'pryvd component failover {assignment.Instance}', which loses "
+            : $"from its standby with '{Suggestion.Failover.For(assignment)}', which loses "
                 + $"{StandbyLoss.Describe(assignment)}, ";
         var problem = marker is null
             ? $"does not exist or lacks its marker {HomeMarker.FileName}"
             : $"is an older copy, from before job {assignment.HomeJob} moved the data here";
         return marker?.Job >= assignment.HomeJob
             ? $"{folder} is on a disk that was restored from an old image, and newer data may exist. Continue "
-                + $"{assignment.Instance} {fromStandby}from its last backup with 'pryvd backup restore "
-                + $"{assignment.Instance}', or from this data with 'pryvd component adopt {assignment.Instance} --from "
+                + $"{assignment.Instance} {fromStandby}from its last backup with "
+                + $"'{Suggestion.BackupRestore.For(assignment)}', or from this data with '{Suggestion.Adopt.For(assignment.Instance)} --from "
                 + $"{folder}'."
             : $"{folder} "
                 + $"{problem}. "
                 + $"Restore the folder or mount its disk, and {assignment.Instance} starts automatically. Alternatively, use "
-                + $"another folder on this node with 'pryvd component adopt {assignment.Instance} --from FOLDER', restore a "
-                + $"backup with 'pryvd backup restore {assignment.Instance}', or start it empty with "
-                + $"'pryvd component forget-data {assignment.Instance}'.";
+                + $"another folder on this node with '{Suggestion.Adopt.For(assignment.Instance)} --from FOLDER', restore a "
+                + $"backup with '{Suggestion.BackupRestore.For(assignment)}', or start it empty with "
+                + $"'{Suggestion.ForgetData.For(assignment.Instance)}'.";
     }
 
     /// <summary>Deletes the scratch folder of an instance that is no longer assigned to this node.</summary>
@@ -365,7 +366,7 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
         {
             return marker.Generation == assignment.Generation
                 ? null
-                : $"{assignment.Instance} continues with the data that an earlier instance named {assignment.Instance} "
+                : $"{assignment.Instance} continues with the data that an earlier project named {assignment.Instance} "
                     + $"left in {folder}.";
         }
 

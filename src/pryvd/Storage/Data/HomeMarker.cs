@@ -242,7 +242,7 @@ internal sealed partial record HomeMarker(
 
     private static IOException Damaged(string path, string reason) =>
         new(
-            $"The marker file {path}, which identifies the data folder, cannot be read: {reason}. The instance does not "
+            $"The marker file {path}, which identifies the data folder, cannot be read: {reason}. The project does not "
                 + "start until the marker is repaired. If the data in the folder is intact, replace the marker with one from "
                 + "a backup."
         );

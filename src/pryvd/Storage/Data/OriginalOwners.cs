@@ -85,7 +85,7 @@ internal sealed class OriginalOwners(string folder)
         {
             var top = ReadEntry(list)
                 ?? throw new IOException(
-                    $"{_list} is damaged. Change the owner of {folder} to the user that the instance runs as, and "
+                    $"{_list} is damaged. Change the owner of {folder} to the user that the project runs as, and "
                         + "delete the damaged file."
                 );
             DirectoryTree.ChownRecursive(folder, top.User, top.Group, CopiedHome.BackupSnapshotsOf(folder));

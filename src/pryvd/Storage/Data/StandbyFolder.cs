@@ -237,7 +237,7 @@ internal sealed partial record StandbyFolder(string Path)
         {
             if (Complete is { Job: > 0 } taken)
             {
-                throw new IOException($"Job {taken.Job} is failing the instance over to this standby.");
+                throw new IOException($"Job {taken.Job} is failing the project over to this standby.");
             }
 
             Write(complete with { Kept = Kept });

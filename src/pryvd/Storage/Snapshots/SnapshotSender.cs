@@ -132,7 +132,7 @@ internal sealed class SnapshotSender(string folder, SourceState state, string bo
             // The journal stays, so the next attempt continues from here.
             state.DeleteReferences();
             throw new IOException(
-                "the disk of the instance's node ran short of space during the transfer, so the snapshot was deleted. "
+                "the disk of the project's node ran short of space during the transfer, so the snapshot was deleted. "
                     + "Free space on that disk; the next attempt continues with the remaining data"
             );
         }
@@ -299,7 +299,7 @@ internal sealed class SnapshotSender(string folder, SourceState state, string bo
             if (bytes > MaxBufferedBytes)
             {
                 throw new SnapshotException(
-                    $"the instance writes faster than its data can be sent: "
+                    $"the project writes faster than its data can be sent: "
                         + $"more than {MaxBufferedBytes >> 20} MiB changed during the last pass"
                 );
             }

@@ -106,7 +106,7 @@ public sealed class FailingInstanceTests
             world.RunAllEffects();
             Assert.Null(world.Run(Core0));
             Assert.Contains(
-                "the instance's checks failed, so it was stopped: connection refused",
+                "the project's checks failed, so it was stopped: connection refused",
                 world.Status(Core0)!.Detail,
                 StringComparison.Ordinal
             );
@@ -324,7 +324,7 @@ public sealed class FailingInstanceTests
         world.RunFor(5_000);
         world.Deliver(new AgentEvent.CheckFailing(Core0, world.Run(Core0)!.Run, "connection refused"));
         Assert.Equal(
-            "the last run failed: the instance's checks failed, so it was stopped: connection refused",
+            "the last run failed: the project's checks failed, so it was stopped: connection refused",
             world.Status(Core0)!.Detail
         );
     }

@@ -31,7 +31,7 @@ public sealed class VerifiedVersionTests
         world.RunFor(20_000);
 
         Assert.Equal(
-            (InstanceState.Unhealthy, "the instance's version was not verified: the command ended with exit code 1"),
+            (InstanceState.Unhealthy, "the project's version was not verified: the command ended with exit code 1"),
             (world.Status(Make.Core0)!.State, world.Status(Make.Core0)!.Detail)
         );
         Assert.Equal((1, 1), (world.Verified, world.Starts.Count));

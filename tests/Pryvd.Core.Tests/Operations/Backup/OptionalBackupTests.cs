@@ -4,7 +4,7 @@ using Pryvd.Operations;
 using Pryvd.Planning;
 using Pryvd.Tests.Commands;
 using static Pryvd.Tests.Commands.ComponentCommandBuilder;
-using BackupPace = Pryv.V1.BackupPace;
+using BackupInterval = Pryv.V1.BackupInterval;
 
 namespace Pryvd.Tests.Operations;
 
@@ -55,10 +55,10 @@ public sealed class OptionalBackupTests
     public void The_instance_with_the_fewest_backups_stands_for_the_project()
     {
         Assignment[] both = [_wiki, _wiki with { Instance = new InstanceId("wiki", 1) }];
-        var reported = new Dictionary<string, BackupPace> { ["wiki/0"] = new() { IntervalMs = 240_000 } };
+        var reported = new Dictionary<string, BackupInterval> { ["wiki/0"] = new() { IntervalMs = 240_000 } };
 
-        Assert.Equal(0, BackupPaces.SlowestOf(_records.State, both, reported)!.IntervalMs);
+        Assert.Equal(0, BackupIntervals.SlowestOf(_records.State, both, reported)!.IntervalMs);
         reported["wiki/1"] = new() { IntervalMs = 600_000 };
-        Assert.Equal(600_000, BackupPaces.SlowestOf(_records.State, both, reported)!.IntervalMs);
+        Assert.Equal(600_000, BackupIntervals.SlowestOf(_records.State, both, reported)!.IntervalMs);
     }
 }

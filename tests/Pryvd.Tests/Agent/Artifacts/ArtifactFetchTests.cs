@@ -193,7 +193,7 @@ public sealed class ArtifactFetchTests : IDisposable
         Assert.Equal(
             isReady
                 ? null
-                : "There is no program /usr/bin/pyton3 on this node. Install it, or correct the command of the component.",
+                : "There is no program /usr/bin/pyton3 on this node. Install it, or correct the command of the project.",
             error
         );
     }

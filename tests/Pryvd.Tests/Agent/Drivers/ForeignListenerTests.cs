@@ -33,7 +33,7 @@ public sealed class ForeignListenerTests : IAsyncLifetime
 
         Assert.False(change.Healthy);
         Assert.Contains(
-            $"(pid {Environment.ProcessId}), which was running before this instance started",
+            $"(pid {Environment.ProcessId}), which was running before this project started",
             change.Detail,
             StringComparison.Ordinal
         );

@@ -76,7 +76,7 @@ public sealed partial class AgentCore
                 .RedactorFor(assignment, _self, _assignments.Epoch, configuration)
                 .Redact(reason),
             { Assignment: { } assignment } when !Configuration.IsNeededBy(assignment.Spec) => reason,
-            _ => "the instance's variables have not been read yet",
+            _ => "the project's variables have not been read yet",
         };
 
     /// <summary>

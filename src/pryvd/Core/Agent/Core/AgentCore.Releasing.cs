@@ -1,6 +1,7 @@
 using System.Globalization;
 using Pryvd.Agent.Drivers;
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 
 namespace Pryvd.Agent.Core;
 
@@ -74,7 +75,7 @@ public sealed partial class AgentCore
         {
             return new VersionInstallState(
                 VersionStage.Failed,
-                $"hook {HookNames.Release} failed: {failed.Detail}; 'pryvd logs {release.Instance}' has its output",
+                $"hook {HookNames.Release} failed: {failed.Detail}; '{Suggestion.Logs.For(release.Instance)}' has its output",
                 1,
                 null
             );
@@ -185,7 +186,7 @@ public sealed partial class AgentCore
             .ToList();
         if (owner is { Current: null, Folder.Stage: not FolderStage.Ready })
         {
-            return LocalStep.Status(InstanceState.Starting, "waits until the instance's data folder exists");
+            return LocalStep.Status(InstanceState.Starting, "waits until the project's data folder exists");
         }
 
         return awaited.Count > 0

@@ -41,7 +41,7 @@ public sealed partial class AgentCore
                 if (++steps > MaxStepsPerPass)
                 {
                     throw new InvariantException(
-                        $"{instance}: internal error: the node cannot bring the instance to its desired state"
+                        $"{instance}: internal error: the node cannot bring the project to its desired state"
                     );
                 }
             }
@@ -254,6 +254,7 @@ public sealed partial class AgentCore
             _hasPartChanged |= assignment.Parent is not null || assignment.IsRelease || assignment.Spec.StartsFirst;
         }
 
+        Failed.Observe(runtime, assignment, status);
         var healthyRun = step.State == InstanceState.Healthy ? run?.Run : null;
         _instances[runtime.Instance] = runtime with { Status = status, HealthyRun = healthyRun ?? runtime.HealthyRun };
     }
@@ -363,14 +364,14 @@ public sealed partial class AgentCore
         {
             _ when _stopsAtMs is not null => ShutdownSteps.Reason,
             _ when StopsForInspection(runtime) => AwaitingInspection,
-            _ when IsUnhealthy(runtime, run) => $"the instance's checks failed: {runtime.Health!.Detail}",
-            { Assignment: null } => "the instance is no longer assigned to this node",
-            { Assignment.Wanted: false } => "the instance is configured to be stopped",
+            _ when IsUnhealthy(runtime, run) => $"the project's checks failed: {runtime.Health!.Detail}",
+            { Assignment: null } => "the project is no longer assigned to this node",
+            { Assignment.Wanted: false } => "the project is configured to be stopped",
             { Assignment.IsStandIn: true } => "the temporary second process for the update is no longer needed",
             { Current: { } current } when current.Run != run => "a newer process has replaced this one",
-            _ when HasLostNetwork(runtime) => $"{runtime.Assignment.Spec.Network} restarted, and the instance uses its network",
-            _ when runtime.RunToRestart == run => "a restart of this part was requested",
-            { Current: { } current } when !runtime.BelongsToAssignment(current) => "the instance was assigned to this node again",
+            _ when HasLostNetwork(runtime) => $"{runtime.Assignment.Spec.Network} restarted, and the project uses its network",
+            _ when runtime.RunToRestart == run => "a restart of this service was requested",
+            { Current: { } current } when !runtime.BelongsToAssignment(current) => "the project was assigned to this node again",
             { Assignment.Role: not InstanceRole.Alone, Current: { } current } when runtime.IsUpToDate(current) =>
                 "its role changed",
             { Current: { } current } when current.SpecVersion != runtime.Assignment!.RunVersion =>

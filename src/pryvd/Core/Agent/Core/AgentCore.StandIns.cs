@@ -1,5 +1,6 @@
 using Pryvd.Agent.Drivers;
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 
 namespace Pryvd.Agent.Core;
 
@@ -73,7 +74,7 @@ public sealed partial class AgentCore
 
         return CanOverlap(owner) && !NeedsChangedPart(owner, acceptsStandIns: true) && !LosesServer(owner)
             ? null
-            : "the parts that it depends on are being replaced too";
+            : "the services that it depends on are being replaced too";
     }
 
     /// <summary>Whether processes of the new version can be started while the previous version is still running.</summary>
@@ -144,7 +145,7 @@ public sealed partial class AgentCore
     private static VersionInstallState Overlapping(string reason) => new(VersionStage.Overlapping, reason, 0, null);
 
     private static VersionInstallState FailedBecauseOf(InstanceRuntime failed, string reason) =>
-        new(VersionStage.Failed, $"{reason}; 'pryvd logs {failed.Instance}' has its output", 1, null);
+        new(VersionStage.Failed, $"{reason}; '{Suggestion.Logs.For(failed.Instance)}' has its output", 1, null);
 
     /// <summary>
     /// Returns the next action for a temporary process that serves requests during an update. Returns null if the rules for

@@ -61,6 +61,8 @@ public sealed partial class AgentCore
     /// <summary>The runtime state of each instance, for monitoring and tests.</summary>
     public IReadOnlyCollection<InstanceRuntime> Instances => _instances.Values;
 
+    public FailedProcesses Failed { get; } = new();
+
     /// <summary>Raft log index of the cluster state from which the current assignments were read.</summary>
     public LogIndex AcceptedIndex => _assignments.Applied;
 
@@ -91,6 +93,7 @@ public sealed partial class AgentCore
             AwaitEndOfPromises();
             Reconcile();
             KeepVersions();
+            Failed.Retain(_instances.Keys);
         }
         else
         {

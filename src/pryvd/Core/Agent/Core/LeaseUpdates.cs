@@ -67,7 +67,7 @@ internal sealed class LeaseUpdates(Action<AgentEffect> emit)
     {
         foreach (var run in runtime.Alive.Where(run => run.LeaseEndBootMs > nowMs))
         {
-            var message = $"{runtime.Instance}: killing process #{run.Run}, because another node has taken over the instance.";
+            var message = $"{runtime.Instance}: killing process #{run.Run}, because another node has taken over the project.";
             emit(new AgentEffect.Log(true, message));
             runtime = Shorten(runtime, run, nowMs);
         }

@@ -60,7 +60,7 @@ public sealed record LocalStep(LocalAction Action, InstanceState? State, string 
 /// </summary>
 public static class LocalDiff
 {
-    internal const string ChecksNotPassed = "its checks have not passed yet";
+    private const string ChecksNotPassed = "its checks have not passed yet";
 
     public const string PreviousRunStopping = "stopping the previous run first";
 
@@ -307,7 +307,7 @@ public static class LocalDiff
         {
             return LocalStep.Status(
                 InstanceState.Unhealthy,
-                $"the instance may still refuse writes: {failure.Reason}",
+                $"the project may still refuse writes: {failure.Reason}",
                 failure.RetryAtMs
             );
         }
@@ -367,7 +367,7 @@ public static class LocalDiff
         {
             { Verified: { } result } when result.Run == run.Run => result.Healthy
                 ? LocalStep.Status(InstanceState.Healthy, StatusReason.Verified)
-                : LocalStep.Status(InstanceState.Unhealthy, $"the instance's version was not verified: {result.Detail}"),
+                : LocalStep.Status(InstanceState.Unhealthy, $"the project's version was not verified: {result.Detail}"),
             { Recorded: { Reason: StatusReason.Verified } recorded } when recorded.SpecVersion == run.SpecVersion =>
                 LocalStep.Status(InstanceState.Healthy, StatusReason.Verified),
             _ => LocalStep
@@ -598,7 +598,7 @@ public static class LocalDiff
         return runtime.LastEnd is { End.Cause: RunEndCause.Fenced } last && runtime.BelongsToAssignment(last)
             ? LocalStep.Status(
                 InstanceState.Fenced,
-                "the instance's lease expired and the instance was stopped; it starts again when the leader grants a new lease"
+                "the project's lease expired and it was stopped; it starts again when the leader grants a new lease"
             )
             : LocalStep.Status(InstanceState.Pending, "waits for the leader to grant its lease");
     }
@@ -639,12 +639,12 @@ public static class LocalDiff
             && unhealthy.Run == last.Run
         )
         {
-            return $"the instance's checks failed, so it was stopped: {unhealthy.Detail}";
+            return $"the project's checks failed, so it was stopped: {unhealthy.Detail}";
         }
 
         if (runtime.LastEnd?.End is not { } end)
         {
-            return "the instance crashed repeatedly before this daemon started";
+            return "the project crashed repeatedly before this daemon started";
         }
 
         return end switch

@@ -68,7 +68,7 @@ public sealed record VersionInstallState(VersionStage Stage, string Reason, int 
             VersionStage.Failed,
             isAbandoned
                 ? $"{reason} The preparation failed {MaxPrepareFailures} times and will not be retried automatically. "
-                    + "Apply a corrected file, or restart the component."
+                    + "Apply a corrected file, or restart the project."
                 : reason,
             failures,
             isPermanent || isAbandoned ? null : nowMs + Backoff.Delay(failures, FirstDelayMs, LastDelayMs)

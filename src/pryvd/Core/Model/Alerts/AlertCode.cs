@@ -1,3 +1,5 @@
+using Pryvd.Model.Messages;
+
 namespace Pryvd.Model.Alerts;
 
 /// <summary>
@@ -9,8 +11,8 @@ namespace Pryvd.Model.Alerts;
 /// <param name="Effect">One sentence on the effect for users. <c>{name}</c> is replaced by the name of the affected object, and
 /// <c>{component}</c> by the first segment of that name.</param>
 /// <param name="Command">
-/// The command that the operator should run next. It may contain the placeholders <c>{name}</c> and <c>{component}</c>. The
-/// command must never discard data.
+/// The command that the operator should run next. It may contain the placeholders <c>{name}</c>, <c>{component}</c> and
+/// <c>{target}</c>, which is the name without a needless instance number. The command must never discard data.
 /// </param>
 /// <param name="IsLoss">True if the alert reports lost data. Such an alert stays active until an operator acknowledges
 /// it.</param>
@@ -31,7 +33,7 @@ public sealed record AlertCode(
         NoticeKind.Cluster,
         AlertSeverity.Critical,
         "No leader is reachable from this node, so writes fail. The next leader reports the outage.",
-        "Nothing can be changed, and failed instances are not replaced.",
+        "Nothing can be changed, and failed projects are not replaced.",
         "pryvd raft peers --stale"
     );
 
@@ -40,7 +42,7 @@ public sealed record AlertCode(
         NoticeKind.Cluster,
         AlertSeverity.Critical,
         "Instances with automatic failover stop on this node unless a majority of the voters' machines is reachable.",
-        "These instances do not serve on this node.",
+        "These projects do not serve on this node.",
         "pryvd raft peers --stale"
     );
 
@@ -121,7 +123,7 @@ public sealed record AlertCode(
         NoticeKind.Cluster,
         AlertSeverity.Critical,
         "A node cannot reach another running node through the private network, or large packets are lost.",
-        "Instances on {name} cannot reach the instances on these nodes.",
+        "Projects on {name} cannot reach the projects on these nodes.",
         "pryvd network status"
     );
 
@@ -130,7 +132,7 @@ public sealed record AlertCode(
         NoticeKind.Cluster,
         AlertSeverity.Critical,
         "A node cannot set up its part of the private network.",
-        "Instances on {name} may be unreachable, and may not reach other instances.",
+        "Projects on {name} may be unreachable, and may not reach other projects.",
         "pryvd network status"
     );
 
@@ -157,7 +159,7 @@ public sealed record AlertCode(
         NoticeKind.Cluster,
         AlertSeverity.Info,
         "Several components have a route for the same host name and path.",
-        "Some requests for {name} are answered by another component.",
+        "Some requests for {name} are answered by another project.",
         "pryvd route list"
     );
 
@@ -229,7 +231,7 @@ public sealed record AlertCode(
         NoticeKind.Node,
         AlertSeverity.Critical,
         "A node is dead, and instances with data on it are down.",
-        "These instances do not serve.",
+        "These projects do not serve.",
         "pryvd node show {name}"
     );
 
@@ -238,7 +240,7 @@ public sealed record AlertCode(
         NoticeKind.Node,
         AlertSeverity.Warning,
         "A node does not report, but is not declared dead because many nodes are unresponsive. `critical` if it has instances.",
-        "Instances on {name} may not serve, and are not replaced.",
+        "Projects on {name} may not serve, and are not replaced.",
         "pryvd node list"
     );
 
@@ -247,7 +249,7 @@ public sealed record AlertCode(
         NoticeKind.Node,
         AlertSeverity.Warning,
         "A node has stopped answering three times, less than ten minutes apart.",
-        "Instances on {name} are interrupted again and again.",
+        "Projects on {name} are interrupted again and again.",
         "pryvd node show {name}"
     );
 
@@ -266,7 +268,7 @@ public sealed record AlertCode(
         AlertSeverity.Critical,
         "The node that stored an instance's data was removed from the cluster.",
         "{name} does not serve until its data is restored.",
-        "pryvd data list {component}"
+        Suggestion.DataList.For("{component}")
     );
 
     public static readonly AlertCode InstanceUnplaced = Register(
@@ -275,7 +277,7 @@ public sealed record AlertCode(
         AlertSeverity.Critical,
         "No node can run an instance.",
         "{name} runs fewer instances than requested.",
-        "pryvd component show {name}"
+        Suggestion.Show.For("{target}")
     );
 
     public static readonly AlertCode InstanceDown = Register(
@@ -284,7 +286,7 @@ public sealed record AlertCode(
         AlertSeverity.Critical,
         "An instance has failed, is in a crash loop or has lost its data.",
         "{name} does not serve.",
-        "pryvd component explain {name}"
+        Suggestion.Explain.For("{target}")
     );
 
     public static readonly AlertCode RouteFailing = Register(
@@ -302,7 +304,7 @@ public sealed record AlertCode(
         AlertSeverity.Warning,
         "The cluster's copy of an image lacks layers.",
         "{name} cannot move or fail over.",
-        "pryvd component show {name}"
+        Suggestion.Show.For("{target}")
     );
 
     public static readonly AlertCode InstanceUnhealthy = Register(
@@ -311,7 +313,7 @@ public sealed record AlertCode(
         AlertSeverity.Critical,
         "An instance has failed its health checks for a minute.",
         "{name} gets no requests.",
-        "pryvd logs {name}"
+        Suggestion.Logs.For("{target}")
     );
 
     public static readonly AlertCode InstanceNotStarting = Register(
@@ -320,7 +322,7 @@ public sealed record AlertCode(
         AlertSeverity.Warning,
         "An instance has not become healthy within 15 minutes.",
         "{name} does not serve yet.",
-        "pryvd component explain {name}"
+        Suggestion.Explain.For("{target}")
     );
 
     public static readonly AlertCode FrequentCrashes = Register(
@@ -329,7 +331,7 @@ public sealed record AlertCode(
         AlertSeverity.Warning,
         "An instance has crashed five times in 15 minutes, but not fast enough to count as a crash loop.",
         "Requests to {name} fail during each restart.",
-        "pryvd logs {name}"
+        Suggestion.Logs.For("{target}")
     );
 
     public static readonly AlertCode ConfigFileOutdated = Register(
@@ -338,7 +340,7 @@ public sealed record AlertCode(
         AlertSeverity.Warning,
         "An instance runs with its previous configuration file, because the new one could not be rendered.",
         "Configuration changes do not reach {name}.",
-        "pryvd component render {name}"
+        Suggestion.Render.For("{name}")
     );
 
     public static readonly AlertCode ReloadFailed = Register(
@@ -347,7 +349,7 @@ public sealed record AlertCode(
         AlertSeverity.Critical,
         "An instance, such as the proxy, has rejected its changed configuration files.",
         "{name} keeps its old configuration, such as old routes, and may not start again.",
-        "pryvd logs {name}"
+        Suggestion.Logs.For("{target}")
     );
 
     public static readonly AlertCode InstanceCannotRestart = Register(
@@ -356,7 +358,7 @@ public sealed record AlertCode(
         AlertSeverity.Warning,
         "An instance runs, but would not start again, for example because a variable was deleted.",
         "{name} serves, but would stay down after a crash or a reboot.",
-        "pryvd component render {name}"
+        Suggestion.Render.For("{name}")
     );
 
     public static readonly AlertCode UserTaskFailed = Register(
@@ -383,7 +385,7 @@ public sealed record AlertCode(
         AlertSeverity.Critical,
         "A failover or the start of a primary is blocked, because an unreachable replica may have newer writes.",
         "{name} accepts no writes.",
-        "pryvd component explain {name}"
+        Suggestion.Explain.For("{target}")
     );
 
     public static readonly AlertCode FailedOver = Register(
@@ -392,7 +394,7 @@ public sealed record AlertCode(
         AlertSeverity.Info,
         "An instance has failed over to its standby or a replica. This report is sent once, and listed as an ended alert.",
         "{name} was moved to another machine.",
-        "pryvd component explain {name}"
+        Suggestion.Explain.For("{target}")
     );
 
     public static readonly AlertCode UpdateStopped = Register(
@@ -401,7 +403,7 @@ public sealed record AlertCode(
         AlertSeverity.Warning,
         "An update was rolled back, has failed or is waiting for a user.",
         "{name} does not run the requested version everywhere.",
-        "pryvd component history {name}"
+        Suggestion.History.For("{name}")
     );
 
     internal static readonly AlertCode OperationBlocked = Register(
@@ -410,7 +412,7 @@ public sealed record AlertCode(
         AlertSeverity.Warning,
         "A restart, a move or the replacement of an instance cannot proceed until a user acts.",
         "{name} keeps its old configuration or node, or runs fewer instances than requested.",
-        "pryvd component show {name}"
+        Suggestion.Show.For("{target}")
     );
 
     internal static readonly AlertCode SpreadViolated = Register(
@@ -419,7 +421,7 @@ public sealed record AlertCode(
         AlertSeverity.Warning,
         "Instances share a failure domain of `spread`, although another one has none.",
         "One failure can stop several instances of {name}.",
-        "pryvd component show {name}"
+        Suggestion.Show.For("{target}")
     );
 
     public static readonly AlertCode RunFailed = Register(
@@ -428,7 +430,7 @@ public sealed record AlertCode(
         AlertSeverity.Warning,
         "The last scheduled run failed.",
         "The work of that run was not done.",
-        "pryvd logs {name}"
+        Suggestion.Logs.For("{target}")
     );
 
     public static readonly AlertCode RunMissed = Register(
@@ -437,7 +439,7 @@ public sealed record AlertCode(
         AlertSeverity.Warning,
         "A scheduled run is overdue.",
         "The work of that run is delayed.",
-        "pryvd component explain {name}"
+        Suggestion.Explain.For("{target}")
     );
 
     public static readonly AlertCode JobRunning = Register(
@@ -481,7 +483,7 @@ public sealed record AlertCode(
         NoticeKind.Backup,
         AlertSeverity.Critical,
         "The restore of the whole cluster is still running, or was interrupted.",
-        "Components stay stopped until the restore has finished.",
+        "Projects stay stopped until the restore has finished.",
         "pryvd job list"
     );
 
@@ -527,7 +529,7 @@ public sealed record AlertCode(
         AlertSeverity.Critical,
         "An instance should have a standby, but no node can store it, its node is dead, or no copy has succeeded.",
         "{name} cannot fail over if its machine is lost.",
-        "pryvd component explain {name}"
+        Suggestion.Explain.For("{target}")
     );
 
     public static readonly AlertCode StandbyNotReady = Register(
@@ -536,7 +538,7 @@ public sealed record AlertCode(
         AlertSeverity.Critical,
         "The node that stores a standby lacks the memory, the CPU, a port or an image to run the instance.",
         "{name} cannot fail over if its machine is lost.",
-        "pryvd component explain {name}"
+        Suggestion.Explain.For("{target}")
     );
 
     public static readonly AlertCode WritesLost = Register(
@@ -545,7 +547,7 @@ public sealed record AlertCode(
         AlertSeverity.Critical,
         "An instance failed over to its standby, and lost the writes since the snapshot.",
         "Data that users saved in that interval is missing.",
-        "pryvd data lost {name}",
+        Suggestion.DataLost.For("{target}"),
         isLoss: true
     );
 
@@ -555,7 +557,7 @@ public sealed record AlertCode(
         AlertSeverity.Critical,
         "A replica has replaced a primary that kept crashing or whose node or data was lost, and may lack its last writes.",
         "Acknowledged writes may be missing, unless each write waits for a replica.",
-        "pryvd component explain {name}",
+        Suggestion.Explain.For("{target}"),
         isLoss: true
     );
 
@@ -565,7 +567,7 @@ public sealed record AlertCode(
         AlertSeverity.Warning,
         "A scrub or a restore found stored data that no longer matches its hashes.",
         "A disk may be failing. A damaged standby is repaired; other damaged copies cannot be restored.",
-        "pryvd data list {component}"
+        Suggestion.DataList.For("{component}")
     );
 
     public static readonly AlertCode HistoryFailed = Register(
@@ -574,7 +576,7 @@ public sealed record AlertCode(
         AlertSeverity.Warning,
         "The node of a standby cannot keep snapshots of it as history.",
         "{name} cannot be restored to a time in the gap.",
-        "pryvd data list {component}"
+        Suggestion.DataList.For("{component}")
     );
 
     public static readonly AlertCode MirrorFailed = Register(
@@ -583,7 +585,7 @@ public sealed record AlertCode(
         AlertSeverity.Warning,
         "A node cannot mount the mirror over the data of an instance.",
         "The standby of {name} is synced at an interval, so a failover loses the latest writes.",
-        "pryvd data list {name}"
+        Suggestion.DataList.For("{target}")
     );
 
     public static readonly AlertCode MirrorOutdated = Register(
@@ -592,7 +594,7 @@ public sealed record AlertCode(
         AlertSeverity.Info,
         "The mirror of an instance still runs the program from before an upgrade.",
         "{name} is mirrored as before, but without the fixes of the new version.",
-        "pryvd component restart {component}"
+        Suggestion.Restart.For("{component}")
     );
 
     public static readonly AlertCode StandbyBehind = Register(
@@ -601,7 +603,7 @@ public sealed record AlertCode(
         AlertSeverity.Warning,
         "A continuous standby has not been in sync for a minute, or has dropped out five times in ten minutes.",
         "A failover of {name} would be delayed, and would lose the latest writes.",
-        "pryvd component show {component}"
+        Suggestion.Show.For("{component}")
     );
 
     public static readonly AlertCode LeaseLapsed = Register(
@@ -610,7 +612,7 @@ public sealed record AlertCode(
         AlertSeverity.Warning,
         "In the last 15 minutes, a project was paused or restarted because its node was silent, without a failover.",
         "{name} did not answer meanwhile.",
-        "pryvd component show {component}"
+        Suggestion.Show.For("{component}")
     );
 
     public static readonly AlertCode UnflushedWritesLost = Register(
@@ -619,7 +621,7 @@ public sealed record AlertCode(
         AlertSeverity.Warning,
         "A project has continued on a machine that had crashed, because its standby could not take over.",
         "{name} may lack the unflushed writes of the last two seconds before the crash.",
-        "pryvd data list {name}"
+        Suggestion.DataList.For("{target}")
     );
 
     public static readonly AlertCode SnapshotStorageFailed = Register(
@@ -628,7 +630,7 @@ public sealed record AlertCode(
         AlertSeverity.Warning,
         "A node cannot mount, grow or empty a Btrfs image in which an earlier release stored data.",
         "The data of {name} is unavailable, has no room to grow, or stays in the slower image.",
-        "pryvd component show {name}"
+        Suggestion.Show.For("{target}")
     );
 
     public static readonly AlertCode NoSecondCopy = Register(
@@ -637,7 +639,7 @@ public sealed record AlertCode(
         AlertSeverity.Warning,
         "A project has data but no standby, although another node could keep one.",
         "If that machine is lost, {name} stays down, and loses all writes that no backup has.",
-        "pryvd component show {name}"
+        Suggestion.Show.For("{target}")
     );
 
     internal static readonly AlertCode NoBackups = Register(
@@ -682,7 +684,7 @@ public sealed record AlertCode(
         AlertSeverity.Critical,
         "A standby is older than its configured interval allows.",
         "A failover of {name} would lose more writes than its configuration allows.",
-        "pryvd component explain {name}"
+        Suggestion.Explain.For("{target}")
     );
 
     public static readonly AlertCode ReplicaMissing = Register(
@@ -691,7 +693,7 @@ public sealed record AlertCode(
         AlertSeverity.Critical,
         "A replica is on a dead node, or has been out of sync for five minutes.",
         "This replica cannot take over if its primary fails.",
-        "pryvd component show {component}"
+        Suggestion.Show.For("{component}")
     );
 
     public static readonly AlertCode ReplicaLagging = Register(
@@ -700,7 +702,7 @@ public sealed record AlertCode(
         AlertSeverity.Warning,
         "A follower has not replayed what it received more than 30 seconds ago.",
         "Reads from {name} are outdated, and a failover to it takes longer.",
-        "pryvd logs {name}"
+        Suggestion.Logs.For("{target}")
     );
 
     public static readonly AlertCode CollationChanged = Register(
@@ -709,7 +711,7 @@ public sealed record AlertCode(
         AlertSeverity.Critical,
         "The image of a PostgreSQL database may sort text differently than the one that built its indexes.",
         "Queries of {name} may miss rows, and unique indexes may accept duplicates.",
-        "pryvd logs {name}"
+        Suggestion.Logs.For("{target}")
     );
 
     internal static readonly AlertCode NotReplicated = Register(
@@ -718,7 +720,7 @@ public sealed record AlertCode(
         AlertSeverity.Warning,
         "A replicated PostgreSQL has unlogged tables, replication slots or settings that a failover does not preserve.",
         "A failover of {name} loses data.",
-        "pryvd component show {name}"
+        Suggestion.Show.For("{target}")
     );
 
     public static readonly AlertCode MachineFault = Register(
@@ -726,7 +728,7 @@ public sealed record AlertCode(
         NoticeKind.Disk,
         AlertSeverity.Critical,
         "A node's data disk hangs or returns errors, or its container engine does not answer.",
-        "Affected instances on {name} fail over if they can, and are down otherwise.",
+        "Affected projects on {name} fail over if they can, and are down otherwise.",
         "pryvd node show {name}"
     );
 
@@ -808,7 +810,7 @@ public sealed record AlertCode(
         AlertSeverity.Info,
         "A registry could not be asked about a deployed tag.",
         "A newer image for {name} gets no notice.",
-        "pryvd component show {name}"
+        Suggestion.Show.For("{target}")
     );
 
     public static readonly AlertCode NewerImage = Register(
@@ -871,7 +873,7 @@ public sealed record AlertCode(
         AlertSeverity.Critical,
         "An instance is not started until a leader confirms that its node's disk was not restored from an old image.",
         "{name} does not serve.",
-        "pryvd data list {component}"
+        Suggestion.DataList.For("{component}")
     );
 
     public static readonly AlertCode OldDisk = Register(
@@ -943,7 +945,7 @@ public sealed record AlertCode(
         NoticeKind.Machine,
         AlertSeverity.Warning,
         "A tag plugin fails or is not run.",
-        "Instances may be placed by outdated tags of {name}.",
+        "Projects may be placed by outdated tags of {name}.",
         "pryvd node show {name}"
     );
 

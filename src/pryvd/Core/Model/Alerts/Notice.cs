@@ -1,5 +1,6 @@
 using System.Globalization;
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 
 namespace Pryvd.Model.Alerts;
 
@@ -54,19 +55,33 @@ public sealed record Notice(AlertCode Code, string Subject, string Text)
     /// <summary>One sentence on the effect for users. Defaults to the text defined by the alert code.</summary>
     public string Effect
     {
-        get => field ?? Expand(Code.Effect);
+        get => field ?? Expand(Code.Effect, DisplayName);
         init;
     }
 
     /// <summary>The command that the operator should run next. Defaults to the command defined by the alert code.</summary>
     public string Command
     {
-        get => field ?? Expand(Code.Command);
+        get => field ?? Expand(Code.Command, Name).Replace("{target}", Target, StringComparison.Ordinal);
         init;
     }
 
     /// <summary>The name of the affected object without its type prefix, such as <c>n1</c> or <c>web/0</c>.</summary>
     public string Name => Subject[(Subject.IndexOf('/', StringComparison.Ordinal) + 1)..];
+
+    /// <summary>The name of the affected object in a sentence.</summary>
+    private string DisplayName
+    {
+        get => field ?? Name;
+        init;
+    }
+
+    /// <summary>The name of the affected object in a command that changes nothing.</summary>
+    private string Target
+    {
+        get => field ?? Name;
+        init;
+    }
 
     /// <summary>
     /// Identifies the alert, even when its text changes. Each data loss gets a separate key, so that an earlier alert about the
@@ -76,6 +91,22 @@ public sealed record Notice(AlertCode Code, string Subject, string Text)
         Code.IsLoss
             ? string.Create(CultureInfo.InvariantCulture, $"{Kind.Word()} {Subject}#{SinceMs}")
             : $"{Kind.Word()} {Subject}";
+
+    /// <summary>Makes the default effect and command name an instance as its users do.</summary>
+    public Notice WithNames(ClusterState state)
+    {
+        if (Subject.Split('/') is not ["instance" or "component", var component, ..])
+        {
+            return this;
+        }
+
+        var name = state.NameOf(Name);
+        return this with
+        {
+            DisplayName = name,
+            Target = DisplayNames.IsSingle(DisplayNames.SpecOf(state, component)) ? name : Name,
+        };
+    }
 
     /// <summary>Sorts alerts with the most severe first. Alerts that rank equally keep their order.</summary>
     public static IOrderedEnumerable<Notice> WorstFirst(IEnumerable<Notice> notices) =>
@@ -123,8 +154,8 @@ public sealed record Notice(AlertCode Code, string Subject, string Text)
         };
     }
 
-    private string Expand(string template) =>
+    private string Expand(string template, string name) =>
         template
-            .Replace("{name}", Name, StringComparison.Ordinal)
+            .Replace("{name}", name, StringComparison.Ordinal)
             .Replace("{component}", Name.Split('/')[0], StringComparison.Ordinal);
 }

@@ -9,7 +9,7 @@ internal static class CopyTrust
         var obstacle = other switch
         {
             _ when home.MayOperate() && !other.MayOperate() => "has the tag operate=no",
-            _ when IsEncrypted(home) && !IsEncrypted(other) => "has no encrypted disk, unlike the instance's node",
+            _ when IsEncrypted(home) && !IsEncrypted(other) => "has no encrypted disk, unlike the project's node",
             _ => null,
         };
         return obstacle is null || spec.NamedNodes().Contains(other.Name) ? null : obstacle;

@@ -1,4 +1,5 @@
 using Pryvd.Model.Jobs;
+using Pryvd.Model.Messages;
 
 namespace Pryvd.Model.Components;
 
@@ -44,10 +45,10 @@ public static class LostHome
     public static string Explain(ClusterState state, Assignment assignment) =>
         $"its data was on node {state.Nodes.Find(assignment.Node)?.Name ?? assignment.Node.Value}, which was removed "
         + $"from the cluster. {ArchiveAdvice(state, assignment)}{PreviousCopyAdvice(state, assignment)}"
-        + $"{StandbyAdvice(state, assignment)}'pryvd backup "
-        + $"restore {assignment.Instance.First}' restores its last backup on another node, 'pryvd component adopt "
-        + $"{assignment.Instance} --from NODE:/FOLDER' uses a folder that has its data, and 'pryvd component forget-data "
-        + $"{assignment.Instance}' starts it empty";
+        + $"{StandbyAdvice(state, assignment)}"
+        + $"'{Suggestion.BackupRestore.For(state, assignment.Instance.First)}' restores its last backup on another node, "
+        + $"'{Suggestion.Adopt.For(assignment.Instance)} --from NODE:/FOLDER' uses a folder that has its data, and "
+        + $"'{Suggestion.ForgetData.For(assignment.Instance)}' starts it empty";
 
     /// <summary>Returns true if data newer than the last backup may exist.</summary>
     public static bool HasNewerData(ClusterState state, Assignment assignment) =>
@@ -69,7 +70,7 @@ public static class LostHome
             state.TimeMs - state.PastMs(job.ChangedMs) < (job.Get(Job.Keep) ?? DefaultRetentionMs)
             || IsStillRetained(assignment, job, node)
         )
-            ? $"Node {node.Name} still has it as it was when it moved away: 'pryvd component adopt {assignment.Instance} --from "
+            ? $"Node {node.Name} still has it as it was when it moved away: '{Suggestion.Adopt.For(assignment.Instance)} --from "
                 + $"{node.Name}:{Homes}{assignment.Instance}.moved-{job.Id}' continues with that data. "
             : "";
 
@@ -90,7 +91,7 @@ public static class LostHome
 
     private static string StandbyAdvice(ClusterState state, Assignment assignment) =>
         StandbyNodeOf(state, assignment) is { } node
-            ? $"'pryvd component failover {assignment.Instance}' lets it go on with its standby on node {node.Name} and loses "
+            ? $"'{Suggestion.Failover.For(assignment)}' lets it go on with its standby on node {node.Name} and loses "
                 + $"{StandbyLoss.Describe(assignment)}, "
             : "";
 

@@ -9,7 +9,7 @@ public static class PlacementReason
     {
         if (state.Running.Components.GetValueOrDefault(assignment.Instance.Component) is { Stopped: true } component)
         {
-            return $"component {component.Name} is stopped";
+            return $"project {component.Name} is stopped";
         }
 
         // Return the stored reason while the instance is being placed or removed. An instance that is stopped between scheduled
@@ -27,7 +27,7 @@ public static class PlacementReason
         var moved = move is null ? "" : $"; job {move.Id} moved it here ({move.Cause})";
         return assignment.Spec.KeepsData
             ? $"node {node} is its home{data}{moved}"
-            : $"the instance was placed on node {node}, and stays there until that node is drained, dies or leaves the "
+            : $"the project was placed on node {node}, and stays there until that node is drained, dies or leaves the "
                 + "cluster";
     }
 }

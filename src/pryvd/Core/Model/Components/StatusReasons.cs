@@ -33,7 +33,7 @@ public static partial class StatusReasons
     /// </summary>
     public const string PortTaken = "was assigned by the cluster, but is in use by";
 
-    public const string AwaitingTakeOver = "'pryvd component take-over' is still copying the data, or has failed";
+    public const string AwaitingTakeOver = "'pryvd take-over' is still copying the data, or has failed";
 
     /// <summary>Returns the status text for a reason that needs no additional information.</summary>
     public static string Sentence(this StatusReason reason) =>

@@ -58,7 +58,7 @@ public static class UpdateOrders
     {
         if (spec.EffectiveUpdatePolicy.RollsBackData)
         {
-            return "With 'rollback: data', the instance stops while its data is copied.";
+            return "With 'rollback: data', the project stops while its data is copied.";
         }
 
         if (process is { StartsFirst: false, Image: not null } && StandIns.WritesData(process))
@@ -76,7 +76,7 @@ public static class UpdateOrders
 
         if (!PreviousRun.HaveSameParts(old, spec))
         {
-            return "The new version cannot start before the old one stops, because parts are added, removed or reordered.";
+            return "The new version cannot start before the old one stops, because services are added, removed or reordered.";
         }
 
         var steps = changed.FindAll(part => ReleaseSteps.IsStep(spec, part.Name));

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Pryvd.Model.Jobs;
+using Pryvd.Model.Messages;
 
 namespace Pryvd.Model.Components;
 
@@ -108,13 +109,13 @@ public sealed record UpdateProgress(UpdatePhase Phase, string Detail)
         {
             return new UpdateProgress(
                 UpdatePhase.Waiting,
-                $"{updated[0].Instance} is healthy with version {component.Version}; continue with 'pryvd component "
-                    + $"promote {component.Name}', or roll back with 'pryvd component rollback {component.Name}'"
+                $"{updated[0].DisplayName} is healthy with version {component.Version}; continue with "
+                    + $"'{Suggestion.Promote.For(component.Name)}', or roll back with '{Suggestion.Rollback.For(component.Name)}'"
             );
         }
 
         var blocked = component.Blocked is { Operation: BlockedOperation.Update } wait
-            ? $"; {wait.Instance} waits: {wait.Reason}"
+            ? $"; {state.NameOf(wait.Instance)} waits: {wait.Reason}"
             : "";
         return new UpdateProgress(UpdatePhase.Updating, $"{CountText(updated, wanted)} the new version{blocked}");
     }
@@ -137,15 +138,15 @@ public sealed record UpdateProgress(UpdatePhase Phase, string Detail)
             return null;
         }
 
-        var waive = $"'pryvd component rollback {component.Name} --to {component.Version}'";
+        var waive = $"'{Suggestion.Rollback.For(component.Name)} --to {component.Version}'";
         if (data.ReturnTo > 0)
         {
             var isReachable = data.Copy is { } copy && state.Nodes.Find(copy.Node) is { IsRemoved: false, IsUnresponsive: false };
             var hasFailed = lastJob is { State: JobState.Failed or JobState.Cancelled } && lastJob.Changed > component.Changed;
             return isReachable && !hasFailed
                 ? null
-                : $"the data of {assignment.Instance} cannot be rolled back to before the update. Restore a backup with "
-                    + $"'pryvd backup restore {assignment.Instance}', or keep the newer data with {waive}";
+                : $"the data of {assignment.DisplayName} cannot be rolled back to before the update. Restore a backup with "
+                    + $"'{Suggestion.BackupRestore.For(assignment)}', or keep the newer data with {waive}";
         }
 
         // With automatic rollback, no operator is needed: the update is rolled back when its deadline passes.
@@ -154,8 +155,8 @@ public sealed record UpdateProgress(UpdatePhase Phase, string Detail)
             node.Id != assignment.Node && !node.IsUnresponsive && node.Role != NodeRole.Witness
         );
         return assignment.SpecVersion == component.Version && !WillRollBack(state.Running, component) && (isLate || isAlone)
-            ? $"{assignment.Instance} is stopped because its data has not been copied to another node before the update. "
-                + $"Run {waive} to start the instance without a copy"
+            ? $"{assignment.DisplayName} is stopped because its data has not been copied to another node before the update. "
+                + $"Run {waive} to start the project without a copy"
             : null;
     }
 
@@ -201,13 +202,13 @@ public sealed record UpdateProgress(UpdatePhase Phase, string Detail)
 
     private static string DescribeKept(Component component) =>
         $"version {component.Version} failed ({component.Update.Reason.TrimEnd('.')}). It stays, because the previous version may "
-        + $"misread its data. 'pryvd rollback {component.Name} --data' returns the code and the data, and sets aside all writes "
-        + $"since its restore point. 'pryvd rollback {component.Name}' starts the old code on the present data";
+        + $"misread its data. '{Suggestion.Rollback.For(component.Name)} --data' returns the code and the data, and sets aside all writes "
+        + $"since its restore point. '{Suggestion.Rollback.For(component.Name)}' starts the old code on the present data";
 
     private static string CountText(List<Assignment> subset, List<Assignment> all) =>
         string.Create(CultureInfo.InvariantCulture, $"{subset.Count} of {all.Count} instances have");
 
-    private static string ResumeHint(Component component) => $"continue with 'pryvd component resume {component.Name}'";
+    private static string ResumeHint(Component component) => $"continue with '{Suggestion.Resume.For(component.Name)}'";
 
     private static string? HaltReason(ComponentTables running, Component component, IEnumerable<Assignment> subset) =>
         subset
@@ -229,8 +230,8 @@ public sealed record UpdateProgress(UpdatePhase Phase, string Detail)
             )
             .Select(status =>
                 status.State == InstanceState.Healthy
-                    ? $"on {status.Instance}, {StatusReasons.WithoutVersions(status.Detail)}"
-                    : $"{status.Instance} is {status.State.Word()}{(status.Detail.Length > 0 ? $": {status.Detail}" : "")}"
+                    ? $"on {DisplayNames.Format(component.Spec, $"{status.Instance}")}, {StatusReasons.WithoutVersions(status.Detail)}"
+                    : $"{DisplayNames.Format(component.Spec, $"{status.Instance}")} is {status.State.Word()}{(status.Detail.Length > 0 ? $": {status.Detail}" : "")}"
             )
             .FirstOrDefault();
 

@@ -1,3 +1,5 @@
+using Pryvd.Model.Messages;
+
 namespace Pryvd.Model.Copies;
 
 /// <summary>The codes of a restore's warnings and obstacles. They are part of the API.</summary>
@@ -48,7 +50,7 @@ public static class RestoreCodes
             OnlyPurged => $"The matching backups of {subject} belong to a deleted project of the same name, so none was chosen.",
             OtherCluster => $"The backup of {subject} was made by another cluster.",
             NewerInconsistent => $"A newer backup of {subject} is skipped because it is inconsistent; "
-                + $"'pryvd backup list {subject}' shows it, and it can be selected by its id.",
+                + $"'{Suggestion.BackupList.For(subject)}' shows it, and it can be selected by its id.",
             SeveralClusters => $"The repository contains backups of {subject} from several clusters; select one by its id.",
             NoCopy => $"No matching copy or backup exists of {subject}.",
             _ => throw new ArgumentOutOfRangeException(nameof(code)),

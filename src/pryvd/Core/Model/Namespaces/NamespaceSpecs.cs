@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 using Pryvd.Model.Projects;
 
 namespace Pryvd.Model.Namespaces;
@@ -34,7 +35,7 @@ internal static class NamespaceSpecs
 
         if (space.Domain.Length > 0 && adapted.Ports.Any(port => port.Inside is not null))
         {
-            yield return $"In {space.Name}, published ports get free numbers; 'pryvd component show {adapted.Name}' lists them.";
+            yield return $"In {space.Name}, published ports get free numbers; '{Suggestion.Show.For(adapted.Name)}' lists them.";
         }
 
         if (space.MemoryMb > 0 && adapted.ProcessSpecs.Any(process => process.Limits.MemoryMb == NamespaceMemory.DefaultMb))

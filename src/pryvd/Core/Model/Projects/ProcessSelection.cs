@@ -1,4 +1,5 @@
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 using Pryvd.Model.Namespaces;
 
 namespace Pryvd.Model.Projects;
@@ -46,7 +47,7 @@ public sealed record ProcessSelection(InstanceId? Found, string Error)
         if (instances.Count == 0)
         {
             return Unknown(
-                $"{instance?.ToString() ?? $"Component {name}"} is not placed on any node; 'pryvd component explain {name}' shows why."
+                $"{instance?.ToString() ?? $"Project {name}"} is not placed on any node; '{Suggestion.Explain.For(name)}' shows why."
             );
         }
 
@@ -56,8 +57,8 @@ public sealed record ProcessSelection(InstanceId? Found, string Error)
             [var found] => new ProcessSelection(found, ""),
             [] => Unknown(
                 processes.TrueForAll(process => process.Part.Length == 0)
-                    ? $"{name} has no parts; omit '/{part}'."
-                    : $"{name} has no part {part}; the valid names are {Choices(processes)}."
+                    ? $"{name} has no services; omit '/{part}'."
+                    : $"{name} has no service {part}; the valid names are {Choices(processes)}."
             ),
             var several => new ProcessSelection(null, $"{text} is ambiguous; specify one of {Choices(several)}."),
         };
@@ -84,9 +85,8 @@ public sealed record ProcessSelection(InstanceId? Found, string Error)
             .Select(item => $"{item.Name}/{NamespaceName.Local(name)}")
             .Take(MaxChoices)
             .ToList();
-        var hint =
-            parts.Count > 0 ? $"did you mean {string.Join(" or ", parts)}?" : "'pryvd component list' shows the existing ones.";
-        return $"There is no component '{Clip.To(name, Names.MaxName)}'; {hint}";
+        var hint = parts.Count > 0 ? $"did you mean {string.Join(" or ", parts)}?" : "'pryvd ps' shows the existing ones.";
+        return $"There is no project '{Clip.To(name, Names.MaxName)}'; {hint}";
     }
 
     private static string Choices(IReadOnlyCollection<InstanceId> processes) =>

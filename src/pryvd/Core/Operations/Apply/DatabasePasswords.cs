@@ -1,6 +1,7 @@
 using System.Text.RegularExpressions;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 using Pryvd.Model.Postgres;
 using Pryvd.Model.Projects;
 using Pryvd.Specs;
@@ -89,7 +90,7 @@ internal static partial class DatabasePasswords
         var postgres = ProgramsOf(current.Spec).Where(part => PostgresImage.MajorOf(part) > 0).Select(part => part.Name);
         return changed.Except(postgres).FirstOrDefault() is { } service
             ? $"The password of {service} has changed since then, and the restored database has that of version {then.Version}. "
-                + $"Set the current one in the database, or use 'pryvd component rollback {name} --to {then.Version} --data'."
+                + $"Set the current one in the database, or use '{Suggestion.Rollback.For(name)} --to {then.Version} --data'."
             : null;
     }
 

@@ -1,6 +1,7 @@
 using Pryv.V1;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 using Pryvd.Model.Namespaces;
 using Pryvd.Model.Projects;
 using Pryvd.Rpc;
@@ -34,7 +35,7 @@ internal static class SpecCompiler
         var name = RequestNames.Component(space, previous.Component);
         var retained = state.Running.Versions.Find(name, previous.Version)
             ?? throw Errors.NotFound(
-                $"Version {previous.Version} of {name} is not retained; 'pryvd component history {name}' shows the retained versions."
+                $"Version {previous.Version} of {name} is not retained; '{Suggestion.History.For(name)}' shows the retained versions."
             );
         if (previous.RenewsProtection)
         {

@@ -306,7 +306,7 @@ public static class BackupJob
                 : job.With(SubjectNames, [.. names.Take(at), name, .. names.Skip(at).Where(item => item != name)]);
         if (NodeOf(input, name) is not { } node || IsDeadOrRemoved(input, node))
         {
-            return Skip(reordered, at, name, "the instance is not on any running node");
+            return Skip(reordered, at, name, "the project is not on any running node");
         }
 
         if (ResidencyViolation(input.State, name, node) is { } violation)
@@ -382,7 +382,7 @@ public static class BackupJob
             && state.Nodes.Find(home) is { } homeNode
             && DataResidency.TagOf(homeNode, key) is var homeTag
             && homeTag != DataResidency.TagOf(node, key)
-            ? $"the instance's data must stay in its {key}, because {component} sets 'stays_in'. The backup repository is "
+            ? $"the project's data must stay in its {key}, because {component} sets 'stays_in'. The backup repository is "
                 + $"on {repositoryNode}, which is in a different location"
             : null;
     }

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
+using Pryvd.Model.Messages;
 using Pryvd.Model.Projects;
 
 namespace Pryvd.Operations;
@@ -116,7 +117,7 @@ public static class CloneJob
         {
             if (JobPreemption.IsNodeDown(input.State, assignment.Node))
             {
-                return $"the node of {assignment.Instance} is down";
+                return $"the node of {assignment.DisplayName} is down";
             }
 
             var status = input.State.Running.StatusOf(assignment);
@@ -126,7 +127,7 @@ public static class CloneJob
                 || (state == InstanceState.Failed && input.Waited > RetryTime);
             if (hasFailed || (isLate && !IsReady(input, clone, assignment)))
             {
-                return $"{assignment.Instance} is {state.Word()}{(status is { Detail.Length: > 0 } ? $": {status.Detail}" : "")}";
+                return $"{assignment.DisplayName} is {state.Word()}{(status is { Detail.Length: > 0 } ? $": {status.Detail}" : "")}";
             }
         }
 
@@ -210,7 +211,7 @@ public static class CloneJob
     {
         if (BackupJob.SourceAssignment(input.State, origin) is not { } original)
         {
-            return StepResult.RollBack($"{origin} no longer exists");
+            return StepResult.RollBack($"{input.State.NameOf(origin)} no longer exists");
         }
 
         var work = new JobWork
@@ -219,7 +220,7 @@ public static class CloneJob
             Action = JobWork.Snapshot,
             Command = $"{original.Instance}",
         };
-        return Await(job, input, work, $"taking a snapshot of {origin}", (next, id) =>
+        return Await(job, input, work, $"taking a snapshot of {input.State.NameOf(origin)}", (next, id) =>
             onDone(next, new CopySource(job.Work!.Node, id))
         );
     }
@@ -227,7 +228,7 @@ public static class CloneJob
     private static StepResult Fetch(Job job, StepInput input) => WithCurrentInstance(job, input, assignment =>
         {
             var work = RestoreTasks.WorkOf(assignment.Node, RestoreTasks.Fetch(assignment.Instance, job.Get(Source)));
-            return Await(job, input, work, $"copying the data to {assignment.Instance}", (next, _) =>
+            return Await(job, input, work, $"copying the data to {assignment.DisplayName}", (next, _) =>
                 StepResult.Done() with
                 {
                     Job = next,
@@ -239,12 +240,12 @@ public static class CloneJob
         {
             if (job.Work is { } assigned && assigned.Node != assignment.Node)
             {
-                return StepResult.RollBack($"{assignment.Instance} was placed on another node meanwhile");
+                return StepResult.RollBack($"{assignment.DisplayName} was placed on another node meanwhile");
             }
 
             var (origins, filled) = (job.Get(Origins).Count, job.Get(Filled));
             var work = RestoreJob.WorkOf(assignment, origins > 0 && filled > 0 ? RestoreAction.Merge : RestoreAction.Put);
-            return Await(job, input, work, $"activating the copied data of {assignment.Instance}", (next, notice) =>
+            return Await(job, input, work, $"activating the copied data of {assignment.DisplayName}", (next, notice) =>
                 StepResult.Done() with
                 {
                     Job = next.With(Filled, job.Get(Filled) + 1).With(Notice, notice.Length > 0 ? notice : job.Get(Notice)),
@@ -272,7 +273,7 @@ public static class CloneJob
             return FindStartFailure(input, clone) is { } failure
                 ? new StepResult(
                     StepOutcome.Fail,
-                    $"{clone.Name} exists, but {failure}; 'pryvd logs {clone.Name}' shows its output"
+                    $"{clone.Name} exists, but {failure}; '{Suggestion.Logs.For(clone.Name)}' shows its output"
                 )
                 : StepResult.Wait($"waiting until {clone.Name} is healthy");
         });
@@ -283,7 +284,7 @@ public static class CloneJob
             var instance = new InstanceId(clone.Name, job.Get(Origins).Count > 0 ? 0 : (int)job.Get(Filled));
             return input.State.Running.Assignments.Find(instance) is { } assignment
                 ? step(assignment)
-                : StepResult.RollBack($"{instance} no longer exists");
+                : StepResult.RollBack($"{input.State.NameOf(instance)} no longer exists");
         });
 
     /// <summary>Assigns a task to a node and waits for the result. If the task fails, the job is rolled back.</summary>

@@ -4,6 +4,7 @@ using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
+using Pryvd.Model.Messages;
 using Pryvd.Model.Projects;
 
 namespace Pryvd.Operations;
@@ -93,7 +94,7 @@ public static class RestoreTestJob
     {
         if (clone.Count == 0 || original.Schedule is not null)
         {
-            return "the component runs on each node or on a schedule";
+            return "the project runs on each node or on a schedule";
         }
 
         if ((isRoot ? Clones.FindIsolationObstacle(clone) : "pryvd does not run as root") is { } obstacle)
@@ -101,7 +102,7 @@ public static class RestoreTestJob
             return $"a clone cannot be isolated, because {obstacle}";
         }
 
-        return SpecRules.Validate(clone) is [var error, ..] ? $"the component cannot be cloned: {error.Message}" : null;
+        return SpecRules.Validate(clone) is [var error, ..] ? $"the project cannot be cloned: {error.Message}" : null;
     }
 
     /// <summary>Runs a step of a clone, and tells a lack of room from a backup that does not work.</summary>
@@ -139,7 +140,7 @@ public static class RestoreTestJob
             {
                 var detail = input.State.Running.StatusOf(unready)?.Detail;
                 return input.HasReported(unready)
-                    ? ConcludeUnhealthy(job, $"{unready.Instance} did not stay healthy: {detail}")
+                    ? ConcludeUnhealthy(job, $"{unready.DisplayName} did not stay healthy: {detail}")
                     : StepResult.Done() with
                     {
                         Job = job,

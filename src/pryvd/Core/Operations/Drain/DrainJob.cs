@@ -3,6 +3,7 @@ using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
 using Pryvd.Model.Jobs;
+using Pryvd.Model.Messages;
 using Pryvd.Model.Networking;
 
 namespace Pryvd.Operations;
@@ -118,7 +119,7 @@ public static class DrainJob
                 ? StepResult.Wait(WaitForStandby(job, input, assignment))
                 : new StepResult(
                     StepOutcome.Fail,
-                    $"the drain of {node.Name} was cancelled while the standby of {assignment.Instance} was still on the node"
+                    $"the drain of {node.Name} was cancelled while the standby of {assignment.DisplayName} was still on the node"
                 );
         }
 
@@ -157,8 +158,8 @@ public static class DrainJob
                 blocked?.Operation == BlockedOperation.Move && state.Running.Assignments.Find(blocked.Instance)?.Node == node.Id
             )
             is { } blocked
-            ? $"{blocked.Instance} keeps running there: {blocked.Reason}"
-            : $"'pryvd component explain {first}' shows the reason for the wait";
+            ? $"{state.NameOf(blocked.Instance)} keeps running there: {blocked.Reason}"
+            : $"'{Suggestion.Explain.For(first)}' shows the reason for the wait";
 
     /// <summary>
     /// Returns an instance whose standby copy must still be moved off this node, or null. Copies that no other node could store
@@ -184,13 +185,13 @@ public static class DrainJob
     {
         if (CopyPolicy.IsHomeUnavailable(input.State, assignment))
         {
-            return $"{job.Get(Node)} has the newest copy of {assignment.Instance}, whose own node is unavailable. Waiting "
-                + $"until that node is back, or until you run 'pryvd component failover {assignment.Instance}', which loses "
+            return $"{job.Get(Node)} has the newest copy of {assignment.DisplayName}, whose own node is unavailable. Waiting "
+                + $"until that node is back, or until you run '{Suggestion.Failover.For(assignment)}', which loses "
                 + StandbyLoss.Describe(assignment, input.StandbyOf(assignment));
         }
 
-        return $"waiting until another node has a complete standby of {assignment.Instance}; 'pryvd component show "
-            + $"{assignment.Instance.Component}' shows its progress";
+        return $"waiting until another node has a complete standby of {assignment.DisplayName}; "
+            + $"'{Suggestion.Show.For(assignment.Instance.Component)}' shows its progress";
     }
 
     private static StepResult Restore(Job job, StepInput input) =>

@@ -13,7 +13,7 @@ internal static class NodeDependents
         var running = state.Running.Assignments.On(node.Id).Where(assignment => MayRun(state, assignment));
         if (Names(running.Select(assignment => assignment.Instance).Concat(leftovers)) is { } instances)
         {
-            yield return $"These instances stop with {node.Name}, and do not fail over: {instances}. To move them first, run "
+            yield return $"These projects stop with {node.Name}, and do not fail over: {instances}. To move them first, run "
                 + $"'pryvd node restore {node.Name}' and 'pryvd node drain {node.Name}'.";
         }
 

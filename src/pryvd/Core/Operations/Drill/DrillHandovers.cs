@@ -1,6 +1,7 @@
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
+using Pryvd.Model.Messages;
 
 namespace Pryvd.Operations;
 
@@ -59,7 +60,7 @@ internal static class DrillHandovers
             {
                 State = JobState.Cancelled,
                 Work = null,
-                Message = $"the drill in job {id} hands the instance back",
+                Message = $"the drill in job {id} hands the project back",
             }
             : JobRules.Cancel(job, stopNow: true);
     }
@@ -83,7 +84,7 @@ internal static class DrillHandovers
         {
             if (state.Running.Assignments.ServingOf(leg.Instance) is not { } assignment)
             {
-                return new HandoverState { Error = $"{leg.Instance} was removed" };
+                return new HandoverState { Error = $"{state.NameOf(leg.Instance)} was removed" };
             }
 
             var (job, hasArrived) = (jobs.Find(item => Handles(item, leg)), IsOn(state, assignment, leg.Standby));
@@ -97,8 +98,8 @@ internal static class DrillHandovers
             {
                 var error =
                     hasArrived && status is { State: not InstanceState.Healthy }
-                        ? $"{leg.Instance} did not become healthy on {leg.Standby}: {status.Detail}"
-                        : $"{leg.Instance} did not stay on {leg.Standby}, because job {job.Id} ended with: {job.Message}";
+                        ? $"{state.NameOf(leg.Instance)} did not become healthy on {leg.Standby}: {status.Detail}"
+                        : $"{state.NameOf(leg.Instance)} did not stay on {leg.Standby}, because job {job.Id} ended with: {job.Message}";
                 return new HandoverState { Error = error };
             }
         }
@@ -161,7 +162,10 @@ internal static class DrillHandovers
                 : isServing && sinceLastMs < CatchUpMs && assignment.Standby == home.Id && Standbys.IsBehind(assignment);
         if (isCatchingUp)
         {
-            return new HandoverState { Wait = $"waiting until the copy of {leg.Instance} on {leg.Home} has caught up" };
+            return new HandoverState
+            {
+                Wait = $"waiting until the copy of {state.NameOf(leg.Instance)} on {leg.Home} has caught up",
+            };
         }
 
         // The budget need not protect an instance that is down. A move that has not ended well has left the data frozen.
@@ -187,7 +191,11 @@ internal static class DrillHandovers
             assignment.Role == InstanceRole.Primary
                 ? SwitchoverJob.Create(assignment.Instance, others, to)
                 : MoveJob.Create(assignment.Instance, to);
-        return new HandoverState { Due = due.With(Drill, drill.Id), Wait = $"handing {assignment.Instance.First} to {to}" };
+        return new HandoverState
+        {
+            Due = due.With(Drill, drill.Id),
+            Wait = $"handing {state.NameOf(assignment.Instance.First)} to {to}",
+        };
     }
 
     private static List<Job> JobsOf(ClusterState state, Job drill) =>

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
+using Pryvd.Model.Messages;
 using Pryvd.Model.Networking;
 using Pryvd.Model.Projects;
 
@@ -131,9 +132,9 @@ internal static class DrillJob
         var wait = handover switch
         {
             { Running: { } running } =>
-                $"job {running.Id} ({running.Kind} of {MoveJob.InstanceOf(running).First}){Detail(running)}",
+                $"job {running.Id} ({running.Kind} of {input.State.NameOf(MoveJob.InstanceOf(running).First)}){Detail(running)}",
             { Wait.Length: > 0 } => handover.Wait,
-            _ when down is not null => $"waiting until {down.Instance.First} is healthy",
+            _ when down is not null => $"waiting until {input.State.NameOf(down.Instance.First)} is healthy",
             _ => null,
         };
         var result = wait switch

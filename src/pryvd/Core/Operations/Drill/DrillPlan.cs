@@ -1,6 +1,7 @@
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
+using Pryvd.Model.Messages;
 using Pryvd.Model.Projects;
 
 namespace Pryvd.Operations;
@@ -43,7 +44,10 @@ internal static class DrillPlan
 
         if (assignments.Count > MaxInstances)
         {
-            return (null, $"{name} has more than {MaxInstances} instances. Name one of them, such as {assignments[0].Instance}");
+            return (
+                null,
+                $"{name} has more than {MaxInstances} instances. Name one of them, such as {assignments[0].DisplayName}"
+            );
         }
 
         var standbys = new List<string>();
@@ -71,7 +75,7 @@ internal static class DrillPlan
         var instance = assignment.Instance.First;
         if (assignment.Role == InstanceRole.Primary)
         {
-            return FindFollower(assignment, input) is null ? $"no follower of {instance} is in sync" : null;
+            return FindFollower(assignment, input) is null ? $"no follower of {input.State.NameOf(instance)} is in sync" : null;
         }
 
         if (!assignment.Spec.KeepsData)
@@ -81,7 +85,7 @@ internal static class DrillPlan
 
         if (assignment.Standby is not { } standby)
         {
-            return $"{instance} has no standby";
+            return $"{input.State.NameOf(instance)} has no standby";
         }
 
         var isInSync =
@@ -89,7 +93,7 @@ internal static class DrillPlan
                 ? assignment.History.Sync.InSync
                 : input.StandbyOf(assignment) is { IsComplete: true, Error: "" } copy
                     && copy.Lineage == assignment.History.Lineage;
-        return isInSync && input.IsResponsive(standby) ? null : $"the standby of {instance} is not in sync";
+        return isInSync && input.IsResponsive(standby) ? null : $"the standby of {input.State.NameOf(instance)} is not in sync";
     }
 
     /// <summary>Without a 'position' hook, a follower's health is all that is known about it.</summary>
@@ -102,12 +106,12 @@ internal static class DrillPlan
     {
         if (!input.State.Running.IsServing(assignment) || input.State.Nodes.Find(assignment.Node)?.State != NodeState.Ready)
         {
-            return Destination.None($"{assignment.Instance} is not healthy on a ready node");
+            return Destination.None($"{assignment.DisplayName} is not healthy on a ready node");
         }
 
         if (FindProtectionGap(assignment, input) is { } gap)
         {
-            return Destination.None($"{gap}. 'pryvd component show {assignment.Spec.ProjectName}' shows its state");
+            return Destination.None($"{gap}. '{Suggestion.Show.For(assignment.Spec.ProjectName)}' shows its state");
         }
 
         if (assignment.Role == InstanceRole.Primary)
@@ -122,7 +126,7 @@ internal static class DrillPlan
         }
 
         return destination.Node is null
-            ? Destination.None($"{assignment.Instance} cannot move: {destination.Error}")
+            ? Destination.None($"{assignment.DisplayName} cannot move: {destination.Error}")
             : destination;
     }
 

@@ -1,6 +1,7 @@
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
+using Pryvd.Model.Messages;
 
 namespace Pryvd.Operations;
 
@@ -35,7 +36,7 @@ public static class JobPreemption
             return job with { Subjects = job.Subjects.Remove(JobRules.SubjectOf(assignment.Instance)) };
         }
 
-        var message = $"{Interrupted(state, job, assignment)} The job was ended so that the instance can fail over.";
+        var message = $"{Interrupted(state, job, assignment)} The job was ended so that the project can fail over.";
         return job with { State = JobState.Failed, Work = null, Message = message };
     }
 
@@ -65,6 +66,6 @@ public static class JobPreemption
     private static string Interrupted(ClusterState state, Job job, Assignment assignment)
     {
         var node = state.Nodes.Find(assignment.Node)?.Name ?? assignment.Node.Value;
-        return $"Node {node}, which hosts {assignment.Instance}, went down during the job step {job.Step}.";
+        return $"Node {node}, which hosts {assignment.DisplayName}, went down during the job step {job.Step}.";
     }
 }

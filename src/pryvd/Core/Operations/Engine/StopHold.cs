@@ -1,5 +1,6 @@
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 
 namespace Pryvd.Operations;
 
@@ -25,7 +26,7 @@ internal sealed record StopHold(string Reason, bool NeedsOperator = false, bool 
             ? this with
             {
                 Reason =
-                    $"{Clip.AtWord(Reason, 250).TrimEnd('.')}; 'pryvd component resume {component.Spec.ProjectName} --force' continues anyway",
+                    $"{Clip.AtWord(Reason, 250).TrimEnd('.')}; '{Suggestion.Resume.For(component.Spec.ProjectName)} --force' continues anyway",
             }
             : this;
 }

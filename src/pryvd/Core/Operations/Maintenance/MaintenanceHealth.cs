@@ -3,6 +3,7 @@ using Pryvd.Model.Alerts;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
 using Pryvd.Model.Jobs;
+using Pryvd.Model.Messages;
 
 namespace Pryvd.Operations;
 
@@ -19,8 +20,8 @@ internal static class MaintenanceHealth
         input.State.Running.Assignments.All.FirstOrDefault(assignment => assignment.Wanted && !IsInSync(input, assignment)) switch
         {
             null => null,
-            { Role: InstanceRole.Follower } follower => $"waiting until {follower.Instance} has caught up with its primary",
-            var other => $"waiting until the standby of {other.Instance} is in sync",
+            { Role: InstanceRole.Follower } follower => $"waiting until {follower.DisplayName} has caught up with its primary",
+            var other => $"waiting until the standby of {other.DisplayName} is in sync",
         };
 
     private static bool IsInSync(StepInput input, Assignment assignment)

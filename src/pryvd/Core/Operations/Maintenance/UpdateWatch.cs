@@ -1,6 +1,7 @@
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
+using Pryvd.Model.Messages;
 using Pryvd.Model.Projects;
 
 namespace Pryvd.Operations;
@@ -38,8 +39,8 @@ internal static class UpdateWatch
             {
                 var reported = MaintenanceReport.Add(
                     job,
-                    $"{project} has failed after its update, and keeps the newer image. 'pryvd rollback {project} --data' undoes the update "
-                        + $"with all later writes. {status.Instance} is {status.State.Word()}{(status.Detail.Length > 0 ? $": {status.Detail}" : "")}"
+                    $"{project} has failed after its update, and keeps the newer image. '{Suggestion.Rollback.For(project)} --data' undoes the update "
+                        + $"with all later writes. {input.State.NameOf(status.Instance)} is {status.State.Word()}{(status.Detail.Length > 0 ? $": {status.Detail}" : "")}"
                 );
                 return waiting with
                 {

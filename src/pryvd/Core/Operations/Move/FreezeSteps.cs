@@ -1,6 +1,7 @@
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
+using Pryvd.Model.Messages;
 
 namespace Pryvd.Operations;
 
@@ -62,8 +63,8 @@ internal static class FreezeSteps
             { Outcome: StepOutcome.Halt } failed => done with
             {
                 Message =
-                    $"{job.Message}; {assignment.Instance} may still refuse writes: {failed.Message}. To fix this, run "
-                    + $"'pryvd component restart {assignment.Instance}'",
+                    $"{job.Message}; {assignment.DisplayName} may still refuse writes: {failed.Message}. To fix this, run "
+                    + $"'{Suggestion.Restart.For(assignment)}'",
             },
             { Outcome: StepOutcome.Done } => done,
             var wait => wait with { Message = job.Message },

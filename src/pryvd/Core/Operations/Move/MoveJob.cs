@@ -4,6 +4,7 @@ using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
 using Pryvd.Model.Jobs;
+using Pryvd.Model.Messages;
 
 namespace Pryvd.Operations;
 
@@ -149,7 +150,7 @@ public static class MoveJob
         {
             if (hold.NeedsOperator || input.NowMs - job.Get(HeldSinceMs) > BudgetTimeout.TotalMilliseconds)
             {
-                return StepResult.RollBack($"{assignment.Instance} was not moved: {hold.Reason}");
+                return StepResult.RollBack($"{assignment.DisplayName} was not moved: {hold.Reason}");
             }
 
             return StepResult.Wait(hold.Reason) with
@@ -170,7 +171,7 @@ public static class MoveJob
         // A target that has just missed a report gets time in the following steps.
         return
             input.IsResponsive(target.Id) && input.DestinationOf(ForPlacement(job, assignment), target.Id) is { Node: null } none
-            ? StepResult.RollBack($"{assignment.Instance} was not moved: {none.Error}")
+            ? StepResult.RollBack($"{assignment.DisplayName} was not moved: {none.Error}")
             : result;
     }
 
@@ -179,7 +180,7 @@ public static class MoveJob
         var instance = InstanceOf(job);
         if (input.State.Running.Assignments.Find(instance) is not { } assignment)
         {
-            return Fail($"{instance} does not exist; 'pryvd component list' shows all instances");
+            return Fail($"{input.State.NameOf(instance)} does not exist; 'pryvd ps' shows all projects");
         }
 
         var (from, requested) = (
@@ -193,11 +194,11 @@ public static class MoveJob
         }
         else if (from is null || !input.IsResponsive(assignment.Node))
         {
-            error = $"the instance's current node {from?.Name ?? assignment.Node.Value} does not answer";
+            error = $"the project's current node {from?.Name ?? assignment.Node.Value} does not answer";
         }
         else if (input.State.Running.StatusOf(assignment) is { State: InstanceState.DataLost } lost)
         {
-            error = $"the instance's data is lost: {lost.Detail}";
+            error = $"the project's data is lost: {lost.Detail}";
         }
         else if (assignment.Spec.OnEachNode)
         {
@@ -205,7 +206,7 @@ public static class MoveJob
         }
         else if (assignment is { Wanted: true, Spec.Schedule: not null })
         {
-            error = "the instance's scheduled run is in progress; it can move when the run has finished";
+            error = "the project's scheduled run is in progress; it can move when the run has finished";
         }
         else if (requested is null && job.Get(To).Length > 0)
         {
@@ -213,7 +214,7 @@ public static class MoveJob
         }
         else if (requested?.Id == assignment.Node)
         {
-            error = "the instance is already on that node";
+            error = "the project is already on that node";
         }
 
         var destination = error is null
@@ -238,7 +239,7 @@ public static class MoveJob
             {
                 Job = job.With(From, from!.Name).With(To, to.Name),
             }
-            : Fail($"{instance} was not moved: {destination.Error}");
+            : Fail($"{input.State.NameOf(instance)} was not moved: {destination.Error}");
     }
 
     private static StepResult Copy(Job job, StepInput input) => WithAssignmentAndTarget(job, input, (assignment, target) =>
@@ -251,7 +252,7 @@ public static class MoveJob
             if (input.SilenceOf(target.Id) > TargetTimeout)
             {
                 return StepResult.RollBack(
-                    $"{assignment.Instance} was not moved: node {target.Name} has not answered for {TargetTimeout.TotalSeconds:0} s"
+                    $"{assignment.DisplayName} was not moved: node {target.Name} has not answered for {TargetTimeout.TotalSeconds:0} s"
                 );
             }
 
@@ -295,7 +296,7 @@ public static class MoveJob
         var estimated = job.With(ExpectedDowntimeMs, expectedMs);
         return expectedMs > job.Get(MaxDowntimeMs)
             ? StepResult.RollBack(
-                $"{InstanceOf(job)} was not stopped, because it would be down for longer than --max-downtime{DowntimeText(estimated)}. "
+                $"the project was not stopped, because it would be down for longer than --max-downtime{DowntimeText(estimated)}. "
                     + "Move it when it writes less, or raise the limit"
             )
             : StepResult.Done() with
@@ -323,7 +324,7 @@ public static class MoveJob
 
                 return isUnresponsive
                     ? RollBackUnresponsive(job)
-                    : StepResult.Wait($"stopping {assignment.Instance}") with
+                    : StepResult.Wait($"stopping {assignment.DisplayName}") with
                     {
                         Instances = assignment.Wanted ? [Stop(job, input, assignment, target)] : [],
                     };
@@ -333,7 +334,7 @@ public static class MoveJob
             if (swapsRoles && job.Work is null && !(assignment.History.Sync.InSync && assignment.Standby == target.Id))
             {
                 return StepResult.RollBack(
-                    $"the standby on {target.Name} fell behind during the move. Move {assignment.Instance} again when it is in sync"
+                    $"the standby on {target.Name} fell behind during the move. Move {assignment.DisplayName} again when it is in sync"
                 );
             }
 
@@ -341,8 +342,8 @@ public static class MoveJob
             {
                 return StepResult.Wait(
                     swapsRoles
-                        ? $"stopping {assignment.Instance} and promoting its standby"
-                        : $"stopping {assignment.Instance} and copying the remaining changes{DowntimeText(job)}"
+                        ? $"stopping {assignment.DisplayName} and promoting its standby"
+                        : $"stopping {assignment.DisplayName} and copying the remaining changes{DowntimeText(job)}"
                 ) with
                 {
                     Job = job with
@@ -361,7 +362,7 @@ public static class MoveJob
             return input.ResultOf(work) switch
             {
                 { State: WorkState.Done } when assignment.Changed.Value > work.AssignedAt => StepResult.Wait(
-                    "the instance changed during the move, so the copy of its data is verified again"
+                    "the project changed during the move, so the copy of its data is verified again"
                 ) with
                 {
                     Job = job with { Work = null },
@@ -379,14 +380,14 @@ public static class MoveJob
         StepResult.RollBack($"node {job.Get(From)} or node {job.Get(To)} does not answer");
 
     private static JobDecision Stop(Job job, StepInput input, Assignment assignment, Node target) =>
-        input.Decide(assignment, JobDecision.Stop, $"job {job.Id} moves the instance to node {target.Name}");
+        input.Decide(assignment, JobDecision.Stop, $"job {job.Id} moves the project to node {target.Name}");
 
     private static StepResult Reassign(Job job, StepInput input, Assignment assignment, Node target)
     {
         var destination = input.DestinationOf(ForPlacement(job, assignment), target.Id);
         return destination.Node is null
             ? StepResult.RollBack(destination.Error)
-            : StepResult.Done($"starting {assignment.Instance} on {target.Name}") with
+            : StepResult.Done($"starting {assignment.DisplayName} on {target.Name}") with
             {
                 Job = FormerPlacements.Record(job, assignment) with { Work = null },
                 Instances =
@@ -421,7 +422,7 @@ public static class MoveJob
         {
             return new StepResult(
                 StepOutcome.End,
-                $"{instance} was moved to {job.Get(To)}, but has been reassigned or changed since"
+                $"{input.State.NameOf(instance)} was moved to {job.Get(To)}, but has been reassigned or changed since"
             );
         }
 
@@ -429,7 +430,7 @@ public static class MoveJob
         {
             var advice = LostHome.PreviousCopyAdvice(input.State, assignment);
             return Fail(
-                $"{instance} was moved to node {job.Get(To)}, which was then removed from the cluster. {advice}".TrimEnd()
+                $"{input.State.NameOf(instance)} was moved to node {job.Get(To)}, which was then removed from the cluster. {advice}".TrimEnd()
             );
         }
 
@@ -450,12 +451,14 @@ public static class MoveJob
         var status = input.State.Running.StatusOf(assignment);
         if (!assignment.Wanted)
         {
-            return StepResult.Done($"{instance} was moved to {job.Get(To)} and is still stopped{oldDataText}");
+            return StepResult.Done(
+                $"{input.State.NameOf(instance)} was moved to {job.Get(To)} and is still stopped{oldDataText}"
+            );
         }
 
         if (input.State.Running.IsServing(assignment) || RunOnce.IsDone(assignment, status))
         {
-            return StepResult.Done($"{instance} runs on {job.Get(To)}{oldDataText}");
+            return StepResult.Done($"{input.State.NameOf(instance)} runs on {job.Get(To)}{oldDataText}");
         }
 
         var hasFailed =
@@ -464,9 +467,9 @@ public static class MoveJob
             || BalanceJobs.HasFailedChecks(job, status);
         return hasFailed || input.Waited > StartTimeout
             ? Fail(
-                $"{instance} is on {job.Get(To)}{(assignment.Spec.KeepsData ? " with its data" : "")}, but is not "
+                $"{input.State.NameOf(instance)} is on {job.Get(To)}{(assignment.Spec.KeepsData ? " with its data" : "")}, but is not "
                     + $"healthy on that node: {status?.Detail ?? "its node has reported nothing"}. "
-                    + $"'pryvd component move {instance} --to {job.Get(From)}' moves the instance back"
+                    + $"'{Suggestion.Move.For(input.State, instance)} --to {job.Get(From)}' moves the project back"
             )
             : StepResult.Wait(job.Message);
     }
@@ -484,12 +487,12 @@ public static class MoveJob
                 && (component.Deleting || !component.Spec.Has(assignment.Instance))
         )
         {
-            return StepResult.RollBack($"{InstanceOf(job)} was removed from its component");
+            return StepResult.RollBack($"{input.State.NameOf(InstanceOf(job))} was removed");
         }
 
         if (SourceOf(input.State, job)?.Id != assignment.Node)
         {
-            return StepResult.RollBack($"{assignment.Instance} is no longer on {job.Get(From)}");
+            return StepResult.RollBack($"{assignment.DisplayName} is no longer on {job.Get(From)}");
         }
 
         return input.State.Nodes.FindActive(job.Get(To)) is { } target

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
+using Pryvd.Model.Messages;
 
 namespace Pryvd.Operations;
 
@@ -31,12 +32,12 @@ public static class RehomeJob
         var instance = MoveJob.InstanceOf(job);
         if (input.State.Running.Assignments.Find(instance) is not { } assignment)
         {
-            return Fail($"{instance} no longer exists");
+            return Fail($"{input.State.NameOf(instance)} no longer exists");
         }
 
         if (input.IsBeingRemoved(assignment))
         {
-            return Fail($"{instance} is being removed");
+            return Fail($"{input.State.NameOf(instance)} is being removed");
         }
 
         // Check for data loss only while the instance should be running. After this job has stopped the instance, its status no
@@ -47,7 +48,9 @@ public static class RehomeJob
             && !LostHome.IsLost(input.State, assignment)
         )
         {
-            return Fail($"{instance} has its data on {input.State.Nodes.Find(assignment.Node)?.Name}, and stays there");
+            return Fail(
+                $"{input.State.NameOf(instance)} has its data on {input.State.Nodes.Find(assignment.Node)?.Name}, and stays there"
+            );
         }
 
         var current = WithCurrentConstraints(input, assignment);
@@ -58,8 +61,8 @@ public static class RehomeJob
         )
         {
             return Fail(
-                $"{instance} needs {need.Text} of its lost machine. Provide that on a node, and name the node: "
-                    + $"'pryvd backup restore {instance.First} --to NODE'"
+                $"{input.State.NameOf(instance)} needs {need.Text} of its lost machine. Provide that on a node, and name the node: "
+                    + $"'{Suggestion.BackupRestore.For(input.State, instance.First)} --to NODE'"
             );
         }
 
@@ -70,30 +73,30 @@ public static class RehomeJob
                 : input.DestinationOf(MoveJob.ForPlacement(job, current), requested?.Id);
         if (destination.Node is not { } to)
         {
-            return Fail($"{instance} cannot be assigned to another node: {destination.Error}");
+            return Fail($"{input.State.NameOf(instance)} cannot be assigned to another node: {destination.Error}");
         }
 
         if (assignment.Wanted)
         {
-            return StepResult.Wait($"stopping {instance} on its previous node") with
+            return StepResult.Wait($"stopping {input.State.NameOf(instance)} on its previous node") with
             {
-                Instances = [input.Decide(assignment, JobDecision.Stop, $"job {job.Id} assigns the instance to another node")],
+                Instances = [input.Decide(assignment, JobDecision.Stop, $"job {job.Id} assigns the project to another node")],
             };
         }
 
         if (!input.HasStopped(assignment))
         {
-            return StepResult.Wait($"waiting until {instance} is known to have stopped on its previous node");
+            return StepResult.Wait($"waiting until {input.State.NameOf(instance)} is known to have stopped on its previous node");
         }
 
-        return StepResult.Done($"{instance} is assigned to {to.Name}, but its data is not restored yet") with
+        return StepResult.Done($"{input.State.NameOf(instance)} is assigned to {to.Name}, but its data is not restored yet") with
         {
             Instances =
             [
                 input.Decide(
                     assignment,
                     JobDecision.Move,
-                    $"job {job.Id} assigned the instance to this node without its data"
+                    $"job {job.Id} assigned the project to this node without its data"
                 ) with
                 {
                     Node = to.Id,

@@ -1,5 +1,6 @@
 using Pryv.V1;
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 
 namespace Pryvd.Operations;
 
@@ -26,7 +27,7 @@ public static class LostData
 
         if (instance.Standby is { } standby && standby.MomentMs > instance.SavedMs)
         {
-            return $"'pryvd component failover {instance.Id}' fails over to its standby on node {standby.Node}, "
+            return $"'{Suggestion.Failover.For(instance.Id)}' fails over to its standby on node {standby.Node}, "
                 + $"from {formatTime(standby.MomentMs)}";
         }
 
@@ -34,7 +35,7 @@ public static class LostData
         {
             var saved = instance.SavedMs > 0 ? $"from {formatTime(instance.SavedMs)}" : "not known";
             return $"node {instance.Node} was restored from a disk image of {formatTime(instance.DiskMs)}, and the last backup "
-                + $"is {saved}; 'pryvd component explain {instance.Id}' shows how to continue with the data on that disk";
+                + $"is {saved}; '{Suggestion.Explain.For(instance.Id)}' shows how to continue with the data on that disk";
         }
 
         return null;

@@ -3,6 +3,7 @@ using Pryvd.Backup;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
+using Pryvd.Model.Messages;
 using Pryvd.Model.Namespaces;
 using Pryvd.Model.Projects;
 using Pryvd.Rpc;
@@ -92,7 +93,8 @@ internal sealed class NamespaceCopy
         var hooked = Project.MemberSpecsOf(_to).Where(member => member.Hooks.ContainsKey(HookNames.Anonymize)).ToList();
         foreach (var origin in Origins.Where(origin => hooked.TrueForAll(member => member.Name != TargetOf(origin).Component)))
         {
-            var message = $"The '{HookNames.Anonymize}' hook does not cover the data of {origin}, which is copied unchanged.";
+            var message =
+                $"The '{HookNames.Anonymize}' hook does not cover the data of {_state.NameOf(origin)}, which is copied unchanged.";
             completed.Warnings.Add(RestorePlanner.Notice(RestoreCodes.NotAnonymized, $"{origin}", message));
         }
 
@@ -224,7 +226,7 @@ internal sealed class NamespaceCopy
         var replicas = _state.Running.Assignments.CopiesOf(TargetOf(origin)).ToList();
         if (replicas.Count == 0 || BackupJob.SourceAssignment(_state, origin) is null)
         {
-            return $"{(replicas.Count == 0 ? TargetOf(origin) : origin)} has no node yet; 'pryvd ps' shows why";
+            return $"{_state.NameOf((replicas.Count == 0 ? TargetOf(origin) : origin))} has no node yet; 'pryvd ps' shows why";
         }
 
         if (_from.StaysIn.Length == 0)
@@ -245,6 +247,6 @@ internal sealed class NamespaceCopy
         return outside is null
             ? null
             : $"{_from.Name} stays in its {_from.StaysIn}, but {_to.Name} has data on {outside}, which is outside. Move it there "
-                + $"with 'pryvd component move {TargetOf(origin)} --to NODE --may-leave'";
+                + $"with '{Suggestion.Move.For(_state, TargetOf(origin))} --to NODE --may-leave'";
     }
 }

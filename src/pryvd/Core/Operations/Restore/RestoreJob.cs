@@ -5,6 +5,7 @@ using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
 using Pryvd.Model.Jobs;
+using Pryvd.Model.Messages;
 using Pryvd.Model.Projects;
 
 namespace Pryvd.Operations;
@@ -171,7 +172,7 @@ public static class RestoreJob
             }
 
             var name = NodeOf(input, assignment);
-            var what = IsNamespaceCopy(job) ? NameOf(job) : $"{NameOf(job)} of {assignment.Instance}";
+            var what = IsNamespaceCopy(job) ? NameOf(job) : $"{NameOf(job)} of {assignment.DisplayName}";
             if (job.Work is not { } work)
             {
                 var preUpdate = DataRollbackScheduler.CopyOf(input.State, assignment, input.StandbyOf(assignment));
@@ -183,10 +184,10 @@ public static class RestoreJob
                 {
                     return input.Waited > UnresponsiveTimeout
                         ? StepResult.RollBack(
-                            $"the node with the standby of {assignment.Instance} does not answer; that node may store "
+                            $"the node with the standby of {assignment.DisplayName} does not answer; that node may store "
                                 + $"{NameOf(job)}"
                         )
-                        : StepResult.Wait($"looking for {NameOf(job)} of {assignment.Instance}");
+                        : StepResult.Wait($"looking for {NameOf(job)} of {assignment.DisplayName}");
                 }
 
                 var task = RestoreTasks.Fetch(assignment.Instance, job.Get(Copy), preUpdate?.MomentMs ?? 0);
@@ -214,7 +215,7 @@ public static class RestoreJob
     /// <summary>The database stays stopped meanwhile, because the project's files may already be restored.</summary>
     private static StepResult FetchEarlier(Job job, StepInput input) => WithAssignment(job, input, assignment =>
         {
-            var waiting = StepResult.Wait($"fetching an earlier backup of {assignment.Instance}, because {job.Get(Failure)}");
+            var waiting = StepResult.Wait($"fetching an earlier backup of {assignment.DisplayName}, because {job.Get(Failure)}");
             if (job.Work is not { } work)
             {
                 var task = RestoreTasks.WorkOf(assignment.Node, RestoreTasks.Fetch(assignment.Instance, job.Get(Copy)));
@@ -227,7 +228,7 @@ public static class RestoreJob
                 { State: WorkState.Done } => StepResult.Done() with { Job = done.With(Failure, ""), NextStep = PutStep },
                 { State: WorkState.Failed or WorkState.Lost } failed => new StepResult(
                     StepOutcome.Fail,
-                    $"{assignment.Instance} has its previous data again: {job.Get(FirstFailure)}. {failed.Detail}"
+                    $"{assignment.DisplayName} has its previous data again: {job.Get(FirstFailure)}. {failed.Detail}"
                 )
                 {
                     Job = done,
@@ -259,7 +260,9 @@ public static class RestoreJob
         {
             if (DataRollbackScheduler.IsWaived(job, assignment))
             {
-                return StepResult.RollBack($"a later rollback keeps the data of {assignment.Instance}, so nothing was changed");
+                return StepResult.RollBack(
+                    $"a later rollback keeps the data of {assignment.DisplayName}, so nothing was changed"
+                );
             }
 
             var stop = Stop(job, input);
@@ -281,13 +284,13 @@ public static class RestoreJob
             List<Assignment> copies = job.Get(Failure).Length > 0 ? [first] : CopiesOf(job, input);
             if (copies.Exists(copy => copy.Wanted))
             {
-                return StepResult.Wait($"stopping {first.Instance}") with
+                return StepResult.Wait($"stopping {first.DisplayName}") with
                 {
                     Instances =
                     [
                         .. copies
                             .Where(copy => copy.Wanted)
-                            .Select(copy => input.Decide(copy, JobDecision.Stop, $"job {job.Id} restores {first.Instance}")),
+                            .Select(copy => input.Decide(copy, JobDecision.Stop, $"job {job.Id} restores {first.DisplayName}")),
                     ],
                 };
             }
@@ -298,8 +301,8 @@ public static class RestoreJob
             }
 
             return job.Get(Failure).Length == 0 && input.Waited > UnresponsiveTimeout && !input.IsResponsive(running.Node)
-                ? StepResult.RollBack($"{NodeOf(input, running)}, which hosts {running.Instance}, does not answer")
-                : StepResult.Wait($"waiting until {running.Instance} has stopped");
+                ? StepResult.RollBack($"{NodeOf(input, running)}, which hosts {running.DisplayName}, does not answer")
+                : StepResult.Wait($"waiting until {running.DisplayName} has stopped");
         });
 
     private static StepResult SwapData(Job job, StepInput input, RestoreAction mode) => WithAssignment(job, input, assignment =>
@@ -317,7 +320,7 @@ public static class RestoreJob
             }
 
             var done = job with { Work = null };
-            var replaced = input.Replaced(assignment, $"job {job.Id} replaced the instance's data");
+            var replaced = input.Replaced(assignment, $"job {job.Id} replaced the project's data");
             return (input.ResultOf(work), mode) switch
             {
                 ({ State: WorkState.Done } result, RestoreAction.Put) => StepResult.Done() with
@@ -332,7 +335,7 @@ public static class RestoreJob
                 },
                 ({ State: WorkState.Done } result, _) => new StepResult(
                     StepOutcome.Fail,
-                    $"{assignment.Instance} has its previous data again: {job.Get(Failure)}{(result.Detail.Length > 0 ? $". {result.Detail}" : "")}"
+                    $"{assignment.DisplayName} has its previous data again: {job.Get(Failure)}{(result.Detail.Length > 0 ? $". {result.Detail}" : "")}"
                 ) with
                 {
                     Job = done,
@@ -347,7 +350,7 @@ public static class RestoreJob
                 },
                 ({ State: WorkState.Failed } failed, _) when job.Get(PreviousCopy) is { Length: > 0 } previous => new StepResult(
                     StepOutcome.Fail,
-                    $"{assignment.Instance} keeps the restored data. 'pryvd data restore {previous}' brings its previous data back "
+                    $"{assignment.DisplayName} keeps the restored data. '{Suggestion.RestoreCopy.For(previous)}' brings its previous data back "
                         + $"when the node with that copy answers. The restore has failed, because {job.Get(Failure)}, and so has "
                         + $"its undo: {failed.Detail}"
                 ) with
@@ -357,7 +360,7 @@ public static class RestoreJob
                 },
                 ({ State: WorkState.Failed or WorkState.Lost } failed, _) => new StepResult(
                     StepOutcome.Halt,
-                    $"the previous data of {assignment.Instance} could not be restored: {failed.Detail}"
+                    $"the previous data of {assignment.DisplayName} could not be restored: {failed.Detail}"
                 ) with
                 {
                     Job = done,
@@ -400,7 +403,7 @@ public static class RestoreJob
             return put with { Job = next };
         }
 
-        var returned = input.Decide(assignment, JobDecision.DataReturned, $"job {job.Id} has rolled the instance's data back");
+        var returned = input.Decide(assignment, JobDecision.DataReturned, $"job {job.Id} has rolled the project's data back");
         return put with { Job = next.With(RolledBack, true), Instances = [returned, .. put.Instances] };
     }
 
@@ -410,7 +413,7 @@ public static class RestoreJob
             notice += job.Get(FailedBases) > 0 ? $". At first, {job.Get(FirstFailure)}" : "";
             var place =
                 job.Get(PreviousCopy).Length > 0
-                    ? $"as copy {job.Get(PreviousCopy)}, which 'pryvd data restore {job.Get(PreviousCopy)}' restores"
+                    ? $"as copy {job.Get(PreviousCopy)}, which '{Suggestion.RestoreCopy.For(job.Get(PreviousCopy))}' restores"
                     : $"in homes/{assignment.Instance}.moved-{job.Id} on {NodeOf(input, assignment)}";
             var (status, oldDataText) = (
                 input.State.Running.StatusOf(assignment),
@@ -422,7 +425,7 @@ public static class RestoreJob
                 {
                     Job = job.With(
                         Result,
-                        $"{assignment.Instance} was restored from {NameOf(job)} and is still stopped; {oldDataText}"
+                        $"{assignment.DisplayName} was restored from {NameOf(job)} and is still stopped; {oldDataText}"
                     ),
                 };
             }
@@ -436,7 +439,7 @@ public static class RestoreJob
             )
             {
                 var result =
-                    $"{assignment.Instance} was restored from {NameOf(job)} and starts when its update or rollback "
+                    $"{assignment.DisplayName} was restored from {NameOf(job)} and starts when its update or rollback "
                     + $"allows it; {oldDataText}";
                 return StepResult.Done() with { Job = job.With(Result, result) };
             }
@@ -446,7 +449,7 @@ public static class RestoreJob
                 // Do not roll back while the node is unresponsive, because the instance may be accepting writes. The start
                 // timeout restarts when the node responds again.
                 return StepResult.Wait(
-                    $"{NodeOf(input, assignment)}, where {assignment.Instance} is starting with the restored data, does not answer"
+                    $"{NodeOf(input, assignment)}, where {assignment.DisplayName} is starting with the restored data, does not answer"
                 );
             }
 
@@ -474,7 +477,12 @@ public static class RestoreJob
                 input.HasReported(assignment) && (input.State.Running.IsServing(assignment) || RunOnce.IsDone(assignment, status))
             )
             {
-                return Check(job, input, assignment, $"{assignment.Instance} runs with the data of {NameOf(job)}; {oldDataText}");
+                return Check(
+                    job,
+                    input,
+                    assignment,
+                    $"{assignment.DisplayName} runs with the data of {NameOf(job)}; {oldDataText}"
+                );
             }
 
             var timeout = assignment.Spec.Kind == MemberKind.Database ? ReplayTimeout : StartTimeout;
@@ -487,12 +495,12 @@ public static class RestoreJob
             {
                 return StartRollback(
                     job.With(TriesEarlier, hasFailed && MayTryEarlierBase(job)),
-                    $"the instance did not become healthy with the data of {NameOf(job)} "
+                    $"the project did not become healthy with the data of {NameOf(job)} "
                         + $"({status?.Detail ?? "its node has reported nothing"})"
                 );
             }
 
-            return StepResult.Wait($"waits until {assignment.Instance} is healthy with the restored data");
+            return StepResult.Wait($"waits until {assignment.DisplayName} is healthy with the restored data");
         });
 
     /// <summary>An earlier base backup gives the same data if its archived log is replayed to the same time.</summary>
@@ -595,9 +603,9 @@ public static class RestoreJob
             };
         }
 
-        var result = WorkStep.Do(job, input, WorkOf(copy, RestoreAction.Empty), $"the reset of {copy.Instance}", StartTimeout);
+        var result = WorkStep.Do(job, input, WorkOf(copy, RestoreAction.Empty), $"the reset of {copy.DisplayName}", StartTimeout);
         return result.Outcome == StepOutcome.Done
-            ? StepResult.Wait($"{copy.Instance} is copying all data from its primary again") with
+            ? StepResult.Wait($"{copy.DisplayName} is copying all data from its primary again") with
             {
                 Job = next,
             }
@@ -652,8 +660,8 @@ public static class RestoreJob
         return input.IsRemoved(assignment.Node)
             ? new StepResult(
                 StepOutcome.Fail,
-                $"node {NodeOf(input, assignment)}, which hosted {instance}, was removed from the cluster. Run 'pryvd "
-                    + $"backup restore {instance.First}' to restore on another node"
+                $"node {NodeOf(input, assignment)}, which hosted {input.State.NameOf(instance)}, was removed from the cluster. Run "
+                    + $"'{Suggestion.BackupRestore.For(input.State, instance.First)}' to restore on another node"
             )
             : step(assignment);
     }

@@ -3,6 +3,7 @@ using Pryvd.Backup;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
+using Pryvd.Model.Messages;
 using Component = Pryv.V1.Component;
 
 namespace Pryvd.Operations;
@@ -95,8 +96,7 @@ public sealed class RestorePlanner(
         if (!request.Lost && plan.Copies.Count + plan.Obstacles.Count == 0)
         {
             var message =
-                $"There is no instance of '{Clip.To(request.Target, Names.MaxName)}'; "
-                + "'pryvd component list' shows the existing ones.";
+                $"There is no project '{Clip.To(request.Target, Names.MaxName)}'; " + "'pryvd ps' shows the existing ones.";
             plan.Obstacles.Add(Notice(RestoreCodes.NoInstance, "", message));
         }
 
@@ -164,7 +164,8 @@ public sealed class RestorePlanner(
             && FixedCopiesOf(instance).Any(copy => copy.Damaged && copy.TimeMs > fromMs && copy.TimeMs <= toMs)
         )
         {
-            var skipped = $"A copy of {instance} is skipped because it is damaged; 'pryvd data list {instance}' shows it.";
+            var skipped =
+                $"A copy of {instance} is skipped because it is damaged; '{Suggestion.DataList.For(instance)}' shows it.";
             plan.Warnings.Add(Notice(RestoreCodes.Damaged, instance, skipped));
         }
 
@@ -242,7 +243,7 @@ public sealed class RestorePlanner(
         {
             var message =
                 $"The archive of {instance} continues until {ClusterTimeText.Format(endMs.Value)}, but this restore leaves out the "
-                + $"commits after {chosen}. 'pryvd backup restore {instance}' restores all of them.";
+                + $"commits after {chosen}. '{Suggestion.BackupRestore.For(instance)}' restores all of them.";
             plan.Warnings.Add(Notice(RestoreCodes.LaterCommits, instance, message));
         }
         else if (endMs is null && newest.Time.ToUnixTimeMilliseconds() is var newestMs && newestMs > chosenMs)

@@ -17,7 +17,7 @@ internal static class RestoreSiblings
 
     /// <summary>Returns null when the instances of all other jobs have stopped.</summary>
     public static StepResult? AwaitStops(Job job, StepInput input) =>
-        Await(job, input, "has stopped its instance", other => other.Step switch
+        Await(job, input, "has stopped its project", other => other.Step switch
             {
                 RestoreJob.FetchStep => false,
                 RestoreJob.StopStep => RestoreJob

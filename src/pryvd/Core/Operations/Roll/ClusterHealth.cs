@@ -1,5 +1,6 @@
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 
 namespace Pryvd.Operations;
 
@@ -50,11 +51,11 @@ internal static class ClusterHealth
 
         if (assignments.Count < component.Spec.Copies)
         {
-            return $"waiting until all {component.Spec.Copies} instances of {component.Name} have a node; 'pryvd component show {component.Name}' shows them";
+            return $"waiting until all {component.Spec.Copies} instances of {component.Name} have a node; '{Suggestion.Show.For(component.Name)}' shows them";
         }
 
         return assignments.Any(assignment => !assignment.Wanted || assignment.SpecVersion != component.Version)
-            ? $"waiting until no instance of {component.Name} is being moved or updated"
+            ? $"waiting until {component.Name} is not being moved or updated"
             : assignments.Select(assignment => BlockerOf(input, assignment)).FirstOrDefault(blocker => blocker is not null);
     }
 
@@ -63,13 +64,13 @@ internal static class ClusterHealth
         var status = input.State.Running.StatusOf(assignment);
         if (!input.HasReported(assignment))
         {
-            return $"waiting for a report on {assignment.Instance}";
+            return $"waiting for a report on {assignment.DisplayName}";
         }
 
         return input.State.Running.IsHealthyAndCurrent(assignment) || RunOnce.HasFailedPermanently(assignment, status)
             ? null
-            : $"waiting until {assignment.Instance} is healthy; it is "
-                + $"{(status?.State ?? InstanceState.Pending).Word()}, and 'pryvd component explain {assignment.Instance}' "
+            : $"waiting until {assignment.DisplayName} is healthy; it is "
+                + $"{(status?.State ?? InstanceState.Pending).Word()}, and '{Suggestion.Explain.For(assignment)}' "
                 + "shows why";
     }
 

@@ -1,6 +1,7 @@
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
+using Pryvd.Model.Messages;
 using Pryvd.Model.Networking;
 
 namespace Pryvd.Operations;
@@ -145,7 +146,7 @@ public static partial class RollJob
             return hold.NeedsOperator || input.Waited > StepTimeout ? skipped : StepResult.Wait(job.Message);
         }
 
-        return StepResult.Wait($"restarting {instance}") with
+        return StepResult.Wait($"restarting {input.State.NameOf(instance)}") with
         {
             Job = RunningWork
                 .Reset(rest)

@@ -4,6 +4,7 @@ using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
 using Pryvd.Model.Jobs;
+using Pryvd.Model.Messages;
 using Pryvd.Model.Networking;
 
 namespace Pryvd.Operations;
@@ -238,7 +239,7 @@ public static partial class RollJob
 
         if (reboots && input.Waited < StandbyTimeout && FindCatchingUp(input.State, node) is { } behind)
         {
-            return StepResult.Wait($"waiting until the standby of {behind.Instance} is in sync");
+            return StepResult.Wait($"waiting until the standby of {behind.DisplayName} is in sync");
         }
 
         return StepResult.Done() with
@@ -327,7 +328,7 @@ public static partial class RollJob
             return !isMoving && input.Waited > StepTimeout
                 ? new StepResult(
                     StepOutcome.Halt,
-                    $"{JobMessages.Names(leaving)} did not leave {node.Name}; 'pryvd component explain {leaving[0]}' shows why"
+                    $"{JobMessages.Names(leaving)} did not leave {node.Name}; '{Suggestion.Explain.For(leaving[0])}' shows why"
                 )
                 : StepResult.Wait(
                     $"waiting until {JobMessages.Names(leaving)} {(leaving.Count == 1 ? "has" : "have")} left {node.Name}"

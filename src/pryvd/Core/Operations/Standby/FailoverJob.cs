@@ -3,6 +3,7 @@ using System.Globalization;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
+using Pryvd.Model.Messages;
 
 namespace Pryvd.Operations;
 
@@ -125,30 +126,30 @@ public static class FailoverJob
         var (home, standbyNode) = (state.Nodes.Find(assignment.Node), assignment.Standby is { } id ? state.Nodes.Find(id) : null);
         if (assignment.Standby is null)
         {
-            return $"{assignment.Instance} has no standby; 'pryvd backup restore {assignment.Instance}' restores its last backup";
+            return $"{assignment.DisplayName} has no standby; '{Suggestion.BackupRestore.For(assignment)}' restores its last backup";
         }
 
         if (IsHomeAvailable(state, assignment) && !job.Get(Force))
         {
-            return $"{assignment.Instance} has its data on node {home!.Name}, which is reachable. A failover would needlessly "
-                + $"lose the latest writes. 'pryvd component move {assignment.Instance} --to {standbyNode?.Name}' moves it "
+            return $"{assignment.DisplayName} has its data on node {home!.Name}, which is reachable. A failover would needlessly "
+                + $"lose the latest writes. '{Suggestion.Move.For(assignment)} --to {standbyNode?.Name}' moves it "
                 + "with all its data. If that node cannot run or send it, fail over with --force";
         }
 
         if (standbyNode is null or { IsRemoved: true } or { IsUnresponsive: true })
         {
-            return $"node {standbyNode?.Name ?? assignment.Standby.Value.Value}, which stores the standby of {assignment.Instance}, does not answer either";
+            return $"node {standbyNode?.Name ?? assignment.Standby.Value.Value}, which stores the standby of {assignment.DisplayName}, does not answer either";
         }
 
         if (!job.Get(Force) && MachineNeeds.FindUnmet(state, assignment, standbyNode) is { } need)
         {
-            return $"{assignment.Instance} was not started on {standbyNode.Name}: {need.Explain(standbyNode.Name)}. "
+            return $"{assignment.DisplayName} was not started on {standbyNode.Name}: {need.Explain(standbyNode.Name)}. "
                 + "--force starts it there nevertheless";
         }
 
         return copy is { IsComplete: true }
             ? null
-            : $"node {standbyNode.Name} has no complete copy of {assignment.Instance} yet{(copy is { Error.Length: > 0 } ? $": {copy.Error}" : "")}";
+            : $"node {standbyNode.Name} has no complete copy of {assignment.DisplayName} yet{(copy is { Error.Length: > 0 } ? $": {copy.Error}" : "")}";
     }
 
     private static bool IsHomeAvailable(ClusterState state, Assignment assignment) =>
@@ -177,7 +178,7 @@ public static class FailoverJob
                 && !job.Get(MachineOff)
                 && !HasLostData(input.State, assignment);
         return mayRun
-            ? $"node {home.Name} does not answer, but may still be running {assignment.Instance}, so a failover could leave "
+            ? $"node {home.Name} does not answer, but may still be running {assignment.DisplayName}, so a failover could leave "
                 + "two processes accepting writes. Switch that machine off, and confirm with --machine-off"
             : null;
     }
@@ -187,14 +188,14 @@ public static class FailoverJob
         var instance = MoveJob.InstanceOf(job);
         if (input.State.Running.Assignments.Find(instance) is not { } assignment)
         {
-            return Fail($"there is no instance {instance}; 'pryvd component list' shows all instances");
+            return Fail($"there is no instance {instance}; 'pryvd ps' shows all projects");
         }
 
         var isReplaced = input.StandbyOf(assignment) is { IsComplete: true } copy && copy.Lineage != assignment.History.Lineage;
         if (isReplaced && job.Get(ByItself))
         {
             return Fail(
-                $"the standby of {instance} is outdated: the instance's data was replaced after the standby was last synced"
+                $"the standby of {input.State.NameOf(instance)} is outdated: the project's data was replaced after the standby was last synced"
             );
         }
 
@@ -232,27 +233,27 @@ public static class FailoverJob
             || assignment.Standby != standbyNode.Id
         )
         {
-            return StepResult.RollBack($"the instance no longer exists, or {job.Get(To)} no longer has its standby");
+            return StepResult.RollBack($"the project no longer exists, or {job.Get(To)} no longer has its standby");
         }
 
         if (input.IsBeingRemoved(assignment))
         {
-            return StepResult.RollBack($"{assignment.Instance} is being removed");
+            return StepResult.RollBack($"{assignment.DisplayName} is being removed");
         }
 
         if (standbyNode.State == NodeState.Dead)
         {
-            return StepResult.RollBack($"node {standbyNode.Name}, which stores the standby of {assignment.Instance}, is dead");
+            return StepResult.RollBack($"node {standbyNode.Name}, which stores the standby of {assignment.DisplayName}, is dead");
         }
 
         if (assignment.History.Lineage != job.Get(Lineage))
         {
-            return StepResult.RollBack($"the data of {assignment.Instance} was replaced after this failover began");
+            return StepResult.RollBack($"the data of {assignment.DisplayName} was replaced after this failover began");
         }
 
         if (job.Get(WasInSync) && !assignment.History.Sync.HasAllWrites)
         {
-            return StepResult.RollBack($"the standby of {assignment.Instance} fell behind after this failover began");
+            return StepResult.RollBack($"the standby of {assignment.DisplayName} fell behind after this failover began");
         }
 
         if (assignment.Wanted || !job.Get(Lost))
@@ -265,7 +266,7 @@ public static class FailoverJob
             if (IsHomeAvailable(input.State, assignment))
             {
                 return StepResult.RollBack(
-                    $"node {job.Get(Job.From)} answers again, and {assignment.Instance} continues there with all its data"
+                    $"node {job.Get(Job.From)} answers again, and {assignment.DisplayName} continues there with all its data"
                 );
             }
 
@@ -280,14 +281,14 @@ public static class FailoverJob
         if (isNodeDown && !job.Get(IgnoreLease) && !input.IsFenced(assignment))
         {
             return StepResult.Wait(
-                $"waiting for the lease of {assignment.Instance} to expire, because {job.Get(Job.From)} may still be running it. "
-                    + $"If that machine is off, 'pryvd component failover {assignment.Instance} --machine-off' ends the wait"
+                $"waiting for the lease of {assignment.DisplayName} to expire, because {job.Get(Job.From)} may still be running it. "
+                    + $"If that machine is off, '{Suggestion.Failover.For(assignment)} --machine-off' ends the wait"
             );
         }
 
         if (assignment.Wanted)
         {
-            return StepResult.Wait($"stopping {assignment.Instance} on {job.Get(Job.From)}") with
+            return StepResult.Wait($"stopping {assignment.DisplayName} on {job.Get(Job.From)}") with
             {
                 Job = job.With(ShutdownMs, CleanShutdown.StoppedAtMs(input.State, assignment)),
                 Instances =
@@ -295,7 +296,7 @@ public static class FailoverJob
                     input.Decide(
                         assignment,
                         JobDecision.Stop,
-                        $"job {job.Id} starts the instance from its standby on node {standbyNode.Name}"
+                        $"job {job.Id} starts the project from its standby on node {standbyNode.Name}"
                     ),
                 ],
             };
@@ -303,7 +304,7 @@ public static class FailoverJob
 
         if (!isNodeDown && !input.HasStopped(assignment))
         {
-            return StepResult.Wait($"waiting until {assignment.Instance} is known to have stopped on {job.Get(Job.From)}");
+            return StepResult.Wait($"waiting until {assignment.DisplayName} is known to have stopped on {job.Get(Job.From)}");
         }
 
         if (job.Work is not { } work)
@@ -352,7 +353,7 @@ public static class FailoverJob
             .With(FencedMs, LeaseEndMs(input, assignment))
             .With(SnapshotMs, promoted.TimeMs)
             .With(AgeMs, Math.Max(0, input.NowMs - promoted.TimeMs));
-        return StepResult.Done($"starting {assignment.Instance} on {standbyNode.Name} {DescribeData(next)}") with
+        return StepResult.Done($"starting {assignment.DisplayName} on {standbyNode.Name} {DescribeData(next)}") with
         {
             Job = next,
             Instances =
@@ -400,7 +401,7 @@ public static class FailoverJob
         {
             return new StepResult(
                 StepOutcome.End,
-                $"{instance} was assigned to {job.Get(To)}, but its assignment has changed since"
+                $"{input.State.NameOf(instance)} was assigned to {job.Get(To)}, but its assignment has changed since"
             );
         }
 
@@ -418,12 +419,16 @@ public static class FailoverJob
             + $"homes/{instance}.moved-{job.Id}{FormerPlacements.DescribeContainers(input.State, job, assignment)}";
         if (!assignment.Wanted)
         {
-            return StepResult.Done($"{instance} is on {job.Get(To)} {DescribeData(job)}, and is stopped. {oldDataText}");
+            return StepResult.Done(
+                $"{input.State.NameOf(instance)} is on {job.Get(To)} {DescribeData(job)}, and is stopped. {oldDataText}"
+            );
         }
 
         if (input.State.Running.IsServing(assignment) || RunOnce.IsDone(assignment, status))
         {
-            return StepResult.Done($"{instance} runs on {job.Get(To)} {DescribeData(job)}. {oldDataText}") with
+            return StepResult.Done(
+                $"{input.State.NameOf(instance)} runs on {job.Get(To)} {DescribeData(job)}. {oldDataText}"
+            ) with
             {
                 Job = job.With(ServingMs, input.State.PastMs(status!.SinceMs)),
             };
@@ -431,7 +436,7 @@ public static class FailoverJob
 
         return status?.State is InstanceState.CrashLoop or InstanceState.DataLost || input.Waited > StartTimeout
             ? Fail(
-                $"{instance} is on {job.Get(To)} {DescribeData(job)}, but is not healthy on that node: "
+                $"{input.State.NameOf(instance)} is on {job.Get(To)} {DescribeData(job)}, but is not healthy on that node: "
                     + $"{status?.Detail ?? "its node has reported nothing"}. Unless that changes, it moves back with its present "
                     + $"data when {job.Get(Job.From)} returns. {LostWrites(job)}"
             )

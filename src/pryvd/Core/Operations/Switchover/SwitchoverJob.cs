@@ -3,6 +3,7 @@ using System.Globalization;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
+using Pryvd.Model.Messages;
 
 namespace Pryvd.Operations;
 
@@ -88,20 +89,20 @@ public static class SwitchoverJob
     {
         if (PrimaryOf(job, input) is not { } primary)
         {
-            return Fail($"{MoveJob.InstanceOf(job)} is no longer the primary; try again");
+            return Fail($"{input.State.NameOf(MoveJob.InstanceOf(job))} is no longer the primary; try again");
         }
 
         if (AutomaticSwitchovers.IsOrphaned(input.State, job, primary))
         {
-            return new StepResult(StepOutcome.End, $"{primary.Instance} stays the primary, because it no longer has to leave");
+            return new StepResult(StepOutcome.End, $"{primary.DisplayName} stays the primary, because it no longer has to leave");
         }
 
         if (ReplicationCheck.IsMissing(primary.Spec) && !job.Get(AcceptLoss))
         {
             return Fail(
-                $"{primary.Instance} stays the primary: nothing replicates its volumes, so no other replica has its data. "
-                    + $"Replace 'replicas' with 'home: standby', or discard the data with 'pryvd component switchover "
-                    + $"{primary.Instance.First} --accept-loss'"
+                $"{primary.DisplayName} stays the primary: nothing replicates its volumes, so no other replica has its data. "
+                    + $"Replace 'replicas' with 'home: standby', or discard the data with "
+                    + $"'{Suggestion.Switchover.For(primary.Instance.First)} --accept-loss'"
             );
         }
 
@@ -111,7 +112,7 @@ public static class SwitchoverJob
             && CommitQuorum.AwaitedAtStart(input.State, primary).Count > 0
         )
         {
-            return new StepResult(StepOutcome.End, $"{primary.Instance} stays the primary, and starts without its followers")
+            return new StepResult(StepOutcome.End, $"{primary.DisplayName} stays the primary, and starts without its followers")
             {
                 Instances = input.Replaced(primary, $"job {job.Id} accepted the data of the primary without its followers"),
             };
@@ -120,8 +121,8 @@ public static class SwitchoverJob
         if (primary.Spec.IsSynchronous && !job.Get(AcceptLoss) && !IsQuorumSettled(input, primary))
         {
             return input.Waited < QuorumTimeout
-                ? StepResult.Wait($"waiting until the followers of {primary.Instance} are in sync")
-                : Fail($"{primary.Instance} stays the primary: no follower is known to have all of its commits");
+                ? StepResult.Wait($"waiting until the followers of {primary.DisplayName} are in sync")
+                : Fail($"{primary.DisplayName} stays the primary: no follower is known to have all of its commits");
         }
 
         var toReboot = RollJob.FindNodesToReboot(input.State);
@@ -150,7 +151,7 @@ public static class SwitchoverJob
         )
         {
             return hold.NeedsOperator || input.Waited > StartTimeout
-                ? Fail($"{primary.Instance} stays the primary, unless you use --force: {hold.Reason}")
+                ? Fail($"{primary.DisplayName} stays the primary, unless you use --force: {hold.Reason}")
                 : StepResult.Wait(hold.Reason);
         }
 
@@ -160,9 +161,9 @@ public static class SwitchoverJob
                 Job = job.With(Successor, successor.Instance),
             }
             : Fail(
-                $"{primary.Instance} stays the primary: "
+                $"{primary.DisplayName} stays the primary: "
                     + $"{(job.Get(SuccessorNode).Length > 0 ? $"node {job.Get(SuccessorNode)} has no" : "there is no")} other "
-                    + $"replica that is healthy; 'pryvd component show {primary.Instance.Component}' shows the replicas"
+                    + $"replica that is healthy; '{Suggestion.Show.For(primary.Instance.Component)}' shows the replicas"
             );
     }
 
@@ -214,33 +215,35 @@ public static class SwitchoverJob
         {
             return input.IsFenced(primary)
                 ? Promote(job, input, primary, successor)
-                : StepResult.Wait($"{successor.Instance} takes over as soon as {primary.Instance} is known to have stopped");
+                : StepResult.Wait(
+                    $"{successor.DisplayName} takes over as soon as {primary.DisplayName} is known to have stopped"
+                );
         }
 
         if (!CanTakeOver(successor, input) || !input.IsResponsive(primary.Node))
         {
             var cause = input.IsResponsive(primary.Node)
-                ? $"{successor.Instance} is not healthy"
-                : $"the node of {primary.Instance} does not answer";
+                ? $"{successor.DisplayName} is not healthy"
+                : $"the node of {primary.DisplayName} does not answer";
             var hint =
                 input.IsResponsive(primary.Node) || input.State.Nodes.Find(primary.Node) is { MayBeAbandoned: false }
                     ? ""
                     : "; --accept-loss discards the writes that exist only on the primary";
-            return StepResult.RollBack($"{cause}, so {primary.Instance} stays the primary{hint}");
+            return StepResult.RollBack($"{cause}, so {primary.DisplayName} stays the primary{hint}");
         }
 
         if (primary.Wanted)
         {
-            return StepResult.Wait($"stopping {primary.Instance}") with
+            return StepResult.Wait($"stopping {primary.DisplayName}") with
             {
                 Job = job.With(Position, input.PositionOf(primary)?.Value ?? 0),
-                Instances = [input.Decide(primary, JobDecision.Stop, $"job {job.Id} makes {successor.Instance} the primary")],
+                Instances = [input.Decide(primary, JobDecision.Stop, $"job {job.Id} makes {successor.DisplayName} the primary")],
             };
         }
 
         return input.HasStopped(primary)
             ? CatchUp(job, input, primary, successor)
-            : StepResult.Wait($"stopping {primary.Instance}");
+            : StepResult.Wait($"stopping {primary.DisplayName}");
     }
 
     private static StepResult CatchUp(Job job, StepInput input, Assignment primary, Assignment successor)
@@ -276,7 +279,9 @@ public static class SwitchoverJob
                     || (primary.Spec.IsSynchronous && input.NowMs - stoppedMs <= HandoverTimeout.TotalMilliseconds)
                 )
                 {
-                    return StepResult.Wait($"{successor.Instance} is catching up with the last writes of {primary.Instance}");
+                    return StepResult.Wait(
+                        $"{successor.DisplayName} is catching up with the last writes of {primary.DisplayName}"
+                    );
                 }
 
                 var cause = successorPosition is { } reached
@@ -284,7 +289,7 @@ public static class SwitchoverJob
                     : $"cannot take over: its '{HookNames.Position}' hook fails";
                 return job.Get(AcceptLoss)
                     ? Promote(job, input, primary, successor)
-                    : StepResult.RollBack($"{successor.Instance} {cause}, so {primary.Instance} stays the primary");
+                    : StepResult.RollBack($"{successor.DisplayName} {cause}, so {primary.DisplayName} stays the primary");
             }
         }
 
@@ -294,9 +299,9 @@ public static class SwitchoverJob
     /// <summary>An operator who moves a primary has not chosen its successor.</summary>
     private static StepResult Promote(Job job, StepInput input, Assignment primary, Assignment successor)
     {
-        var reason = $"job {job.Id} made this replica the primary in place of {primary.Instance}";
+        var reason = $"job {job.Id} made this replica the primary in place of {primary.DisplayName}";
         var promotion = input.Decide(successor, JobDecision.MakePrimary, reason) with { PrimaryChanged = primary.Changed };
-        return StepResult.Done($"{successor.Instance} becomes the primary") with
+        return StepResult.Done($"{successor.DisplayName} becomes the primary") with
         {
             Instances = [job.Kind == Name ? promotion.WithChoiceOf(job) : promotion],
         };
@@ -311,14 +316,14 @@ public static class SwitchoverJob
 
         if (input.State.Running.IsServing(successor))
         {
-            return StepResult.Done($"{successor.Instance} on {input.State.Nodes.Find(successor.Node)?.Name} is the primary");
+            return StepResult.Done($"{successor.DisplayName} on {input.State.Nodes.Find(successor.Node)?.Name} is the primary");
         }
 
         return input.IsRemoved(successor.Node) || input.Waited > StartTimeout
             ? Fail(
-                $"{successor.Instance} is the primary, but not healthy: "
-                    + $"{Sentence.WithPeriod(input.State.Running.StatusOf(successor)?.Detail ?? "")} 'pryvd component explain "
-                    + $"{successor.Instance}' shows more"
+                $"{successor.DisplayName} is the primary, but not healthy: "
+                    + $"{Sentence.WithPeriod(input.State.Running.StatusOf(successor)?.Detail ?? "")} "
+                    + $"'{Suggestion.Explain.For(successor)}' shows more"
             )
             : StepResult.Wait(job.Message);
     }
@@ -349,7 +354,7 @@ public static class SwitchoverJob
     /// <summary>Waits for the primary to be restarted, which the planner does once this job has unlocked the instance.</summary>
     private static StepResult AwaitPrimaryRestart(Job job, StepInput input) =>
         PrimaryOf(job, input) is { Wanted: false } primary && input.IsResponsive(primary.Node) && input.Waited < HandoverTimeout
-            ? StepResult.Wait($"starting {primary.Instance} again")
+            ? StepResult.Wait($"starting {primary.DisplayName} again")
             : StepResult.Done();
 
     /// <summary>

@@ -91,7 +91,7 @@ public sealed class ArtifactFetcher(ArtifactStore store, Func<string, IReadOnlyL
         var reason = failures.Count > 0 ? string.Join("; ", failures.Take(3)) : $"none of {candidates.Count} peers has it";
         throw new ArtifactException(
             $"The artifact {artifact.Name} ({artifact.Sha256[..12]}) could not be fetched: {reason}. "
-                + "If no node stores the artifact any more, apply the component again from the machine that has the artifact file."
+                + "If no node stores the artifact any more, apply the project again from the machine that has the artifact file."
         );
     }
 

@@ -333,7 +333,7 @@ public sealed class ArtifactStore(
         {
             throw new ArtifactException(
                 $"No space for an artifact of {size} bytes: {used} of {limitBytes} bytes in {folder} are in use by "
-                    + "components or were uploaded in the last hour. Delete components that are not used any more, or raise "
+                    + "projects or were uploaded in the last hour. Delete projects that are not used any more, or raise "
                     + "artifact_space_mb of this node."
             );
         }

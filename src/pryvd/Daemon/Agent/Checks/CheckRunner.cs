@@ -196,7 +196,7 @@ internal sealed class CheckRunner(
             try
             {
                 return await driver.FindPortConflictAsync(run.Instance, run.Run, port, _stop.Token) is { } otherProcess
-                    ? $"port {port} belongs to {otherProcess}, which was running before this instance started"
+                    ? $"port {port} belongs to {otherProcess}, which was running before this project started"
                     : null;
             }
             catch (DriverException)

@@ -7,6 +7,7 @@ using Pryvd.Agent.Replicas;
 using Pryvd.Agent.Runner;
 using Pryvd.Hosting;
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 using Pryvd.Model.Postgres;
 
 namespace Pryvd.Agent.Conversion;
@@ -157,7 +158,7 @@ internal sealed class ConversionRun(AgentContext context, Assignment service, St
         {
             null => "its container has disappeared",
             { Reason.Length: > 0 } end => end.Reason,
-            _ => $"a container has ended early, and 'pryvd logs {ended.Instance}' has its output",
+            _ => $"a container has ended early, and '{Suggestion.Logs.For(ended.Instance)}' has its output",
         };
     }
 

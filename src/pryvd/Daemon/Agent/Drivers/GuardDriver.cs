@@ -303,7 +303,7 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
         if (connection.Version < GuardFrames.MinVersion)
         {
             throw new DriverException(
-                "The guard process of this node is too old for this daemon. Restart pryvd-guard at a time when instances with "
+                "The guard process of this node is too old for this daemon. Restart pryvd-guard at a time when projects with "
                     + "automatic failover may be interrupted, or reboot the node: 'pryvd node roll --reboot'."
             )
             {

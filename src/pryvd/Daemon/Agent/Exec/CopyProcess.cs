@@ -78,7 +78,9 @@ internal static class CopyProcess
         if (action == "pack")
         {
             using var output = new FileStream(new SafeFileHandle(1, ownsHandle: false), FileAccess.Write, BufferBytes);
-            new FolderPacker(output, container, Console.Error).Run(folder, ToDiskName(name));
+            new FolderPacker(output, container, path =>
+                Console.Error.WriteLine($"note: {path} is no ordinary file, and was skipped.")
+            ).Run(folder, ToDiskName(name));
             return 0;
         }
 

@@ -5,6 +5,7 @@ using Pryvd.Agent.Files;
 using Pryvd.Agent.Runner;
 using Pryvd.Guard.Native;
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 using Pryvd.Rpc;
 
 namespace Pryvd.Agent.Exec;
@@ -88,9 +89,9 @@ internal static class ExecCommandBuilder
             )
             ?? throw Errors.Conflict(
                 $"{assignment.Instance} is not running, so there is no container in which to run the program. "
-                    + $"'pryvd component explain {assignment.Instance.Parent}' shows why, and 'pryvd logs {assignment.Instance}' "
-                    + $"shows its last output. After 'pryvd component stop {assignment.Instance.Component}', 'pryvd exec' "
-                    + "starts a new container with the instance's image and data."
+                    + $"'{Suggestion.Explain.For(assignment.Instance.Parent)}' shows why, and '{Suggestion.Logs.For(assignment)}' "
+                    + $"shows its last output. After '{Suggestion.Stop.For(assignment.Instance.Component)}', 'pryvd exec' "
+                    + "starts a new container with the project's image and data."
             );
 
         return InContainer((assignment.Instance, run.Run), request);
@@ -109,8 +110,8 @@ internal static class ExecCommandBuilder
         if (!Directory.Exists(home))
         {
             throw Errors.Conflict(
-                $"{assignment.Instance} has no folder on node {context.Self.Name} yet; 'pryvd component explain "
-                    + $"{assignment.Instance.Parent}' shows what it is waiting for."
+                $"{assignment.Instance} has no folder on node {context.Self.Name} yet; "
+                    + $"'{Suggestion.Explain.For(assignment.Instance.Parent)}' shows what it is waiting for."
             );
         }
 

@@ -93,7 +93,7 @@ internal sealed class ExecSession(IDriver driver, IServerStreamWriter<ProgramOut
             var end = await driver.RunAsync(ready, _kill.Token)
                 ?? throw new DriverException(
                     "The guard process of this node is older than its daemon and cannot run interactive programs. "
-                        + "Restart pryvd-guard at a time when instances with automatic failover may be interrupted."
+                        + "Restart pryvd-guard at a time when projects with automatic failover may be interrupted."
                 );
             await FinishAsync(outputPump);
             await EndAsync(end.ExitCode ?? KilledExitCode);

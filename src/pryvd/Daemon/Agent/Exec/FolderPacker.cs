@@ -6,7 +6,7 @@ using Pryvd.Snapshots;
 namespace Pryvd.Agent.Exec;
 
 /// <summary>Writes a file or a folder of a running service as a tar archive, without following links.</summary>
-internal sealed class FolderPacker(Stream output, ContainerFiles? container, TextWriter notes)
+internal sealed class FolderPacker(Stream output, ContainerFiles? container, Action<string> reportSkipped)
 {
     private readonly TarOutput _archive = new(output);
 
@@ -69,7 +69,7 @@ internal sealed class FolderPacker(Stream output, ContainerFiles? container, Tex
         }
         else
         {
-            notes.WriteLine($"note: {path} is no ordinary file, and was skipped.");
+            reportSkipped(path);
         }
     }
 

@@ -9,6 +9,7 @@ using Pryvd.Agent.Networking;
 using Pryvd.Agent.Runner;
 using Pryvd.Guard;
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 using Pryvd.Rpc;
 
 namespace Pryvd.Agent.Exec;
@@ -99,7 +100,7 @@ internal sealed class PortConnections
         var run = (await context.Driver.ListAsync(cancel))
             .Where(run => run.Instance == owner && run is { End: null, IsStarting: false, HasProcessExited: false })
             .MinBy(run => run.Run)
-            ?? throw Errors.Conflict($"{instance} is not running; 'pryvd component explain {instance.Parent}' shows why.");
+            ?? throw Errors.Conflict($"{instance} is not running; '{Suggestion.Explain.For(instance.Parent)}' shows why.");
         if (hasOwnNetwork)
         {
             var containers = _containers = await RunningContainers

@@ -146,7 +146,7 @@ internal sealed class RenderedFiles(AgentPaths paths)
             if (new DirectoryInfo(at).LinkTarget is { } target)
             {
                 throw new IOException(
-                    $"{at} is a link to {target}, but pryvd writes files only inside the instance's own folder. Delete the link"
+                    $"{at} is a link to {target}, but pryvd writes files only inside the project's own folder. Delete the link"
                 );
             }
 

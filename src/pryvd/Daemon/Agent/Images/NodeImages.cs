@@ -297,7 +297,7 @@ internal sealed class NodeImages(string? enginePath)
             if (part == "..")
             {
                 throw new IOException(
-                    $"The container's folder {target} cannot be mounted: {homePath} leads outside the instance's data folder."
+                    $"The container's folder {target} cannot be mounted: {homePath} leads outside the project's data folder."
                 );
             }
 
@@ -306,7 +306,7 @@ internal sealed class NodeImages(string? enginePath)
             {
                 throw new IOException(
                     $"The container's folder {target} cannot be mounted: {at} is a link to {elsewhere} and may lead "
-                        + "outside the instance's data folder. Replace the link with a folder, or specify another folder "
+                        + "outside the project's data folder. Replace the link with a folder, or specify another folder "
                         + "under 'data'."
                 );
             }

@@ -3,6 +3,7 @@ using Pryvd.Agent.Core;
 using Pryvd.Guard.Output;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 
 namespace Pryvd.Agent.Logs;
 
@@ -45,6 +46,6 @@ internal sealed record WithheldOutput(string Folder, string Name)
             }
         }
 
-        return $"'pryvd logs {Name}' shows its output";
+        return $"'{Suggestion.Logs.For(Name)}' shows its output";
     }
 }

@@ -247,7 +247,7 @@ internal sealed partial class NodeNetwork : IDisposable
         if (!IsProtected(view.Position.Index) && (hasInternal || NamespaceName.IsQualified(request.Instance.Component)))
         {
             throw new DriverException(
-                "The instance was not started, because this node has not loaded the firewall rules that isolate it. "
+                "The project was not started, because this node has not loaded the firewall rules that isolate it. "
                     + "See 'pryvd network status'."
             );
         }
@@ -256,7 +256,7 @@ internal sealed partial class NodeNetwork : IDisposable
         if (!IsProtected(view.Position.Index) && assignment is not null && NetworkPlanner.PrivatePorts(assignment).Any())
         {
             throw new DriverException(
-                "The instance was not started, because its ports would be open outside the cluster: this node has not set up "
+                "The project was not started, because its ports would be open outside the cluster: this node has not set up "
                     + $"the private network{(_error.Length > 0 ? $" ({_error})" : " yet")}. See 'pryvd network status'."
             );
         }

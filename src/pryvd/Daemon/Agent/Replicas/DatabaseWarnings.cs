@@ -2,6 +2,7 @@ using Pryvd.Agent.Runner;
 using Pryvd.Hosting;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 using Pryvd.Model.Projects;
 
 namespace Pryvd.Agent.Replicas;
@@ -39,9 +40,9 @@ internal sealed class DatabaseWarnings(AgentContext context)
         {
             var remedy = database.Role switch
             {
-                InstanceRole.Primary => $"After 'pryvd component switchover {instance.First}', it is copied from a follower",
-                InstanceRole.Follower => $"After 'pryvd component restart {instance}', it is copied from the primary",
-                _ => $"'pryvd component restore {instance} --at TIME' rebuilds it from a backup",
+                InstanceRole.Primary => $"After '{Suggestion.Switchover.For(instance.First)}', it is copied from a follower",
+                InstanceRole.Follower => $"After '{Suggestion.Restart.For(instance)}', it is copied from the primary",
+                _ => $"'{Suggestion.Restore.For(instance)} --at TIME' rebuilds it from a backup",
             };
             yield return new NodeWarning(NodeWarningKind.CopyDamaged, $"{instance}")
             {

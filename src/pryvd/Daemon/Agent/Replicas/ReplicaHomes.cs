@@ -8,6 +8,7 @@ using Pryvd.Hosting;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
+using Pryvd.Model.Messages;
 using Pryvd.Model.Postgres;
 using Pryvd.Model.Projects;
 using Pryvd.Operations;
@@ -243,7 +244,7 @@ internal sealed class ReplicaHomes(AgentContext context)
         var error = state.Running.Assignments.Find(owner) switch
         {
             { HomeMade: true } moved when moved.Node != context.Self.Node =>
-                $"{owner} has moved. Bring it back with 'pryvd component move {owner} --to {context.Self.Name}'.",
+                $"{owner} has moved. Bring it back with '{Suggestion.Move.For(state, owner)} --to {context.Self.Name}'.",
             { HomeMade: true } assignment => HomeFolders.FindDataError(assignment, home),
             null when !exists && state.Running.OrphanedHomes.ContainsKey(owner) => $"{home} is missing.",
             _ => null,

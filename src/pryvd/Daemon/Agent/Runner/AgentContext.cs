@@ -147,7 +147,7 @@ internal sealed record AgentContext
         report.Space = StandbyManager.Context.Space.Report;
         report.Memory = Metrics.Memory;
         report.BackupMs.MergeFrom(Backups.Report(Session.Store.Read().State));
-        report.BackupPaces.MergeFrom(Backups.Paces);
+        report.BackupIntervals.MergeFrom(Backups.Intervals);
         report.HistoryMs.Add(HistoryMs);
         var sentAt = Session.Clock.GetTimestamp();
         var reply = await Leader.CallAsync<AgentReportReply>(

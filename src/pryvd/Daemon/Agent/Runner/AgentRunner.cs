@@ -9,6 +9,7 @@ using Pryvd.Guard.Native;
 using Pryvd.Hosting;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 using Pryvd.Rpc;
 
 namespace Pryvd.Agent.Runner;
@@ -171,8 +172,15 @@ internal sealed class AgentRunner(
     }
 
     /// <summary>Returns the status of each program in a component's instances on this node.</summary>
-    public async Task<ReadPartsReply> ReadPartsAsync(string component, CancellationToken cancel) =>
-        PartStates.ToProto(context, await QueryPartsAsync(component, cancel));
+    public async Task<ReadPartsReply> ReadPartsAsync(string component, CancellationToken cancel)
+    {
+        // Queries run in order, so the logs are known when the second one returns.
+        List<string> failedLogs = [];
+        _queries.Enqueue(core => failedLogs = PartStates.FailedLogsOf(context, core.Failed, component));
+        var reply = PartStates.ToProto(context, await QueryPartsAsync(component, cancel));
+        reply.FailedLogs.Add(failedLogs);
+        return reply;
+    }
 
     /// <exception cref="Grpc.Core.RpcException">
     /// The requested program (part) is not on this node, or its instance is stopped.
@@ -189,13 +197,13 @@ internal sealed class AgentRunner(
 
         if (runtime.Assignment is { IsScheduledPart: true, Wanted: false })
         {
-            throw Errors.Conflict($"{part} is between its scheduled runs; 'pryvd component trigger {part}' runs it now.");
+            throw Errors.Conflict($"{part} is between its scheduled runs; '{Suggestion.Trigger.For(part)}' runs it now.");
         }
 
         if (runtime is not { Assignment.Wanted: true })
         {
             throw Errors.Conflict(
-                $"{part.Parent} is stopped, so its parts cannot be restarted; 'pryvd component start {part.Component}' starts it."
+                $"{part.Parent} is stopped, so its services cannot be restarted; '{Suggestion.Start.For(part.Component)}' starts it."
             );
         }
 

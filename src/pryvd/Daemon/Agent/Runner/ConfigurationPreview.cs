@@ -31,7 +31,7 @@ internal static class ConfigurationPreview
 
         var assignment = PartAssignments.For(parent).FirstOrDefault(part => part.Instance == instance)
             ?? throw Errors.Invalid(
-                $"{instance.Parent} consists of parts, each with its own environment and files; specify one of them: "
+                $"{instance.Parent} consists of services, each with its own environment and files; specify one of them: "
                     + $"{string.Join(", ", PartAssignments.For(parent).Select(part => part.Instance))}"
             );
 

@@ -5,6 +5,7 @@ using Pryvd.Agent.Data;
 using Pryvd.Agent.Drivers;
 using Pryvd.Membership;
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 using Pryvd.Rpc;
 
 namespace Pryvd.Agent.Runner;
@@ -64,7 +65,7 @@ internal static class DataDecisionHandler
                     context.Leader,
                     context.Session,
                     assignment,
-                    "an operator abandoned the instance's data",
+                    "an operator abandoned the project's data",
                     cancel
                 );
                 reply.PutAside = context.Folders.ResetToEmpty(assignment) ?? "";
@@ -122,7 +123,7 @@ internal static class DataDecisionHandler
             context.Leader,
             context.Session,
             assignment,
-            "an operator replaced the instance's data with another folder",
+            "an operator replaced the project's data with another folder",
             cancel
         );
         context.Folders.Adopt(assignment, folder, isHome, marker);
@@ -135,7 +136,7 @@ internal static class DataDecisionHandler
     {
         if ((await context.Driver.ListAsync(cancel)).Any(run => run.Instance.Parent == instance && run.End is null))
         {
-            throw new IOException($"{instance} is running. Stop it first: 'pryvd component stop {instance.Component}'.");
+            throw new IOException($"{instance} is running. Stop it first: '{Suggestion.Stop.For(instance.Component)}'.");
         }
     }
 }

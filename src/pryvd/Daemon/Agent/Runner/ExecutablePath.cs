@@ -15,7 +15,7 @@ internal static class ExecutablePath
                 ? executable
                 : throw Missing(
                     redactor,
-                    $"There is no program {executable} on this node. Install it, or correct the command of the component."
+                    $"There is no program {executable} on this node. Install it, or correct the command of the project."
                 );
         }
 
@@ -31,8 +31,8 @@ internal static class ExecutablePath
         return found
             ?? throw Missing(
                 redactor,
-                $"There is no program {executable} in the artifact of the component or on the search path "
-                    + $"({searchPath}) of this node. Install it, or correct the command of the component."
+                $"There is no program {executable} in the artifact of the project or on the search path "
+                    + $"({searchPath}) of this node. Install it, or correct the command of the project."
             );
     }
 

@@ -47,6 +47,21 @@ internal static class PartStates
         };
     }
 
+    /// <summary>Returns the names of the logs that explain the failure of the assigned version, or of the last one that failed.</summary>
+    public static List<string> FailedLogsOf(AgentContext context, FailedProcesses failed, string component)
+    {
+        var running = context.Session.Store.Read().State.Running;
+        var failedVersion = running.Components.GetValueOrDefault(component)?.Update.Failed ?? 0;
+        var processes = running
+            .Assignments.ForComponent(component)
+            .SelectMany(assignment => failed.Find(assignment.Instance, assignment.SpecVersion, failedVersion))
+            .ToList();
+        var withheld = processes
+            .Select(process => process with { Part = Model.LogNotices.WithheldLog })
+            .Where(log => Directory.Exists(context.Self.Paths.LogsOf(log)));
+        return [.. processes.Union(withheld).Select(log => $"{log}")];
+    }
+
     private static Part ToProto(InstanceRuntime runtime, long bootedMs, Usage? usage)
     {
         var sinceBootMs = runtime.Current?.StartedBootMs ?? runtime.LastEnd?.End?.EndedBootMs ?? 0;
@@ -61,6 +76,7 @@ internal static class PartStates
             Note = runtime.Status?.ReasonCode.WordOrEmpty() ?? "",
             SinceMs = sinceBootMs > 0 ? bootedMs + sinceBootMs : 0,
             Restarts = runtime.Crashes.Failures,
+            HasFailedCheck = runtime is { Status.State: InstanceState.Starting, CheckError.Length: > 0 },
             Memory = usage is { Memory: var bytes } && double.IsFinite(bytes) ? (long)bytes : 0,
             Run = runtime.Current?.Run ?? runtime.LastEnd?.Run ?? 0,
         };

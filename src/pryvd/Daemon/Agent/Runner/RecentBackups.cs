@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using Pryvd.Model;
 using Pryvd.Model.Components;
-using BackupPace = Pryv.V1.BackupPace;
+using BackupInterval = Pryv.V1.BackupInterval;
 
 namespace Pryvd.Agent.Runner;
 
@@ -9,20 +9,20 @@ namespace Pryvd.Agent.Runner;
 internal sealed class RecentBackups
 {
     private readonly ConcurrentDictionary<InstanceId, (long SavedMs, long RequestedMs)> _all = new();
-    private readonly ConcurrentDictionary<string, BackupPace> _paces = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, BackupInterval> _intervals = new(StringComparer.Ordinal);
 
     /// <summary>The outcome of each instance's last frequent backup that did not fail.</summary>
-    public IDictionary<string, BackupPace> Paces => _paces;
+    public IDictionary<string, BackupInterval> Intervals => _intervals;
 
-    public void SetPace(InstanceId instance, BackupPace? pace)
+    public void SetInterval(InstanceId instance, BackupInterval? interval)
     {
-        if (pace is null)
+        if (interval is null)
         {
-            _paces.TryRemove($"{instance}", out _);
+            _intervals.TryRemove($"{instance}", out _);
         }
         else
         {
-            _paces[$"{instance}"] = pace;
+            _intervals[$"{instance}"] = interval;
         }
     }
 

@@ -36,7 +36,7 @@ internal static class RoleHooks
         var (run, assignment) = (change.Run, change.Assignment);
         if (assignment.IsLeased && !await TryEnforceLeaseAsync(driver, run, change.LeaseEndBootMs, cancel))
         {
-            return "the instance restarts to become the primary, because the guard process could not give the running process "
+            return "the project restarts to become the primary, because the guard process could not give the running process "
                 + "a lease";
         }
 

@@ -2,6 +2,7 @@ using Pryv.V1;
 using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 using Pryvd.Model.Projects;
 using Pryvd.Model.Users;
 using Pryvd.Rpc;
@@ -65,8 +66,8 @@ internal static class BackupRequest
             yield return state.Running.Assignments.ServingOf(user.Instance) is { } assignment
             && !assignment.Spec.Hooks.ContainsKey(HookNames.Export)
                 ? throw Errors.Conflict(
-                    $"Individual users of {component} cannot be backed up: the component has no '{HookNames.Export}' "
-                        + $"hook. 'pryvd backup create {user.Instance}' backs up the whole instance."
+                    $"Individual users of {component} cannot be backed up: the project has no '{HookNames.Export}' "
+                        + $"hook. '{Suggestion.BackupCreate.For(user.Instance)}' backs up the whole project."
                 )
                 : UserEvent.SubjectOf(component, user.Key);
         }
@@ -82,12 +83,12 @@ internal static class BackupRequest
         if (Target.Resolve(state.Running, name) is not { } target || !target.Assignments.Any())
         {
             throw Errors.NotFound(
-                $"There is no instance {Clip.To(name, Names.MaxName)} on any node; 'pryvd component list' shows the existing ones."
+                $"There is no instance {Clip.To(name, Names.MaxName)} on any node; 'pryvd ps' shows the existing ones."
             );
         }
 
         return target.Data.Instances is [_, ..] instances
             ? instances.Select(instance => instance.ToString())
-            : throw Errors.Invalid($"{name} keeps no data: its component has 'home: anywhere'.");
+            : throw Errors.Invalid($"{name} keeps no data: its file has 'home: anywhere'.");
     }
 }

@@ -36,7 +36,7 @@ internal sealed record CloneRequest(CreateCloneRequest Request, ComponentSpec Cu
         var name = Clip.To(request.Component, Names.MaxName);
         if (state.Running.Components.GetValueOrDefault(request.Component) is not { Deleting: false } component)
         {
-            throw Errors.NotFound($"There is no component '{name}'; 'pryvd component list' shows the existing ones.");
+            throw Errors.NotFound($"There is no project '{name}'; 'pryvd ps' shows the existing ones.");
         }
 
         if (component.Spec.Cloned is { } clone)

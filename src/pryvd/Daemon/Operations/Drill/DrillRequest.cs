@@ -20,6 +20,6 @@ internal static class DrillRequest
         Target.Resolve(state.Running, request.Name) is { } target
             ? DrillJob.Create(target.Project.Name, request.Name)
             : throw Errors.NotFound(
-                $"There is no project or service '{Clip.To(request.Name, Names.MaxName)}'; 'pryvd component list' shows all."
+                $"There is no project or service '{Clip.To(request.Name, Names.MaxName)}'; 'pryvd ps' shows all."
             );
 }

@@ -47,7 +47,7 @@ internal static class RotateKeysRequests
     private static IEnumerable<string> Effects(ClusterState state)
     {
         yield return "The CA, the key that encrypts secrets, and each node's own keys and WireGuard key are replaced.";
-        yield return "Instances keep running. Unused join tokens are revoked.";
+        yield return "Projects keep running. Unused join tokens are revoked.";
         yield return "The job waits for a node that is off, and the old keys stay valid until it is back or decommissioned.";
         var off = state.Nodes.Active.Where(node => node.IsUnresponsive).Select(node => node.Name).ToList();
         if (off.Count > 0)

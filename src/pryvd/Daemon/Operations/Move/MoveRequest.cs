@@ -1,6 +1,7 @@
 using Pryv.V1;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 using Pryvd.Rpc;
 using Job = Pryvd.Model.Jobs.Job;
 using Node = Pryvd.Model.Node;
@@ -40,7 +41,7 @@ internal static class MoveRequest
         _ = SubjectOf(request);
         var instance = RequestParser.ParseInstance(request.Instance);
         var assignment = state.Running.Assignments.Find(instance)
-            ?? throw Errors.NotFound($"There is no instance {instance} on any node; 'pryvd component list' shows all instances.");
+            ?? throw Errors.NotFound($"There is no instance {instance} on any node; 'pryvd ps' shows all projects.");
         var to =
             request.To.Length == 0
                 ? null
@@ -50,7 +51,7 @@ internal static class MoveRequest
                     );
         if (to?.Id == assignment.Node)
         {
-            throw Errors.Conflict($"{instance} is already on node {to.Name}.");
+            throw Errors.Conflict($"{state.NameOf(instance)} is already on node {to.Name}.");
         }
 
         if (request.MaxDowntimeMs is < 0 or > MaxRetentionMs)

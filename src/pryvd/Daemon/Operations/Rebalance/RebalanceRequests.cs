@@ -2,6 +2,7 @@ using Pryv.V1;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
+using Pryvd.Model.Messages;
 using Pryvd.Rpc;
 using Job = Pryvd.Model.Jobs.Job;
 
@@ -37,7 +38,7 @@ internal static class RebalanceRequests
             && ComponentEnumNames.TryParse<BalanceAction>(step.Action, out var action)
             ? new BalanceMove(step.Project, instance, step.From, step.To, action)
             : throw Errors.Conflict(
-                $"The step for {instance} does not fit the cluster any more. Run 'pryvd node rebalance' for a new plan."
+                $"The step for {state.NameOf(instance)} does not fit the cluster any more. Run 'pryvd node rebalance' for a new plan."
             );
     }
 }

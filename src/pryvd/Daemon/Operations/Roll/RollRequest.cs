@@ -56,9 +56,7 @@ internal static class RollRequest
 
         if (request.Ignore.FirstOrDefault(name => !state.Running.Components.ContainsKey(name)) is { } unknown)
         {
-            throw Errors.NotFound(
-                $"There is no component '{Clip.To(unknown, 64)}' to ignore; 'pryvd component list' shows all components."
-            );
+            throw Errors.NotFound($"There is no project '{Clip.To(unknown, 64)}' to ignore; 'pryvd ps' shows all projects.");
         }
 
         return nodes.Count < Limits.JobSubjects

@@ -1,6 +1,7 @@
 using Pryv.V1;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 using Pryvd.Model.Postgres;
 using Pryvd.Model.Projects;
 using Pryvd.Rpc;
@@ -26,11 +27,11 @@ internal static class SwitchoverRequest
         var copies = state.Running.Assignments.CopiesOf(instance).ToList();
         if (copies.Count == 0)
         {
-            throw Errors.NotFound($"There is no instance {instance} on any node; 'pryvd component list' shows all instances.");
+            throw Errors.NotFound($"There is no instance {instance} on any node; 'pryvd ps' shows all projects.");
         }
 
         var primary = copies.Find(copy => copy.Role == InstanceRole.Primary)
-            ?? throw Errors.Conflict($"{instance} has only one replica. {AdviceFor(state, instance)}");
+            ?? throw Errors.Conflict($"{state.NameOf(instance)} has only one replica. {AdviceFor(state, instance)}");
         var to =
             request.To.Length == 0
                 ? null
@@ -39,7 +40,7 @@ internal static class SwitchoverRequest
                         $"There is no node '{Clip.To(request.To, Names.MaxName)}'; 'pryvd node list' shows all nodes."
                     );
         return to?.Id == primary.Node
-            ? throw Errors.Conflict($"{primary.Instance} on node {to.Name} is already the primary.")
+            ? throw Errors.Conflict($"{primary.DisplayName} on node {to.Name} is already the primary.")
             : SwitchoverJob
                 .Create(
                     primary.Instance,
@@ -72,6 +73,6 @@ internal static class SwitchoverRequest
         var parts = state.Running.Components[instance.Component].Spec.WithAllParts().Parts;
         return parts.FirstOrDefault(part => PostgresImage.MajorOf(part) > 0) is { } postgres
             ? $"Add 'x-pryvd: {{ replicas: 3 }}' to the service {postgres.Name} to replicate it."
-            : $"Set 'replicas: 2' in the component file of {instance.Component} to add a replica that can take over.";
+            : $"Set 'replicas: 2' in the file of {instance.Component} to add a replica that can take over.";
     }
 }

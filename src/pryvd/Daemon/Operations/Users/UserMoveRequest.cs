@@ -4,6 +4,7 @@ using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
+using Pryvd.Model.Messages;
 using Pryvd.Rpc;
 using User = Pryvd.Model.Users.User;
 
@@ -87,7 +88,7 @@ internal static class UserMoveRequest
             .Cast<InstanceId?>()
             .FirstOrDefault()
         ?? throw Errors.Conflict(
-            $"No {(except is null ? "" : "other ")}instance of {component} accepts users now; 'pryvd component show {component}' shows the instances."
+            $"No {(except is null ? "" : "other ")}instance of {component} accepts users now; '{Suggestion.Show.For(component)}' shows the instances."
         );
 
     /// <param name="action">The requested action, such as "move".</param>
@@ -95,7 +96,7 @@ internal static class UserMoveRequest
     {
         var assignment = state.Running.Assignments.ServingOf(instance)
             ?? throw Errors.NotFound(
-                $"There is no instance {instance}; 'pryvd component show {instance.Component}' shows the instances."
+                $"There is no instance {instance}; '{Suggestion.Show.For(instance.Component)}' shows the instances."
             );
         if (DescribeMissingHooks(assignment) is { Length: > 0 } missing)
         {
@@ -105,7 +106,7 @@ internal static class UserMoveRequest
         if (state.Nodes.Find(assignment.Node) is not { } node || !RouteTable.IsServing(state, assignment, node))
         {
             throw Errors.Conflict(
-                $"{instance} is not healthy, so nothing was started; 'pryvd component explain {instance}' shows why."
+                $"{instance} is not healthy, so nothing was started; '{Suggestion.Explain.For(instance)}' shows why."
             );
         }
     }

@@ -6,6 +6,7 @@ using Pryvd.Mirror.Control;
 using Pryvd.Mirror.Receiver;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 
 namespace Pryvd.Operations.Work;
 
@@ -42,7 +43,7 @@ internal sealed class MirrorDamage(StandbyContext context, InstanceId instance)
         {
             Write(
                 $"after the restore, {NameOf(path)} differed from the restored state on the standby, and is repaired from it. "
-                    + $"Restart the instance if it may have read that file, and check the disks of {HomeName} and {OwnName}"
+                    + $"Restart the project if it may have read that file, and check the disks of {HomeName} and {OwnName}"
             );
         }
         else if (scrub.Unreadable > 0)
@@ -60,8 +61,8 @@ internal sealed class MirrorDamage(StandbyContext context, InstanceId instance)
     {
         var remedy = copy is null
             ? "The standby from before could not be kept"
-            : $"The standby from before is kept for a week as 'diverged'. 'pryvd data restore {copy}' restores it, and "
-                + $"'pryvd cp --from {copy}' reads single files";
+            : $"The standby from before is kept for a week as 'diverged'. '{Suggestion.RestoreCopy.For(copy)}' restores it, and "
+                + $"'pryvd cp --from {copy} SERVICE:PATH .' reads single files";
         Write(
             diverged.Path == DivergedPoint.AfterCrash
                 ? $"{HomeName} has crashed, and continued without the last writes that it had not flushed. {remedy}"

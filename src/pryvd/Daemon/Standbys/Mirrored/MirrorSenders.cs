@@ -11,6 +11,7 @@ using Pryvd.Mirror;
 using Pryvd.Mirror.Control;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 using Pryvd.Operations;
 using Pryvd.Sessions;
 
@@ -284,7 +285,7 @@ internal sealed class MirrorSenders(
                 Warn(
                     instance,
                     entry.MountError
-                        ?? $"its data was in use. Run 'pryvd component stop {instance.Component}', and start it again"
+                        ?? $"its data was in use. Run '{Suggestion.Stop.For(instance.Component)}', and start it again"
                 );
                 return false;
             }

@@ -9,6 +9,7 @@ using Pryvd.Mirror.Control;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
+using Pryvd.Model.Messages;
 using Pryvd.Rpc;
 using Job = Pryvd.Model.Jobs.Job;
 
@@ -216,7 +217,7 @@ internal sealed class MirroredStandby(StandbyContext context, InstanceId instanc
         if (IsEmpty(tree))
         {
             throw new WorkException(
-                $"the deletion of the data was mirrored to it. 'pryvd data list {instance}' shows earlier copies"
+                $"the deletion of the data was mirrored to it. '{Suggestion.DataList.For(instance)}' shows earlier copies"
             );
         }
     }
@@ -295,7 +296,7 @@ internal sealed class MirroredStandby(StandbyContext context, InstanceId instanc
             return RoundResult.Failed(error);
         }
 
-        var unreachable = $"the instance's node cannot reach TCP port {reply.Port} of {context.Session.NodeName}";
+        var unreachable = $"the project's node cannot reach TCP port {reply.Port} of {context.Session.NodeName}";
         return status.IsConnected ? null : RoundResult.Failed(unreachable) with { IsLinkDown = true };
     }
 
@@ -357,7 +358,7 @@ internal sealed class MirroredStandby(StandbyContext context, InstanceId instanc
     {
         if (state.Nodes.Find(assignment.Node) is not { IsRemoved: false, IsUnresponsive: false } home)
         {
-            return "the instance's node does not answer";
+            return "the project's node does not answer";
         }
 
         var startedMs = context.NowMs;

@@ -137,7 +137,7 @@ internal sealed class SyncMonitor(ClusterSession session)
             ),
             { Phase: ReceiverPhase.Applying or ReceiverPhase.Ready } =>
                 $"{standby} does not keep up with the writes. Check the load of its disk, and the network",
-            _ => $"{standby} has not begun to catch up. 'pryvd component show' names its problem",
+            _ => $"{standby} has not begun to catch up. 'pryvd show' names its problem",
         };
     }
 

@@ -40,7 +40,7 @@ internal sealed class StandbyRound(IDriver? driver, StandbyFolder folder, IHomeS
         var until = DateTimeOffset.FromUnixTimeMilliseconds(clock() + CopyPolicy.DefaultRetentionMs);
         if (await Task.Run(() => folder.MoveReplacedAside(until, CopySpaceCheck.HasSpaceForCopy), cancel) is { } aside)
         {
-            ReportWarning($"the instance's data was replaced; the previous content of its standby is kept in {aside} for a day");
+            ReportWarning($"the project's data was replaced; the previous content of its standby is kept in {aside} for a day");
         }
 
         var (tree, previous) = (folder.Next, folder.Complete);

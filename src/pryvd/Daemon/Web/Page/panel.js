@@ -254,12 +254,12 @@ const LIVE = {
 
 const ago = (ms, none) => (Number(ms) ? `${since(ms)} ago, at ${clock(ms)}` : none);
 
-function lastBackupOf({ backupMs, backupMayBeNewer, backupPace }) {
+function lastBackupOf({ backupMs, backupMayBeNewer, backupInterval }) {
   if (backupMayBeNewer) {
     return `unknown while a node does not answer, but not before ${clock(backupMs)}`;
   }
 
-  return Number(backupPace?.unchangedSinceMs) ? `unchanged since the backup of ${clock(backupPace.unchangedSinceMs)}` : ago(backupMs, 'none');
+  return Number(backupInterval?.unchangedSinceMs) ? `unchanged since the backup of ${clock(backupInterval.unchangedSinceMs)}` : ago(backupMs, 'none');
 }
 
 // Returns the project with what its nodes and the leader report, once that has arrived.

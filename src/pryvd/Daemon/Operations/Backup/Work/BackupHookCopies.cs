@@ -5,6 +5,7 @@ using Pryvd.Agent.Runner;
 using Pryvd.Hosting;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 using Pryvd.Model.Projects;
 
 namespace Pryvd.Operations.Work;
@@ -42,8 +43,8 @@ internal sealed class BackupHookCopies(AgentPaths paths, HookRunner hooks, IDriv
             return !assignment.Wanted
                 ? null
                 : throw new WorkException(
-                    $"{assignment.Instance} is not running, so its '{HookNames.Backup}' hook cannot copy the data. To "
-                        + "back up the files directly, first stop the component with 'pryvd component stop "
+                    $"{assignment.DisplayName} is not running, so its '{HookNames.Backup}' hook cannot copy the data. To "
+                        + "back up the files directly, first stop the project with 'pryvd component stop "
                         + $"{assignment.Instance.Component}'"
                 );
         }
@@ -78,7 +79,7 @@ internal sealed class BackupHookCopies(AgentPaths paths, HookRunner hooks, IDriv
         }
         catch (IOException failure)
         {
-            throw new WorkException($"{assignment.Instance} cannot write a copy of its data: {failure.Message}");
+            throw new WorkException($"{assignment.DisplayName} cannot write a copy of its data: {failure.Message}");
         }
     }
 

@@ -5,6 +5,7 @@ using Pryvd.Hosting;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
+using Pryvd.Model.Messages;
 
 namespace Pryvd.Operations.Work;
 
@@ -149,7 +150,7 @@ internal sealed class BackupWork(AgentContext context, BackupProcessRunner runne
         var home = context.Self.Paths.Home(assignment.Instance);
         if (HomeFolders.FindDataError(assignment, home) is { } lost)
         {
-            throw new WorkException($"{assignment.Instance} has no data on {context.Self.Name}: {lost.TrimEnd('.')}");
+            throw new WorkException($"{assignment.DisplayName} has no data on {context.Self.Name}: {lost.TrimEnd('.')}");
         }
 
         await RepositoryFolder.RequireOutsideAsync(context, runner, home, cancel);

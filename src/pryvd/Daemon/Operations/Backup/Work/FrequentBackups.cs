@@ -10,7 +10,7 @@ using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
 using Pryvd.Snapshots;
-using BackupPace = Pryv.V1.BackupPace;
+using BackupInterval = Pryv.V1.BackupInterval;
 
 namespace Pryvd.Operations.Work;
 
@@ -52,7 +52,7 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
             if (!own.ContainsKey(instance))
             {
                 _series.Remove(instance);
-                context.Backups.SetPace(instance, null);
+                context.Backups.SetInterval(instance, null);
                 context.Session.Problems.Set(TaskOf(instance), null);
             }
 
@@ -71,7 +71,7 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
             if (series is { Declined: > 0, Work.IsCompleted: true } && !FrequentBackupSchedule.IsOptional(state, assignment.Spec))
             {
                 (series.Declined, series.Delay) = (0, FirstDelayOf(state, assignment));
-                context.Backups.SetPace(assignment.Instance, null);
+                context.Backups.SetInterval(assignment.Instance, null);
             }
 
             WarnIfOverdue(state, assignment, series);
@@ -185,9 +185,9 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
             (series.Failures, series.Declined) = (0, 0);
             context.Backups.Record(instance, dataMs);
             series.Current = (series.BeganAt, DelayOf(series, isLive));
-            context.Backups.SetPace(
+            context.Backups.SetInterval(
                 instance,
-                new BackupPace
+                new BackupInterval
                 {
                     IntervalMs = (long)series.Current.Delay.TotalMilliseconds,
                     UnchangedSinceMs = series.SavedMs == previousMs ? previousMs : 0,
@@ -199,7 +199,7 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
         {
             (series.Failures, series.SavedMs) = (0, 0);
             series.Delay = Stopwatch.GetElapsedTime(series.BeganAt) + FrequentBackupSchedule.DelayWhenDeclined(++series.Declined);
-            context.Backups.SetPace(instance, new BackupPace { Obstacle = declined.Message });
+            context.Backups.SetInterval(instance, new BackupInterval { Obstacle = declined.Message });
             context.Session.Problems.Set(TaskOf(instance), null);
             return;
         }

@@ -6,6 +6,7 @@ using Pryvd.Agent.Drivers;
 using Pryvd.Agent.Runner;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 
 namespace Pryvd.Operations.Work;
 
@@ -58,7 +59,7 @@ internal sealed class WriteFreezer(AgentPaths paths, HookRunner hooks, IDriver d
         }
         catch (IOException failure)
         {
-            throw new WorkException($"cannot freeze the writes of {assignment.Instance}: {failure.Message}");
+            throw new WorkException($"cannot freeze the writes of {assignment.DisplayName}: {failure.Message}");
         }
     }
 
@@ -82,7 +83,7 @@ internal sealed class WriteFreezer(AgentPaths paths, HookRunner hooks, IDriver d
         else if (await ThawAsync(assignment, cancel) is { } error)
         {
             _failedAt[assignment.Instance] = Stopwatch.GetTimestamp();
-            return $"{assignment.Instance} may still refuse writes: {error}. The hook is retried every minute";
+            return $"{assignment.DisplayName} may still refuse writes: {error}. The hook is retried every minute";
         }
 
         return null;

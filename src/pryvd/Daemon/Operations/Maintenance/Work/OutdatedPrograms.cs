@@ -2,6 +2,7 @@ using Pryvd.Agent.Drivers;
 using Pryvd.Agent.Runner;
 using Pryvd.Guard.Native;
 using Pryvd.Model.Components;
+using Pryvd.Model.Messages;
 
 namespace Pryvd.Operations.Work;
 
@@ -49,7 +50,7 @@ internal static class OutdatedPrograms
             var outcome = await hooks.RunAsync(assignment with { Spec = spec }, Name, variables, readsOutput: false, cancel);
             if (outcome.Error is { } error)
             {
-                throw new WorkException($"{assignment.Instance} could not load its updated program: {error}");
+                throw new WorkException($"{assignment.DisplayName} could not load its updated program: {error}");
             }
         }
     }

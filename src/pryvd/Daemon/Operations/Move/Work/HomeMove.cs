@@ -9,6 +9,7 @@ using Pryvd.Hosting;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
+using Pryvd.Model.Messages;
 
 namespace Pryvd.Operations.Work;
 
@@ -24,7 +25,8 @@ internal sealed class HomeMove(AgentContext context)
     {
         var (job, self, instance) = (request.Job, context.Self, MoveJob.InstanceOf(request.Job));
         var source = MoveJob.SourceOf(State, job) ?? throw new WorkException("the node that has the data left the cluster");
-        var assignment = State.Running.Assignments.Find(instance) ?? throw new WorkException($"{instance} no longer exists");
+        var assignment = State.Running.Assignments.Find(instance)
+            ?? throw new WorkException($"{State.NameOf(instance)} no longer exists");
         OwnershipMapper.RequireUsers(assignment);
         if (MountedHome.FindError(self.Paths.Home(instance)) is { } mounted)
         {
@@ -176,7 +178,7 @@ internal sealed class HomeMove(AgentContext context)
             }
             catch (ArtifactException failure)
             {
-                throw new WorkException($"cannot fetch the instance's program or image on this node: {failure.Message}");
+                throw new WorkException($"cannot fetch the project's program or image on this node: {failure.Message}");
             }
         }
     }

@@ -49,7 +49,7 @@ internal static class HomeStream
         var self = request.Context.Self;
         var instance = MoveJob.MovedInstance(request.State, request.Job, self.Node, request.Caller)
             ?? throw Errors.Conflict(
-                $"Job {request.Job.Id} does not move an instance from node {self.Name} to node {request.Caller}."
+                $"Job {request.Job.Id} does not move a project from node {self.Name} to node {request.Caller}."
             );
         var home = self.Paths.Home(instance);
         if (MountedHome.FindSourceError(home) is { } mounted)

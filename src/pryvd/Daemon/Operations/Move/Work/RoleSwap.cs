@@ -40,7 +40,7 @@ internal sealed class RoleSwap(AgentContext context, Job job, HomeSource home)
         var promoted = await context.StandbyManager.PromoteAsync(assignment, job.Id, cancel);
         if (end is null || end.Stream != promoted.Stream || promoted.Position < end.Position)
         {
-            throw new WorkException("the standby has not received the last writes. Move the instance again when it is in sync");
+            throw new WorkException("the standby has not received the last writes. Move the project again when it is in sync");
         }
     }
 

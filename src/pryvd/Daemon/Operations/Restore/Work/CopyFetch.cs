@@ -5,6 +5,7 @@ using Pryvd.Agent.Storage;
 using Pryvd.Hosting;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
+using Pryvd.Model.Messages;
 using Pryvd.Rpc;
 using Pryvd.Snapshots;
 using Job = Pryvd.Model.Jobs.Job;
@@ -64,7 +65,7 @@ internal sealed class CopyFetch(AgentContext parts)
 
         return PreUpdateNodeOf(assignment) is { } id && parts.Session.Store.Read().State.Nodes.Find(id) is { } node
             ? CopyRemoteAsync(job, node, PreUpdatePrefix, assignment.Instance, cancel)
-            : throw new WorkException($"{assignment.Instance} has no standby");
+            : throw new WorkException($"{assignment.DisplayName} has no standby");
     }
 
     /// <summary>Returns the node with the copy from before an update.</summary>
@@ -94,8 +95,8 @@ internal sealed class CopyFetch(AgentContext parts)
         if (CopyChecksum.Read(folder) is { IsDamaged: true } checksum && checksum.Digest == copy.Digest)
         {
             throw Errors.Conflict(
-                $"Copy {copy.Id} on {parts.Self.Name} is damaged, so it was not used. Choose another copy with 'pryvd data list "
-                    + $"{copy.Instance}'; a restore with --at now skips this one. Check the disk of {parts.Self.Name}."
+                $"Copy {copy.Id} on {parts.Self.Name} is damaged, so it was not used. Choose another copy with "
+                    + $"'{Suggestion.DataList.For($"{copy.Instance}")}'; a restore with --at now skips this one. Check the disk of {parts.Self.Name}."
             );
         }
 

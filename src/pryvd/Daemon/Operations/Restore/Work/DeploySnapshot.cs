@@ -43,7 +43,7 @@ internal sealed class DeploySnapshot(AgentContext context, Assignment assignment
         var assignment = request.State.Running.Assignments.Find(RequestParser.ParseInstance(request.Opening.Replica));
         if (assignment is null || assignment.Node != request.Context.Self.Node)
         {
-            throw Errors.NotFound("the instance is no longer on that node");
+            throw Errors.NotFound("the project is no longer on that node");
         }
 
         var snapshot = new DeploySnapshot(request.Context, assignment);

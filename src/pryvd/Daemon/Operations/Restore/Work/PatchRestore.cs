@@ -10,6 +10,7 @@ using Pryvd.Mirror.Views;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
+using Pryvd.Model.Messages;
 using Job = Pryvd.Model.Jobs.Job;
 
 namespace Pryvd.Operations.Work;
@@ -117,7 +118,7 @@ internal sealed partial class PatchRestore(AgentContext context, Job job, Assign
     public string DescribeDamage() =>
         IsPlanned && Plan.HasDamage
             ? $"Blocks differed between {context.Self.Name} and the standby, whose content was used. Check both disks. "
-                + $"'pryvd data list {assignment.Instance}' shows the previous data of each node as 'replaced'"
+                + $"'{Suggestion.DataList.For(assignment)}' shows the previous data of each node as 'replaced'"
             : "";
 
     /// <summary>Returns to the previous data.</summary>
@@ -148,7 +149,7 @@ internal sealed partial class PatchRestore(AgentContext context, Job job, Assign
         return tried;
     }
 
-    private NodeId Standby => assignment.Standby ?? throw new WorkException($"{assignment.Instance} has no standby");
+    private NodeId Standby => assignment.Standby ?? throw new WorkException($"{assignment.DisplayName} has no standby");
 
     /// <summary>A hook that checks the restored files before they are used needs all of them.</summary>
     private bool IsPossibleFrom(NodeId source) =>

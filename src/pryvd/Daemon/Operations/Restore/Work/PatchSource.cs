@@ -48,7 +48,7 @@ internal sealed class PatchSource(AgentContext context, Model.Jobs.Job job, Assi
         && assignment.Standby == request.Context.Self.Node
             ? new PatchSource(request.Context, request.Job, assignment)
             : throw Errors.Conflict(
-                $"Job {request.Job.Id} does not restore an instance whose standby is on {request.Context.Self.Name}."
+                $"Job {request.Job.Id} does not restore a project whose standby is on {request.Context.Self.Name}."
             );
 
     /// <param name="id">Empty for the copy from before the update.</param>

@@ -40,7 +40,7 @@ internal sealed class RestorePointCopier(AgentContext context, InstanceId instan
     public static async Task<DataReply> AnswerAsync(StreamRequest request, bool needsHistory, CancellationToken cancel)
     {
         var assignment = request.State.Running.Assignments.Find(RequestParser.ParseInstance(request.Opening.Replica))
-            ?? throw Errors.NotFound("the instance no longer exists");
+            ?? throw Errors.NotFound("the project no longer exists");
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         limit.CancelAfter(Timeout);
         var copier = new RestorePointCopier(request.Context, assignment.Instance, limit.Token);

@@ -195,13 +195,13 @@ internal sealed class RestoreWork(AgentContext context, BackupProcessRunner back
         {
             if (await patch.RollBackAsync(cancel) is { } tried)
             {
-                sentences.Add($"The data that the instance used after the restore is kept for a day as copy {tried}");
+                sentences.Add($"The data that the project used after the restore is kept for a day as copy {tried}");
             }
         }
         else if (homes.RollBack(assignment, job.Id, context.Session.Time.Now) is { } aside)
         {
             sentences.Add(
-                "The data that the instance used after the restore is kept for a day in "
+                "The data that the project used after the restore is kept for a day in "
                     + $"{Path.GetRelativePath(context.Self.Paths.Data, aside)} on {context.Self.Name}"
             );
         }

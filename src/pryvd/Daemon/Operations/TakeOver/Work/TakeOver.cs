@@ -168,7 +168,7 @@ internal sealed class TakeOver(
     {
         if (journal.Stage == TakeOverStage.Leaving && home.SetAside() is { } aside)
         {
-            progress($"the instance's data is in {aside}; delete that folder when you no longer need it");
+            progress($"the project's data is in {aside}; delete that folder when you no longer need it");
         }
 
         home.Delete();

@@ -25,7 +25,7 @@ internal sealed class TakeOverHome(AgentPaths paths, string clusterId, InstanceI
         if (Directory.Exists(Folder))
         {
             throw new IOException(
-                $"An earlier instance named {instance} left data in {Folder}. Move that folder away if you no longer need it."
+                $"An earlier project named {instance} left data in {Folder}. Move that folder away if you no longer need it."
             );
         }
     }

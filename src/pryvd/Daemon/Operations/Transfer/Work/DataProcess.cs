@@ -117,7 +117,8 @@ internal sealed class DataProcess(AgentPaths paths, InstanceId instance, TimeSpa
     private void Pack(string root, string[] folders, ClientFiles client)
     {
         using var output = OpenOutput();
-        var packer = new FolderPacker(output, container: null, Console.Error);
+        List<string> skipped = [];
+        var packer = new FolderPacker(output, container: null, path => skipped.Add(Path.GetFileName(path)));
         foreach (var (index, folder) in folders.Index())
         {
             var name = $"{index}";
@@ -131,6 +132,11 @@ internal sealed class DataProcess(AgentPaths paths, InstanceId instance, TimeSpa
             using var parent = DiskFolder.Open(Path.GetDirectoryName(pinned.Path)! + "/.");
             packer.Omits = (path, file, stat) => client.TryLeaveOut(index, path[name.Length..], file, stat);
             packer.Add(parent, CopyProcess.ToDiskName(HomePath.Split(folder)[^1]), name);
+        }
+
+        if (skipped.Count > 0)
+        {
+            Console.Error.WriteLine($"note: sockets, pipes and devices are not fetched: {JobMessages.Names(skipped)}.");
         }
 
         if (client.Unchanged.Count > 0)

@@ -58,10 +58,10 @@ internal sealed class InstancePause(IDriver driver, InstanceId instance, TimeSpa
     {
         var advice =
             FileSystem.KindOf(home) == FileSystemKind.Btrfs
-                ? "Raise the limit, or move the instance to another node and back. Its data folder then becomes a Btrfs "
+                ? "Raise the limit, or move the project to another node and back. Its data folder then becomes a Btrfs "
                     + "subvolume with instant snapshots, unless that folder contains mount points. With a standby and fewer "
                     + "than 50,000 files, a restart is enough"
-                : "Raise the limit, or run 'pryvd node use-btrfs' on the instance's node. Btrfs takes instant snapshots "
+                : "Raise the limit, or run 'pryvd node use-btrfs' on the project's node. Btrfs takes instant snapshots "
                     + "of any size, but can halve a busy database's throughput";
         return new SnapshotException(
             $"the last changes could not be copied within the pause limit of {JobMessages.Time(limit)} "

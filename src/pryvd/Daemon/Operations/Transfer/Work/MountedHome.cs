@@ -23,7 +23,7 @@ internal static class MountedHome
         FileStat.FromPath(home) is { IsMountPoint: true } && !MountTable.Read().IsMirror(home) ? Message(home, home) : null;
 
     private static string Message(string home, string point) =>
-        $"a file system is mounted at {point}, so {home} cannot be renamed. Stop the component, unmount the disk, copy "
-        + $"its content into {point} if the instance needs it, and try again. A disk can be mounted at the top-level "
+        $"a file system is mounted at {point}, so {home} cannot be renamed. Stop the project, unmount the disk, copy "
+        + $"its content into {point} if the project needs it, and try again. A disk can be mounted at the top-level "
         + "homes folder instead";
 }

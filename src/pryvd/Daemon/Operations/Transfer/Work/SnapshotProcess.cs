@@ -184,7 +184,7 @@ internal sealed record SnapshotProcess(IReadOnlyList<string> Executable)
         catch (OutOfMemoryException)
         {
             await Console.Error.WriteLineAsync(
-                "the instance has too many files and blocks: their list needs more than half of the node's memory"
+                "the project has too many files and blocks: their list needs more than half of the node's memory"
             );
             return 1;
         }
