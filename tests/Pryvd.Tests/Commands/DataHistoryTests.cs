@@ -85,7 +85,7 @@ public sealed class DataHistoryTests
             Node = CurrentAssignment.Node,
             Action = JobWork.Put,
         };
-        var job = RestoreJob.Create([Db], "0123456789abcdef", isTest: false) with { Step = "put", Work = work };
+        var job = RestoreJob.Create([Db], new BackupSource("0123456789abcdef"), isTest: false) with { Step = "put", Work = work };
         var change = JobRules.Next(job, Input(null) with { ResultOf = _ => new WorkResult("w", WorkState.Done, "") })!;
         Assert.Contains(change.Instances, decision => decision.Action == JobDecision.Replace);
     }
@@ -107,7 +107,7 @@ public sealed class DataHistoryTests
             return JobRules.Next(job with { Step = step, Work = work }, input)!;
         }
 
-        var restored = Finish(RestoreJob.Create([Db], "0123456789abcdef", isTest: false), "put", put);
+        var restored = Finish(RestoreJob.Create([Db], new BackupSource("0123456789abcdef"), isTest: false), "put", put);
         var undone = Finish(restored.Job, "put-back", WorkState.Done);
 
         Assert.Equal(JobState.Failed, undone.Job.State);

@@ -95,7 +95,7 @@ public sealed class CrashedHomeTests
     {
         var promotion = new Promotion(1_000, Stream: 7, isUnverified) { HasReceipts = hasReceipts };
 
-        Assert.Equal(promotion, Promotion.Parse(promotion.Format()));
+        Assert.Equal(promotion, Promotion.From(promotion.ToOutput()));
     }
 
     private CrashVerdict Judge(int seconds, bool isStateCurrent = true) =>

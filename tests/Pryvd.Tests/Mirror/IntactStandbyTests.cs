@@ -107,7 +107,7 @@ public sealed class IntactStandbyTests
     [Fact]
     public void A_file_that_was_set_aside_blocks_no_takeover_and_is_reported()
     {
-        var promotion = Promotion.Parse(new Promotion(1) { SetAsideStream = FirstStream }.Format());
+        var promotion = Promotion.From(new Promotion(1) { SetAsideStream = FirstStream }.ToOutput());
 
         Assert.False(promotion.Disproves(_cluster.Assignment.History.Sync));
         Assert.False(promotion.IsLossless(_cluster.Assignment.History.Sync));

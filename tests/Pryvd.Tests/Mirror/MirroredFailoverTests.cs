@@ -134,7 +134,10 @@ public sealed class MirroredFailoverTests
     {
         var promotion = Promotion.Check(timeMs: 5, Stream, position: 10, known);
 
-        Assert.Equal((text, promotion), (promotion.Format(), Promotion.Parse(text)));
+        Assert.Equal(
+            (text, promotion),
+            (WorkText.Write(promotion.ToOutput()), Promotion.From(WorkText.ReadOutput(JobWork.Take, text)))
+        );
         Assert.Equal(isLossless, promotion.IsLossless(_cluster.Assignment.History.Sync));
     }
 

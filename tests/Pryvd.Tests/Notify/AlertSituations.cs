@@ -188,9 +188,9 @@ internal static class AlertSituations
             {
                 Sources = world.State.Sources.Add("hosts", MachineSource.Empty("hosts") with { Error = "no such file" }),
             },
-        ["receiver_unreadable"] = FailDelivery(NotificationState.UnreadableError("wrong key")),
+        ["receiver_unreadable"] = FailDelivery("wrong key", DeliveryFault.UnreadableSetting),
         ["delivery_failed"] = FailDelivery("connection refused"),
-        ["recipient_rejected"] = FailDelivery(NotificationState.RejectedError("550 User unknown")),
+        ["recipient_rejected"] = FailDelivery("550 User unknown", DeliveryFault.RejectedRecipients),
         ["clock_wrong"] = Warn(NodeWarningKind.ClockWrong, "behind"),
         ["log_collection_failed"] = Warn(NodeWarningKind.LogCollectionFailed, ""),
         ["metrics_export_failed"] = Warn(NodeWarningKind.MetricsExportFailed, ""),
@@ -430,10 +430,17 @@ internal static class AlertSituations
     private static Func<LocalNodeState, LocalNodeState> Members(Member[] members, params Member[] outgoing) =>
         facts => facts with { Configuration = new Configuration(members, outgoing) };
 
-    private static Func<PlanWorld, ClusterState> FailDelivery(string error) =>
+    private static Func<PlanWorld, ClusterState> FailDelivery(string error, DeliveryFault fault = DeliveryFault.Failing) =>
         world =>
             world.State with
             {
-                Notifications = world.State.Notifications.Add("mail", NotificationState.Initial("mail") with { Error = error }),
+                Notifications = world.State.Notifications.Add(
+                    "mail",
+                    NotificationState.Initial("mail") with
+                    {
+                        Error = error,
+                        Fault = fault,
+                    }
+                ),
             };
 }

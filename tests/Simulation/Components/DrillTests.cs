@@ -136,10 +136,10 @@ public sealed class DrillTests
         Until(() =>
         {
             Crash(wiki, standby);
-            return !Drill.IsOpen || State.Jobs.Values.Last().Work?.Command == HookNames.Thaw;
+            return !Drill.IsOpen || State.Jobs.Values.Last().Work?.Arguments.Hook == HookNames.Thaw;
         });
 
-        Assert.Equal((home, HookNames.Thaw), (Find(wiki).Node, State.Jobs.Values.Last().Work?.Command));
+        Assert.Equal((home, HookNames.Thaw), (Find(wiki).Node, State.Jobs.Values.Last().Work?.Arguments.Hook));
     }
 
     [Theory]

@@ -51,7 +51,13 @@ public sealed class JobTests
     {
         foreach (var run in Runs())
         {
-            Put(run, new JobChange(RestoreJob.Create([new InstanceId("db", 1)], "0123456789abcdef", isTest: false), []));
+            Put(
+                run,
+                new JobChange(
+                    RestoreJob.Create([new InstanceId("db", 1)], new BackupSource("0123456789abcdef"), isTest: false),
+                    []
+                )
+            );
             Until(run, job => job.Step == step);
             var killed = run.Leader!;
             killed.KillDaemon();

@@ -294,7 +294,7 @@ public sealed class MaintenanceTests
 
         Assert.Equal((files, lone), (State.Running.Components["files"].SpecJson, ImageOf("lone")));
         Assert.Contains(State.Jobs.Values, other =>
-            other is { State: JobState.Done } && other.Values.ContainsValue(RestoreJob.PreUpdate)
+            other is { State: JobState.Done } && other.Values.ContainsValue(DataSource.PreUpdateId)
         );
         Assert.Contains(
             "lone was not updated: the newer lone:1 needs a deploy by hand",

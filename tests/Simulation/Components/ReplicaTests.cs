@@ -348,7 +348,10 @@ public sealed class ReplicaTests(ITestOutputHelper output)
                 .State.Newest.Running.Assignments.CopiesOf(new InstanceId("db", 0))
                 .OrderBy(copy => copy.Role == InstanceRole.Follower)
                 .ToList();
-            Put(run, RestoreJob.Create(copies.Select(copy => copy.Instance), "0123456789abcdef", isTest: false));
+            Put(
+                run,
+                RestoreJob.Create(copies.Select(copy => copy.Instance), new BackupSource("0123456789abcdef"), isTest: false)
+            );
             Until(run, job => job.Step == step || !job.IsOpen);
             LosePower(
                 run,

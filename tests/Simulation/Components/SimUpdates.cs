@@ -112,15 +112,15 @@ internal sealed class SimUpdates(ComponentRun run)
 
     public (WorkState State, string Detail, string Code) Do(SimNode node, JobWork work)
     {
-        if (work.Action == JobWork.Pull && Unavailable.Contains(work.Command))
+        if (work.Action == JobWork.Pull && Unavailable.Contains(work.Arguments.Image))
         {
             return (WorkState.Failed, "no space", "");
         }
 
         if (work.Action == JobWork.Pull)
         {
-            var hash = _registry.GetValueOrDefault(work.Command) ?? ReplacedSecrets.HashOf(work.Command);
-            return (WorkState.Done, new PulledImage(work.Command, $"sha256:{hash}", hash, 1).Format(), "");
+            var hash = _registry.GetValueOrDefault(work.Arguments.Image) ?? ReplacedSecrets.HashOf(work.Arguments.Image);
+            return (WorkState.Done, new PulledImage(work.Arguments.Image, $"sha256:{hash}", hash, 1).Format(), "");
         }
 
         if (!Waiting.TryGetValue(node, out var patch))
@@ -155,7 +155,7 @@ internal sealed class SimUpdates(ComponentRun run)
 
     private string Install(SimNode node, SimPatch patch, JobWork work)
     {
-        if (patch == SimPatch.Engine && work.Command != RollJob.OnDrainedNode)
+        if (patch == SimPatch.Engine && work.Arguments.Mode != WorkMode.OnDrainedNode)
         {
             return PackageCodes.Drain;
         }

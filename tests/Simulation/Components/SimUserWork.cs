@@ -28,9 +28,7 @@ internal sealed class SimUserWork(
             return;
         }
 
-        var arguments = work.Command.Split(' ');
-        _ = InstanceId.TryParse(arguments[1], out var side);
-        Later(() => Run(arguments[0], side));
+        Later(() => Run(work.Arguments.Hook, work.Arguments.Instances[0]));
     }
 
     private void Run(string hook, InstanceId side)

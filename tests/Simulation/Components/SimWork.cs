@@ -105,7 +105,7 @@ internal sealed class SimWork(ComponentRun run, SimNode node, Action<int, Action
         else if (_inDaemon.Add(work.Id))
         {
             _all[work.Id] = (WorkState.Running, "", "");
-            run.Log($"n{node.Number} begins to {work.Action} {work.Command} for job {job.Id}");
+            run.Log($"n{node.Number} begins to {work.Action} {WorkText.ToText(work).Command} for job {job.Id}");
             if (work.Action == JobWork.Take)
             {
                 later(run.Delay(300), () => Take(job, work));
@@ -137,7 +137,7 @@ internal sealed class SimWork(ComponentRun run, SimNode node, Action<int, Action
                 return;
             }
 
-            if (work.Command == MoveJob.FinalPass && run.Scheduler.Now - since > FinalCopyTimeoutMs)
+            if (work.Arguments.Mode == WorkMode.FinalPass && run.Scheduler.Now - since > FinalCopyTimeoutMs)
             {
                 End(work, WorkState.Failed);
             }
@@ -168,7 +168,7 @@ internal sealed class SimWork(ComponentRun run, SimNode node, Action<int, Action
 
         node.Disk.Standbys[instance] = standby with { Job = job.Id };
         var sync = node.State.Running.Assignments.Find(instance)?.History.Sync ?? default;
-        End(work, WorkState.Done, new Promotion(standby.MomentMs, sync.InSync ? sync.Stream : 0).Format());
+        End(work, WorkState.Done, WorkText.Write(new Promotion(standby.MomentMs, sync.InSync ? sync.Stream : 0).ToOutput()));
     }
 
     private bool CanServeCopy(SimNode source, Job job, JobWork work, InstanceId instance)

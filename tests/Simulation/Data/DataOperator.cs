@@ -167,7 +167,7 @@ internal sealed class DataOperator(DataRun run)
     public void Restore(SavedBackup backup) =>
         WithHome(backup.Instance, to: null, () =>
             StartJob($"restore {backup.Instance} to #{backup.Data}", () =>
-                RestoreJob.Create([backup.Instance], backup.Id, isTest: false)
+                RestoreJob.Create([backup.Instance], new BackupSource(backup.Id), isTest: false)
             )
         );
 

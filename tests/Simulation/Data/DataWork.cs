@@ -151,7 +151,7 @@ internal sealed class DataWork(DataRun run, DataMachine machine)
         var folder = CopiedHome.CreateStaging(Paths, instance, job.Id);
         for (var began = run.Cluster.Scheduler.Now; !Offers(source, job, work); )
         {
-            if (work.Command == MoveJob.FinalPass && run.Cluster.Scheduler.Now - began > LastCopyTimeoutMs)
+            if (work.Arguments.Mode == WorkMode.FinalPass && run.Cluster.Scheduler.Now - began > LastCopyTimeoutMs)
             {
                 throw new WorkException("the source does not answer");
             }
@@ -193,25 +193,26 @@ internal sealed class DataWork(DataRun run, DataMachine machine)
 
         var taken = folder.Take(job.Id);
         run.Checker.OnStandbyTaken(job.Id, DataFile.Read(folder.TreeOf(taken.Tree)).Write);
-        yield return (
-            taken.IsMirrored ? machine.Mirrors.Check(instance, receiver!, taken.MomentMs) : new Promotion(taken.MomentMs)
-        ).Format();
+        var promotion = taken.IsMirrored
+            ? machine.Mirrors.Check(instance, receiver!, taken.MomentMs)
+            : new Promotion(taken.MomentMs);
+        yield return WorkText.Write(promotion.ToOutput());
     }
 
     private IEnumerable<string?> Hook(Job job, JobWork work)
     {
         var instance = MoveJob.InstanceOf(job);
-        if (work.Command == HookNames.Freeze)
+        if (work.Arguments.Hook == HookNames.Freeze)
         {
             new PendingThaws(Paths).Write(instance);
         }
 
-        if (!machine.SetFrozen(instance, work.Command == HookNames.Freeze))
+        if (!machine.SetFrozen(instance, work.Arguments.Hook == HookNames.Freeze))
         {
             throw new WorkException($"{instance} does not run");
         }
 
-        if (work.Command == HookNames.Thaw)
+        if (work.Arguments.Hook == HookNames.Thaw)
         {
             new PendingThaws(Paths).Delete(instance);
         }
@@ -221,7 +222,7 @@ internal sealed class DataWork(DataRun run, DataMachine machine)
 
     private IEnumerable<string?> Save(JobWork work)
     {
-        var instance = ParseInstance(work.Command);
+        var instance = ParseInstance(work.Arguments.BackupSubject);
         var pending = new PendingThaws(Paths);
         var freezes = run.Options.Freezes && machine.ProgramOf(instance) is not null;
         if (freezes)
@@ -288,7 +289,7 @@ internal sealed class DataWork(DataRun run, DataMachine machine)
         {
             homes.Put(assignment, job.Id, run.Now);
             var data = DataFile.Read(Paths.Home(assignment.Instance)).Write;
-            var isRollback = job.Values.ContainsValue(RestoreJob.PreUpdate);
+            var isRollback = job.Values.ContainsValue(DataSource.PreUpdateId);
             run.Count(isRollback ? "data rollback done" : "restore done");
             run.Note($"{machine} puts #{data} in the place of {assignment.Instance}");
             run.Checker.OnRestored(assignment.Instance, job, data, isRollback);

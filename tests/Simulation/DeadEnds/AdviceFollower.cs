@@ -51,7 +51,7 @@ internal sealed partial class AdviceFollower(JobCluster cluster)
         }
 
         var copies = cluster.State.Running.Assignments.CopiesOf(instance).Select(copy => copy.Instance);
-        cluster.Put(RestoreJob.Create(copies.OrderBy(copy => copy != serving), backup, isTest: false));
+        cluster.Put(RestoreJob.Create(copies.OrderBy(copy => copy != serving), new BackupSource(backup), isTest: false));
     }
 
     /// <exception cref="SimulationException">The project does not run again, or a job never ends.</exception>

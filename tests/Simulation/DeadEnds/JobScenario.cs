@@ -31,7 +31,7 @@ internal sealed record JobScenario(string Name, InstanceId Instance, Action<JobC
     [
         OnCore("move", _ => MoveJob.Create(Core, to: null)),
         OnCore("backup", cluster => BackupJob.Create(cluster.State, BackupJob.Everything(cluster.State))),
-        OnCore("verify", _ => RestoreJob.Create([Core], AdviceFollower.Backup, isTest: true)),
+        OnCore("verify", _ => RestoreJob.Create([Core], new BackupSource(AdviceFollower.Backup), isTest: true)),
         OnCore("user move", cluster =>
             UserMoveJob.Create(FindAna(cluster), OtherCore, TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(5))
         ),
@@ -271,7 +271,7 @@ internal sealed record JobScenario(string Name, InstanceId Instance, Action<JobC
         CloneJob.Create(
             SpecOf(cluster),
             Clones.SpecOf(SpecOf(cluster), "copy", isIsolated: true),
-            [CloneJob.Live, CloneJob.Live]
+            [new LiveSource(), new LiveSource()]
         );
 
     private static void Rehearse(JobCluster cluster)

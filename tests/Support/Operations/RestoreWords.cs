@@ -9,10 +9,10 @@ public static class RestoreWords
     public static string Describe(JobWork work) =>
         RestoreTasks.Find(work) switch
         {
-            null => work.Command,
+            null => WorkText.ToText(work).Command,
             { Action: RestoreAction.FetchBackup } task => $"{task.Instance} {task.Copy}",
-            { Action: RestoreAction.FetchCopy } task => $"{task.Instance} {new CopySource(task.Node!.Value, task.Copy)}",
-            { Action: RestoreAction.FetchPreUpdate } task => $"{task.Instance} {task.SnapshotTimeMs} {RestoreJob.PreUpdate}",
+            { Action: RestoreAction.FetchCopy } task => $"{task.Instance} copy:{task.Node!.Value.Value}:{task.Copy}",
+            { Action: RestoreAction.FetchPreUpdate } task => $"{task.Instance} {task.SnapshotTimeMs} {DataSource.PreUpdateId}",
             { Action: RestoreAction.Put } task => $"restored {task.Instance}",
             { Action: RestoreAction.Merge } task => $"merged {task.Instance}",
             { Action: RestoreAction.Empty } task => $"empty {task.Instance}",

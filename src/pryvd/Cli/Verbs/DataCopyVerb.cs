@@ -115,7 +115,7 @@ internal static class DataCopyVerb
     private static async Task ConfirmAsync(Call call, RestorePlan plan, string target, bool yes)
     {
         var sources = plan.Copies.Select(copy =>
-            copy.Id == CloneJob.Live ? $"the current data of {copy.Instance}" : new CopyListing(call).Describe(copy)
+            copy.Id == DataSource.LiveId ? $"the current data of {copy.Instance}" : new CopyListing(call).Describe(copy)
         );
         var effect = Visible.Sanitize($"The data of {target} is replaced with {string.Join(" and ", sources)}.");
         await Question.Confirm(call, yes, $"{effect}\nThe replaced data is kept for a day.");

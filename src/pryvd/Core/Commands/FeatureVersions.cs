@@ -93,4 +93,6 @@ public static class FeatureVersions
     internal const uint LiftedLeases = 11;
     internal const uint StandbysOfTwo = 11;
     internal const uint NetworkOffAlert = 11;
+    internal const uint TypedWork = 11;
+    internal const uint FaultCodes = 11;
 }

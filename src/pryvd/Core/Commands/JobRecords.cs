@@ -34,6 +34,7 @@ public static class JobRecords
                 Command = work.Command,
                 Stop = work.Stop,
                 Restore = work.Restore is { } task ? ToProto(task) : null,
+                Arguments = work.StoredArguments is { } arguments ? ToProto(arguments) : null,
             };
         }
 
@@ -129,6 +130,7 @@ public static class JobRecords
             record.Message.Length
             + (record.Work?.Command.Length ?? 0)
             + (record.Work?.Restore?.CalculateSize() ?? 0)
+            + (record.Work?.Arguments?.CalculateSize() ?? 0)
             + record.Values.Sum(item => (long)item.Key.Length + item.Value.Length);
         return length > Limits.JobCharacters || !record.Values.Keys.All(Names.IsName)
             ? $"the state of the job has {length} characters, at most {Limits.JobCharacters} are allowed, and its keys "
@@ -165,8 +167,31 @@ public static class JobRecords
                     Action = work.Action,
                     Command = work.Command,
                     Restore = Read(work.Restore),
+                    StoredArguments = work.Arguments is null ? null : Read(work.Arguments),
                     Stop = work.Stop,
                 },
+        };
+
+    private static WorkArgumentsRecord ToProto(WorkArguments arguments) =>
+        new()
+        {
+            Hook = arguments.Hook,
+            Instances = { arguments.Instances.Select(instance => $"{instance}") },
+            BackupSubject = arguments.BackupSubject,
+            Urls = { arguments.Urls },
+            Image = arguments.Image,
+            Mode = ComponentEnumNames.WordOf(arguments.Mode),
+        };
+
+    private static WorkArguments Read(WorkArgumentsRecord record) =>
+        new()
+        {
+            Hook = record.Hook,
+            Instances = InstanceId.ParseValid(record.Instances),
+            BackupSubject = record.BackupSubject,
+            Urls = [.. record.Urls],
+            Image = record.Image,
+            Mode = ComponentEnumNames.TryParse<WorkMode>(record.Mode, out var mode) ? mode : WorkMode.None,
         };
 
     private static RestoreTaskRecord ToProto(RestoreTask task) =>

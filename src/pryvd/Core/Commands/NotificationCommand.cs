@@ -39,7 +39,12 @@ internal static class NotificationCommand
                 alert => new OpenAlert(alert.SinceMs, alert.Told),
                 StringComparer.Ordinal
             )
-        );
+        )
+        {
+            Fault = Model.Components.ComponentEnumNames.TryParse<DeliveryFault>(command.Fault, out var fault)
+                ? fault
+                : DeliveryFault.None,
+        };
         EmitEvents(transaction, old ?? NotificationState.Initial(now.Receiver), now);
         transaction.Put(Tables.Notifications, now);
         return Reply.Ok();

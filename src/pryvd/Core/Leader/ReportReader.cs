@@ -194,6 +194,7 @@ internal static class ReportReader
             {
                 Code = Clip.To(work.Code, Names.MaxName),
                 Copy = Clip.To(work.Copy, Names.MaxName),
+                Output = work.Output?.CalculateSize() <= Commands.Limits.JobCharacters / 2 ? work.Output : null,
             }
             : null;
 

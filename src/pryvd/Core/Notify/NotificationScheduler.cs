@@ -209,23 +209,30 @@ internal sealed class NotificationScheduler(NotificationState recorded, IEnumera
     /// receiver's setting changes.
     /// </summary>
     public void OnRecipientsRejected(string reason) =>
-        (Current, _isDue) = (Current with { Error = NotificationState.RejectedError(reason) }, true);
+        (Current, _isDue) = (
+            Current with
+            {
+                Error = DeliveryFaultText.Rejected + reason,
+                Fault = DeliveryFault.RejectedRecipients,
+            },
+            true
+        );
 
     /// <summary>Clears the error and the retry backoff, because the receiver is reachable.</summary>
     public void OnReachable()
     {
         (_failures, _nextTry, _isDue) = (0, TimeSpan.Zero, _isDue || Current.Error.Length > 0);
-        Current = Current with { Error = "" };
+        Current = Current with { Error = "", Fault = DeliveryFault.None };
     }
 
     /// <summary>Schedules a retry with exponential backoff.</summary>
     /// <param name="error">The error message. The first recorded error is kept until delivery works again.</param>
-    public void OnFailed(string error, TimeSpan at)
+    public void OnFailed(string error, TimeSpan at, DeliveryFault fault = DeliveryFault.Failing)
     {
         _nextTry = at + (_failures < 5 ? InitialRetryDelay * (1 << _failures) : MaxRetryDelay);
-        if (++_failures >= FailuresBeforeError && (Current.Error.Length == 0 || Current.HasRejectedRecipients))
+        if (++_failures >= FailuresBeforeError && Current.Fault is DeliveryFault.None or DeliveryFault.RejectedRecipients)
         {
-            (Current, _isDue) = (Current with { Error = error }, true);
+            (Current, _isDue) = (Current with { Error = error, Fault = fault }, true);
         }
     }
 

@@ -236,13 +236,13 @@ internal static class NodeAlerts
     private static Notice DeliveryNotice(NotificationState delivery)
     {
         var (name, error) = (delivery.Receiver, Sentence.WithPeriod(delivery.Error));
-        var (code, text) = delivery switch
+        var (code, text) = delivery.Fault switch
         {
-            { IsSettingUnreadable: true } => (
+            DeliveryFault.UnreadableSetting => (
                 AlertCode.ReceiverUnreadable,
                 $"{name} receives no notifications: {error} Set it again with 'pryvd var set pryvd.notify.{name}=...'."
             ),
-            { HasRejectedRecipients: true } => (
+            DeliveryFault.RejectedRecipients => (
                 AlertCode.RecipientRejected,
                 $"The last mail to {name} was {error} Correct the address with 'pryvd var set pryvd.notify.{name}=...'."
             ),

@@ -263,7 +263,7 @@ internal static class AccessRules
     private static void CheckRestore(Permit may, RestoreBackupRequest request)
     {
         may.Operate(request.User.Length > 0 ? request.Component : request.Instance).Residency(request.MayLeave);
-        if (request.Copy != RestoreJob.PreUpdate)
+        if (request.Copy != DataSource.PreUpdateId)
         {
             may.Backup(request.Copy);
         }

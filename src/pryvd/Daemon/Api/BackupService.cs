@@ -275,9 +275,9 @@ internal sealed class BackupService(NodeHost host, LeaderCalls leader, Writes wr
     /// <summary>Validates the request and builds the restore job from the given state.</summary>
     private Job CreateRestoreJob(ClusterState state, RestoreBackupRequest request)
     {
-        if (request is { Copy: RestoreJob.PreUpdate, OnlyVerify: false, User.Length: 0 })
+        if (request is { Copy: DataSource.PreUpdateId, OnlyVerify: false, User.Length: 0 })
         {
-            return RestoreJob.Create(InstancesToRestore(state, request), request.Copy, isTest: false);
+            return RestoreJob.Create(InstancesToRestore(state, request), new PreUpdateSource(), isTest: false);
         }
 
         BackupRequest.RequireRepository(state);
@@ -288,7 +288,7 @@ internal sealed class BackupService(NodeHost host, LeaderCalls leader, Writes wr
 
         return request.User.Length > 0
             ? UserRestoreRequest.CreateJob(state, host.RequireStore().Users, request)
-            : RestoreJob.Create(InstancesToRestore(state, request), request.Copy, request.OnlyVerify);
+            : RestoreJob.Create(InstancesToRestore(state, request), new BackupSource(request.Copy), request.OnlyVerify);
     }
 
     /// <returns>All replicas of the instance, the primary first.</returns>

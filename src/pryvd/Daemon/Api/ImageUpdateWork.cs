@@ -27,7 +27,7 @@ internal sealed class ImageUpdateWork(NodeHost host, LeaderCalls leader, Artifac
 
     private async Task<string> PullAsync(WorkRequest request, CancellationToken cancel)
     {
-        var (group, name) = (ImageUpdateSteps.GroupOf(request.Job), request.Work.Command);
+        var (group, name) = (ImageUpdateSteps.GroupOf(request.Job), request.Work.Arguments.Image);
         try
         {
             var pull = new TakeImageRequest { Name = name, Pull = true };
@@ -53,7 +53,8 @@ internal sealed class ImageUpdateWork(NodeHost host, LeaderCalls leader, Artifac
                 }
             }
 
-            return pulled.Format();
+            request.Output = pulled.ToOutput();
+            return "";
         }
         catch (Exception failure) when (failure is GuardException or ArtifactException or InvalidDataException)
         {

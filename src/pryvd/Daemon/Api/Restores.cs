@@ -149,7 +149,7 @@ internal sealed class Restores(NodeHost host, LeaderCalls leader, Writes writes,
     public static Job CreateJob(ClusterState state, RestoreSource source)
     {
         var target = TargetOf(state, RequestParser.ParseInstance(source.Instance));
-        var copy = source.NodeId.Length == 0 ? source.Id : $"{new CopySource(new NodeId(source.NodeId), source.Id)}";
+        var copy = DataSource.FromRequest(source.NodeId, source.Id);
         return RestoreJob.Create(AutomaticSwitchovers.OtherReplicas(state, target).Prepend(target.Instance), copy, isTest: false);
     }
 

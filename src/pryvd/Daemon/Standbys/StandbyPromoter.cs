@@ -7,11 +7,11 @@ namespace Pryvd.Operations.Work;
 /// <summary>During a failover, prepares the standby on this node to become the instance's data folder.</summary>
 internal sealed class StandbyPromoter(StandbyManager standbys)
 {
-    public WorkKind Kind => new(JobWork.Take, (request, cancel) => Task.Run(() => PromoteAsync(request.Job, cancel), cancel));
+    public WorkKind Kind => new(JobWork.Take, (request, cancel) => Task.Run(() => PromoteAsync(request, cancel), cancel));
 
-    private async Task<string> PromoteAsync(Job job, CancellationToken cancel)
+    private async Task<string> PromoteAsync(WorkRequest request, CancellationToken cancel)
     {
-        var instance = MoveJob.InstanceOf(job);
+        var instance = MoveJob.InstanceOf(request.Job);
         var assignment = standbys.Context.State.Running.Assignments.Find(instance)
             ?? throw new WorkException($"{instance} no longer exists");
         OwnershipMapper.RequireUsers(assignment);
@@ -20,6 +20,7 @@ internal sealed class StandbyPromoter(StandbyManager standbys)
             throw new WorkException(mounted);
         }
 
-        return (await standbys.PromoteAsync(assignment, job.Id, cancel)).Format();
+        request.Output = (await standbys.PromoteAsync(assignment, request.Job.Id, cancel)).ToOutput();
+        return "";
     }
 }

@@ -77,7 +77,7 @@ public sealed class HistoryRetentionTests
         var later = Start + (100 * Hour);
         Assert.Empty(CopyPolicy.PlanRetention(history, _records.State, later, runningSinceMs: later - Minute));
 
-        var job = RestoreJob.Create([new InstanceId("db", 0)], "copy:id2:0a", isTest: false);
+        var job = RestoreJob.Create([new InstanceId("db", 0)], new CopySource(new("id2"), "0a"), isTest: false);
         Apply(Make.Envelope(envelope => envelope.PutJob = JobRecords.ToProto(new JobChange(job, []))));
 
         Assert.Empty(Deleted(history, later, isDiskShort: true));

@@ -111,14 +111,14 @@ public sealed class AutomaticBackupTests
     public void A_restore_is_followed_by_a_backup_which_gives_way_to_the_next_job()
     {
         BackUp();
-        Run(RestoreJob.Create([Instance], "0123456789abcdef", isTest: false));
+        Run(RestoreJob.Create([Instance], new BackupSource("0123456789abcdef"), isTest: false));
         Start(Due!);
-        while (State.Jobs.Values.Last().Work?.Command != Shop)
+        while (State.Jobs.Values.Last().Work?.Arguments.BackupSubject != Shop)
         {
             Step();
         }
 
-        Start(RestoreJob.Create([Instance], "0123456789abcdef", isTest: false));
+        Start(RestoreJob.Create([Instance], new BackupSource("0123456789abcdef"), isTest: false));
 
         var (backup, restore) = (State.Jobs.Values.SkipLast(1).Last(), State.Jobs.Values.Last());
         Assert.True(backup is { State: JobState.Cancelling, Work.Stop: true });

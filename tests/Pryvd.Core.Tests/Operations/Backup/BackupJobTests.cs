@@ -135,7 +135,7 @@ public sealed class BackupJobTests
             Step();
         }
 
-        Assert.Equal(name, Job.Work.Command);
+        Assert.Equal(name, Job.Work.Arguments.BackupSubject);
         _results[Job.Work.Id] = new WorkResult(Job.Work.Id, state, detail) { Code = code };
         return Job;
     }

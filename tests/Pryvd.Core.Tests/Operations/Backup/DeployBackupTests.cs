@@ -148,7 +148,9 @@ public sealed class DeployBackupTests
         var clone = Clones.SpecOf(shop, "shop-rehearsal", isIsolated: true);
         Apply(
             Make.Envelope(envelope =>
-                envelope.PutJob = JobRecords.ToProto(CloneJob.Create(shop, clone, [Pryvd.Backup.BackupTaskSpec.Newest]))
+                envelope.PutJob = JobRecords.ToProto(
+                    CloneJob.Create(shop, clone, [new BackupSource(Pryvd.Backup.BackupTaskSpec.Newest)])
+                )
             )
         );
 

@@ -93,7 +93,7 @@ public sealed class RestoreJobTests
     public void S8_the_copy_from_before_an_update_is_the_newest_one_that_its_nodes_have()
     {
         StartRestore(ComponentCommandBuilder.Spec("db"));
-        var job = RestoreJob.Create([new("db", 0)], RestoreJob.PreUpdate, isTest: false) with
+        var job = RestoreJob.Create([new("db", 0)], new PreUpdateSource(), isTest: false) with
         {
             Id = 9,
             State = JobState.Running,
@@ -133,7 +133,7 @@ public sealed class RestoreJobTests
         Apply(
             Make.Envelope(envelope =>
                 envelope.PutJob = JobRecords.ToProto(
-                    new JobChange(RestoreJob.Create([new("db", 0)], "0123456789abcdef", isTest: false), [])
+                    new JobChange(RestoreJob.Create([new("db", 0)], new BackupSource("0123456789abcdef"), isTest: false), [])
                 )
             )
         );

@@ -34,7 +34,7 @@ public sealed class RestoreTaskTests
         Assert.Equal(action, task.Action);
 
         var records = ComponentCommandBuilder.Cluster().WithLatestVersion();
-        var job = RestoreJob.Create([new InstanceId("db", 0)], "0123abcd", isTest: false) with
+        var job = RestoreJob.Create([new InstanceId("db", 0)], new BackupSource("0123abcd"), isTest: false) with
         {
             Work = RestoreTasks.WorkOf(old.Node, task),
         };

@@ -36,7 +36,7 @@ public sealed class UsersAndStandbysTests
 
         var result = FrozenUsers.Thaw(failover, input, _world.Records.Assigned("core", 0), _world.Job.StartedMs + offsetMs);
 
-        Assert.Equal(isThawed ? "thaw core/0" : null, result?.Job!.Work!.Command);
+        Assert.Equal(isThawed ? "thaw core/0" : null, result is null ? null : WorkText.ToText(result.Job!.Work!).Command);
         Assert.Equal(isThawed ? "ana" : null, FrozenUsers.Read(result?.Job ?? failover)?.User);
     }
 }

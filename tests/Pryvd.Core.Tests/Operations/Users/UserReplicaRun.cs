@@ -220,7 +220,7 @@ internal sealed class UserReplicaRun
             if (job.Work is { } work && !results.ContainsKey(work.Id))
             {
                 var detail = Do(job, work);
-                var fails = failsFinalPass && work.Command == UserMoveJob.FinalPass;
+                var fails = failsFinalPass && work.Arguments.Mode == WorkMode.FinalPass;
                 results[work.Id] = new WorkResult(work.Id, fails ? WorkState.Failed : WorkState.Done, detail);
             }
 
@@ -264,7 +264,7 @@ internal sealed class UserReplicaRun
         }
         else if (
             work.Action == JobWork.UserHook
-            && work.Command.Split(' ') is [var hook, var side]
+            && WorkText.ToText(work).Command.Split(' ') is [var hook, var side]
             && InstanceId.TryParse(side, out var instance)
         )
         {

@@ -147,7 +147,7 @@ public sealed class UserReplicaTests
 
         Report("starting");
         RunSteps();
-        Assert.Equal($"{HookNames.Thaw} {Target}", _world.Job.Work?.Command);
+        Assert.Equal($"{HookNames.Thaw} {Target}", WorkText.ToText(_world.Job.Work!).Command);
 
         void Report(string state) =>
             _world.Apply(ComponentCommandBuilder.Status("id2", _world.Records.Assigned("core", 0), state));

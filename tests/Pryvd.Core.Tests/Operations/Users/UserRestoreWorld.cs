@@ -139,7 +139,7 @@ internal sealed class UserRestoreWorld
                 (Data, IsFrozen) = (_previous ?? (UserRestoreJob.MayHaveNoData(Job) ? null : Data), false);
                 break;
             case JobWork.UserHook:
-                Assert.Equal("thaw core/0", work.Command);
+                Assert.Equal("thaw core/0", WorkText.ToText(work).Command);
                 IsFrozen = false;
                 break;
         }

@@ -230,7 +230,7 @@ public sealed class CopyRetentionPropertyTests
                 return;
             }
 
-            var job = AddJob(RestoreJob.Create([Instance], "0123456789", isTest: false), JobState.Done);
+            var job = AddJob(RestoreJob.Create([Instance], new BackupSource("0123456789"), isTest: false), JobState.Done);
             var fetched = Directory.CreateDirectory(Paths(_assignment.Node).Staging(Instance, job)).FullName;
             File.WriteAllText($"{fetched}/data", $"{++_writes}");
             new HomeSwapper(Paths(_assignment.Node), Cluster).Put(_assignment, job, _now);

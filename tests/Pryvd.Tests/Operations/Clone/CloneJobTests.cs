@@ -138,7 +138,13 @@ public sealed class CloneJobTests
     [Fact]
     public void A_restore_test_leaves_alone_a_clone_that_has_its_name()
     {
-        Put(CloneJob.Create(Shop, Clones.SpecOf(Shop, "shop-restore-test", isIsolated: true), ["0a", "0b"]));
+        Put(
+            CloneJob.Create(
+                Shop,
+                Clones.SpecOf(Shop, "shop-restore-test", isIsolated: true),
+                [new BackupSource("0a"), new BackupSource("0b")]
+            )
+        );
         Finish();
 
         Put(RestoreTestJob.Create(_records.State, Shop, isRoot: true));

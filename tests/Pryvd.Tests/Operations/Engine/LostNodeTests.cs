@@ -92,7 +92,7 @@ public sealed class LostNodeTests
     [Fact]
     public void A_job_that_waits_for_an_operator_fails_when_its_node_is_lost()
     {
-        Put(new JobChange(RestoreJob.Create([Core.Instance], "0123456789abcdef", isTest: false), []));
+        Put(new JobChange(RestoreJob.Create([Core.Instance], new BackupSource("0123456789abcdef"), isTest: false), []));
         Until(job => job.Step == "put");
         _results[JobWork.Put] = WorkState.Failed;
         Until(job => job.State == JobState.Halted);

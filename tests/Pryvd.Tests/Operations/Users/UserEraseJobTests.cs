@@ -245,7 +245,7 @@ public sealed class UserEraseJobTests
             Assert.True(tick < 2_000, $"{Job}");
             if (Job.Work is { } work && !_results.ContainsKey(work.Id))
             {
-                _done.Add($"{work.Action} {work.Command}");
+                _done.Add($"{work.Action} {WorkText.ToText(work).Command}");
                 if (_meanwhile.TryDequeue(out var command))
                 {
                     Apply(command);

@@ -366,7 +366,8 @@ internal sealed class UserLifecycleWorld : IDisposable
 
                 break;
             case JobWork.UserHook
-                when work.Command.Split(' ') is [var hook, var side] && InstanceId.TryParse(side, out var instance):
+                when WorkText.ToText(work).Command.Split(' ') is [var hook, var side]
+                    && InstanceId.TryParse(side, out var instance):
                 var about = new Dictionary<string, string>
                 {
                     [InstanceVariables.User] = (UserMoveJob.Read(job) ?? UserEraseJob.Read(job))!.User,

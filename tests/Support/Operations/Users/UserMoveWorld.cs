@@ -188,7 +188,7 @@ internal sealed class UserMoveWorld
         string[] hooks;
         if (work.Action == JobWork.UserHook)
         {
-            hooks = [work.Command.Split(' ')[0]];
+            hooks = [work.Arguments.Hook];
         }
         else
         {
@@ -197,10 +197,7 @@ internal sealed class UserMoveWorld
                 : [HookNames.Export, HookNames.Import];
         }
 
-        var side =
-            work.Action == JobWork.UserHook && InstanceId.TryParse(work.Command.Split(' ')[1], out var instance)
-                ? _sides[instance]
-                : null;
+        var side = work.Action == JobWork.UserHook ? _sides[work.Arguments.Instances[0]] : null;
         if (hooks.Contains(HangingHook) && !work.Stop)
         {
             return;

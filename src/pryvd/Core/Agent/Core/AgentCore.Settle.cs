@@ -248,6 +248,11 @@ public sealed partial class AgentCore
         {
             ReasonCode = step.State is null ? previous?.ReasonCode ?? StatusReason.None : step.ReasonCode,
         };
+        if (status.ReasonCode >= StatusReason.Promoting && !_assignments.KnowsAllReasons)
+        {
+            status = status with { ReasonCode = StatusReason.None };
+        }
+
         if (status.IsTransitionFrom(runtime.Status))
         {
             _reporting = _reporting with { IsUrgent = true };

@@ -132,7 +132,10 @@ public static class LocalDiff
                 InstanceState.DataLost,
                 lost.Reason,
                 lost.RecheckAtMs
-            ),
+            ) with
+            {
+                ReasonCode = lost.ReasonCode,
+            },
             { Stage: FolderStage.Failed } failed when nowMs < failed.RecheckAtMs => stopped with
             {
                 WakeAtMs = failed.RecheckAtMs,
@@ -510,7 +513,10 @@ public static class LocalDiff
                 InstanceState.DataLost,
                 folder.Reason,
                 folder.RecheckAtMs
-            ),
+            ) with
+            {
+                ReasonCode = folder.ReasonCode,
+            },
             FolderStage.Failed when nowMs < folder.RecheckAtMs => LocalStep.Status(
                 InstanceState.Failed,
                 folder.Reason,

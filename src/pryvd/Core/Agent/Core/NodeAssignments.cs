@@ -60,6 +60,9 @@ public sealed record NodeAssignments(
     /// <summary>Whether this node's guard may have to give promises or to request them.</summary>
     public bool UsesPromises { get; init; }
 
+    /// <summary>Whether every node can record the reasons from <see cref="StatusReason.Promoting"/> on.</summary>
+    public bool KnowsAllReasons { get; init; }
+
     /// <summary>
     /// Returns the maximum time for which an earlier lease of the instance can remain valid. A wait for a lifted one would never end.
     /// </summary>
@@ -99,6 +102,7 @@ public sealed record NodeAssignments(
                 .Where(item => item.Trial is not null)
                 .ToImmutableDictionary(item => item.Instance, item => item.Trial!),
             PromiseGroups = state.Running.PromiseGroups,
+            KnowsAllReasons = state.Cluster?.ClusterVersion >= Commands.FeatureVersions.FaultCodes,
             UsesPromises =
                 state.Running.Assignments.On(self).Any(assignment => assignment.Spec.IsLeased)
                 || state.Running.PromiseGroups.Values.Any(group => group.Promisers.Contains(self))

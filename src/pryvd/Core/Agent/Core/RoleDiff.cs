@@ -24,7 +24,10 @@ internal static class RoleDiff
             // The replica's role is not known yet, so keep the recorded status. Health checks may still reflect its previous
             // role.
             return runtime.Recorded is { } recorded && recorded.SpecVersion == run.SpecVersion
-                ? LocalStep.Status(recorded.State, recorded.Detail)
+                ? LocalStep.Status(recorded.State, recorded.Detail) with
+                {
+                    ReasonCode = recorded.Reason == StatusReason.Promoting ? recorded.Reason : StatusReason.None,
+                }
                 : LocalStep.Wait;
         }
 
@@ -35,22 +38,27 @@ internal static class RoleDiff
         }
 
         var transition =
-            role.Role == InstanceRole.Primary ? RoleInfo.PromotionDetail : $"now replicates from {role.Primary!.Instance}";
+            role.Role == InstanceRole.Primary
+                ? LocalStep.Status(InstanceState.Starting, RoleInfo.PromotionDetail) with
+                {
+                    ReasonCode = StatusReason.Promoting,
+                }
+                : LocalStep.Status(InstanceState.Starting, $"now replicates from {role.Primary!.Instance}");
         if (runtime.Role.Pending == role.Fingerprint)
         {
-            return LocalStep.Status(InstanceState.Starting, transition);
+            return transition;
         }
 
         var hook = role.Role == InstanceRole.Primary ? HookNames.Promote : HookNames.Follow;
         return
             !RoleInfo.IsFollowing(known) || runtime.Role.FailedRun == run.Run || !runtime.Assignment.Spec.Hooks.ContainsKey(hook)
-            ? LocalStep.Status(InstanceState.Starting, $"restarts and {transition}") with
+            ? transition with
             {
+                Detail = $"restarts and {transition.Detail}",
                 Action = LocalAction.Stop,
                 Run = run.Run,
             }
-            : LocalDiff.WaitForLease(runtime, runtime.Assignment, stamp, nowMs)
-                ?? LocalStep.Status(InstanceState.Starting, transition).With(LocalAction.ChangeRole);
+            : LocalDiff.WaitForLease(runtime, runtime.Assignment, stamp, nowMs) ?? transition.With(LocalAction.ChangeRole);
     }
 
     /// <summary>

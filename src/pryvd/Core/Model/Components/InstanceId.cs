@@ -84,6 +84,10 @@ public readonly record struct InstanceId(string Component, int Ordinal, int Copy
         return TryParse(text, out id);
     }
 
+    /// <summary>Returns the ids among the texts.</summary>
+    public static IReadOnlyList<InstanceId> ParseValid(IEnumerable<string> texts) =>
+        [.. texts.SelectMany<string, InstanceId>(text => TryParse(text, out var id) ? [id] : [])];
+
     public int CompareTo(InstanceId other)
     {
         var byComponent = string.CompareOrdinal(Component, other.Component);

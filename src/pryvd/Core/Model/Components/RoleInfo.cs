@@ -34,7 +34,7 @@ public sealed record RoleInfo(InstanceRole Role, PrimaryInfo? Primary)
         && running.StatusOf(assignment) switch
         {
             null or { State: InstanceState.Pending } => true,
-            var status => status.Detail.EndsWith(PromotionDetail, StringComparison.Ordinal),
+            var status => status.Reason == StatusReason.Promoting,
         };
 
     /// <summary>Whether the process was last told that it is a follower replica.</summary>

@@ -79,4 +79,10 @@ public enum StatusReason
 
     /// <summary>A failed update has touched data, but the project has stopped without having spoken since its restore point.</summary>
     DataReturnable,
+
+    /// <summary>The process of a new primary may still be the follower that it was.</summary>
+    Promoting,
+
+    /// <summary>The machine has restarted without a shutdown, and the standby has writes that this data lacks.</summary>
+    HomeCrashed,
 }

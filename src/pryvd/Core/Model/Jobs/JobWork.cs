@@ -12,7 +12,7 @@ public sealed record JobWork
     /// <summary>Reboots the machine. The task is done when the machine is back.</summary>
     public const string Reboot = "reboot";
 
-    /// <summary>The task that backs up an instance or the cluster state. <see cref="Command"/> says which.</summary>
+    /// <summary>The task that backs up an instance or the cluster state. <see cref="WorkArguments.BackupSubject"/> says which.</summary>
     public const string Save = "save";
 
     /// <summary>Downloads data into a folder next to the instance's data folder, and verifies it. See <see cref="Restore"/>.</summary>
@@ -28,24 +28,24 @@ public sealed record JobWork
     public const string Copy = "copy";
 
     /// <summary>
-    /// The task that prepares a standby copy for use as the instance's live data. It returns the time at which the copy was
-    /// taken, in milliseconds of cluster time.
+    /// The task that prepares a standby copy for use as the instance's live data. Its output says which writes the
+    /// copy has.
     /// </summary>
     public const string Take = "take";
 
-    /// <summary>Runs a hook of the job's instance. <see cref="Command"/> names the hook.</summary>
+    /// <summary>Runs a hook of the job's instance. <see cref="WorkArguments.Hook"/> names it.</summary>
     public const string Hook = "hook";
 
     /// <summary>The task that copies one user's data to an instance on this node.</summary>
     public const string UserCopy = "user-copy";
 
-    /// <summary>A job task that runs a hook on one user's data. <see cref="Command"/> names the hook and the instance.</summary>
+    /// <summary>A job task that runs a hook on one user's data. The arguments name the hook and the instance.</summary>
     public const string UserHook = "user-hook";
 
     /// <summary>Checks that the replicas of the job's users are complete, and that nothing is writing to them.</summary>
     internal const string UserReplicaCheck = "user-replica-check";
 
-    /// <summary>The task that backs up one user's data. <see cref="Command"/> names the user.</summary>
+    /// <summary>The task that backs up one user's data. <see cref="WorkArguments.BackupSubject"/> names the user.</summary>
     public const string UserSave = "user-save";
 
     /// <summary>The task that downloads a backup of one user's data to this node. The job says which user.</summary>
@@ -61,27 +61,27 @@ public sealed record JobWork
 
     /// <summary>
     /// A job task that deletes one user's backups. It also reports how long the backups of whole instances are kept, for the
-    /// instances listed in <see cref="Command"/>.
+    /// instances in <see cref="WorkArguments.Instances"/>.
     /// </summary>
     public const string UserForget = "user-forget";
 
     /// <summary>
-    /// The task that lists the copies of instance data that are still on the node. <see cref="Command"/> names the instances.
+    /// The task that lists the copies of instance data that are still on the node. <see cref="WorkArguments.Instances"/> names the instances.
     /// </summary>
     public const string UserRemains = "user-remains";
 
     /// <summary>
-    /// Takes a snapshot of a running instance's data into a staging folder. <see cref="Command"/> names the instance. The result
+    /// Takes a snapshot of a running instance's data into a staging folder. <see cref="WorkArguments.Instances"/> names the instance. The output
     /// is the snapshot's id.
     /// </summary>
     public const string Snapshot = "snapshot";
 
     /// <summary>
-    /// Copies an instance's most recent log lines into the job's output. <see cref="Command"/> names the instance.
+    /// Copies an instance's most recent log lines into the job's output. <see cref="WorkArguments.Instances"/> names the instance.
     /// </summary>
     public const string CopyOutput = "copy-output";
 
-    /// <summary>Requests the URLs in <see cref="Command"/>, which are separated by spaces, from this node's proxy.</summary>
+    /// <summary>Requests <see cref="WorkArguments.Urls"/> from this node's proxy.</summary>
     internal const string Visit = "visit";
 
     /// <summary>Refreshes the machine's package lists, and simulates the security updates. See <see cref="PackageCodes"/>.</summary>
@@ -90,7 +90,7 @@ public sealed record JobWork
     /// <summary>Installs the machine's security updates. See <see cref="PackageCodes"/>.</summary>
     internal const string Patch = "patch";
 
-    /// <summary>Pulls the image that <see cref="Command"/> names, for the project that the job is updating.</summary>
+    /// <summary>Pulls <see cref="WorkArguments.Image"/> for the project that the job is updating.</summary>
     internal const string Pull = "pull";
 
     /// <summary>Has that project's data copied, as before any deploy. The result is a warning, or empty.</summary>
@@ -107,8 +107,17 @@ public sealed record JobWork
 
     public required string Action { get; init; }
 
-    /// <summary>The action's argument. For <see cref="Run"/> it is a shell command line.</summary>
+    /// <summary>The shell command line of <see cref="Run"/>. Only <see cref="WorkText"/> uses it for other actions.</summary>
     public string Command { get; init; } = "";
+
+    public WorkArguments Arguments
+    {
+        get => StoredArguments ?? WorkText.ReadArguments(this);
+        init => StoredArguments = value;
+    }
+
+    /// <summary>Null if the task was given as text. Its node then answers in text too.</summary>
+    public WorkArguments? StoredArguments { get; init; }
 
     /// <summary>The arguments of <see cref="Fetch"/> and <see cref="Put"/>.</summary>
     public RestoreTask? Restore { get; init; }

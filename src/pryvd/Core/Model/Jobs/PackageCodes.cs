@@ -12,7 +12,7 @@ internal static class PackageCodes
     /// <summary>The updates are installed, and the machine needs a reboot.</summary>
     public const string Reboot = "reboot";
 
-    /// <summary>The updates are installed, and instances use replaced files. The detail of an installation lists them.</summary>
+    /// <summary>The updates are installed, and instances use replaced files.  The output of an installation lists them.</summary>
     public const string Restart = "restart";
 
     /// <summary>An installation has not finished, or has left dependencies broken.</summary>
@@ -20,10 +20,4 @@ internal static class PackageCodes
 
     /// <summary>pryvd cannot update this machine. The result's detail says why.</summary>
     public const string Unmanaged = "unmanaged";
-
-    /// <summary>The <see cref="JobWork.Command"/> of an inspection or a reboot that confirms a turn, and downloads nothing.</summary>
-    public const string AfterTurn = "after-turn";
-
-    /// <summary>The <see cref="JobWork.Command"/> of an inspection of a node whose last turn has failed.</summary>
-    public const string AfterFailure = "after-failure";
 }

@@ -24,6 +24,9 @@ public sealed record WorkResult(string Id, WorkState State, string Detail)
 
     /// <summary>After a restore, the id of the copy with the previous data. Empty if the previous folder was set aside.</summary>
     public string Copy { get; init; } = "";
+
+    /// <summary>Null if the task has none, or was given as text.</summary>
+    public Pryv.Internal.V1.WorkOutput? Output { get; init; }
 }
 
 public enum WorkState

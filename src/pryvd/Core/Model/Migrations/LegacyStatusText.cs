@@ -2,7 +2,7 @@ namespace Pryvd.Model.Components;
 
 /// <summary>
 /// Reads the reason of a stored status from its text. Statuses had no reason code before command set 5, and the phrases below are
-/// part of the stored format of releases 0.1 to 0.4.
+/// part of the stored format of releases 0.1 to 0.4. Two reasons have a code only from cluster version 11 on.
 /// </summary>
 public static class LegacyStatusText
 {
@@ -75,6 +75,16 @@ public static class LegacyStatusText
         if (detail.Contains(CannotRestart, StringComparison.Ordinal))
         {
             return StatusReason.CannotRestart;
+        }
+
+        if (detail.EndsWith(RoleInfo.PromotionDetail, StringComparison.Ordinal))
+        {
+            return StatusReason.Promoting;
+        }
+
+        if (detail.Contains(Gates.HomeHasCrashed, StringComparison.Ordinal))
+        {
+            return StatusReason.HomeCrashed;
         }
 
         return detail.StartsWith(UsersRemain, StringComparison.Ordinal) ? StatusReason.RemovedUsersRemain : StatusReason.None;

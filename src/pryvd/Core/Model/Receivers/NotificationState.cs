@@ -32,26 +32,32 @@ public sealed record NotificationState(
 
     public const int MaxErrorLength = 300;
 
-    /// <summary>Prefix of the error message that is stored while the notification receiver's setting cannot be read.</summary>
-    private const string UnreadablePrefix = "its setting cannot be read: ";
-
-    /// <summary>Prefix of the error message that is stored after a mail reached only some of its recipients.</summary>
-    private const string RejectedPrefix = "not delivered to all addresses: ";
-
     public static NotificationState Initial(string receiver) =>
         new(receiver, "", 0, 0, ImmutableSortedDictionary.Create<string, OpenAlert>(StringComparer.Ordinal));
 
-    /// <summary>True if the leader cannot read the receiver's setting, and so does not know the destination.</summary>
-    public bool IsSettingUnreadable => Error.StartsWith(UnreadablePrefix, StringComparison.Ordinal);
+    /// <summary>The kind of <see cref="Error"/>.</summary>
+    public DeliveryFault Fault
+    {
+        get => RecordedFault == DeliveryFault.None ? DeliveryFaultText.Decode(Error) : RecordedFault;
+        init => RecordedFault = value;
+    }
 
-    public static string UnreadableError(string reason) => UnreadablePrefix + reason;
-
-    public bool HasRejectedRecipients => Error.StartsWith(RejectedPrefix, StringComparison.Ordinal);
-
-    public static string RejectedError(string reason) => RejectedPrefix + reason;
+    public DeliveryFault RecordedFault { get; private init; }
 
     public bool HasSameContent(NotificationState other) =>
         (Error, SentMs, DelayMs) == (other.Error, other.SentMs, other.DelayMs) && Open.SequenceEqual(other.Open);
+}
+
+public enum DeliveryFault
+{
+    None,
+    Failing,
+
+    /// <summary>The leader cannot read the receiver's setting, and so does not know the destination.</summary>
+    UnreadableSetting,
+
+    /// <summary>A mail has reached only some of its recipients.</summary>
+    RejectedRecipients,
 }
 
 /// <summary>An alert that is being tracked for a receiver.</summary>

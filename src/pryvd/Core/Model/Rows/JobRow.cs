@@ -70,8 +70,29 @@ public static class JobRow
             .Text("action", work.Action)
             .Text("command", work.Command)
             .Flag("stop", work.Stop);
+        row = work.StoredArguments is { } arguments ? row.Object("arguments", Write(arguments)) : row;
         return work.Restore is { } task ? row.Object("restore", Write(task)) : row;
     }
+
+    private static CanonicalJson Write(WorkArguments arguments) =>
+        new CanonicalJson()
+            .OptionalText("hook", arguments.Hook)
+            .Texts("instances", arguments.Instances.Select(instance => $"{instance}"))
+            .OptionalText("backup_subject", arguments.BackupSubject)
+            .Texts("urls", arguments.Urls)
+            .OptionalText("image", arguments.Image)
+            .Text("mode", ComponentEnumNames.WordOf(arguments.Mode));
+
+    private static WorkArguments ReadArguments(RowReader row) =>
+        new()
+        {
+            Hook = row.OptionalText("hook"),
+            Instances = InstanceId.ParseValid(row.Texts("instances")),
+            BackupSubject = row.OptionalText("backup_subject"),
+            Urls = [.. row.Texts("urls")],
+            Image = row.OptionalText("image"),
+            Mode = row.Choice<WorkMode>("mode"),
+        };
 
     private static CanonicalJson Write(RestoreTask task) =>
         new CanonicalJson()
@@ -99,6 +120,7 @@ public static class JobRow
             Action = row.Text("action"),
             Command = row.Text("command"),
             Stop = row.Flag("stop"),
+            StoredArguments = row.Has("arguments") ? ReadArguments(row.Object("arguments")) : null,
             Restore = row.Has("restore") ? ReadRestore(row.Object("restore")) : null,
         };
 

@@ -10,6 +10,12 @@ public static class NotificationStateRow
         new CanonicalJson()
             .Text("receiver", notifications.Receiver)
             .OptionalText("problem", notifications.Error)
+            .OptionalText(
+                "fault",
+                notifications.RecordedFault == DeliveryFault.None
+                    ? ""
+                    : Components.ComponentEnumNames.WordOf(notifications.RecordedFault)
+            )
             .OptionalNumber("sent_ms", notifications.SentMs)
             .OptionalNumber("pause_ms", notifications.DelayMs)
             .Objects(
@@ -33,5 +39,8 @@ public static class NotificationStateRow
                     KeyValuePair.Create(item.Text("key"), new OpenAlert(item.Number("since_ms"), item.Flag("told")))
                 )
                 .ToImmutableSortedDictionary(StringComparer.Ordinal)
-        ));
+        )
+        {
+            Fault = row.Has("fault") ? row.Choice<DeliveryFault>("fault") : DeliveryFault.None,
+        });
 }

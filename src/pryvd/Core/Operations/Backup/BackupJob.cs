@@ -323,11 +323,11 @@ public static class BackupJob
         {
             Node = node,
             Action = UserOf(name) is null ? JobWork.Save : JobWork.UserSave,
-            Command = name,
+            Arguments = new() { BackupSubject = name },
         };
         if (IsLeftToStandby(job, name))
         {
-            return StartOnStandby(reordered, input, task);
+            return StartOnStandby(reordered, input, name, task);
         }
 
         if (input.IsResponsive(node))
@@ -354,15 +354,15 @@ public static class BackupJob
     private static bool IsLeftToStandby(Job job, string name) =>
         job.Get(LeftToStandby) == name && job.Get(FailedOnStandby) != name;
 
-    private static StepResult StartOnStandby(Job job, StepInput input, JobWork task) =>
-        InstanceId.TryParse(task.Command, out var instance)
+    private static StepResult StartOnStandby(Job job, StepInput input, string name, JobWork task) =>
+        InstanceId.TryParse(name, out var instance)
         && SourceAssignment(input.State, instance) is { Standby: { } standby }
         && input.IsResponsive(standby)
-            ? StepResult.Wait($"saving {task.Command} on {NameOf(input, standby)}") with
+            ? StepResult.Wait($"saving {name} on {NameOf(input, standby)}") with
             {
-                Job = job with { Subjects = [SubjectOf(task.Command)], Work = task with { Node = standby } },
+                Job = job with { Subjects = [SubjectOf(name)], Work = task with { Node = standby } },
             }
-            : Repeat(job.With(FailedOnStandby, task.Command), job.Message);
+            : Repeat(job.With(FailedOnStandby, name), job.Message);
 
     /// <summary>Starts the current item again, on the node that the job's fields select.</summary>
     private static StepResult Repeat(Job job, string message) => StepResult.Wait(message) with { Job = job with { Work = null } };

@@ -13,23 +13,12 @@ namespace Pryvd.Operations;
 /// </summary>
 public static class CloneJob
 {
-    /// <summary>The source name that means: clone from the instance's current data, not from a backup or an older copy.</summary>
-    public const string Live = "live";
-
     private const string SnapshotStep = "snapshot";
 
     internal static readonly JobField<string> CloneName = JobField.Text("clone");
 
-    /// <summary>
-    /// Where each instance of the clone gets its data from: <see cref="Live"/>, a <see cref="CopySource"/> or the id of a backup.
-    /// </summary>
-    private static readonly JobField<IReadOnlyList<string>> Sources = JobField.List("sources");
-
     /// <summary>The number of the clone's instances whose data has been copied so far.</summary>
     private static readonly JobField<long> Filled = JobField.Integer("filled");
-
-    /// <summary>The source from which one of the clone's instances is currently being filled: a data copy or a backup.</summary>
-    private static readonly JobField<string> Source = JobField.Text("copy");
 
     /// <summary>A notice for the operator about the copied data.</summary>
     private static readonly JobField<string> Notice = JobField.Text("notice");
@@ -59,7 +48,7 @@ public static class CloneJob
     /// <summary>Returns the state change that creates both the cloned component and the job that copies its data.</summary>
     /// <param name="original">The stored spec of the component whose data is copied.</param>
     /// <param name="sources">The source for each instance in the <see cref="DataSet"/> of the original.</param>
-    public static JobChange Create(ComponentSpec original, ComponentSpec clone, IReadOnlyList<string> sources)
+    public static JobChange Create(ComponentSpec original, ComponentSpec clone, IReadOnlyList<DataSource> sources)
     {
         var job = new Job
         {
@@ -68,7 +57,7 @@ public static class CloneJob
             Values = ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal),
             Step = CopySteps[0].Name,
         };
-        var filled = job.With(Job.CloneOf, clone.Cloned!.Of).With(CloneName, clone.Name).With(Sources, sources);
+        var filled = job.With(Job.CloneOf, clone.Cloned!.Of).With(CloneName, clone.Name).With(DataSource.All, sources);
         if (original.HasDatabases)
         {
             filled = filled.With(Origins, [.. DataSet.Create(original).Instances.Select(instance => instance.Component)]);
@@ -186,22 +175,22 @@ public static class CloneJob
 
     private static StepResult Snapshot(Job job, StepInput input)
     {
-        var (sources, index) = (job.Get(Sources), (int)job.Get(Filled));
+        var (sources, index) = (job.Get(DataSource.All), (int)job.Get(Filled));
         if (index >= sources.Count)
         {
             return StepResult.Done() with { NextStep = "start" };
         }
 
-        if (sources[index] != Live)
+        if (sources[index] is not LiveSource)
         {
-            return StepResult.Done() with { Job = job.With(Source, sources[index]) };
+            return StepResult.Done() with { Job = job.With(DataSource.Current, sources[index]) };
         }
 
         var origin = OriginOf(job, new InstanceId(job.Get(CloneName), index));
         return TakeSnapshot(job, input, origin, (next, source) =>
             StepResult.Done() with
             {
-                Job = next.With(Source, $"{source}"),
+                Job = next.With(DataSource.Current, source),
             }
         );
     }
@@ -218,16 +207,16 @@ public static class CloneJob
         {
             Node = original.Node,
             Action = JobWork.Snapshot,
-            Command = $"{original.Instance}",
+            Arguments = new() { Instances = [original.Instance] },
         };
-        return Await(job, input, work, $"taking a snapshot of {input.State.NameOf(origin)}", (next, id) =>
-            onDone(next, new CopySource(job.Work!.Node, id))
+        return Await(job, input, work, $"taking a snapshot of {input.State.NameOf(origin)}", (next, _) =>
+            onDone(next, new CopySource(job.Work!.Node, input.OutputOf(job.Work).Snapshot))
         );
     }
 
     private static StepResult Fetch(Job job, StepInput input) => WithCurrentInstance(job, input, assignment =>
         {
-            var work = RestoreTasks.WorkOf(assignment.Node, RestoreTasks.Fetch(assignment.Instance, job.Get(Source)));
+            var work = RestoreTasks.WorkOf(assignment.Node, RestoreTasks.Fetch(assignment.Instance, job.Get(DataSource.Current)));
             return Await(job, input, work, $"copying the data to {assignment.DisplayName}", (next, _) =>
                 StepResult.Done() with
                 {

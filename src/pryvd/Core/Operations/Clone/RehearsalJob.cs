@@ -138,7 +138,7 @@ public static class RehearsalJob
         {
             Node = assignment.Node,
             Action = JobWork.CopyOutput,
-            Command = $"{assignment.Instance}",
+            Arguments = new() { Instances = [assignment.Instance] },
         };
         return waiting with { Job = job with { Work = task } };
     }

@@ -53,7 +53,11 @@ public static class RestoreTestJob
     {
         var name = Clones.NameOf(original.Name.Replace('.', '-'), NameSuffix);
         var clone = NodeAccess.Remove(Clones.SpecOf(original, name, isIsolated: true));
-        var change = CloneJob.Create(original, clone, [.. DataSet.Create(original).Instances.Select(_ => BackupTaskSpec.Newest)]);
+        var change = CloneJob.Create(
+            original,
+            clone,
+            [.. DataSet.Create(original).Instances.Select(_ => new BackupSource(BackupTaskSpec.Newest))]
+        );
         var job = change.Job with { Kind = Kind.Name };
         if (NodeAccess.NamesIn(original).ToList() is [_, ..] withheld)
         {

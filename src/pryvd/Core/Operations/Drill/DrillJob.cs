@@ -185,7 +185,7 @@ internal static class DrillJob
             {
                 Node = proxy!.Node,
                 Action = JobWork.Visit,
-                Command = string.Join(' ', urls),
+                Arguments = new() { Urls = [.. urls] },
             };
         return WorkStep.Do(job, input, work, "the request through the proxy", VisitTimeout);
     }

@@ -103,6 +103,15 @@ public static class JobRules
         }
 
         var change = job.State == JobState.Running ? Forward(kind, stepIndex, job, input) : Backward(kind, stepIndex, job, input);
+        if (change?.Job.Work is { Id: "" } work)
+        {
+            var isTyped = input.State.Cluster?.ClusterVersion >= Commands.FeatureVersions.TypedWork;
+            change = change with
+            {
+                Job = change.Job with { Work = isTyped ? work with { Arguments = work.Arguments } : WorkText.ToText(work) },
+            };
+        }
+
         return change is not null && RepositoryDamage.FindKey(job, input) is { } damage
             ? change with
             {
@@ -202,7 +211,7 @@ public static class JobRules
             return [];
         }
 
-        if (job.Work is { Action: JobWork.Reboot } or { Action: JobWork.Patch, Command: RollJob.OnDrainedNode })
+        if (job.Work is { Action: JobWork.Reboot } or { Action: JobWork.Patch, Arguments.Mode: WorkMode.OnDrainedNode })
         {
             return state.Running.Assignments.On(job.Work.Node).Select(assignment => assignment.Instance);
         }

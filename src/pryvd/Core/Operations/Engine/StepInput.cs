@@ -90,6 +90,12 @@ public sealed record StepInput
         init;
     } = _ => null;
 
+    /// <summary>Returns what a finished task tells its job.</summary>
+    public Pryv.Internal.V1.WorkOutput OutputOf(JobWork work) =>
+        ResultOf(work) is { State: WorkState.Done } result
+            ? result.Output ?? WorkText.ReadOutput(work.Action, result.Detail)
+            : new();
+
     /// <summary>Whether a node was removed from the cluster. Removal is permanent.</summary>
     public bool IsRemoved(NodeId node) => State.Nodes.Find(node) is null or { IsRemoved: true };
 

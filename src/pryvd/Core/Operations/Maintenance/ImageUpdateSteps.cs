@@ -49,7 +49,7 @@ internal static class ImageUpdateSteps
             return EndEarly(job);
         }
 
-        var name = job.Work?.Command
+        var name = job.Work?.Arguments.Image
             ?? group.ServicesIn(input.State).Select(service => service.Image!.Name).Except(job.Get(Asked)).FirstOrDefault();
         if (name is null || NodeOf(input.State, group) is not { } node)
         {
@@ -65,7 +65,7 @@ internal static class ImageUpdateSteps
         {
             Node = job.Work?.Node ?? node,
             Action = JobWork.Pull,
-            Command = name,
+            Arguments = new() { Image = name },
         };
         var result = WorkStep.Do(job, input, task, $"the pull of {name}", TaskTimeout);
         if (result.Outcome == StepOutcome.Wait)
@@ -75,7 +75,7 @@ internal static class ImageUpdateSteps
 
         var next = job.With(Asked, [.. job.Get(Asked), name]) with { Work = null };
         var answer = input.ResultOf(job.Work!);
-        if (answer is not { State: WorkState.Done } || PulledImage.Parse(answer.Detail) is not { } image)
+        if (PulledImage.From(input.OutputOf(job.Work!)) is not { } image)
         {
             var reason = answer is { State: not WorkState.Running } ? answer.Detail : result.Message;
             return Skip(job, $"{name}: {reason}");

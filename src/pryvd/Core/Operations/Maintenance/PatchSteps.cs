@@ -74,7 +74,7 @@ internal static class PatchSteps
         {
             Node = node.Id,
             Action = JobWork.Inspect,
-            Command = ScopeOf(job, node),
+            Arguments = new() { Mode = ModeOf(job, node) },
         };
         var result = WorkStep.Do(job, input, task, "the search for security updates", InspectTimeout);
         return result.Outcome switch
@@ -150,14 +150,14 @@ internal static class PatchSteps
     private static Job WithInspection(Job job, StepInput input, IEnumerable<string> nodes) =>
         job.With(Uninspected, [.. nodes]).With(InspectUntilMs, input.NowMs + MaxInspectionMs);
 
-    private static string ScopeOf(Job job, Node node)
+    private static WorkMode ModeOf(Job job, Node node)
     {
         if (job.Get(HasRolled))
         {
-            return PackageCodes.AfterTurn;
+            return WorkMode.AfterTurn;
         }
 
-        return job.Get(Failed).Contains(node.Name) ? PackageCodes.AfterFailure : "";
+        return job.Get(Failed).Contains(node.Name) ? WorkMode.AfterFailure : WorkMode.None;
     }
 
     /// <summary>A reboot or a repair that is due sorts first, and then the updates that have waited longest.</summary>

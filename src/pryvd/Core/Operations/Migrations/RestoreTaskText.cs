@@ -23,7 +23,7 @@ public static class RestoreTaskText
         if (work.Action == JobWork.Fetch && InstanceId.TryParse(words[0], out var instance))
         {
             var hasTime = long.TryParse(words.ElementAtOrDefault(1), CultureInfo.InvariantCulture, out var snapshotTimeMs);
-            return RestoreTasks.Fetch(instance, words[^1], hasTime ? snapshotTimeMs : 0);
+            return RestoreTasks.Fetch(instance, DataSource.Parse(words[^1]), hasTime ? snapshotTimeMs : 0);
         }
 
         return work.Action == JobWork.Put && InstanceId.TryParse(words[^1], out instance) && Modes.ContainsValue(words[0])

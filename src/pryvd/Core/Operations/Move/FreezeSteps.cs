@@ -43,7 +43,7 @@ internal static class FreezeSteps
             return done;
         }
 
-        if (job.Work is { Command: HookNames.Freeze })
+        if (job.Work is { Arguments.Hook: HookNames.Freeze })
         {
             return WorkStep.End(job, input) is { Outcome: StepOutcome.Wait } wait
                 ? wait
@@ -79,7 +79,7 @@ internal static class FreezeSteps
             {
                 Node = node,
                 Action = JobWork.Hook,
-                Command = hook,
+                Arguments = new() { Hook = hook },
             },
             $"the hook {hook}",
             TimeSpan.MaxValue

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Globalization;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
@@ -15,12 +14,6 @@ namespace Pryvd.Operations;
 /// </summary>
 public static class MoveJob
 {
-    /// <summary>The task argument that requests the final copy pass, which runs after the instance has stopped.</summary>
-    public const string FinalPass = "last";
-
-    /// <summary>The result of the copy if the target will promote its standby.</summary>
-    internal const string NeedsNoCopy = "swap";
-
     /// <summary>The bandwidth limit in bytes per second, or absent for no limit.</summary>
     public static readonly JobField<long?> Limit = JobField.OptionalInteger("limit");
 
@@ -263,7 +256,7 @@ public static class MoveJob
                 "the copy",
                 TimeSpan.MaxValue
             );
-            if (result.Outcome == StepOutcome.Done && input.ResultOf(job.Work!)!.Detail == NeedsNoCopy)
+            if (result.Outcome == StepOutcome.Done && input.OutputOf(job.Work!).SwapsRoles)
             {
                 result = result with { Job = result.Job!.With(Job.SwapsRoles, true) };
             }
@@ -276,7 +269,7 @@ public static class MoveJob
                     input,
                     assignment,
                     target,
-                    CheckDowntime(result.Job!, input.ResultOf(job.Work!)!.Detail)
+                    CheckDowntime(result.Job!, input.OutputOf(job.Work!))
                 ),
                 StepOutcome.Wait when input.SilenceOf(assignment.Node) > SourceTimeout => StepResult.RollBack(
                     $"node {job.Get(From)} has not answered for {SourceTimeout.TotalMinutes:0} minutes"
@@ -285,16 +278,15 @@ public static class MoveJob
             };
         });
 
-    /// <param name="reported">The duration of the last live pass in milliseconds, or empty.</param>
-    private static StepResult CheckDowntime(Job job, string reported)
+    private static StepResult CheckDowntime(Job job, Pryv.Internal.V1.WorkOutput copied)
     {
-        if (!long.TryParse(reported, CultureInfo.InvariantCulture, out var expectedMs))
+        if (!copied.HasLastPassMs)
         {
             return StepResult.Done() with { Job = job };
         }
 
-        var estimated = job.With(ExpectedDowntimeMs, expectedMs);
-        return expectedMs > job.Get(MaxDowntimeMs)
+        var estimated = job.With(ExpectedDowntimeMs, copied.LastPassMs);
+        return copied.LastPassMs > job.Get(MaxDowntimeMs)
             ? StepResult.RollBack(
                 $"the project was not stopped, because it would be down for longer than --max-downtime{DowntimeText(estimated)}. "
                     + "Move it when it writes less, or raise the limit"
@@ -352,7 +344,7 @@ public static class MoveJob
                         {
                             Node = target.Id,
                             Action = JobWork.Copy,
-                            Command = FinalPass,
+                            Arguments = new() { Mode = WorkMode.FinalPass },
                         },
                     },
                     Instances = assignment.Wanted ? [Stop(job, input, assignment, target)] : [],

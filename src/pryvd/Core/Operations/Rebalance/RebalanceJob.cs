@@ -151,10 +151,17 @@ internal static class RebalanceJob
             return MayStop(job) ? Skip(job, move) : End(job);
         }
 
-        var failed = job.With(Error, Clip.AtWord($"job {step.Id} failed: {step.Message.Split(". 'pryvd")[0]}", MaxErrorLength));
-        return FindArrived(input, move) is { } arrived && !input.State.Running.IsServing(arrived)
-            ? Continue(failed.With(FreezeSteps.Frozen, step.Get(FreezeSteps.Frozen)), [Reverse(move)])
-            : End(failed);
+        if (FindArrived(input, move) is not { } arrived || input.State.Running.IsServing(arrived))
+        {
+            return End(job.With(Error, Clip.AtWord($"job {step.Id} failed: {step.Message}", MaxErrorLength)));
+        }
+
+        // The step's own message would recommend the return that this job is about to make.
+        var detail = input.State.Running.StatusOf(arrived)?.Detail;
+        var error =
+            $"job {step.Id} failed: {move.Project} is not healthy on {move.To}{(detail is { Length: > 0 } ? $": {detail}" : "")}";
+        var failed = job.With(Error, Clip.AtWord(error, MaxErrorLength));
+        return Continue(failed.With(FreezeSteps.Frozen, step.Get(FreezeSteps.Frozen)), [Reverse(move)]);
     }
 
     /// <summary>A move is done when its instance serves, but a program may well crash just after its start.</summary>

@@ -59,7 +59,7 @@ internal sealed class NamespaceCopy
         var copies = Origins.Select(origin => new CopyInfo
         {
             Instance = $"{origin}",
-            Id = CloneJob.Live,
+            Id = DataSource.LiveId,
             Role = CopyCodes.Format(CopyRole.Home),
         });
         return new RestorePlan { Copies = { copies } };
@@ -141,13 +141,13 @@ internal sealed class NamespaceCopy
     {
         var isId =
             Names.IsHex(RecoveryPoint.Parse(source.Id).Backup, 8, 64) && (source.NodeId == "" || Names.IsName(source.NodeId));
-        if (!isId && source is not { Id: CloneJob.Live, NodeId: "" })
+        if (!isId && source is not { Id: DataSource.LiveId, NodeId: "" })
         {
             throw Errors.Invalid($"'{Clip.To(source.Id, 80)}' is not the id of a copy or a backup.");
         }
 
         var target = BackupJob.SourceAssignment(_state, TargetOf(origin))!;
-        var copy = source.NodeId.Length == 0 ? source.Id : $"{new CopySource(new NodeId(source.NodeId), source.Id)}";
+        var copy = DataSource.FromRequest(source.NodeId, source.Id);
         var replicas = AutomaticSwitchovers.OtherReplicas(_state, target).Prepend(target.Instance);
         return RestoreJob.Create(replicas, copy, isTest: false).With(Job.CloneOf, origin.Component);
     }

@@ -17,12 +17,6 @@ namespace Pryvd.Operations;
 /// </summary>
 public static class RestoreJob
 {
-    /// <summary>
-    /// Passed instead of a backup id to restore the snapshot that was taken before the component's last update. That snapshot is
-    /// on the standby node.
-    /// </summary>
-    public const string PreUpdate = "kept";
-
     internal const string FetchStep = "fetch";
     internal const string StopStep = "stop";
 
@@ -30,7 +24,7 @@ public static class RestoreJob
     private const string PutStep = "put";
     private const string FetchEarlierStep = "fetch-earlier";
     private const string Name = "restore";
-    private static readonly JobField<string> Copy = JobField.Text("copy");
+    private static readonly JobField<DataSource> Source = DataSource.Current;
     private static readonly JobField<string> Failure = JobField.Text("why");
     private static readonly JobField<string> Result = JobField.Text("result");
     private static readonly JobField<long?> Emptied = JobField.OptionalInteger("emptied");
@@ -95,16 +89,15 @@ public static class RestoreJob
     public static readonly JobKind Verification = new("verify", [new(FetchStep, Fetch, WorkStep.Stop)]);
 
     /// <param name="copies">The instance, or all its replicas with the primary first.</param>
-    /// <param name="copy">Id of the backup.</param>
     /// <param name="isTest">True to only verify the backup.</param>
-    public static Job Create(IEnumerable<InstanceId> copies, string copy, bool isTest) =>
+    public static Job Create(IEnumerable<InstanceId> copies, DataSource source, bool isTest) =>
         new Job
         {
             Kind = (isTest ? Verification : Kind).Name,
             Subjects = [.. copies.Select(JobRules.SubjectOf)],
             Values = ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal),
             Step = Kind.Steps[0].Name,
-        }.With(Copy, copy);
+        }.With(Source, source);
 
     /// <summary>
     /// Whether the instance was recently restored from an older copy, or assigned to a new node without its data. If so, other
@@ -131,7 +124,7 @@ public static class RestoreJob
     /// Returns the older copy of the data folder that the job restores from, or null if the job restores from another source,
     /// such as a backup.
     /// </summary>
-    public static CopySource? SourceOf(Job job) => job.Kind == Name ? CopySource.Parse(job.Get(Copy)) : null;
+    public static CopySource? SourceOf(Job job) => job.Kind == Name ? job.Get(Source) as CopySource : null;
 
     /// <summary>Returns the restore job from which the instance's current data comes, or null.</summary>
     internal static Job? LastRestoreOf(ClusterState state, InstanceId instance)
@@ -149,8 +142,8 @@ public static class RestoreJob
 
     /// <summary>Returns the backup that the instance's current data comes from, or null.</summary>
     internal static PastRestore? RestoredFrom(ClusterState state, InstanceId instance) =>
-        LastRestoreOf(state, instance) is { } job && !IsNamespaceCopy(job) && IsBackupId(job.Get(Copy))
-            ? new PastRestore(BackupJob.SourceAssignment(state, instance)!.History.ReplacedMs, RecoveryPoint.Parse(job.Get(Copy)))
+        LastRestoreOf(state, instance) is { } job && !IsNamespaceCopy(job) && job.Get(Source) is BackupSource backup
+            ? new PastRestore(BackupJob.SourceAssignment(state, instance)!.History.ReplacedMs, RecoveryPoint.Parse(backup.Id))
             : null;
 
     /// <summary>Returns how many base backups the job has given up because the database did not start from them.</summary>
@@ -161,12 +154,12 @@ public static class RestoreJob
 
     private static StepResult Fetch(Job job, StepInput input) => WithAssignment(job, input, assignment =>
         {
-            if (job.Get(Copy) == CloneJob.Live)
+            if (job.Get(Source) is LiveSource)
             {
                 return CloneJob.TakeSnapshot(job, input, CloneJob.OriginOf(job, assignment.Instance), (next, source) =>
                     StepResult.Wait(job.Message) with
                     {
-                        Job = next.With(Copy, $"{source}"),
+                        Job = next.With(Source, source),
                     }
                 );
             }
@@ -177,7 +170,7 @@ public static class RestoreJob
             {
                 var preUpdate = DataRollbackScheduler.CopyOf(input.State, assignment, input.StandbyOf(assignment));
                 if (
-                    job.Get(Copy) == PreUpdate
+                    job.Get(Source) is PreUpdateSource
                     && (preUpdate?.Node ?? assignment.Standby) is { } standbyNode
                     && !input.IsResponsive(standbyNode)
                 )
@@ -190,7 +183,7 @@ public static class RestoreJob
                         : StepResult.Wait($"looking for {NameOf(job)} of {assignment.DisplayName}");
                 }
 
-                var task = RestoreTasks.Fetch(assignment.Instance, job.Get(Copy), preUpdate?.MomentMs ?? 0);
+                var task = RestoreTasks.Fetch(assignment.Instance, job.Get(Source), preUpdate?.MomentMs ?? 0);
                 return StepResult.Wait($"fetching {what} to {name}") with
                 {
                     Job = job with { Work = RestoreTasks.WorkOf(assignment.Node, task) },
@@ -202,7 +195,7 @@ public static class RestoreJob
                 { State: WorkState.Done } when RestoreSiblings.AwaitDownloads(job, input) is { } wait => wait,
                 { State: WorkState.Done } result => StepResult.Done($"{what} is complete: {result.Detail}") with
                 {
-                    Job = job.With(CopyMs, job.Get(Copy) == PreUpdate ? SnapshotTimeOf(job) : null) with { Work = null },
+                    Job = job.With(CopyMs, job.Get(Source) is PreUpdateSource ? SnapshotTimeOf(job) : null) with { Work = null },
                     Saved = [.. RecordsOf(job, assignment.Instance)],
                 },
                 { State: WorkState.Failed or WorkState.Lost } failed => StepResult.RollBack(
@@ -218,7 +211,7 @@ public static class RestoreJob
             var waiting = StepResult.Wait($"fetching an earlier backup of {assignment.DisplayName}, because {job.Get(Failure)}");
             if (job.Work is not { } work)
             {
-                var task = RestoreTasks.WorkOf(assignment.Node, RestoreTasks.Fetch(assignment.Instance, job.Get(Copy)));
+                var task = RestoreTasks.WorkOf(assignment.Node, RestoreTasks.Fetch(assignment.Instance, job.Get(Source)));
                 return waiting with { Job = job.With(FailedBases, job.Get(FailedBases) + 1) with { Work = task } };
             }
 
@@ -244,16 +237,11 @@ public static class RestoreJob
         {
             yield return CopiedData.KeyOf(job.Get(Job.CloneOf), instance.Component);
         }
-        else if (IsBackupId(job.Get(Copy)))
+        else if (job.Get(Source) is BackupSource)
         {
             yield return TestedRestores.KeyOf(instance);
         }
     }
-
-    /// <summary>
-    /// Whether the text is a backup id. Backup ids are hexadecimal, unlike the ids of other data that can be restored.
-    /// </summary>
-    private static bool IsBackupId(string copy) => RecoveryPoint.Parse(copy).Backup.All(char.IsAsciiHexDigit);
 
     /// <summary>The instance may have started on its current data during the download, and accepted new writes.</summary>
     private static StepResult StopUnlessWaived(Job job, StepInput input) => WithAssignment(job, input, assignment =>
@@ -397,7 +385,7 @@ public static class RestoreJob
         }
 
         var endsRollback =
-            assignment.Rollback.ReturnTo > 0 || (job.Get(Copy) == PreUpdate && assignment.Rollback.Copy is not null);
+            assignment.Rollback.ReturnTo > 0 || (job.Get(Source) is PreUpdateSource && assignment.Rollback.Copy is not null);
         if (!endsRollback)
         {
             return put with { Job = next };
@@ -505,7 +493,10 @@ public static class RestoreJob
 
     /// <summary>An earlier base backup gives the same data if its archived log is replayed to the same time.</summary>
     private static bool MayTryEarlierBase(Job job) =>
-        RecoveryPoint.Parse(job.Get(Copy)).UntilMs is not null && !IsNamespaceCopy(job) && job.Get(FailedBases) < MaxFailedBases;
+        job.Get(Source) is BackupSource backup
+        && RecoveryPoint.Parse(backup.Id).UntilMs is not null
+        && !IsNamespaceCopy(job)
+        && job.Get(FailedBases) < MaxFailedBases;
 
     /// <summary>
     /// Runs the post-restore hooks once the instance is running. A container's check hook cannot run earlier, because it runs
@@ -522,7 +513,7 @@ public static class RestoreJob
         {
             Node = assignment.Node,
             Action = JobWork.Hook,
-            Command = hook,
+            Arguments = new() { Hook = hook },
         };
         var result = WorkStep.Do(job, input, task, $"the hook {hook}", StartTimeout);
         return result.Outcome switch
@@ -635,13 +626,14 @@ public static class RestoreJob
     private static IEnumerable<string> FollowersToReset(Job job) => job.Subjects.Skip((int)(job.Get(Emptied) ?? 1));
 
     private static string NameOf(Job job) =>
-        job.Get(Copy) switch
+        job.Get(Source) switch
         {
             _ when IsNamespaceCopy(job) => $"a copy of {job.Get(Job.CloneOf)}",
-            PreUpdate => "the copy from before the update",
-            _ when SourceOf(job) is { } source => $"copy {source.Id}",
-            var backup when job.Get(FailedBases) > 0 => $"a backup before {backup[..8]} and the archived log",
-            var backup => $"backup {backup[..8]}",
+            PreUpdateSource => "the copy from before the update",
+            CopySource copy => $"copy {copy.Id}",
+            BackupSource backup when job.Get(FailedBases) > 0 => $"a backup before {backup.Id[..8]} and the archived log",
+            BackupSource backup => $"backup {backup.Id[..8]}",
+            _ => "the current data",
         };
 
     internal static JobWork WorkOf(Assignment assignment, RestoreAction action) =>

@@ -7,16 +7,13 @@ namespace Pryvd.Operations;
 /// <summary>Creates and reads the work that restores and clones give to nodes.</summary>
 public static class RestoreTasks
 {
-    /// <param name="source">The id of a backup, a <see cref="CopySource"/> or <see cref="RestoreJob.PreUpdate"/>, as a job stores it.</param>
-    public static RestoreTask Fetch(InstanceId instance, string source, long snapshotTimeMs = 0) =>
-        CopySource.Parse(source) switch
+    public static RestoreTask Fetch(InstanceId instance, DataSource source, long snapshotTimeMs = 0) =>
+        source switch
         {
-            { } copy => new(instance, RestoreAction.FetchCopy) { Copy = copy.Id, Node = copy.Node },
-            _ when source == RestoreJob.PreUpdate => new(instance, RestoreAction.FetchPreUpdate)
-            {
-                SnapshotTimeMs = snapshotTimeMs,
-            },
-            _ => new(instance, RestoreAction.FetchBackup) { Copy = source },
+            CopySource copy => new(instance, RestoreAction.FetchCopy) { Copy = copy.Id, Node = copy.Node },
+            PreUpdateSource => new(instance, RestoreAction.FetchPreUpdate) { SnapshotTimeMs = snapshotTimeMs },
+            BackupSource backup => new(instance, RestoreAction.FetchBackup) { Copy = backup.Id },
+            _ => throw new ArgumentException("Live data is fetched through a snapshot.", nameof(source)),
         };
 
     public static JobWork WorkOf(NodeId node, RestoreTask task) =>

@@ -12,9 +12,6 @@ namespace Pryvd.Operations;
 /// </summary>
 public static partial class RollJob
 {
-    /// <summary>The <see cref="JobWork.Command"/> of an installation that may restart the container engine.</summary>
-    internal const string OnDrainedNode = "drained";
-
     private static readonly JobField<bool> Patches = JobField.Flag("patches");
     private static readonly JobField<IReadOnlyList<string>> Drained = JobField.List("drained");
     private static readonly JobField<IReadOnlyList<string>> Rebooted = JobField.List("rebooted");
@@ -84,7 +81,7 @@ public static partial class RollJob
             {
                 Node = node.Id,
                 Action = JobWork.Patch,
-                Command = isDrained ? OnDrainedNode : "",
+                Arguments = new() { Mode = isDrained ? WorkMode.OnDrainedNode : WorkMode.None },
             };
             var result = (isDrained ? AwaitBudget(job, input, node) : null)
                 ?? WorkStep.Do(job, input, work, "the installation", TimeSpan.FromMilliseconds(DefaultCommandTimeoutMs));
@@ -95,7 +92,7 @@ public static partial class RollJob
 
             // A drain switches a primary over, whereas a restart would interrupt its clients.
             var answer = input.ResultOf(job.Work!)!;
-            var listed = answer.Code == PackageCodes.Restart ? answer.Detail.Split(' ') : [];
+            var listed = answer.Code == PackageCodes.Restart ? input.OutputOf(job.Work!).OutdatedInstances : [];
             var outdated = input
                 .State.Running.Assignments.On(node.Id)
                 .Where(item => listed.Contains($"{item.Instance}"))

@@ -34,7 +34,8 @@ public static partial class RollJob
 
     private const long DefaultCommandTimeoutMs = 3_600_000;
 
-    private const string AskingMembers = "checking that the other members answer";
+    /// <summary>Set while the job waits for a fresh report of each member.</summary>
+    private static readonly JobField<bool> AsksMembers = JobField.Flag("asks_members");
 
     /// <summary>How long a condition that needs an operator may last before the job halts. It may end by itself.</summary>
     private static readonly TimeSpan HaltDelay = TimeSpan.FromSeconds(15);
@@ -367,7 +368,7 @@ public static partial class RollJob
         {
             Node = node.Id,
             Action = JobWork.Reboot,
-            Command = job.Get(Patches) ? PackageCodes.AfterTurn : "",
+            Arguments = new() { Mode = job.Get(Patches) ? WorkMode.AfterTurn : WorkMode.None },
         };
 
     /// <summary>Returns null once the instances that stay on the node may stop with it.</summary>
@@ -435,14 +436,15 @@ public static partial class RollJob
                 return ReclaimNode(job, node, NodeActions.Maintenance);
             }
 
-            var mayHandOver = job.Message != AskingMembers && input.Waited < QuorumBudget.HandoverTimeout;
+            var mayHandOver = !job.Get(AsksMembers) && input.Waited < QuorumBudget.HandoverTimeout;
             var verdict = input.QuorumOf(node, mayHandOver);
-            return verdict.Outcome switch
+            var result = verdict.Outcome switch
             {
                 QuorumOutcome.AfterHandover => StepResult.Wait(verdict.Message),
                 QuorumOutcome.Needed when !job.Get(Force) => new StepResult(StepOutcome.Halt, verdict.Message),
-                _ => AfterMembersAnswered(job, input, step(node)),
+                _ => step(node),
             };
+            return AfterMembersAnswered(job, input, result);
         });
 
     /// <summary>
@@ -450,18 +452,21 @@ public static partial class RollJob
     /// </summary>
     private static StepResult AfterMembersAnswered(Job job, StepInput input, StepResult result)
     {
-        if (result.Job?.Work is null)
-        {
-            return result;
-        }
-
-        // Recording the message restarts the job's wait, so only later reports count.
+        // Recording the flag restarts the job's wait, so only later reports count.
         var haveAnswered =
-            job.Message == AskingMembers
+            job.Get(AsksMembers)
             && input.State.Nodes.Active.All(member =>
                 member.Member.IsNone || !input.IsResponsive(member.Id) || input.SilenceOf(member.Id) <= input.Waited
             );
-        return haveAnswered ? result : StepResult.Wait(AskingMembers);
+        if (result.Job?.Work is not null && !haveAnswered)
+        {
+            return StepResult.Wait("checking that the other members answer") with
+            {
+                Job = job.Get(AsksMembers) ? null : job.With(AsksMembers, true),
+            };
+        }
+
+        return job.Get(AsksMembers) ? result with { Job = (result.Job ?? job).With(AsksMembers, false) } : result;
     }
 
     private static StepResult WaitThenHalt(StepInput input, string reason) =>

@@ -93,7 +93,7 @@ public static class DataRollbackScheduler
             if (isWanted && isPossible && nowMs >= retryAtMs)
             {
                 yield return RestoreJob
-                    .Create([assignment.Instance], RestoreJob.PreUpdate, isTest: false)
+                    .Create([assignment.Instance], new PreUpdateSource(), isTest: false)
                     .With(ForVersion, component.Version);
             }
         }

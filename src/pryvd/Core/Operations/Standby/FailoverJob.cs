@@ -202,7 +202,7 @@ public static class FailoverJob
         job = job.With(Lineage, assignment.History.Lineage)
             .With(Replaced, isReplaced)
             .With(ReportedMs, input.StandbyOf(assignment)?.SnapshotTimeMs ?? 0);
-        if (input.State.Running.StatusOf(assignment)?.Detail.Contains(Gates.HomeHasCrashed, StringComparison.Ordinal) == true)
+        if (input.State.Running.StatusOf(assignment)?.Reason == StatusReason.HomeCrashed)
         {
             job = job.With(Crashed, true);
         }
@@ -320,7 +320,7 @@ public static class FailoverJob
 
         return input.ResultOf(work) switch
         {
-            { State: WorkState.Done } taken => Reassign(job, input, assignment, standbyNode, Promotion.Parse(taken.Detail)),
+            { State: WorkState.Done } => Reassign(job, input, assignment, standbyNode, Promotion.From(input.OutputOf(work))),
             { State: WorkState.Failed or WorkState.Lost } failed => StepResult.RollBack(
                 $"the standby on {standbyNode.Name} cannot be used: {failed.Detail}"
             ),

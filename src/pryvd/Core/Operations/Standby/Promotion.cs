@@ -1,4 +1,4 @@
-using System.Globalization;
+using Pryv.Internal.V1;
 using Pryvd.Model.Copies;
 
 namespace Pryvd.Operations;
@@ -9,9 +9,6 @@ namespace Pryvd.Operations;
 /// <param name="IsUnverified">Whether the standby's disk could have been reset to an older image without being noticed.</param>
 internal sealed record Promotion(long TimeMs, long Stream = 0, bool IsUnverified = false)
 {
-    private const string UnverifiedWord = "unverified";
-    private const string ReceiptsWord = "receipts";
-
     /// <summary>Whether the standby has been running since it was last connected, and so has the writes that it had not flushed.</summary>
     public bool HasReceipts { get; init; }
 
@@ -26,18 +23,14 @@ internal sealed record Promotion(long TimeMs, long Stream = 0, bool IsUnverified
     public static Promotion Check(long timeMs, long stream, long position, long? known) =>
         position < known ? new Promotion(timeMs) : new Promotion(timeMs, stream, IsUnverified: stream != 0 && known is null);
 
-    /// <summary>A field that is missing or invalid counts as 0, which claims nothing.</summary>
-    public static Promotion Parse(string text)
+    /// <summary>A missing output claims nothing.</summary>
+    public static Promotion From(WorkOutput output)
     {
-        var fields = text.Split(' ');
-        return new Promotion(
-            Number(fields[0]),
-            fields is [_, var stream, ..] ? Number(stream) : 0,
-            fields is [_, _, UnverifiedWord]
-        )
+        var taken = output.Promotion ?? new();
+        return new Promotion(taken.TimeMs, taken.Stream, taken.IsUnverified)
         {
-            HasReceipts = fields is [_, _, ReceiptsWord],
-            SetAsideStream = fields is [_, "0", var setAside] ? Number(setAside) : 0,
+            HasReceipts = taken.HasReceipts,
+            SetAsideStream = taken.SetAsideStream,
         };
     }
 
@@ -46,24 +39,16 @@ internal sealed record Promotion(long TimeMs, long Stream = 0, bool IsUnverified
     /// <summary>Whether the standby lacks writes although the cluster's record says that it has all.</summary>
     public bool Disproves(StandbySync sync) => sync.HasAllWrites && !IsLossless(sync) && !sync.IsCompleteWith(SetAsideStream);
 
-    public string Format()
-    {
-        if (SetAsideStream != 0)
+    public WorkOutput ToOutput() =>
+        new()
         {
-            return $"{Text(TimeMs)} 0 {Text(SetAsideStream)}";
-        }
-
-        var text = Stream == 0 ? Text(TimeMs) : $"{Text(TimeMs)} {Text(Stream)}";
-        if (IsUnverified)
-        {
-            return $"{text} {UnverifiedWord}";
-        }
-
-        return HasReceipts && Stream != 0 ? $"{text} {ReceiptsWord}" : text;
-    }
-
-    private static string Text(long number) => number.ToString(CultureInfo.InvariantCulture);
-
-    private static long Number(string text) =>
-        long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : 0;
+            Promotion = new()
+            {
+                TimeMs = TimeMs,
+                Stream = Stream,
+                IsUnverified = IsUnverified,
+                HasReceipts = HasReceipts && Stream != 0 && !IsUnverified,
+                SetAsideStream = SetAsideStream,
+            },
+        };
 }

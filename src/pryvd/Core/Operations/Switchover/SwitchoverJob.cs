@@ -196,7 +196,7 @@ public static class SwitchoverJob
             {
                 Node = primary.Node,
                 Action = JobWork.Hook,
-                Command = HookNames.Demote,
+                Arguments = new() { Hook = HookNames.Demote },
             },
             $"the hook {HookNames.Demote}",
             HandoverTimeout

@@ -193,7 +193,7 @@ public static class UserEraseJob
             {
                 Node = input.Leader,
                 Action = JobWork.UserForget,
-                Command = InstancesWithData(job, input),
+                Arguments = InstancesWithData(job, input),
             },
             $"the backups of {job.Get(UserText)}",
             TimeSpan.MaxValue
@@ -254,7 +254,7 @@ public static class UserEraseJob
             {
                 Node = node.Id,
                 Action = JobWork.UserRemains,
-                Command = InstancesWithData(job, input),
+                Arguments = InstancesWithData(job, input),
             },
             "the cleanup of data copies",
             TimeSpan.MaxValue
@@ -389,8 +389,8 @@ public static class UserEraseJob
     private static bool IsServing(StepInput input, Assignment assignment) =>
         input.State.Nodes.Find(assignment.Node) is { } node && RouteTable.IsServing(input.State, assignment, node);
 
-    private static string InstancesWithData(Job job, StepInput input) =>
-        string.Join(' ', job.Get(InstanceIds).SelectMany(home => UserStorage.InstancesOf(input.State, home)).Distinct());
+    private static WorkArguments InstancesWithData(Job job, StepInput input) =>
+        new() { Instances = [.. job.Get(InstanceIds).SelectMany(home => UserStorage.InstancesOf(input.State, home)).Distinct()] };
 
     private static string KeyOf(Job job) => UserEvent.KeyOf(job.Subjects[0]);
 

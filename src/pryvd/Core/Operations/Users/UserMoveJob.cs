@@ -13,11 +13,6 @@ namespace Pryvd.Operations;
 /// </summary>
 public static class UserMoveJob
 {
-    /// <summary>
-    /// The task argument that requests the final copy of a user's data. That copy runs while the user's writes are frozen.
-    /// </summary>
-    public const string FinalPass = "last";
-
     /// <summary>How far the target instance has imported the data, as its hook reported. The next export starts there.</summary>
     public static readonly JobField<string> Cursor = JobField.Text("mark");
 
@@ -120,7 +115,7 @@ public static class UserMoveJob
     private static StepResult Copy(Job job, StepInput input) =>
         UserSteps.WaitForOldCopyDeletion(job, input, Instance(job, To), KeyOf(job))
         ?? WithBothInstances(job, input, (source, target) =>
-            RunPass(ResetCursorIfChanged(job, source, target), input, target, "") switch
+            RunPass(ResetCursorIfChanged(job, source, target), input, target, WorkMode.None) switch
             {
                 { Outcome: StepOutcome.Done, Job: { } next }
                     when input.Waited > TargetPassTime && next.Get(Cursor).Length > 0 && next.Get(Passes) < MaxLivePasses =>
@@ -155,7 +150,7 @@ public static class UserMoveJob
                 ResetCursorIfChanged(job.With(Generations, generations), source, target),
                 input,
                 target,
-                FinalPass
+                WorkMode.FinalPass
             );
             return result.Outcome switch
             {
@@ -200,7 +195,7 @@ public static class UserMoveJob
     /// <summary>
     /// Copies the user's data to the target instance once, and records the position (cursor) at which the next copy starts.
     /// </summary>
-    private static StepResult RunPass(Job job, StepInput input, Assignment target, string command)
+    private static StepResult RunPass(Job job, StepInput input, Assignment target, WorkMode mode)
     {
         var result = WorkStep.Do(
             job,
@@ -209,7 +204,7 @@ public static class UserMoveJob
             {
                 Node = target.Node,
                 Action = JobWork.UserCopy,
-                Command = command,
+                Arguments = new() { Mode = mode },
             },
             $"{job.Get(UserText)}'s data",
             TimeSpan.MaxValue
@@ -218,7 +213,7 @@ public static class UserMoveJob
         {
             StepOutcome.Done => result with
             {
-                Job = result.Job!.With(Cursor, input.ResultOf(job.Work!)!.Detail).With(Passes, job.Get(Passes) + 1),
+                Job = result.Job!.With(Cursor, input.OutputOf(job.Work!).Cursor).With(Passes, job.Get(Passes) + 1),
             },
             StepOutcome.Halt => StepResult.RollBack(result.Message),
             StepOutcome.Wait when input.Waited > UnresponsiveTimeout && !input.IsResponsive(target.Node) => StepResult.RollBack(

@@ -68,7 +68,7 @@ internal static class UserSteps
                 {
                     Node = assignment.Node,
                     Action = JobWork.UserHook,
-                    Command = $"{hook} {instance}",
+                    Arguments = new() { Hook = hook, Instances = [instance] },
                 },
                 $"the hook {hook} of {instance}"
             )

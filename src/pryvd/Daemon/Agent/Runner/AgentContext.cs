@@ -138,6 +138,7 @@ internal sealed record AgentContext
                     Detail = result.Detail,
                     Code = result.Code,
                     Copy = result.Copy,
+                    Output = result.Output,
                 })
         );
         report.WithOneOffs.Add(ExecSessions.OneOffs.Reports());

@@ -443,7 +443,12 @@ internal sealed class EffectRunner : IAsyncDisposable
     {
         if (await _context.Senders.Crashes.FindLossAsync(assignment.Instance.Parent, _stop) is { } loss)
         {
-            await _post(new AgentEvent.FolderFailed(assignment.Instance, assignment.Generation, loss, true));
+            await _post(
+                new AgentEvent.FolderFailed(assignment.Instance, assignment.Generation, loss, true)
+                {
+                    ReasonCode = StatusReason.HomeCrashed,
+                }
+            );
             return;
         }
 

@@ -20,7 +20,11 @@ internal sealed partial class WorkJournal(LocalStore store)
 
     /// <summary>A job step that this node has started.</summary>
     /// <param name="Boot">Boot id of the machine.</param>
-    public sealed record StartedWork(string Id, string Boot, WorkState State, string Detail, string Code = "", string Copy = "");
+    public sealed record StartedWork(string Id, string Boot, WorkState State, string Detail, string Code = "", string Copy = "")
+    {
+        /// <summary>The <see cref="WorkResult.Output"/>, as protobuf.</summary>
+        public byte[]? Output { get; init; }
+    }
 
     /// <summary>
     /// Ids of the job tasks currently assigned to this node. Their records are never pruned, so that no task runs twice.
@@ -40,7 +44,12 @@ internal sealed partial class WorkJournal(LocalStore store)
             .For(state, self)
             .Select(item => Find(item.Work.Id))
             .OfType<StartedWork>()
-            .Select(entry => new WorkResult(entry.Id, entry.State, entry.Detail) { Code = entry.Code, Copy = entry.Copy });
+            .Select(entry => new WorkResult(entry.Id, entry.State, entry.Detail)
+            {
+                Code = entry.Code,
+                Copy = entry.Copy,
+                Output = entry.Output is null ? null : Pryv.Internal.V1.WorkOutput.Parser.ParseFrom(entry.Output),
+            });
 
     /// <summary>
     /// Durably records that a job task has started. Old records are dropped long after their jobs have finished.

@@ -210,7 +210,7 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
 
         if (receiver.Scheduler.ToRecord(Elapsed) is { } notifications)
         {
-            await ProposeAsync(envelope => envelope.RecordTold = ToProto(notifications));
+            await ProposeAsync(envelope => envelope.RecordTold = ToProto(state, notifications));
             receiver.Scheduler.OnRecorded(notifications);
         }
     }
@@ -253,7 +253,7 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
             );
         if (
             (cached is not null && cached.Version != item.Version)
-            || (setting is not null && scheduler.Current.IsSettingUnreadable)
+            || (setting is not null && scheduler.Current.Fault == DeliveryFault.UnreadableSetting)
         )
         {
             // The receiver's configuration has changed, so its last delivery error no longer applies.
@@ -262,7 +262,7 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
 
         if (setting is null)
         {
-            scheduler.OnFailed(error, Elapsed);
+            scheduler.OnFailed(error, Elapsed, DeliveryFault.UnreadableSetting);
         }
 
         return _sessions[name] = new ReceiverSession(name, setting, item.Version, scheduler) { Sending = cached?.Sending };
@@ -381,11 +381,15 @@ internal sealed class Notifier(NodeHost host, MemberSession session, LeaderCalls
 
     private static string NameOf(ExtraVar item) => item.Name.Key[ReceiverSetting.Prefix.Length..];
 
-    private static RecordTold ToProto(NotificationState notifications) =>
+    private static RecordTold ToProto(ClusterState state, NotificationState notifications) =>
         new()
         {
             Receiver = notifications.Receiver,
             Problem = Clip.To(notifications.Error, NotificationState.MaxErrorLength),
+            Fault =
+                notifications.Error.Length > 0 && state.Cluster?.ClusterVersion >= Commands.FeatureVersions.FaultCodes
+                    ? Model.Components.ComponentEnumNames.WordOf(notifications.Fault)
+                    : "",
             SentMs = notifications.SentMs,
             PauseMs = notifications.DelayMs,
             Open =

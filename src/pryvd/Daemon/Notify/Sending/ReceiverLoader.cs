@@ -28,7 +28,7 @@ internal sealed class ReceiverLoader(NodeHost host, LeaderCalls leader)
         catch (Exception failure)
             when (failure is RpcException or IdentityException or JsonException && !cancel.IsCancellationRequested)
         {
-            return (null, NotificationState.UnreadableError((failure as RpcException)?.Status.Detail ?? failure.Message));
+            return (null, DeliveryFaultText.Unreadable + ((failure as RpcException)?.Status.Detail ?? failure.Message));
         }
     }
 

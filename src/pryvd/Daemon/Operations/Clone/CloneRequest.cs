@@ -94,21 +94,21 @@ internal sealed record CloneRequest(CreateCloneRequest Request, ComponentSpec Cu
             : spec;
     }
 
-    private List<string> Sources()
+    private List<DataSource> Sources()
     {
         var instances = DataSet.Create(Current).Instances;
         if (Request.Sources is [{ Instance.Length: > 0 } only])
         {
             var owner = RequestParser.ParseInstance(only.Instance).First;
             return instances.Contains(owner)
-                ? [.. instances.Select(instance => instance == owner ? SourceOf(only) : CloneJob.Live)]
+                ? [.. instances.Select(instance => instance == owner ? SourceOf(only) : new LiveSource())]
                 : throw Errors.Conflict($"That copy belongs to {owner}, which is not an instance of {Current.Name}.");
         }
 
         var count = instances.Count;
         if (Request.Sources.Count == 0 || count == 0)
         {
-            return [.. Enumerable.Repeat(CloneJob.Live, count)];
+            return [.. Enumerable.Repeat(new LiveSource(), count)];
         }
 
         if (Request.Sources.Count != count)
@@ -119,7 +119,7 @@ internal sealed record CloneRequest(CreateCloneRequest Request, ComponentSpec Cu
         return [.. Request.Sources.Select(SourceOf)];
     }
 
-    private static string SourceOf(CloneSource source)
+    private static DataSource SourceOf(CloneSource source)
     {
         var id = RecoveryPoint.Parse(source.Id).Backup;
         var isId = id.Length is > 0 and <= MaxIdLength && id.All(char.IsAsciiHexDigit);
@@ -128,6 +128,6 @@ internal sealed record CloneRequest(CreateCloneRequest Request, ComponentSpec Cu
             throw Errors.Invalid($"'{Clip.To(source.Id, MaxIdLength)}' is not the id of a copy or a backup.");
         }
 
-        return source.NodeId.Length == 0 ? source.Id : $"{new CopySource(new NodeId(source.NodeId), source.Id)}";
+        return DataSource.FromRequest(source.NodeId, source.Id);
     }
 }

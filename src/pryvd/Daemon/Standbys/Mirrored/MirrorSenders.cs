@@ -47,7 +47,26 @@ internal sealed class MirrorSenders(
 
     private ClusterState State => session.Store.Read().State;
 
-    /// <summary>Prepares the data folder for the start of a process. It stays as it is until the result is disposed.</summary>
+    /// <summary>Applies the patch that a restore has begun, through the mirror if the instance has one.</summary>
+    /// <exception cref="IOException">The restore is not finished.</exception>
+    public async Task ApplyPatchAsync(InstanceId instance, CancellationToken cancel)
+    {
+        var entry = _entries.GetOrAdd(instance, _ => new Entry());
+        await entry.Gate.WaitAsync(cancel);
+        try
+        {
+            await PrepareHomeAsync(instance, entry, cancel);
+        }
+        finally
+        {
+            entry.Gate.Release();
+        }
+    }
+
+    /// <summary>
+    /// Prepares the data folder for the start of a process. It stays as it is until the result is disposed. A patch that a crash has
+    /// interrupted is finished first, so that no process sees half of a restore.
+    /// </summary>
     /// <exception cref="IOException">The process must not start.</exception>
     public async Task<IDisposable?> UseForStartAsync(InstanceId instance, CancellationToken cancel)
     {
@@ -66,13 +85,7 @@ internal sealed class MirrorSenders(
         await entry.Gate.WaitAsync(cancel);
         try
         {
-            if (MustLeaveUnmounted(instance))
-            {
-                throw new IOException($"{Gates.HomeHasCrashed}, and its standby may have newer data");
-            }
-
-            await ReconcileAsync(instance, entry, mayMount: true, cancel);
-            await FinishPatchAsync(instance, cancel);
+            await PrepareHomeAsync(instance, entry, cancel);
             return entry.BeginStart();
         }
         finally
@@ -126,6 +139,17 @@ internal sealed class MirrorSenders(
         {
             await sender.CallAsync(SyncRelay.RequestFor(assignment) with { Target = target }, cancel);
         }
+    }
+
+    private async Task PrepareHomeAsync(InstanceId instance, Entry entry, CancellationToken cancel)
+    {
+        if (MustLeaveUnmounted(instance))
+        {
+            throw new IOException($"{Gates.HomeHasCrashed}, and its standby may have newer data");
+        }
+
+        await ReconcileAsync(instance, entry, mayMount: true, cancel);
+        await FinishPatchAsync(instance, cancel);
     }
 
     private Assignment? Find(InstanceId instance) =>

@@ -72,7 +72,7 @@ internal sealed class BackupWork(AgentContext context, BackupProcessRunner runne
             context.Self.Node,
             wanted
                 .Where(work => work.Action == JobWork.Save)
-                .Select(work => runner.FindLocalAssignment(work.Command))
+                .Select(work => runner.FindLocalAssignment(work.Arguments.BackupSubject))
                 .OfType<Assignment>()
                 .Select(assignment => assignment.Instance)
                 .Concat(
@@ -89,7 +89,7 @@ internal sealed class BackupWork(AgentContext context, BackupProcessRunner runne
 
     private async Task<string> SaveAsync(WorkRequest request, CancellationToken cancel)
     {
-        if (_standbys.Find(request.Work.Command) is { } mirrored)
+        if (_standbys.Find(request.Work.Arguments.BackupSubject) is { } mirrored)
         {
             return await _standbys.SaveAsync(request.Job, mirrored, cancel);
         }
@@ -97,9 +97,9 @@ internal sealed class BackupWork(AgentContext context, BackupProcessRunner runne
         var saving = runner.RunAsync(
             request,
             stop =>
-                request.Work.Command == StoredBackup.ClusterSubject
+                request.Work.Arguments.BackupSubject == StoredBackup.ClusterSubject
                     ? SaveStateAsync(request.Job, stop)
-                    : SaveInstanceAsync(request.Job, runner.RequireLocalAssignment(request.Work.Command), stop),
+                    : SaveInstanceAsync(request.Job, runner.RequireLocalAssignment(request.Work.Arguments.BackupSubject), stop),
             cancel
         );
 
@@ -117,12 +117,12 @@ internal sealed class BackupWork(AgentContext context, BackupProcessRunner runne
     private async Task<string?> CleanUpAsync(WorkRequest request)
     {
         request.Shutdown.ThrowIfCancellationRequested();
-        if (request.Work.Command == StoredBackup.ClusterSubject)
+        if (request.Work.Arguments.BackupSubject == StoredBackup.ClusterSubject)
         {
             CopyStore.Delete(StateFolder);
         }
 
-        return runner.FindLocalAssignment(request.Work.Command) is { } assignment
+        return runner.FindLocalAssignment(request.Work.Arguments.BackupSubject) is { } assignment
             ? await _writes.ThawIfFrozenAsync(assignment, request.Shutdown)
             : null;
     }

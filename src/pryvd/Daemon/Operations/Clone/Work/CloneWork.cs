@@ -76,11 +76,10 @@ internal sealed class CloneWork(AgentContext context)
         ];
     }
 
-    /// <returns>The id under which the snapshot appears in the node's list of data copies.</returns>
     private async Task<string> SnapshotAsync(WorkRequest request, CancellationToken cancel)
     {
         var (state, paths) = (context.Session.Store.Read().State, context.Self.Paths);
-        var assignment = RequireLocal(request.Work.Command);
+        var assignment = RequireLocal(request.Work.Arguments.Instances.Single());
         if (HomeFolders.FindDataError(assignment, paths.Home(assignment.Instance)) is { } lost)
         {
             throw new WorkException(lost);
@@ -91,7 +90,7 @@ internal sealed class CloneWork(AgentContext context)
         var pauseLimit = StandbySchedule.MaxHold(state, isRunning: true);
         var pauseMs = ((int)pauseLimit.TotalMilliseconds).ToString(CultureInfo.InvariantCulture);
         await RunAsync([.. OwnProgram.Command, HomeSnapshot.Verb, paths.Data, $"{assignment.Instance}", folder, pauseMs], cancel);
-        return CopyCatalog
+        var snapshot = CopyCatalog
             .Create(context.Session)
             .Scan()
             .FirstOrDefault(copy =>
@@ -99,6 +98,8 @@ internal sealed class CloneWork(AgentContext context)
             )
             ?.Id
             ?? throw new WorkException($"the snapshot {folder} has disappeared");
+        request.Output = new() { Snapshot = snapshot };
+        return "";
     }
 
     /// <summary>
@@ -107,7 +108,7 @@ internal sealed class CloneWork(AgentContext context)
     /// </summary>
     private async Task<string> CopyOutputAsync(WorkRequest request, CancellationToken cancel)
     {
-        var instance = RequireLocal(request.Work.Command);
+        var instance = RequireLocal(request.Work.Arguments.Instances.Single());
         var programs = RehearsalJob.HasFailed(request.Job) ? PartAssignments.For(instance).Select(part => part.Instance) : [];
         using var output = new CopyProgress(context.Self.Paths.LogsOf(JobWork.RunOf(request.Job.Id)), TimeProvider.System);
         if (CloneDiskGuard.FindObstacle(context, instance.Instance) is { } shortage)
@@ -131,12 +132,12 @@ internal sealed class CloneWork(AgentContext context)
         return "";
     }
 
-    private Assignment RequireLocal(string name) =>
+    private Assignment RequireLocal(InstanceId instance) =>
         context
             .Session.Store.Read()
             .State.Running.Assignments.On(context.Self.Node)
-            .FirstOrDefault(item => $"{item.Instance}" == name)
-        ?? throw new WorkException($"{name} is no longer on {context.Self.Name}");
+            .FirstOrDefault(item => item.Instance == instance)
+        ?? throw new WorkException($"{instance} is no longer on {context.Self.Name}");
 
     private async Task RunAsync(string[] command, CancellationToken cancel)
     {

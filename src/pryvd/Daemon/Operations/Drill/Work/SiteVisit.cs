@@ -46,7 +46,7 @@ internal sealed class SiteVisit(AgentContext context)
         using var http = new HttpClient(handler) { Timeout = RequestTimeout };
         var clock = context.Session.Clock;
         var started = clock.GetTimestamp();
-        foreach (var url in request.Work.Command.Split(' '))
+        foreach (var url in request.Work.Arguments.Urls)
         {
             while (await FindErrorAsync(http, url, cancel) is { } error)
             {

@@ -15,7 +15,7 @@ internal sealed class InstanceHook(AgentContext context)
         var instance = MoveJob.InstanceOf(request.Job);
         var assignment = context.Session.Store.Read().State.Running.Assignments.Find(instance)
             ?? throw new WorkException($"{instance} is no longer on this node");
-        if (request.Work.Command == HookNames.Freeze)
+        if (request.Work.Arguments.Hook == HookNames.Freeze)
         {
             // Record on disk that the instance's writes are frozen, so that this node can resume them even if the job ends while
             // the node is down.
@@ -24,7 +24,7 @@ internal sealed class InstanceHook(AgentContext context)
 
         var outcome = await context.Hooks.RunAsync(
             assignment,
-            request.Work.Command,
+            request.Work.Arguments.Hook,
             HookRunner.NoVariables,
             readsOutput: false,
             cancel
@@ -34,7 +34,7 @@ internal sealed class InstanceHook(AgentContext context)
             throw new WorkException(error);
         }
 
-        if (request.Work.Command == HookNames.Thaw)
+        if (request.Work.Arguments.Hook == HookNames.Thaw)
         {
             new PendingThaws(context.Self.Paths).Delete(assignment.Instance);
         }

@@ -27,4 +27,7 @@ internal sealed record WorkRequest(Job Job, JobWork Work, bool IsResumed, bool I
 
     /// <inheritdoc cref="WorkResult.Copy"/>
     public string ResultCopy { get; set; } = "";
+
+    /// <summary>What the task tells its job. A task that sets this returns no message.</summary>
+    public Pryv.Internal.V1.WorkOutput? Output { get; set; }
 }

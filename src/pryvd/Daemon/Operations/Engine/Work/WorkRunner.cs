@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Google.Protobuf;
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Pryvd.Agent.Drivers;
@@ -102,7 +103,13 @@ internal sealed class WorkRunner(
 
             var kind = KindOf(request.Work)
                 ?? throw new WorkException($"this node's version of pryvd does not support '{request.Work.Action}'");
-            return (WorkState.Done, await kind.Do(request, cancel));
+            var detail = await kind.Do(request, cancel);
+            if (request is { Output: { } output, Work.StoredArguments: null })
+            {
+                (detail, request.Output) = (WorkText.Write(output), null);
+            }
+
+            return (WorkState.Done, detail);
         }
         catch (OperationCanceledException) when (cancel.IsCancellationRequested && !request.Shutdown.IsCancellationRequested)
         {
@@ -143,7 +150,10 @@ internal sealed class WorkRunner(
             Clip.AtWord(detail, Job.MaxMessage),
             finished?.ResultCode ?? "",
             finished?.ResultCopy ?? ""
-        );
+        )
+        {
+            Output = finished?.Output?.ToByteArray(),
+        };
         while (next != memory.Find(work.Id))
         {
             shutdown.ThrowIfCancellationRequested();

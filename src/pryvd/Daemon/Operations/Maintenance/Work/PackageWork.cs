@@ -65,7 +65,7 @@ internal sealed class PackageWork(AgentContext context, LocalStore local, JobPro
     /// <summary>Fails a window's reboot after which the machine runs an older kernel, so that no further node gets the new one.</summary>
     public async Task ConfirmBootAsync(WorkRequest request, CancellationToken cancel)
     {
-        if (request.Work.Command != PackageCodes.AfterTurn)
+        if (request.Work.Arguments.Mode != WorkMode.AfterTurn)
         {
             return;
         }
@@ -121,10 +121,10 @@ internal sealed class PackageWork(AgentContext context, LocalStore local, JobPro
     {
         using var held = await _lock.AcquireAsync();
         var found = context.IsService
-            ? await FindAsync(refreshes: request.Work.Command != PackageCodes.AfterTurn, cancel)
+            ? await FindAsync(refreshes: request.Work.Arguments.Mode != WorkMode.AfterTurn, cancel)
             : new PackageFindings { Unmanaged = NoService };
         if (
-            request.Work.Command == PackageCodes.AfterFailure
+            request.Work.Arguments.Mode == WorkMode.AfterFailure
             && found is { UnbootedKernel: { } kernel, NeedsDrain: false, Damage: null }
         )
         {
@@ -143,7 +143,9 @@ internal sealed class PackageWork(AgentContext context, LocalStore local, JobPro
         }
 
         using var held = await _lock.AcquireAsync();
-        var command = PackageManager.CommandOf(request.Work.Command == RollJob.OnDrainedNode ? "install-drained" : "install");
+        var command = PackageManager.CommandOf(
+            request.Work.Arguments.Mode == WorkMode.OnDrainedNode ? "install-drained" : "install"
+        );
         var reasonFile = Path.Combine(context.Self.Paths.LogsOf(JobWork.RunOf(request.Job.Id)), "failure");
         var end = await processes.RunAsync(
             request,
@@ -175,7 +177,8 @@ internal sealed class PackageWork(AgentContext context, LocalStore local, JobPro
         }
 
         request.ResultCode = found.OutdatedInstances.Count > 0 ? PackageCodes.Restart : "";
-        return string.Join(' ', found.OutdatedInstances);
+        request.Output = new() { OutdatedInstances = { found.OutdatedInstances.Select(instance => $"{instance}") } };
+        return "";
     }
 
     /// <summary>Returns the findings after the reloads.</summary>

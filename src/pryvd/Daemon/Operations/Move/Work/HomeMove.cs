@@ -1,4 +1,3 @@
-using System.Globalization;
 using Microsoft.Extensions.Logging;
 using Pryvd.Agent.Artifacts;
 using Pryvd.Agent.Core;
@@ -38,7 +37,7 @@ internal sealed class HomeMove(AgentContext context)
             What = what,
             Job = job.Id,
         });
-        var (swap, isFinal) = (new RoleSwap(context, job, home), request.Work.Command == MoveJob.FinalPass);
+        var (swap, isFinal) = (new RoleSwap(context, job, home), request.Work.Arguments.Mode == WorkMode.FinalPass);
         if (isFinal && job.Get(Job.SwapsRoles))
         {
             await swap.PromoteAsync(assignment, cancel);
@@ -48,7 +47,8 @@ internal sealed class HomeMove(AgentContext context)
         if (!isFinal && !Directory.Exists(self.Paths.Copied(instance, job.Id)) && await swap.TryPrepareAsync(assignment, cancel))
         {
             await PrepareAsync(assignment, cancel);
-            return MoveJob.NeedsNoCopy;
+            request.Output = new() { SwapsRoles = true };
+            return "";
         }
 
         var folder = CopiedHome.CreateStaging(self.Paths, instance, job.Id);
@@ -87,7 +87,8 @@ internal sealed class HomeMove(AgentContext context)
         }
 
         await Task.Run(() => DurableFile.FlushAll(folder), cancel);
-        return ((long)lastPass.TotalMilliseconds).ToString(CultureInfo.InvariantCulture);
+        request.Output = new() { LastPassMs = (long)lastPass.TotalMilliseconds };
+        return "";
     }
 
     private ClusterState State => context.Session.Store.Read().State;

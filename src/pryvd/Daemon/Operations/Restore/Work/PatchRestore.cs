@@ -188,7 +188,7 @@ internal sealed partial class PatchRestore(AgentContext context, Job job, Assign
     {
         if (new PendingPatch(Home).Exists)
         {
-            (await context.Senders.UseForStartAsync(assignment.Instance, cancel))?.Dispose();
+            await context.Senders.ApplyPatchAsync(assignment.Instance, cancel);
         }
 
         return plan.ReplacedAt is not null && HomeMarker.Read(Home)?.ReplacedAt == plan.ReplacedAt;
@@ -292,7 +292,7 @@ internal sealed partial class PatchRestore(AgentContext context, Job job, Assign
             new PendingPatch(Home).Begin(PatchPath, $"{markerFolder}/{HomeMarker.FileName}");
         }
 
-        (await context.Senders.UseForStartAsync(assignment.Instance, cancel))?.Dispose();
+        await context.Senders.ApplyPatchAsync(assignment.Instance, cancel);
     }
 
     private async Task<string> KeepPresentAsync(TimeSpan timeout, CancellationToken cancel)

@@ -52,7 +52,7 @@ internal sealed class UserBackups(AgentContext context, BackupProcessRunner back
         DurableFile.CreateFolder(context.Self.Paths.UserBackups);
         if (work.Action == JobWork.UserSave)
         {
-            return await SaveAsync(job.Id, work.Command, cancel);
+            return await SaveAsync(job.Id, work.Arguments.BackupSubject, cancel);
         }
 
         var move = UserRestoreJob.Read(job) ?? throw new WorkException($"job {job.Id} is not a user restore");

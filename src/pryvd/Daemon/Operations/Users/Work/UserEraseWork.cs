@@ -56,12 +56,7 @@ internal sealed class UserEraseWork(AgentContext context, BackupProcessRunner ba
             Action = BackupTaskSpec.Forget,
             Subject = UserEraseJob.SubjectOf(request.Job),
             Tags = StoredBackup.TagsOf(BackupLocations.NameOf(state.Cluster!), "", 0),
-            Paths =
-            [
-                .. request.Work.Command.Split(' '),
-                .. copied.Select(instance => $"{instance}"),
-                StoredBackup.ClusterSubject,
-            ],
+            Paths = [.. InstancesOf(request).Concat(copied).Select(instance => $"{instance}"), StoredBackup.ClusterSubject],
             Keep = settings.Keep,
             IsAppendOnly = settings.IsAppendOnly,
             Schedule = settings.Schedule,
@@ -156,8 +151,7 @@ internal sealed class UserEraseWork(AgentContext context, BackupProcessRunner ba
     /// </summary>
     private IEnumerable<string> DescribeLogs(WorkRequest request)
     {
-        var instances = request.Work.Command.Split(' ');
-        var withLogs = instances.Where(name => Directory.Exists($"{context.Self.Paths.Logs}/{name}")).ToList();
+        var withLogs = InstancesOf(request).Where(name => Directory.Exists($"{context.Self.Paths.Logs}/{name}")).ToList();
         if (withLogs.Count > 0)
         {
             yield return $"0 the output of {string.Join(", ", withLogs)} on {context.Self.Name}, if it mentions the user, until "
@@ -208,14 +202,7 @@ internal sealed class UserEraseWork(AgentContext context, BackupProcessRunner ba
             && RouteTable.IsServing(state, assignment, node);
     }
 
-    private static List<InstanceId> InstancesOf(WorkRequest request) =>
-        [
-            .. request
-                .Work.Command.Split(' ')
-                .Select(name =>
-                    InstanceId.TryParse(name, out var instance) ? instance : throw new WorkException($"{name} is not an instance")
-                ),
-        ];
+    private static List<InstanceId> InstancesOf(WorkRequest request) => [.. request.Work.Arguments.Instances];
 
     private string? NextPage(WorkRequest request) =>
         request.Job.Get(ErasePages.Cursor) is { Length: > 0 } cursor

@@ -26,16 +26,13 @@ internal sealed class UserWork(AgentContext context)
 
     private async Task<string> RunHookAsync(WorkRequest request, CancellationToken cancel)
     {
-        var arguments = request.Work.Command.Split(' ');
-        var side = InstanceId.TryParse(arguments[^1], out var instance)
-            ? instance
-            : throw new WorkException($"'{request.Work.Command}' does not contain a valid instance id");
+        var (hook, side) = (request.Work.Arguments.Hook, request.Work.Arguments.Instances.Single());
         WorkException? firstFailure = null;
         foreach (var move in UserTakeoverJob.Read(request.Job) ?? [MoveOf(request.Job)])
         {
             try
             {
-                await _hooks.RunAsync(move, side, arguments[0], () => true, cancel);
+                await _hooks.RunAsync(move, side, hook, () => true, cancel);
             }
             catch (WorkException failure)
             {
@@ -81,7 +78,6 @@ internal sealed class UserWork(AgentContext context)
     }
 
     /// <summary>Copies the user's data to this node.</summary>
-    /// <returns>The position at which the next export of the user's data starts.</returns>
     private async Task<string> CopyAsync(WorkRequest request, CancellationToken cancel)
     {
         var move = MoveOf(request.Job);
@@ -95,7 +91,8 @@ internal sealed class UserWork(AgentContext context)
                     ? await import.UpdateReplicaAsync(user, replica, cancel)
                     : await import.RunAsync(cancel);
                 await (move.IsFinalPass ? import.CompareAsync(cancel) : Task.CompletedTask);
-                return cursor;
+                request.Output = new() { Cursor = cursor };
+                return "";
             }
             catch (RpcException unavailable)
                 when (unavailable.StatusCode == StatusCode.Unavailable && attempt < MaxAttempts && !cancel.IsCancellationRequested
