@@ -90,6 +90,16 @@ def consumed(site: Site) -> None:
     shop.verify(3)
 
 
+def ipv6(site: Site) -> None:
+    """An engine can give every network IPv6, over which a request would be answered unseen."""
+    shop = Shop(site, "ipv6")
+    shop.services["tools"] = {"image": IMAGES[0], "command": ["sleep", "100000"], "restart": "always", "stop_signal": "SIGKILL"}
+    address = shop.create().pryvd("exec", "-T", f"{shop.name}/tools", "ip", "-4", "-o", "address", "show", "eth0").stdout.split()[3].split("/")[0]
+    bridge = json.loads(shop.home.shell(f"ip -json route get {address}"))[0]["dev"]
+    shop.home.shell(f"ip address add fd00:6::1/64 dev {bridge} nodad")
+    require(shop.up("fail"), 1, "halted", "its network has IPv6")
+
+
 def terminal(site: Site) -> None:
     """A user's command counts as speech, and 'up' asks at once."""
     shop = Shop(site, "terminal")
@@ -188,7 +198,7 @@ def archived(site: Site) -> None:
 # These change the whole cluster, so each runs alone after the others.
 LAST = (frozen_engine, archived)
 # The longest come first.
-CASES = {case.__name__: case for case in (overdue, hanging, routed, working, harmless, answered, postgres, sqlite, consumed, terminal, *LAST)}
+CASES = {case.__name__: case for case in (overdue, hanging, routed, working, harmless, answered, postgres, sqlite, consumed, ipv6, terminal, *LAST)}
 
 
 def play(site: Site, case: Callable[[Site], None]) -> bool:

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Net;
 using System.Net.NetworkInformation;
+using System.Net.Sockets;
 using Pryvd.Agent.Drivers;
 using Pryvd.Agent.Networking;
 
@@ -81,9 +82,12 @@ internal sealed class TrialNetwork(ConnectionLog log)
 
     public Task OpenAsync(CancellationToken cancel) => TryAsync(() => log.OpenAsync(cancel));
 
+    /// <summary>Leaves out a bridge that routes IPv6, because the table notes only IPv4 addresses.</summary>
     private static IEnumerable<IPNetwork> ReadLocalSubnets() =>
         from link in NetworkInterface.GetAllNetworkInterfaces()
-        from own in link.GetIPProperties().UnicastAddresses
+        let addresses = link.GetIPProperties().UnicastAddresses
+        where addresses.All(own => own.Address is { AddressFamily: AddressFamily.InterNetwork } or { IsIPv6LinkLocal: true })
+        from own in addresses
         select new IPNetwork(own.Address, own.PrefixLength);
 
     /// <returns>Why the change has failed, or null.</returns>
@@ -127,7 +131,7 @@ internal sealed class TrialNetwork(ConnectionLog log)
 
         if (areStopped && !runs.TrueForAll(run => IsLocal(run.Address!)))
         {
-            return (null, "its network was not seen on this node");
+            return (null, "its network has IPv6, or was not seen on this node");
         }
 
         try
