@@ -49,7 +49,13 @@ internal sealed class FailoverPreparer(AgentContext context)
         _images.Keys.Except(wanted.Keys).ToList().ForEach(key => _images.Remove(key));
         foreach (var (key, spec) in wanted)
         {
-            if (FailoverPriority.FindRecovering(context.Session.Store.Read().State, context.Session.Time.NowMs).Any())
+            if (
+                FailoverPriority.IsAnyStartingOn(
+                    context.Session.Store.Read().State,
+                    context.Self.Node,
+                    context.Session.Time.NowMs
+                )
+            )
             {
                 return;
             }

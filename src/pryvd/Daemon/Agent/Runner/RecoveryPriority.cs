@@ -7,7 +7,7 @@ using Pryvd.Operations;
 namespace Pryvd.Agent.Runner;
 
 /// <summary>
-/// Gives the backups that run on this node during a failover the lowest priority. The guard does this, because the daemon's sandbox
+/// Gives the backups that run while an instance arrives on this node the lowest priority. The guard does this, because the daemon's sandbox
 /// lacks CAP_SYS_NICE.
 /// </summary>
 internal sealed class RecoveryPriority(AgentContext context, NetworkTools tools)
@@ -22,7 +22,7 @@ internal sealed class RecoveryPriority(AgentContext context, NetworkTools tools)
     private async Task RunAsync(CancellationToken cancel)
     {
         if (
-            FailoverPriority.FindRecovering(context.Session.Store.Read().State, context.Session.Time.NowMs).Any()
+            FailoverPriority.IsAnyStartingOn(context.Session.Store.Read().State, context.Self.Node, context.Session.Time.NowMs)
             && await Task.Run(() => ProcessTable.Pids().SelectMany(ThreadsIfBackup).ToList(), cancel) is [_, ..] threads
         )
         {

@@ -59,7 +59,7 @@ internal sealed class MirroredStandby(StandbyContext context, InstanceId instanc
         // A catch-up would take the disks and CPUs from the instance, which confirms nothing while it starts.
         if (
             round is { Kind: RoundKind.Scheduled, MayDelayFirstCopy: true }
-            && FailoverPriority.FindRecovering(state, context.NowMs).Contains(instance)
+            && FailoverPriority.IsStarting(state, assignment, context.NowMs)
         )
         {
             return RoundResult.Skipped;

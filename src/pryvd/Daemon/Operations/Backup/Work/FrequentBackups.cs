@@ -23,9 +23,6 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
     private static readonly TimeSpan WatchInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan MaxSyncDelay = TimeSpan.FromMinutes(1);
 
-    /// <summary>During a roll, some instance is starting nearly all the time.</summary>
-    private static readonly TimeSpan MaxYield = TimeSpan.FromMinutes(1);
-
     /// <summary>A standby is often away only for a reboot, and the first backup of the live data reads all of it.</summary>
     private static readonly TimeSpan TakeOverDelay = TimeSpan.FromMinutes(1);
 
@@ -77,7 +74,7 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
             WarnIfOverdue(state, assignment, series);
         }
 
-        var mustYield = FailoverPriority.IsAnyStarting(state, context.Session.Time.NowMs);
+        var mustYield = FailoverPriority.IsAnyStartingOn(state, self, context.Session.Time.NowMs);
         var due = _series
             .Where(item =>
                 IsDue(item.Key, item.Value, mustYield)
@@ -113,7 +110,7 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
 
     /// <summary>Each change of the standby makes a backup due, which would slow down the start that has caused that change.</summary>
     private bool IsDue(InstanceId instance, Series series, bool mustYield) =>
-        series.IsDueSince(mustYield ? MaxYield : TimeSpan.Zero)
+        (series.IsDue && !mustYield)
         || (series is { Work.IsCompleted: true, Failures: 0 } && context.Backups.IsRequested(instance));
 
     /// <summary>Covers the backups that never fail, because they do not start or do not end.</summary>
@@ -428,6 +425,6 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
         /// <summary>The cluster time of the last backup, or 0 if an attempt has failed since.</summary>
         public long SavedMs { get; set; }
 
-        public bool IsDueSince(TimeSpan time) => Work.IsCompleted && Stopwatch.GetElapsedTime(BeganAt) >= Delay + time;
+        public bool IsDue => Work.IsCompleted && Stopwatch.GetElapsedTime(BeganAt) >= Delay;
     }
 }
