@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 
 from . import dotnet, schedule
 from .job_runner import CPUS, Job, Limit, Mode
-from .scenarios import SCENARIOS
+from .scenarios import CI_SCENARIOS, SCENARIOS, Scenario
 from .schedule import PREVIOUS_RELEASE
 from .suites import SUITES
 
@@ -51,7 +51,7 @@ CI_DEMO_CASES = "user without_fuse lost_write"
 # CI plays one of these for each commit, and then pulls a plug. None may take much longer than the first.
 CI_STORY_STEPS = ("deploy", "failing_orders network_outage", "reboots")
 # The sum of the durations of the groups with real daemons in CI.
-CI_DAEMON_SECONDS = 500
+CI_DAEMON_SECONDS = 1000
 # The steps that have time limits. The applications may run on different machines, so each of the three loses power.
 TIMED_STEPS = {
     STORY: "failing_orders network_outage reboots dropped_table pulled_plug replacement loss_of_all_machines",
@@ -205,6 +205,10 @@ def ci_jobs() -> Iterator[Job]:
     yield Job("confirmations", f"{PACKAGED_FOR_SCRIPTS}; SEED={seed} ROUNDS=1 tests/mirror/confirmations.py", Mode.TIMED, (PACKAGES.name,))
     groups = schedule.select(schedule.list_groups(dotnet.assembly("EndToEnd")), int(os.environ.get("TEST_SECONDS", CI_DAEMON_SECONDS)))
     yield from daemon_jobs(groups, Limit("groups with real daemons", 3))
+    changed = schedule.changed_files()
+    if affected := [scenario for scenario in CI_SCENARIOS if any(file.startswith(schedule.paths_of(scenario.folders)) for file in changed)]:
+        scenario = affected[seed % len(affected)]
+        yield scenario_job(scenario, scenario.short)
     yield costs_job("--scale 0.02 --only move standby_reboots restore") if seed % 2 else demo_job(CI_DEMO_CASES)
     yield machine_job("test_packages", Mode.SHARED)
     yield machine_job("test_power", Mode.SHARED, MACHINES)
@@ -232,12 +236,16 @@ def machine_jobs(is_soak: bool) -> Iterator[Job]:
             yield machine_job(test, schedule.mode_of(marks), OLD_PACKAGE, *needs)
 
 
+def scenario_job(scenario: Scenario, command: str) -> Job:
+    mode, variables = (Mode.EXCLUSIVE, "TIME_LIMITS=1") if scenario.checks_time_limits else (Mode.SHARED, "")
+    missing = "micromamba is missing" if scenario.needs_micromamba and not shutil.which("micromamba") else ""
+    return Job(scenario.name, f"{PACKAGED_FOR_SCRIPTS} {variables}\n{command}", mode, (PACKAGES.name, RELEASE.name), MACHINE_CLUSTERS, missing)
+
+
 def scenario_jobs(is_soak: bool) -> Iterator[Job]:
     for scenario in SCENARIOS:
         if command := scenario.long if is_soak else scenario.short:
-            mode, variables = (Mode.EXCLUSIVE, "TIME_LIMITS=1") if scenario.checks_time_limits else (Mode.SHARED, "")
-            missing = "micromamba is missing" if scenario.needs_micromamba and not shutil.which("micromamba") else ""
-            yield Job(scenario.name, f"{PACKAGED_FOR_SCRIPTS} {variables}\n{command}", mode, (PACKAGES.name, RELEASE.name), MACHINE_CLUSTERS, missing)
+            yield scenario_job(scenario, command)
 
 
 def suite_job(name: str, mode: Mode, skip_reason: str = "") -> Job:

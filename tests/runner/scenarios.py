@@ -8,7 +8,7 @@ POSTGRES = "tests/postgres/run.py"
 MAJOR = "tests/postgres/major.sh"
 MIRROR = "tests/mirror/cluster.py"
 UPGRADES = "tests/upgrades/cases.py"
-QUICK_UPGRADES = "working harmless answered postgres sqlite consumed terminal"
+QUICK_UPGRADES = "working harmless answered postgres sqlite consumed ipv6 terminal"
 PROTECTION = "tests/protection/run.py"
 SITES = "tests/machines/prepare.sh out/machines apps; tests/mirror/sites.py"
 ON_DOCKER = 'PATH="$PWD/out/docker:$PATH" ENGINE=docker'
@@ -29,6 +29,8 @@ class Scenario:
     short: str = ""
     checks_time_limits: bool = False
     needs_micromamba: bool = False
+    # The folders of src/pryvd whose changes make CI run the scenario.
+    folders: tuple[str, ...] = ()
 
 
 def with_steps(name: str, command: str, short: str, more: str = "") -> Scenario:
@@ -39,6 +41,14 @@ def suite(name: str, short: str, needs_micromamba: bool = False) -> Scenario:
     """`short` sets the variables that shorten the suite."""
     return Scenario(name, SUITES[name].script(), f"export {short}\n{SUITES[name].script()}", needs_micromamba=needs_micromamba)
 
+
+# CI runs one of these whose folders have changed. They take turns by the commit.
+CI_SCENARIOS = [
+    Scenario("compose", "", f"export ARGS=files\n{SUITES['compose'].script()}", needs_micromamba=True, folders=("Compose",)),
+    Scenario("postgres", "", f"{POSTGRES} --nodes 1 create_plain add_archive restore_to_second", folders=("Agent/Replicas", "Hosting/BuiltIn")),
+    Scenario("backups", "", "tests/backups/run.py --seed 7 restore_older", folders=("Backup", "Operations/Backup", "Operations/Restore")),
+    Scenario("protection", "", f"{PROTECTION} machine_is_lost", folders=("Health", "Leader", "Standbys", "Operations/Standby")),
+]
 
 SCENARIOS = [
     suite("years", 'ARGS="--days 40"'),

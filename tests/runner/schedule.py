@@ -3,9 +3,9 @@
 Groups are taken in this order until their durations add up to the time budget:
 1. a fixed set: an upgrade from the previous release, its commands, random faults, a database failover, a mirrored failover,
    the tests of the native program, and one short group of the soak, which changes with the commit
-2. classes whose own file changed, with their long tests
-3. classes that cover a changed folder, according to EndToEnd/schedule.txt
-Within 2 and 3 the shortest groups come first.
+2. for each changed folder, a short group that covers it according to EndToEnd/schedule.txt
+3. classes whose own file changed, with their long tests, the shortest first
+4. the other groups that cover a changed folder, in an order that changes with the commit
 
 TEST_BASE names the commit that changes are compared with. The default is the point where the branch left origin/main. On main
 itself, the commits of the last twelve hours count as the change.
@@ -17,6 +17,7 @@ import random
 import re
 import subprocess
 import sys
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 
 from .job_runner import Mode
@@ -64,8 +65,8 @@ def git(*arguments):
 
 
 def commit_seed() -> int:
-    """A number that changes with each commit to the simulated code. Other commits keep it, so that they cannot hide a failure."""
-    trees = git("rev-parse", "HEAD:src/Pryv.Consensus", "HEAD:src/pryvd/Core").split()
+    """A number that changes with each commit to the code that seeded tests run. Other commits keep it, so that they cannot hide a failure."""
+    trees = git("rev-parse", "HEAD:src/Pryv.Consensus", "HEAD:src/pryvd/Core", "HEAD:src/pryvd/Mirror").split()
     return int(os.environ.get("TEST_SEED") or 1 + sum(int(tree[:6], 16) for tree in trees))
 
 
@@ -88,8 +89,12 @@ def find_folders(name: str) -> list[str]:
     sources = ROOT / "src/pryvd"
     found = [path for path in (sources / name, *sources.glob(f"*/{name}")) if path.is_dir()]
     if not found:
-        sys.exit(f"tests/EndToEnd/schedule.txt names {name}, but no project in src/pryvd has that folder.")
+        sys.exit(f"A test names {name}, but no project in src/pryvd has that folder.")
     return [os.path.relpath(path, ROOT) + "/" for path in found]
+
+
+def paths_of(names: Iterable[str]) -> tuple[str, ...]:
+    return tuple(path for name in names for path in find_folders(name))
 
 
 def mode_of(words: list[str]) -> Mode:
@@ -102,7 +107,7 @@ def read_table():
         if not line or line.startswith("#"):
             continue
         name, seconds, *names = line.split()
-        folders = tuple(path for folder in names if folder not in (*MODES, SOAK) for path in find_folders(folder))
+        folders = paths_of(folder for folder in names if folder not in (*MODES, SOAK))
         table[name] = (int(seconds), folders, mode_of(names), SOAK in names)
     return table
 
@@ -160,16 +165,31 @@ def select_changed(classes: list[str], changed: set[str], seed: int) -> list[str
     return [name for name in select_share(classes, changed, seed) if has_changed(name, changed)][:len(classes) // 6 + 1]
 
 
-def select(groups, budget):
+def covering_folder(file: str, groups: list[Group]) -> str:
+    """Returns the innermost folder of the file that a group covers, or an empty string."""
+    return max((folder for group in groups if not group.is_soak_only for folder in group.folders if file.startswith(folder)), key=len, default="")
+
+
+def cover(groups: list[Group], folders: set[str]) -> Iterator[Group]:
+    """Yields groups until all folders have one. The next one is always that which takes the least time for each folder."""
+    while candidates := [group for group in groups if not group.is_soak_only and folders.intersection(group.folders)]:
+        yield (best := min(candidates, key=lambda group: (group.cost / len(folders.intersection(group.folders)), group.name)))
+        folders = folders.difference(best.folders)
+
+
+def select(groups: list[Group], budget: int) -> list[Group]:
     changed = changed_files()
-    affected = [group for group in groups if group.file in changed or any(file.startswith(group.folders) for file in changed)]
     selected = [UPGRADE] + [group for group in groups if group.name in (*FIXED, turn_of(ROTATING, commit_seed()))]
-    for group in sorted(affected, key=lambda group: (group.file not in changed, group.cost, group.name)):
+    folders = {covering_folder(file, groups) for file in changed}.difference(*(group.folders for group in selected))
+    edited = sorted((group for group in groups if group.file in changed), key=lambda group: (group.cost, group.name))
+    affected = [group for group in groups if any(file.startswith(group.folders) for file in changed)]
+    random.Random(commit_seed()).shuffle(affected)
+    wanted = dict.fromkeys([*cover(groups, folders), *edited, *affected])
+    for group in wanted:
         if group not in selected and sum(other.cost for other in selected) + group.cost <= budget:
             selected.append(group)
 
-    left_out = [group.name.split(".")[-1] for group in affected if group not in selected]
-    if left_out:
+    if left_out := sorted(group.name.split(".")[-1] for group in wanted if group not in selected):
         print("The change can also break these groups, which do not fit into the time:", *left_out, file=sys.stderr)
         print("Run them with 'make e2e ONLY=CLASS' or 'make test-all'.", file=sys.stderr)
     return selected

@@ -84,6 +84,21 @@ class RunnerTests(unittest.TestCase):
                 turns += [group.name for group in schedule.select(groups, UPGRADE.cost + 50) if group != UPGRADE]
         self.assertCountEqual(ROTATING, turns)
 
+    def test_a_change_to_any_source_folder_runs_a_test_of_that_folder(self) -> None:
+        prefixes = {name.split(".")[-1]: name for name in (*schedule.FIXED, *ROTATING)}
+        table = schedule.read_table().items()
+        groups = [Group(prefixes.get(name, name), "", seconds, "", *options) for name, (seconds, *options) in table]
+        # Each test runs the files that lie directly in these folders.
+        shared = {"src", "src/pryvd", "src/pryvd/Core", "src/pryvd/Daemon", "src/pryvd/Platform"}
+        folders = {os.path.dirname(file) for file in schedule.git("ls-files", "src").splitlines() if not file.endswith(("proj", ".md"))}
+        for folder in sorted(folders - shared):
+            file = f"{folder}/changed"
+            with (self.subTest(folder), mock.patch.object(schedule, "changed_files", lambda: {file}),
+                  mock.patch.object(schedule, "commit_seed", lambda: 1), contextlib.redirect_stderr(io.StringIO())):
+                covered = schedule.covering_folder(file, groups)
+                self.assertTrue(covered, "name this folder in tests/EndToEnd/schedule.txt")
+                self.assertTrue(any(covered in group.folders for group in schedule.select(groups, jobs.CI_DAEMON_SECONDS)))
+
     def test_each_rotating_group_belongs_to_the_soak(self) -> None:
         for name in ROTATING:
             self.assertTrue((ROOT / schedule.file_of(name.removesuffix("-Long"))).exists(), name)
