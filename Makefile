@@ -312,8 +312,8 @@ else ifeq ($(firstword $(ARGS)),distances)
 	cd $(OUT)/released-mirror; $(COMPILER) publish src/pryvd/MirrorProgram --nologo -v quiet -c Release -r $(RUNTIME) -o out -p:CppCompilerAndLinker=gcc
 	cp $(MACHINES)/released/pryvd $(OUT)/released-mirror/out/
 	PRYVD=$(OUT)/publish/pryvd RELEASED=$(OUT)/released-mirror/out/pryvd tests/Benchmarks/Mirror/distances.py $(wordlist 2,$(words $(ARGS)),$(ARGS))
-else ifeq ($(firstword $(ARGS)),visitors)
-	PRYVD=$(OUT)/publish/pryvd tests/Benchmarks/Mirror/visitors.py $(wordlist 2,$(words $(ARGS)),$(ARGS))
+else ifneq ($(filter pauses visitors,$(firstword $(ARGS))),)
+	PRYVD=$(OUT)/publish/pryvd tests/Benchmarks/Mirror/$(firstword $(ARGS)).py $(wordlist 2,$(words $(ARGS)),$(ARGS))
 else ifeq ($(firstword $(ARGS)),mariadb)
 	tests/releases.sh $(OUT)/releases 0.8
 	PRYVD=$(OUT)/publish/pryvd tests/Benchmarks/Mirror/mariadb.py $(OUT)/releases/0.8/pryvd $(wordlist 2,$(words $(ARGS)),$(ARGS))

@@ -3,8 +3,11 @@
 /film                 never ends
 /upload/HOST/SECONDS  sends to that host, and answers with the bytes per second that have arrived
 /import/SECONDS       starts to write a large file
+
+On the next port, it logs each line that it gets to /data, and then answers it.
 """
 
+import asyncio
 import contextlib
 import http.server
 import socket
@@ -25,6 +28,20 @@ def return_packets() -> None:
         port.bind(("", PORT))
         while True:
             port.sendto(*port.recvfrom(2000))
+
+
+def serve_crowd() -> None:
+    async def answer(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        with contextlib.suppress(OSError), contextlib.closing(writer):
+            while line := await reader.readline():
+                log.write(line)
+                writer.write(b"A small page\n")
+
+    async def serve() -> None:
+        await (await asyncio.start_server(answer, "0.0.0.0", PORT + 1, backlog=4096)).serve_forever()
+
+    with open("/data/access.log", "ab", 0) as log:
+        asyncio.run(serve())
 
 
 def write_import(deadline: float) -> None:
@@ -63,6 +80,6 @@ class Handler(http.server.BaseHTTPRequestHandler):
                 self.wfile.write(header + b"A small page")
 
 
-for work in (write_log, return_packets):
+for work in (write_log, return_packets, serve_crowd):
     threading.Thread(target=work, daemon=True).start()
 http.server.ThreadingHTTPServer(("", PORT), Handler).serve_forever()

@@ -5,9 +5,11 @@ Three daemons run with a container engine. Exits with 1 if a required result is 
 """
 
 import argparse
+import asyncio
 import contextlib
 import fcntl
 import os
+import resource
 import select
 import shutil
 import socket
@@ -30,10 +32,12 @@ from lab import Machine, attempt, run, until
 
 IMAGE = Image("localhost/ledger:1", Path("image.tar"))
 PORT, SECONDS = 8000, 4
-SERVICES = {"app": {"image": IMAGE, "command": ["/usr/bin/python3", "-S", "/visited.py"], "ports": [f"{PORT}:{PORT}", f"{PORT}:{PORT}/udp"],
+SERVICES = {"app": {"image": IMAGE, "command": ["/usr/bin/python3", "-S", "/visited.py"], "ports": [f"{PORT}:{PORT}", f"{PORT}:{PORT}/udp", f"{CROWD_PORT}:{CROWD_PORT}"],
+                    "ulimits": {"nofile": 2 * CONNECTIONS},
                     "volumes": ["data:/data", "./visited.py:/visited.py:ro"]}}
 SWITCH, VISITOR, VISITOR_ROUND_TRIP_MS = "10.77.0.254", "10.78.0.2", 30
 DATAGRAMS_PER_SECOND, DATAGRAM_BYTES = 6000, 1200
+CROWD_PORT, CONNECTIONS, REQUEST_TIMEOUT_SECONDS = 8001, 3000, 10
 COUNT_BYTES = f"""import socket
 listener = socket.create_server(("", {PORT}))
 while True:
@@ -119,6 +123,30 @@ def page(project: Project, _: list[str]) -> float:
     return 1000 * statistics.median(seconds)
 
 
+def crowd(project: Project, _: list[str]) -> float:
+    """Returns the requests per second, or 0 if one has timed out."""
+
+    async def visit(everyone: asyncio.Barrier) -> int:
+        reader, writer = await asyncio.wait_for(asyncio.open_connection(project.home.address, CROWD_PORT), REQUEST_TIMEOUT_SECONDS)
+        await everyone.wait()
+        answers, deadline = 0, time.monotonic() + SECONDS
+        with contextlib.closing(writer):
+            while time.monotonic() < deadline:
+                writer.write(b"GET /\n")
+                answers += len(await asyncio.wait_for(reader.readline(), REQUEST_TIMEOUT_SECONDS)) > 0
+        return answers
+
+    async def visit_together() -> list[int]:
+        everyone = asyncio.Barrier(CONNECTIONS)
+        return await asyncio.gather(*(visit(everyone) for _ in range(CONNECTIONS)))
+
+    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
+    try:
+        return sum(asyncio.run(visit_together())) / SECONDS
+    except TimeoutError:
+        return 0
+
+
 @dataclass(frozen=True)
 class Row:
     name: str
@@ -132,6 +160,7 @@ ROWS = [
     Row(f"a download by a visitor who is {VISITOR_ROUND_TRIP_MS} ms away", "MB/s", download, lambda plain, gated, _: gated >= plain / 2),
     Row("an upload to that visitor", "MB/s", upload, lambda plain, gated, _: gated >= plain / 2),
     Row(f"{DATAGRAMS_PER_SECOND:,} UDP packets a second", "% lost", datagrams, lambda plain, gated, _: gated < plain + 2),
+    Row(f"{CONNECTIONS:,} connections with an access log", "requests/s", crowd, lambda _, gated, trip: gated > 0),
     Row("a small page beside an import", "ms", page, lambda _, gated, trip: gated <= 5 * trip),
 ]
 
