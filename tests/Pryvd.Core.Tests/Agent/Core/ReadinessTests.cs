@@ -56,6 +56,20 @@ public sealed class ReadinessTests
     }
 
     [Fact]
+    public void A_restart_of_services_that_listen_at_once_holds_the_route_only_briefly()
+    {
+        _world.OtherPortsOf = run => run.Instance.Part == "db" ? [3306] : [];
+        Deploy(Project with { Parts = [Web, Database] });
+        var web = RunOf("web");
+
+        Restart();
+        _world.RunFor(200);
+
+        Assert.True(RunOf("web") > web);
+        Assert.Equal((true, InstanceState.Healthy), (IsRouted, Recorded.State));
+    }
+
+    [Fact]
     public void A_node_that_has_never_run_the_project_waits_for_the_recorded_ports()
     {
         Deploy(Project, new KnownPorts("db:3306"), DatabaseStartMs - 1_000);

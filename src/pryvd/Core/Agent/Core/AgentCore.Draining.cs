@@ -17,11 +17,11 @@ public sealed partial class AgentCore
     /// <summary>How long open requests delay a stop while new ones are held. A WebSocket would never end.</summary>
     private const int MaxOpenRequestsMs = 3_000;
 
-    /// <summary>Interval at which the leader is asked whether all nodes have updated their routing.</summary>
-    private const int RoutingPollIntervalMs = 100;
+    /// <summary>Each node adds this to the time between two reports on routing, which bounds the leader's load.</summary>
+    private const int RoutingReportGapPerNodeMs = 2;
 
-    /// <summary>A change of this node's routing is reported within this time, even if the report interval is longer.</summary>
-    private const int RoutingReportIntervalMs = 1_000;
+    private const int MaxRoutingReportGapMs = 1_000;
+    private const int MinRoutingReportGapMs = 20;
 
     /// <summary>The log index of the cluster state from which the files of instances were last rendered.</summary>
     private LogIndex _renderedIndex;
@@ -96,20 +96,15 @@ public sealed partial class AgentCore
             _instances[runtime.Instance] = runtime with { Draining = new Drain(run, _nowMs) };
         }
 
-        var hasSettled = HasRoutingSettled(RuntimeOf(runtime.Instance), MinDrainMs);
-        if (MustClientsWait(runtime.Assignment))
-        {
-            return RuntimeOf(runtime.Instance).Draining!.ConfirmedAtMs is null;
-        }
-
-        return !hasSettled || HasOpenRequests(RuntimeOf(runtime.Instance), run);
+        return !HasRoutingSettled(RuntimeOf(runtime.Instance), MinDrainMsOf(runtime.Assignment))
+            || HasOpenRequests(RuntimeOf(runtime.Instance), run);
     }
 
     /// <summary>Whether a routed container that nothing replaces yet still works on requests from before its drain.</summary>
     private bool HasOpenRequests(InstanceRuntime runtime, long run)
     {
         var (assignment, drain) = (runtime.Assignment!, runtime.Draining!);
-        var endMs = drain.SettledAtMs(MinDrainMs)!.Value + MaxOpenRequestsMs;
+        var endMs = drain.SettledAtMs(MinDrainMsOf(assignment))!.Value + MaxOpenRequestsMs;
         if (GrantedLeaseOf(runtime) is { } lease)
         {
             endMs = Math.Min(endMs, lease.EndBootMs - (lease.TtlMs / 2));
@@ -132,13 +127,15 @@ public sealed partial class AgentCore
     }
 
     /// <summary>
-    /// Whether a service is replaced in place, with no proxy to reload and no other copy to which clients could switch. Once the
-    /// private network holds back their connections, a longer drain would only lengthen the outage.
+    /// A service without another copy has clients that can only wait. Once the proxies and the private network hold them back, a
+    /// longer drain would only lengthen the outage. That requires that the requests which the service still has can be seen.
     /// </summary>
-    private static bool MustClientsWait(Assignment assignment) =>
-        assignment
-            is { Wanted: true, Parent.Spec: { Kind: MemberKind.Main, Count: 1, Routes.Count: 0, IsReplicated: false } spec }
-        && spec.Parts.All(part => part is { Nodes: <= 1, Count: <= 1 });
+    private static int MinDrainMsOf(Assignment assignment) =>
+        assignment.Parent?.Spec is { Kind: MemberKind.Main, Count: 1, IsReplicated: false } spec
+        && spec.Parts.All(part => part is { Nodes: <= 1, Count: <= 1 })
+        && (!HasRoutes(assignment) || PartNetworks.HasOwnAddress(assignment))
+            ? 0
+            : MinDrainMs;
 
     /// <summary>
     /// Whether a job has already stopped the instance's writes with the 'freeze' or 'demote' hook. There is then no need to drain
@@ -256,16 +253,13 @@ public sealed partial class AgentCore
     /// <summary>Brings the next report forward if a drain on this node or on another node may be waiting for it.</summary>
     private void ScheduleRoutingReport()
     {
-        if (_routingIndex != _reporting.RoutingIndex)
+        if (_awaitsRouting || _routingIndex != _reporting.RoutingIndex)
         {
-            _reporting = _reporting.WithMaxGap(RoutingReportIntervalMs);
+            var gapMs = RoutingReportGapPerNodeMs * _assignments.NodeCount;
+            _reporting = _reporting.WithMaxGap(Math.Clamp(gapMs, MinRoutingReportGapMs, MaxRoutingReportGapMs));
         }
 
-        if (_awaitsRouting)
-        {
-            _reporting = _reporting.WithMaxGap(RoutingPollIntervalMs);
-        }
-        else
+        if (!_awaitsRouting)
         {
             _routingLag = null;
         }

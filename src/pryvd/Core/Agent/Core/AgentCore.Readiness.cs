@@ -205,7 +205,9 @@ public sealed partial class AgentCore
         {
             var partRun = part.Current!.Run;
             var draining = part.Draining?.Run == partRun ? part : part with { Draining = new Drain(partRun, _nowMs) };
-            hasRequests |= !HasRoutingSettled(draining, MinDrainMs) || HasOpenRequests(RuntimeOf(part.Instance), partRun);
+            hasRequests |=
+                !HasRoutingSettled(draining, MinDrainMsOf(part.Assignment!))
+                || HasOpenRequests(RuntimeOf(part.Instance), partRun);
         }
 
         return hasRequests;

@@ -7,6 +7,7 @@ public sealed partial class AgentCore
 {
     private const string FinishingRequests = "the previous process stops when its open requests have finished";
 
+    private const int MinReadSocketsIntervalMs = 10;
     private const int ReadSocketsIntervalMs = 200;
     private const int SlowReadSocketsIntervalMs = 1_000;
 
@@ -150,13 +151,22 @@ public sealed partial class AgentCore
     {
         step = RequireExpectedPorts(runtime, step);
         if (
-            step.State != InstanceState.Healthy
-            || runtime is not { Assignment: { Spec.Image: not null } assignment, Current: { } run }
+            runtime is not { Assignment: { Spec.Image: not null } assignment, Current: { IsStarting: false } run }
             || runtime.ListeningRun == run.Run
             || !HasRoutes(assignment)
             || !runtime.IsUpToDate(run)
         )
         {
+            return step;
+        }
+
+        if (step.State != InstanceState.Healthy)
+        {
+            if (step.State == InstanceState.Starting && !assignment.Spec.IsProbed)
+            {
+                ReadSockets(RuntimeOf(runtime.Instance));
+            }
+
             return step;
         }
 
@@ -318,8 +328,12 @@ public sealed partial class AgentCore
             return;
         }
 
-        var isUrgent = _nowMs < (runtime.Draining?.SinceMs ?? runtime.Current?.StartedBootMs ?? _nowMs) + ListenWatchMs;
-        var intervalMs = isUrgent ? ReadSocketsIntervalMs : SlowReadSocketsIntervalMs;
+        // A wait for a start or a stop grows by at most a tenth.
+        var waitedMs = _nowMs - (runtime.Draining?.SinceMs ?? runtime.Current?.StartedBootMs ?? _nowMs);
+        var intervalMs =
+            waitedMs < ListenWatchMs
+                ? Math.Clamp(waitedMs / 10, MinReadSocketsIntervalMs, ReadSocketsIntervalMs)
+                : SlowReadSocketsIntervalMs;
         _instances[read.Instance] = runtime = runtime with { ReadSocketsAtMs = _nowMs + intervalMs };
         if (runtime.Assignment is not { } assignment || runtime.Current?.Run != read.Run)
         {
@@ -328,7 +342,7 @@ public sealed partial class AgentCore
 
         var routed = NumbersOf(assignment, ServingPorts(assignment).Where(port => IsRouted(assignment, port))).ToList();
         var listeners = RunListeners.From(read, routed, ListenersOf(runtime), _nowMs);
-        var minDrainMs = FinishesRequests(runtime, read.Run) ? MinFinishMs(runtime) : MinDrainMs;
+        var minDrainMs = FinishesRequests(runtime, read.Run) ? MinFinishMs(runtime) : MinDrainMsOf(assignment);
         _instances[read.Instance] = WithObservedPorts(runtime, listeners) with
         {
             Listeners = listeners,

@@ -32,5 +32,7 @@ public sealed record Drain(long Run, long SinceMs)
 
     /// <summary>Returns the time from which no new requests arrive, or null while a node has not confirmed.</summary>
     public long? SettledAtMs(int minDurationMs) =>
-        ConfirmedAtMs is { } confirmedAtMs ? Math.Max(SinceMs + minDurationMs, confirmedAtMs + RouteUpdates.SettleMs) : null;
+        ConfirmedAtMs is { } confirmedAtMs
+            ? Math.Max(SinceMs + minDurationMs, confirmedAtMs + Math.Min(minDurationMs, RouteUpdates.SettleMs))
+            : null;
 }

@@ -1,3 +1,4 @@
+using Pryvd.Agent.Drivers;
 using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Core;
@@ -13,9 +14,17 @@ public sealed partial record InstanceRuntime
     /// <summary>Set from the planned stop of this part until its next run is ready, if routed parts keep running meanwhile.</summary>
     internal (long Run, long EndMs)? RouteHold { get; init; }
 
-    /// <summary>Of a whole instance: the ports of its parts, if the cluster has not recorded them yet.</summary>
+    /// <summary>The ports of all parts that the cluster has not recorded yet. Set only in the sum of an instance's parts.</summary>
     internal KnownPorts UnrecordedPorts { get; init; } = KnownPorts.None;
 
-    /// <summary>Of a whole instance: the restore point of its update, if the cluster has not recorded it yet.</summary>
+    /// <summary>The restore point that the cluster has not recorded yet. Set only in the sum of an instance's parts.</summary>
     internal RestorePoint? UnrecordedPoint { get; init; }
+
+    /// <summary>Whether a container is known to be a server, and listens on all ports that its routes and its previous run need.</summary>
+    internal bool HasOpenedPorts(DriverInstance run) =>
+        Assignment is { Spec.Image: not null }
+        && Listeners is { IsReachable: true, IsRecovering: false, ClosedPort: null } listeners
+        && listeners.Run == run.Run
+        && (listeners.HasOpenRoute || ExpectedPorts.Count > 0)
+        && ExpectedPorts.All(listeners.Ports.Contains);
 }

@@ -66,7 +66,7 @@ public static class LocalDiff
 
     /// <summary>
     /// If an instance's health checks only test that its process is running, the instance counts as healthy after running for
-    /// this long.
+    /// this long. A container that has opened its ports is healthy earlier.
     /// </summary>
     private const int SettleMs = 500;
 
@@ -356,7 +356,7 @@ public static class LocalDiff
         }
 
         var settledAt = run.StartedBootMs + SettleMs;
-        return nowMs >= settledAt
+        return nowMs >= settledAt || runtime.HasOpenedPorts(run)
             ? LocalStep.Status(InstanceState.Healthy, "")
             : LocalStep.Status(InstanceState.Starting, LastFailure(runtime), settledAt);
     }

@@ -42,6 +42,8 @@ public sealed record NodeAssignments(
     /// </summary>
     public ImmutableHashSet<InstanceId> Unverified { get; init; } = [];
 
+    public int NodeCount { get; init; }
+
     /// <summary>The assignments of all nodes.</summary>
     public AssignmentTable All { get; init; } = AssignmentTable.Empty;
 
@@ -95,6 +97,7 @@ public sealed record NodeAssignments(
             (long)maxLease.TotalMilliseconds
         )
         {
+            NodeCount = state.Nodes.Count,
             All = state.Running.Assignments,
             Trials = state
                 .Running.Assignments.On(self)

@@ -12,7 +12,6 @@ internal static class ProcessSockets
 {
     private const string Established = "01";
     private const string Listening = "0A";
-    private const int PostgresPort = 5432;
 
     public static AgentEvent.SocketsRead Read(AgentEffect.ReadSockets request)
     {
@@ -74,7 +73,7 @@ internal static class ProcessSockets
             Loopback = loopback,
             IsConnected = established.Count > 0,
             CpuMs = request.Ports.All(listening.Contains) ? 0 : ProcessTree.ReadCpuMs(request.Run.Pid),
-            IsRecovering = listening.Contains(PostgresPort) && ProcessTree.IsPostgresRecovering(request.Run.Pid),
+            IsRecovering = listening.Count > 0 && ProcessTree.IsPostgresRecovering(request.Run.Pid),
         };
     }
 
