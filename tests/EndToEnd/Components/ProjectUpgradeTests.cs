@@ -19,7 +19,7 @@ public sealed class ProjectUpgradeTests(ITestOutputHelper output) : ClusterTest(
           image: {{Image}}
           restart: always
           stop_grace_period: 100ms
-          command: [sh, -c, 'echo "$$WHO" >>/data/starts; exec sleep 1000']
+          command: [sh, -c, 'echo "$$WHO" >>/data/starts; exec busybox httpd -f -p 80']
         services:
           web:
             <<: *common
@@ -53,7 +53,7 @@ public sealed class ProjectUpgradeTests(ITestOutputHelper output) : ClusterTest(
         var file = Write(node, "compose.yaml", Shop);
         Write(node, ".env", "DB_PASSWORD=made-up-1\nGREETING=hello\n");
         Array.ForEach(["site.conf", "token", "static/index.html", "uploads/first"], name => Write(node, name, name));
-        (await node.Cli("up", file, "--yes")).Ok();
+        (await node.Cli("up", file, "--yes", "--timeout", "90s")).Ok();
 
         await RequireNoRestartAsync(node, "up", file, "--yes");
         Assert.Equal(0, await node.TerminateAsync());
