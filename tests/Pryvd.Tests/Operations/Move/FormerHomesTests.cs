@@ -52,6 +52,23 @@ public sealed class FormerHomesTests : IDisposable
         Assert.Empty(Directory.GetDirectories(Path.GetDirectoryName(Home)!));
     }
 
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(2, true)]
+    public void A_home_from_a_job_that_a_recovery_has_discarded_is_left_behind(int epoch, bool isRetired)
+    {
+        Folders.Ensure(MovedAssignment with { HomeMade = false });
+        File.WriteAllText($"{Home}/data", "written alone");
+        var cluster = Commands.ComponentCommandBuilder.Cluster().State.Cluster! with { Epoch = new Pryv.Consensus.Epoch(epoch) };
+        var state = State(InitialAssignment with { Node = Other }, JobState.Done) with { Cluster = cluster };
+
+        Assert.All(new CopyRetention(Catalog).Plan(Catalog.Scan(), state, Now), item => Assert.True(item.NeedsCurrentState));
+        CleanUp(state, Now);
+
+        Assert.Equal(isRetired ? 1 : 0, CopyRetention.LeftBehind(Catalog.Scan()).Count);
+        Assert.Equal("written alone", File.ReadAllText(isRetired ? $"{Home}.former-30/data" : $"{Home}/data"));
+    }
+
     /// <summary>
     /// The old home may be the last copy, and the data that the instance would otherwise continue with may be older.
     /// </summary>

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Pryv.Consensus;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
 using Pryvd.Model.Projects;
@@ -327,7 +328,7 @@ public static partial class CopyPolicy
         var instance = home.Instance!.Value;
         if (MovedAwayBy(state, home.Node, instance, home.HomeJob) is not { } job)
         {
-            return null;
+            return DecideHomeOfLostJob(home, context);
         }
 
         var retired = home with
@@ -351,6 +352,29 @@ public static partial class CopyPolicy
         }
 
         return new RetentionDecision(home, RetentionAction.Retire, retired);
+    }
+
+    /// <summary>
+    /// Retires a home that came to this node in a part of the log that a recovery has discarded. No job has moved the instance
+    /// away, so the folder and the writes that only it has would otherwise never be reported.
+    /// </summary>
+    private static RetentionDecision? DecideHomeOfLostJob(DataCopy home, RetentionContext context)
+    {
+        var holder = HomeLocation(context.State, home.Instance!.Value).Node;
+        var wasRecovered = context.State.Cluster is { } cluster && cluster.Epoch > Epoch.First;
+        if (!wasRecovered || home is not { HomeJob: > 0, IsComplete: true } || holder.Value.Length == 0 || holder == home.Node)
+        {
+            return null;
+        }
+
+        var retired = home with
+        {
+            Role = CopyRole.Retired,
+            Folder = string.Create(CultureInfo.InvariantCulture, $"{home.Instance}{FormerSuffix}{home.Generation}"),
+            Reason = CopyReason.LeftBehind,
+            ExpiresMs = LeftBehindExpiry(context),
+        };
+        return new RetentionDecision(home, RetentionAction.Retire, retired) { NeedsCurrentState = true };
     }
 
     private static RetentionDecision? DecideRetired(DataCopy copy, RetentionContext context)

@@ -4,7 +4,11 @@ namespace Pryvd.Model.Copies;
 /// <param name="Next">
 /// The updated record of the data copy. Used by <see cref="RetentionAction.Retire"/> and <see cref="RetentionAction.Update"/>.
 /// </param>
-public sealed record RetentionDecision(DataCopy Copy, RetentionAction Action, DataCopy Next);
+public sealed record RetentionDecision(DataCopy Copy, RetentionAction Action, DataCopy Next)
+{
+    /// <summary>Whether the decision could be wrong on a node that has not caught up with the leader.</summary>
+    public bool NeedsCurrentState { get; init; } = Action == RetentionAction.Delete;
+}
 
 public enum RetentionAction
 {

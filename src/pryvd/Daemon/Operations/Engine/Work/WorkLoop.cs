@@ -145,17 +145,12 @@ internal sealed class WorkLoop(AgentContext context, IReadOnlyList<WorkKind> kin
         var copies = _catalog.Scan();
         _retention.Grown = context.StandbyManager.Context.Space.GivingUpHistory;
         var decisions = _retention.Plan(copies, State, now);
-        if (decisions.Any(decision => decision.Action == RetentionAction.Delete))
+        if (decisions.Any(decision => decision.NeedsCurrentState))
         {
             var isCurrent = await context.Session.ReadIndexAsync().WaitAsync(cancel) is not null;
             decisions = isCurrent
                 ? _retention.Plan(copies, State, now)
-                :
-                [
-                    .. decisions.Where(decision =>
-                        decision.Action != RetentionAction.Delete || decision.Copy.Role == CopyRole.Trash
-                    ),
-                ];
+                : [.. decisions.Where(decision => !decision.NeedsCurrentState || decision.Copy.Role == CopyRole.Trash)];
         }
 
         foreach (var message in _retention.Apply(decisions))
