@@ -76,6 +76,13 @@ class Walk:
     def _settled(self, names, _):
         self._lab.settled(*map(self._machine, names))
 
+    def _writes(self, names: list[str], _: list[str]) -> None:
+        self._machine(names[0]).pryvd("var", "set", "written=yes", "--scope", "cluster")
+
+    def _reads(self, words: list[str], _: list[str]) -> None:
+        """The words are a machine, and options of the read."""
+        assert self._machine(words[0]).pryvd("var", "get", "written", *words[1:]).stdout.strip() == "yes"
+
     def _off(self, names, _):
         for name in names:
             self._machine(name).pull_the_plug()

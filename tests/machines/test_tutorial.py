@@ -65,7 +65,9 @@ class Tutorial(OnMachines):
         before = senders()
         self.laptop.install("new")
         self.laptop.folder = self.laptop.home
-        self.assertEqual(3, len(self.laptop.json(*manual.UPGRADE, "--yes")["upgraded"]))
+        said = self.laptop.pryvd(*manual.UPGRADE, "--yes")
+        self.assertEqual(3, said.count(": runs "), said)
+        self.assertNotRegex(said, "Repair it|does not answer", "a healthy upgrade needs no advice")
         self.assertEqual([self.laptop.json("version")["version"]] * 3, [machine.json("version")["version"] for machine in self.stage.machines])
         self.protected_node()
         self.assertTrue(any(before))

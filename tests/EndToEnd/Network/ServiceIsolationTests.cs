@@ -38,6 +38,7 @@ public sealed class ServiceIsolationTests(ITestOutputHelper output) : NetworkTes
         Assert.True(await HasAlertAsync());
 
         var plan = await DeployAsync(Shop(), "--close-ports");
+        Assert.Contains("Connected to shop/db now: blog.", plan, StringComparison.Ordinal);
         Assert.Contains("allow_from: [project/blog]", plan, StringComparison.Ordinal);
         await ExpectAsync("blog/0/web", ("web.blog.internal", true), ("db.shop.internal", false), ("front.shop.internal", false));
         await ExpectAsync("shop/0/front", ("front", true), ("db", false), ("db.shop.internal", false));

@@ -36,6 +36,10 @@ internal sealed class NoWorkloads : IWorkloads
 
     public Task StopAllRunsAsync() => Task.CompletedTask;
 
+    public Task<Pryv.Internal.V1.ReadCallsReply> ReadCallsAsync(CancellationToken cancel) => throw NoComponents();
+
+    public Task StopInstancesAsync() => Task.CompletedTask;
+
     public Task<string> CheckBackupRepositoryAsync(CancellationToken cancel) => Task.FromResult("");
 
     public Task<NetworkNode> MeasureNetworkAsync(CancellationToken cancel) => throw NoComponents();

@@ -35,7 +35,11 @@ public sealed class MachineChecksTests
     [InlineData("N1.example.com", "localhost.localdomain", "is not a valid node name")]
     [InlineData("9000000", "9000", "MiB free")]
     [InlineData("system=Debian", "peer_port=taken", "port 7411")]
-    [InlineData("system=Debian", "data_dir=\"/mnt/disk\" ", "'/mnt/disk /var/lib/pryvd none bind 0 0'")]
+    [InlineData("system=Debian", "data_dir=\"/mnt/disk\" ", "--data-disk")]
+    [InlineData("system=Debian", "file_system=nfs4", "is on nfs4")]
+    [InlineData("system=Debian", "mount_options=rw,noexec,relatime", "'noexec'")]
+    [InlineData("system=Debian", "mount_options=ro", "'ro'")]
+    [InlineData("system=Debian", "data_disk=missing", "is not mounted")]
     [InlineData("system=Debian", "identity=present", "no daemon answers")]
     [InlineData("address=10.0.0.1", "login_address=2001:db8::1", "no IPv4 address")]
     public void Each_obstacle_is_reported(string fact, string changed, string expected)

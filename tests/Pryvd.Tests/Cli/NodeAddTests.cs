@@ -11,8 +11,8 @@ public sealed class NodeAddTests
     [InlineData("ready", 2, "null", "witness", null)]
     [InlineData("ready", 2, "null", "voter", "with the role witness")]
     [InlineData("dead", 2, "null", null, "counts it as dead")]
-    [InlineData("dead", 2, "\"older epoch\"", null, "pryvd leave --force")]
-    [InlineData("unreachable", 1, "null", null, "pryvd leave --force")]
+    [InlineData("dead", 2, "\"revoked\"", null, "pryvd leave --force")]
+    [InlineData("dead", 1, "null", null, null)]
     [InlineData("decommissioned", 2, "null", null, "was removed")]
     public void A_machine_of_the_cluster_is_accepted_only_if_it_works_in_the_wanted_role(
         string state,

@@ -3,6 +3,7 @@ using Pryvd.Model;
 using Pryvd.Sessions;
 using Pryvd.Tests.Api;
 using Pryvd.Tests.Sessions;
+using Machine = Pryvd.Tests.Sessions.Machine;
 
 namespace Pryvd.Tests.Membership;
 
@@ -35,20 +36,7 @@ public sealed class OldVoterTests
             return voter.Host.Error.Contains("'pryvd raft recover'", StringComparison.Ordinal);
         });
 
-        await other.Host.ChangeAsync(async () =>
-        {
-            var session = (MemberSession)other.Session;
-            Assert.True(await RecoverFlow.IsLeaderlessAsync(session, CancellationToken.None));
-            await RecoverFlow.RequireAloneAsync(session, CancellationToken.None);
-            RecoverFlow.RequireKeys(
-                other.Host,
-                session,
-                await File.ReadAllTextAsync(Path.Combine(voter.Host.Folder.Path, "recovery.key")),
-                keep: true
-            );
-            await RecoverFlow.RunAsync(other.Host, session);
-            return true;
-        });
+        await RecoverAsync(other, voter);
         await Within.UntilAsync(() =>
             voter.Host is { Phase: NodePhase.Running, Error: "" } && InProcessCluster.StateOf(voter) == NodeState.Ready
         );
@@ -82,5 +70,84 @@ public sealed class OldVoterTests
 
         Assert.Equal(NodePhase.Joining, voter.Host.Phase);
         Assert.Equal(NodePhase.Running, other.Host.Phase);
+    }
+
+    [Fact]
+    [Trait("Length", "Slow")]
+    public async Task The_only_voter_rejoins_by_itself_after_a_recovery_without_it()
+    {
+        await using var cluster = await InProcessCluster.WithVotersAsync(1);
+        var (voter, other) = (cluster[0], await cluster.JoinAsync("auto"));
+        await cluster.WaitForSameStateAsync();
+        await voter.StopAsync();
+        await RecoverAsync(other, voter);
+
+        await voter.StartAsync();
+
+        await AssertRejoinsAsync(cluster, voter);
+    }
+
+    [Fact]
+    [Trait("Length", "Slow")]
+    public async Task The_only_voter_that_has_continued_alone_rejoins_when_it_meets_the_survivor()
+    {
+        await using var cluster = await InProcessCluster.WithVotersAsync(1);
+        var (voter, other) = (cluster[0], await cluster.JoinAsync("auto"));
+        await cluster.WaitForSameStateAsync();
+        await voter.StopAsync();
+        await RecoverAsync(other, voter);
+        await other.StopAsync();
+        await voter.StartAsync();
+        await Within.UntilAsync(() => voter.Session.Leads);
+
+        await other.StartAsync();
+
+        await AssertRejoinsAsync(cluster, voter);
+    }
+
+    [Fact]
+    [Trait("Length", "Slow")]
+    public async Task A_voter_that_has_heard_of_the_recovery_does_not_use_its_log_after_a_restart()
+    {
+        await using var cluster = await InProcessCluster.WithVotersAsync(1);
+        var (voter, other) = (cluster[0], await cluster.JoinAsync("auto"));
+        await cluster.WaitForSameStateAsync();
+        await other.StopAsync();
+        await voter.Host.EndEpochAsync((MemberSession)voter.Session, voter.Session.Epoch.Next());
+        await voter.StopAsync();
+
+        await voter.StartAsync();
+
+        Assert.Equal(NodePhase.Joining, voter.Host.Phase);
+        Assert.Null(voter.Host.Session);
+    }
+
+    private static async Task AssertRejoinsAsync(InProcessCluster cluster, Machine voter)
+    {
+        await Within.UntilAsync(() =>
+            voter.Host is { Phase: NodePhase.Running, Session.Epoch.Value: 2 }
+            && InProcessCluster.StateOf(voter) == NodeState.Ready
+        );
+        await cluster.WaitForSameStateAsync();
+        Assert.False(File.Exists(voter.Host.Folder.SupersededPath));
+        Assert.Single(Directory.GetDirectories(voter.Host.Folder.Path, "before-rejoin-*"));
+    }
+
+    private static async Task RecoverAsync(Machine other, Machine voter)
+    {
+        await other.Host.ChangeAsync(async () =>
+        {
+            var session = (MemberSession)other.Session;
+            Assert.True(await RecoverFlow.IsLeaderlessAsync(session, CancellationToken.None));
+            await RecoverFlow.RequireAloneAsync(session, CancellationToken.None);
+            RecoverFlow.RequireKeys(
+                other.Host,
+                session,
+                await File.ReadAllTextAsync(Path.Combine(voter.Host.Folder.Path, "recovery.key")),
+                keep: true
+            );
+            await RecoverFlow.RunAsync(other.Host, session);
+            return true;
+        });
     }
 }

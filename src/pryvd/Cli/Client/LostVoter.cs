@@ -12,7 +12,8 @@ namespace Pryvd.Cli.Client;
 /// The first half of 'pryvd failover' on two machines whose voter is lost: the other one continues as the only member. With more
 /// members, only a person can choose the survivor with the newest log.
 /// </summary>
-internal sealed class LostVoter(Call call, string name, string survivor)
+/// <param name="knownLossMs">The time of the latest loss that was reported before the recovery, or 0.</param>
+internal sealed class LostVoter(Call call, string name, string survivor, long knownLossMs)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
 
@@ -33,7 +34,7 @@ internal sealed class LostVoter(Call call, string name, string survivor)
         var status = await call.Once(options => call.Daemon.Cluster.GetStatusAsync(new StatusRequest(), options));
         var others = status.Members.Where(member => member.Name != status.Node).ToList();
         return !status.Quorum && LostQuorum.MayNeedRecovery(status) && others is [{ Role: "voter" } voter]
-            ? new LostVoter(call, voter.Name, status.Node)
+            ? new LostVoter(call, voter.Name, status.Node, LossesIn(status).Select(loss => loss.SinceMs).DefaultIfEmpty().Max())
             : null;
     }
 
@@ -62,8 +63,9 @@ internal sealed class LostVoter(Call call, string name, string survivor)
         Report.Note(
             call.Terminal,
             Visible.Sanitize(
-                $"{survivor} is now the only voter. Keep {name} off, or erase it before you add it again. Other projects that ran "
-                    + "there may need a 'pryvd failover' of their own; 'pryvd status' lists them."
+                $"{survivor} is now the only voter. Other projects that ran on {name} may need a 'pryvd failover' of their "
+                    + $"own; 'pryvd status' lists them. When {name} reaches {survivor} again, it stops its projects, keeps their "
+                    + "data, and rejoins."
             )
         );
         await UntilAsync($"{name} counts as dead", async () =>
@@ -83,12 +85,24 @@ internal sealed class LostVoter(Call call, string name, string survivor)
             instance = (await call.Read(options => call.Daemon.Components.ExplainInstanceAsync(request, options))).Instance;
             return instance.Node != name && instance.Missing.Length == 0;
         });
+
+        // No job was followed, so only the alerts say what the failovers may have lost.
+        var status = await call.Once(options => call.Daemon.Cluster.GetStatusAsync(new StatusRequest(), options));
+        var losses = LossesIn(status).Where(loss => loss.SinceMs > knownLossMs).Select(loss => loss.Text).ToList();
         call.Output.Print(
-            new JsonObject { ["instance"] = id, ["node"] = instance.Node },
-            Visible.Sanitize($"{call.NameOf(id)} runs on {instance.Node}.")
+            new JsonObject
+            {
+                ["instance"] = id,
+                ["node"] = instance.Node,
+                ["losses"] = JsonText.Array(losses, text => JsonValue.Create(text)),
+            },
+            [.. losses.Prepend($"{call.NameOf(id)} runs on {instance.Node}.").Select(line => Visible.Sanitize(line))]
         );
         return ExitCode.Done;
     }
+
+    private static IEnumerable<Need> LossesIn(StatusReply status) =>
+        status.Needs.Where(alert => alert.Code == AlertCode.WritesLost.Name);
 
     private async Task UntilAsync(string condition, Func<Task<bool>> holds)
     {

@@ -31,6 +31,12 @@ internal sealed class ClusterRebuild(Call call, MachineSetup setup, RestoreClust
         }
 
         var first = begun ?? ChooseFirst();
+        foreach (var node in setup.Nodes)
+        {
+            // Only the backups tell which features the cluster has.
+            setup.CheckRequirements(node, NodeRequirements.None);
+        }
+
         await setup.CheckPortsAsync(new Dictionary<string, HostAndPort>());
         setup.RequireNoProblems();
         await setup.InstallAsync(

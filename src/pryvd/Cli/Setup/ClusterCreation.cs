@@ -21,8 +21,9 @@ internal sealed class ClusterCreation(Call call, MachineSetup setup, string name
     /// <summary>Creates the cluster.</summary>
     /// <returns>The cluster's id and the local path of the recovery key file. The path is null if the key was saved
     /// elsewhere.</returns>
-    public async Task<(string ClusterId, string? KeyFile)> RunAsync(bool withNetwork)
+    public async Task<(string ClusterId, string? KeyFile)> RunAsync(NodeRequirements requirements)
     {
+        var withNetwork = requirements.HasNetwork;
         var contexts = ContextFile.Read(call.Terminal);
         var folder = contexts.Folder;
         setup.UsePackagesOf(name);
@@ -31,6 +32,11 @@ internal sealed class ClusterCreation(Call call, MachineSetup setup, string name
         // Only the private network carries the traffic of services to a machine that accepts no connections.
         await setup.CheckPortsAsync(new Dictionary<string, HostAndPort>(), mayHide: node => withNetwork || node.IsWitness);
         var first = CheckMembership(contexts);
+        foreach (var node in setup.Nodes)
+        {
+            setup.CheckRequirements(node, node.IsWitness ? requirements.ForWitness : requirements);
+        }
+
         setup.RequireNoProblems();
         if (first!.IsWitness || first.HiddenFrom.Count > 0)
         {

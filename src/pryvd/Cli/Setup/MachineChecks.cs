@@ -55,7 +55,12 @@ internal static partial class MachineChecks
 
         if (machine.FreeBytes < MinFreeBytes && !machine.IsPryvdInstalled)
         {
-            yield return $"/var/lib has {machine.FreeBytes >> 20} MiB free, and the installation needs {MinFreeBytes >> 20} MiB.";
+            yield return $"{machine.DataFolder} has {machine.FreeBytes >> 20} MiB free, and the installation needs {MinFreeBytes >> 20} MiB.";
+        }
+
+        foreach (var problem in DataDiskSetup.Problems(machine))
+        {
+            yield return problem;
         }
 
         if (machine.IsPeerPortTaken && !machine.Has("pryvd"))
@@ -65,10 +70,8 @@ internal static partial class MachineChecks
 
         if (machine.DataDir.TrimEnd('/') is not GuardOptions.DefaultDataDir && machine.DataDir.Length > 0)
         {
-            const string own = GuardOptions.DefaultDataDir;
-            yield return $"/etc/pryvd/pryvd.yaml sets data_dir, but the package's services keep their data in {own}. Remove the "
-                + $"setting, create both folders, add the line '{machine.DataDir} {own} none bind 0 0' to /etc/fstab, and run "
-                + $"'mount {own}'.";
+            yield return "/etc/pryvd/pryvd.yaml sets data_dir, but the package's services keep their data in "
+                + $"{GuardOptions.DefaultDataDir}. Remove the setting, and give the mount point of that disk to --data-disk.";
         }
 
         if (machine.HasIdentity && !machine.IsDaemonRunning)

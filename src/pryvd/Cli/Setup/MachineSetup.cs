@@ -21,6 +21,7 @@ internal sealed class MachineSetup(Call call, SetupOptions options) : IDisposabl
 
     private readonly IReadOnlyList<ContextAddress> _addresses = options.Addresses(call);
     private readonly IReadOnlyDictionary<ContextAddress, HostAndPort> _advertised = options.Advertised(call);
+    private readonly IReadOnlyDictionary<ContextAddress, string> _dataDisks = options.DataDisks(call);
     private readonly List<RemoteMachine> _machines = [];
     private readonly List<NewNode> _nodes = [];
     private readonly List<string> _problems = [];
@@ -83,6 +84,17 @@ internal sealed class MachineSetup(Call call, SetupOptions options) : IDisposabl
         }
     }
 
+    /// <summary>Checks the programs that listen on a machine, and its firewall.</summary>
+    public void CheckRequirements(NewNode node, NodeRequirements requirements)
+    {
+        foreach (var warning in PortChecks.Warnings(node.Survey, requirements))
+        {
+            Report(node.Machine.Host, $"warning: {warning}");
+        }
+
+        _problems.AddRange(PortChecks.Problems(node.Survey, requirements).Select(text => $"{node.Machine.Host}: {text}"));
+    }
+
     /// <summary>Checks that the machines reach each other and the cluster, and chooses the address of each machine.</summary>
     /// <param name="members">The addresses of the cluster's running members, by name.</param>
     /// <param name="member">An existing cluster member from which to test the connections to the new machines, or null.</param>
@@ -141,6 +153,8 @@ internal sealed class MachineSetup(Call call, SetupOptions options) : IDisposabl
                 AddPortProblem(name, address, blocked, advice);
             }
         }
+
+        _problems.AddRange(await PathMtuCheck.FindProblemsAsync(_nodes, member));
     }
 
     /// <exception cref="CliException">A check has found a problem. The message lists all problems.</exception>
@@ -185,10 +199,13 @@ internal sealed class MachineSetup(Call call, SetupOptions options) : IDisposabl
                 $"On {Lines.Names([.. same])}, {same.Key} is added to the Unix group pryvd, whose members can control the "
                 + "cluster."
             );
+        var disks = _nodes
+            .Where(node => DataDiskSetup.IsDue(node.Survey))
+            .Select(node => $"{node.Machine.Host} keeps its data in {node.Survey.DataDisk}/pryvd, mounted at /var/lib/pryvd.");
         await Question.Confirm(
             call,
             call.Value(options.Yes),
-            string.Join('\n', [.. installs, .. accounts, .. addresses, outcome])
+            string.Join('\n', [.. installs, .. disks, .. accounts, .. addresses, outcome])
         );
 
         var errors = await Task.WhenAll(_nodes.Select(node => TryInstallAsync(node, plans[node])));
@@ -254,7 +271,8 @@ internal sealed class MachineSetup(Call call, SetupOptions options) : IDisposabl
             await BecomeRootAsync(machine, user);
         }
 
-        var output = await machine.RunAsync("inspect the machine", MachineSurvey.Script);
+        var disk = DataDiskSetup.SurveyScript(_dataDisks.GetValueOrDefault(machine.Address, ""));
+        var output = await machine.RunAsync("inspect the machine", $"{MachineSurvey.Script}\n{disk}");
         return new NewNode(
             machine,
             user,
@@ -312,6 +330,12 @@ internal sealed class MachineSetup(Call call, SetupOptions options) : IDisposabl
     {
         try
         {
+            if (DataDiskSetup.IsDue(node.Survey))
+            {
+                Report(node.Machine.Host, $"mounting {node.Survey.DataDisk}/pryvd");
+                await DataDiskSetup.MountAsync(node.Machine, node.Survey.DataDisk);
+            }
+
             await plan.RunAsync(node.Machine, node.User, step => Report(node.Machine.Host, step), call.Stop);
             if (node.MustAdvertise)
             {

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
 using Pryvd.Hosting;
+using Pryvd.Network;
 
 namespace Pryvd.Cli.Setup;
 
@@ -16,7 +17,6 @@ internal sealed class MachineSurvey
         echo "kernel=$(uname -r)"
         echo "glibc=$(getconf GNU_LIBC_VERSION 2>/dev/null | cut -d' ' -f2)"
         echo "host_name=$(uname -n)"
-        echo "free_kib=$(df -Pk /var/lib | { read -r _; read -r _ _ _ free _; echo "$free"; })"
         [ ! -d /run/systemd/system ] || echo program=systemd
         for program in apt-get dnf zypper pryvd podman restic btrfs nft wg wireguard-go ip conntrack; do
           ! has $program || echo "program=$program"
@@ -31,6 +31,12 @@ internal sealed class MachineSurvey
         # This looks up a route, and sends nothing.
         ip -4 -o route get 192.0.2.1 2>/dev/null | sed -n 's/.* src \([0-9.]*\).*/default_address=\1/p'
         if cat /proc/net/tcp /proc/net/tcp6 2>/dev/null | grep -qE ':1CF3 [0-9A-F]+:0000 0A'; then echo peer_port=taken; fi
+        ss -Hlntup 2>/dev/null | while read -r protocol _ _ _ address _ users; do echo "listener=$protocol $address $users"; done
+        ! has ufw || echo "ufw=$(ufw status verbose 2>/dev/null | tr '\n' ' ')"
+        if has firewall-cmd && zone=$(firewall-cmd --get-default-zone 2>/dev/null); then
+          echo "default_zone=$zone"
+          echo "active_zones=$(firewall-cmd --get-active-zones 2>/dev/null | tr '\n' ' ')"
+        fi
         if has dpkg-query; then
           case $(dpkg-query -Wf '${Status}' pryvd 2>/dev/null) in *half* | *unpacked) echo package=incomplete ;; esac
           echo "package_version=$(dpkg-query -Wf '${Version}' pryvd 2>/dev/null)"
@@ -47,7 +53,9 @@ internal sealed class MachineSurvey
     private readonly ILookup<string, string> _values;
     private readonly JsonNode? _status;
 
-    /// <param name="output">The output of <see cref="Script"/>, plus one KEY=VALUE line for the key login_address.</param>
+    /// <param name="output">
+    /// The output of <see cref="Script"/> and <see cref="DataDiskSetup.SurveyScript"/>, plus a line for the key login_address.
+    /// </param>
     /// <param name="now">The time on the local machine when the script ran.</param>
     public MachineSurvey(string output, DateTimeOffset now)
     {
@@ -75,7 +83,25 @@ internal sealed class MachineSurvey
     /// </summary>
     public TimeSpan ClockOffset { get; }
 
+    /// <summary>The folder that is, or will contain, the node's data folder. The next three properties describe its disk.</summary>
+    public string DataFolder => Fact("data_folder");
+
+    public string FileSystem => Fact("file_system");
+
+    public IReadOnlyList<string> MountOptions => Fact("mount_options").Split(',');
+
     public long FreeBytes => Number("free_kib") * 1024;
+
+    /// <summary>The mount point that was given with --data-disk, or an empty string.</summary>
+    public string DataDisk => Fact("disk");
+
+    /// <summary>One of the words that <see cref="DataDiskSetup.SurveyScript"/> prints, or an empty string.</summary>
+    public string DataDiskState => Fact("data_disk");
+
+    /// <summary>The protocol, the local address and the processes of each listening socket, as ss prints them.</summary>
+    public IEnumerable<string> Listeners => _values["listener"];
+
+    public HostFirewall Firewall => new(Fact("ufw"), Fact("default_zone"), Fact("active_zones"));
 
     /// <summary>The machine's current or future node name.</summary>
     public string NodeName => Status("node") is { Length: > 0 } name ? name : Fact("host_name").ToLowerInvariant().Split('.')[0];
@@ -128,6 +154,9 @@ internal sealed class MachineSurvey
 
     /// <summary>Whether the other nodes have told the machine's node that it no longer belongs to them.</summary>
     public bool IsRefused => Status("denial").Length > 0;
+
+    /// <summary>Whether the machine's node is asking the cluster to readmit it.</summary>
+    public bool IsRejoining => Status("state") == "joining";
 
     public bool Has(string program) => _values["program"].Contains(program);
 

@@ -83,6 +83,9 @@ internal sealed class ProtectionOptions
         return commands;
     }
 
+    /// <summary>Returns the ports on which the proxy will listen.</summary>
+    public IReadOnlyList<int> PortsOfProxy(Call call) => call.Value(_https) is null ? [] : [80, 443];
+
     /// <summary>Returns the steps that remain until a site is protected, each as one command.</summary>
     public IEnumerable<string> NextSteps(Call call, bool canFailOver)
     {

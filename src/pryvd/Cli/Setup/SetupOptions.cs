@@ -1,14 +1,16 @@
 using System.CommandLine;
+using System.Text.RegularExpressions;
 using Pryvd.Cli.Client;
 using Pryvd.Cli.Contexts;
 using Pryvd.Cli.Formatting;
 using Pryvd.Cli.Parsing;
+using Pryvd.Guard;
 using Pryvd.Hosting;
 
 namespace Pryvd.Cli.Setup;
 
 /// <summary>The arguments of the commands that install pryvd over ssh.</summary>
-internal sealed class SetupOptions
+internal sealed partial class SetupOptions
 {
     public Argument<string[]> Machines { get; } =
         new("MACHINE")
@@ -41,6 +43,15 @@ internal sealed class SetupOptions
                 "The address at which the other nodes reach a machine; may be repeated [default: one of the machine's own "
                 + "addresses, or else the one that ssh uses]",
             HelpName = "HOST=ADDRESS",
+        };
+
+    public Option<string[]> DataDisk { get; } =
+        new("--data-disk")
+        {
+            Description =
+                "The mount point of a disk that keeps the node's data, on all machines or on one; may be repeated. A node "
+                + "starts nothing while that disk is missing",
+            HelpName = "[HOST=]FOLDER",
         };
 
     public Option<bool> NoEngine { get; } =
@@ -89,9 +100,7 @@ internal sealed class SetupOptions
         {
             var pair = text.Split('=');
             var address = pair.Length == 2 ? HostAndPort.Parse(pair[1], DaemonOptions.DefaultPeerPort) : null;
-            var machines = Addresses(call)
-                .Where(machine => pair[0] == machine.Host || pair[0] == $"{machine.Host}:{machine.Port}")
-                .ToList();
+            var machines = MachinesNamed(call, pair[0]);
             if (address is null || machines.Count != 1 || !found.TryAdd(machines[0], address))
             {
                 throw CliException.Usage(
@@ -103,6 +112,37 @@ internal sealed class SetupOptions
 
         return found;
     }
+
+    /// <summary>Returns the mount points of <see cref="DataDisk"/> by machine.</summary>
+    /// <exception cref="CliException">A value is invalid, names none of the machines, or gives one a second disk.</exception>
+    public IReadOnlyDictionary<ContextAddress, string> DataDisks(Call call)
+    {
+        var found = new Dictionary<ContextAddress, string>();
+        foreach (var text in call.Value(DataDisk) ?? [])
+        {
+            var pair = text.Split('=', 2);
+            var folder = pair[^1].TrimEnd('/');
+            var machines = pair.Length == 2 ? MachinesNamed(call, pair[0]) : [.. Addresses(call)];
+            var isInDataFolder = $"{folder}/".StartsWith($"{GuardOptions.DefaultDataDir}/", StringComparison.Ordinal);
+            var isValid = PlainPath().IsMatch(folder) && !isInDataFolder && machines.Count > 0;
+            if (!isValid || !machines.TrueForAll(machine => found.TryAdd(machine, folder)))
+            {
+                throw CliException.Usage(
+                    $"--data-disk {Visible.Sanitize(text)} must give the machines one mount point each, outside "
+                        + $"{GuardOptions.DefaultDataDir}, with only letters, digits and '._-' in its names.",
+                    "write --data-disk /mnt/data, or for the machine root@n1 alone, --data-disk n1=/mnt/data"
+                );
+            }
+        }
+
+        return found;
+    }
+
+    private List<ContextAddress> MachinesNamed(Call call, string name) =>
+        [.. Addresses(call).Where(machine => name == machine.Host || name == $"{machine.Host}:{machine.Port}")];
+
+    [GeneratedRegex(@"\A(/[A-Za-z0-9_][A-Za-z0-9._-]*)+\z")]
+    private static partial Regex PlainPath();
 
     private static ContextAddress Parse(string text) =>
         ContextAddress.Parse(text.StartsWith("ssh://", StringComparison.Ordinal) ? text : "ssh://" + text)

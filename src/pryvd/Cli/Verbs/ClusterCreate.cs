@@ -32,6 +32,7 @@ internal static class ClusterCreate
             options.Witness,
             options.Packages,
             options.Advertise,
+            options.DataDisk,
             options.NoEngine,
             noNetwork,
             options.SudoPasswordFile,
@@ -53,7 +54,8 @@ internal static class ClusterCreate
             var commands = await protections.ReadCommandsAsync(call);
             using var setup = new MachineSetup(call, options);
             var creation = new ClusterCreation(call, setup, cluster);
-            var (id, keyFile) = await creation.RunAsync(!call.Value(noNetwork));
+            var requirements = new NodeRequirements(!call.Value(noNetwork), protections.PortsOfProxy(call), HasNameServer: false);
+            var (id, keyFile) = await creation.RunAsync(requirements);
             var unencrypted = await creation.UnencryptedNodesAsync();
 
             // Standard output is for the result of this command, which a script may read as JSON.
@@ -102,7 +104,9 @@ internal static class ClusterCreate
         yield return $"The cluster {cluster} is running on {Lines.Names(nodes)}. Commands on this computer now go to it.";
         if (nodes.Count < 3)
         {
-            yield return "A cluster needs three nodes to survive the loss of one; 'pryvd node add' adds a machine.";
+            yield return nodes.Count == 1
+                ? "With a second machine, a project survives the loss of one; 'pryvd node add' adds it."
+                : "If a machine is lost, 'pryvd failover' starts its projects on the other. A third vote makes that automatic.";
         }
 
         yield return unencrypted.Count == 0

@@ -37,6 +37,7 @@ internal static class ClusterRestore
             mayLeave,
             machines.Packages,
             machines.Advertise,
+            machines.DataDisk,
             machines.NoEngine,
             machines.SudoPasswordFile,
             machines.Yes,

@@ -28,6 +28,7 @@ internal static class NodeAdd
             role,
             options.Packages,
             options.Advertise,
+            options.DataDisk,
             options.NoEngine,
             options.SudoPasswordFile,
             options.Yes,
@@ -45,9 +46,13 @@ internal static class NodeAdd
                 setup.UsePackagesOf(call.ContextName ?? ContextFile.Read(call.Terminal).Current);
             }
 
+            var network = await call.Read(read => call.Daemon.Network.GetNetworkAsync(new GetNetworkRequest(), read));
+            var addresses = await DelegatedName.TryReadAsync(call);
+            var requirements = new NodeRequirements(network.Enabled, await PortsOfProxyAsync(call), addresses.Zone.Length > 0);
             await setup.SurveyAsync();
             foreach (var node in setup.Nodes)
             {
+                setup.CheckRequirements(node, call.Value(role) == "witness" ? requirements.ForWitness : requirements);
                 if (FindConflict(node.Survey, status, nodes.Nodes, call.Value(role)) is { } conflict)
                 {
                     setup.AddProblem(node.Machine.Host, conflict);
@@ -58,7 +63,6 @@ internal static class NodeAdd
                 }
             }
 
-            var network = await call.Read(read => call.Daemon.Network.GetNetworkAsync(new GetNetworkRequest(), read));
             var hidden = nodes.Nodes.Where(node => node.Tags.ContainsKey(Model.HiddenNodes.Tag)).Select(node => node.Name);
             using (var member = call.Daemon.Address is { } address ? new RemoteMachine(address, call.Terminal, call.Stop) : null)
             {
@@ -66,8 +70,9 @@ internal static class NodeAdd
             }
 
             setup.RequireNoProblems();
-            var addresses = await DelegatedName.TryReadAsync(call);
-            await setup.InstallAsync($"The machines join the cluster {status.Cluster}.", network.Enabled);
+            var returning = new ReturningNodes(call, setup, status);
+            await setup.InstallAsync($"{returning.Warning}The machines join the cluster {status.Cluster}.", network.Enabled);
+            await returning.RejoinAsync();
             foreach (var node in setup.Nodes.Where(node => node.Survey.ClusterId != status.ClusterId))
             {
                 await JoinAsync(call, setup, node, members.Values, call.Value(role) ?? "auto");
@@ -107,13 +112,12 @@ internal static class NodeAdd
             return "the machine was removed from this cluster. Run 'pryvd leave --force' on that machine first.";
         }
 
-        if (machine.IsRefused || (machine.Epoch > 0 && machine.Epoch < status.Epoch))
+        if (machine.IsRefused)
         {
-            return "the cluster no longer accepts the machine, for example because it was recovered without it. Run "
-                + "'pryvd leave --force' on that machine first.";
+            return "the cluster no longer accepts the machine. Run 'pryvd leave --force' on that machine first.";
         }
 
-        if (known.State == "dead")
+        if (known.State == "dead" && !ReturningNodes.Includes(machine, status))
         {
             return $"the machine already is the node {name}, but the cluster counts it as dead. 'pryvd status' on that machine shows why.";
         }
@@ -136,6 +140,9 @@ internal static class NodeAdd
             : $"has {own} processors, and other nodes have {other}. An image runs on only one architecture, so the machine cannot "
                 + $"run the containers that are deployed for {other}, be their standby or take them over.";
     }
+
+    private static async Task<IReadOnlyList<int>> PortsOfProxyAsync(Call call) =>
+        await FrontDoorState.VariableAsync(call, FrontDoorFile.FingerprintKey) is null ? [] : [80, 443];
 
     private static async Task JoinAsync(Call call, MachineSetup setup, NewNode node, IEnumerable<HostAndPort> peers, string role)
     {

@@ -8,11 +8,13 @@ namespace Pryvd.Network;
 internal static class ClosingConnections
 {
     /// <param name="grant">The caller's credential, if it has one. The notes name no project that it may not see.</param>
+    /// <param name="calls">The present connections on all nodes, or null if they are unknown. Every project may then be a client.</param>
     public static IEnumerable<string> FindWarnings(
         ClusterState before,
         ClusterState after,
         IReadOnlyList<ComponentSpec> changed,
-        Grant? grant = null
+        Grant? grant = null,
+        IReadOnlyCollection<ServiceCall>? calls = null
     )
     {
         if (after.Cluster?.Network is null || !NetworkMembers.AnyIsolated(after))
@@ -43,7 +45,9 @@ internal static class ClosingConnections
             .Where(service => service.Now.IsInternal && !service.Old.IsInternal && IsVisible(service.Now))
             .Select(item => item.Now)
             .ToList();
-        return FromOtherProjects(byVisibility[true])
+        var byUse = byVisibility[true].ToLookup(pair => calls?.Any(call => IsBetween(before, call, pair)) != false);
+        return FromOtherProjects(byUse[true], areConnected: calls is not null)
+            .Concat(byUse[false].Any() ? [FromIdleProjects(byUse[false])] : [])
             .Concat(unnamed.Count > 0 ? [WithUnnamedProjects(unnamed)] : [])
             .Concat(WithinProjects(cut[true]))
             .Concat(confined.Count > 0 ? [ToOutside(confined)] : []);
@@ -62,12 +66,30 @@ internal static class ClosingConnections
 
     private static string ListOf(IEnumerable<NetworkMember> services) => string.Join(", ", services.Select(LabelOf));
 
-    private static IEnumerable<string> FromOtherProjects(IEnumerable<(NetworkMember Client, NetworkMember Server)> cut) =>
+    private static bool IsBetween(ClusterState state, ServiceCall call, (NetworkMember Client, NetworkMember Server) pair)
+    {
+        string? ProjectOf(string component) => state.Running.Components.GetValueOrDefault(component)?.Spec.ProjectName;
+
+        return ProjectOf(call.Client) == pair.Client.Project
+            && ProjectOf(call.Server) == pair.Server.Project
+            && (call.Service.Length == 0 || call.Service == pair.Server.Process.Name);
+    }
+
+    private static string FromIdleProjects(IEnumerable<(NetworkMember Client, NetworkMember Server)> cut) =>
+        $"The unpublished ports of {ListOf(cut.Select(pair => pair.Server).DistinctBy(LabelOf))} close to projects that "
+        + "are not connected now. One that connects only at times, such as a nightly job, needs a shared network or 'allow_from'.";
+
+    private static IEnumerable<string> FromOtherProjects(
+        IEnumerable<(NetworkMember Client, NetworkMember Server)> cut,
+        bool areConnected
+    ) =>
         from pair in cut
         group NamespaceName.Local(pair.Client.Project) by LabelOf(pair.Server) into server
         group server by string.Join(", ", server.Distinct()) into same
         let entries = string.Join(", ", same.First().Distinct().Select(project => SpecRules.ProjectPrefix + project))
-        select $"Connections from {same.Key} to the unpublished ports of {string.Join(", ", same.Select(item => item.Key))} will "
+        let servers = string.Join(", ", same.Select(item => item.Key))
+        select (areConnected ? $"Connected to {servers} now: {same.Key}. " : "")
+            + $"Connections from {same.Key} to the unpublished ports of {servers} will "
             + $"close. A shared network keeps them, and so does 'x-pryvd: {{ allow_from: [{entries}] }}' in the service that accepts them.";
 
     private static string WithUnnamedProjects(List<NetworkMember> services) =>

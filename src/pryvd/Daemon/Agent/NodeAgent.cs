@@ -245,6 +245,25 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
     public Task<NetworkNode> MeasureNetworkAsync(CancellationToken cancel) =>
         RequireRunner().Context.Network.MeasureAsync(cancel);
 
+    public async Task<Pryv.Internal.V1.ReadCallsReply> ReadCallsAsync(CancellationToken cancel)
+    {
+        try
+        {
+            var calls = await RequireRunner().Context.Network.ListCallsAsync(cancel);
+            var items = calls.Select(call => new Pryv.Internal.V1.ReadCallsReply.Types.Item
+            {
+                Client = call.Client,
+                Server = call.Server,
+                Service = call.Service,
+            });
+            return new Pryv.Internal.V1.ReadCallsReply { Calls = { items } };
+        }
+        catch (NetworkException failure)
+        {
+            throw Errors.Conflict($"The connections could not be listed: {failure.Message}");
+        }
+    }
+
     public Task<TestNodeNetworkReply> TestNetworkAsync(TestNodeNetworkRequest request, CancellationToken cancel)
     {
         var session = host.RequireSession();
@@ -306,7 +325,13 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
     /// Stops all instance processes after the node has left its cluster, because the cluster may start the same instances
     /// elsewhere. The driver kills a process that outlasts its grace period.
     /// </summary>
-    public async Task StopAllRunsAsync()
+    public Task StopAllRunsAsync() => StopRunsAsync(isLeaving: true);
+
+    public Task StopInstancesAsync() => StopRunsAsync(isLeaving: false);
+
+    public void Dispose() => _sessionLock.Dispose();
+
+    private async Task StopRunsAsync(bool isLeaving)
     {
         await _sessionLock.WaitAsync();
         try
@@ -320,10 +345,12 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
                 await StopRunAsync(run, assignments.GetValueOrDefault(run.Instance)?.Stop ?? StopPolicy.Default, timeout.Token);
             }
 
-            await Task.WhenAll(runs.Select(run => driver.DiscardAsync(run, timeout.Token)));
-
-            await NodeNetwork.RemoveAsync(NetworkTools, CancellationToken.None);
-            await ContainerForwarder.RemoveAsync(NetworkTools, CancellationToken.None);
+            if (isLeaving)
+            {
+                await Task.WhenAll(runs.Select(run => driver.DiscardAsync(run, timeout.Token)));
+                await NodeNetwork.RemoveAsync(NetworkTools, CancellationToken.None);
+                await ContainerForwarder.RemoveAsync(NetworkTools, CancellationToken.None);
+            }
         }
         catch (NetworkException failure)
         {
@@ -332,18 +359,13 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
         catch (Exception failure)
             when (failure is IOException or DriverException or GuardLostException or OperationCanceledException or StoreException)
         {
-            host.Logger.LogWarning(
-                "This node is leaving its cluster, but its instances could not be stopped: {Reason}. Stop them manually",
-                failure.Message
-            );
+            host.Logger.LogWarning("This node's instances could not be stopped: {Reason}. Stop them manually", failure.Message);
         }
         finally
         {
             _sessionLock.Release();
         }
     }
-
-    public void Dispose() => _sessionLock.Dispose();
 
     /// <summary>
     /// Stops one process. A failure is logged instead of thrown, so that the remaining processes are still stopped.
@@ -353,7 +375,7 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
         try
         {
             await driver.StopAsync(run.Instance, run.Run, stop, cancel);
-            host.Logger.LogInformation("{Instance} is stopped because this node is leaving its cluster", run.Instance);
+            host.Logger.LogInformation("{Instance} is stopped because the cluster may run it on another node", run.Instance);
         }
         catch (DriverException failure)
         {

@@ -131,8 +131,8 @@ internal static class NodeAlerts
             yield return ClusterNotice(
                 AlertCode.SingleVoter,
                 "voters",
-                "Only one of the two nodes votes, because a cluster with two voters stops if either one fails. Add a "
-                    + "third node or a witness (token create --role witness) to get three voters."
+                "Only one of the two nodes votes, so the loss of a machine needs 'pryvd failover'. With a third vote, projects "
+                    + "fail over by themselves. A small machine is enough: 'pryvd node add root@n3 --role witness'."
             );
         }
         else if (voters.Count == 2)

@@ -22,8 +22,9 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop, NodeHost host
 
     public void Register(LeaderCalls leader)
     {
-        leader.Register<PlanComponentsRequest, PlanComponentsReply>("/pryv.v1.Components/PlanComponents", (request, actor, _) =>
-            Task.FromResult(Plan(request, leaderLoop.InputNow, actor))
+        leader.Register<PlanComponentsRequest, PlanComponentsReply>(
+            "/pryv.v1.Components/PlanComponents",
+            (request, actor, cancel) => PlanAsync(request, leaderLoop.InputNow, actor, cancel)
         );
         leader.Register<PlanUserMovesRequest, PlanUserMovesReply>("/pryv.v1.Users/PlanUserMoves", (_, _, _) =>
             Task.FromResult(UserMoves(leaderLoop.InputNow))
@@ -147,7 +148,12 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop, NodeHost host
             MovesPerHour = input.State.Settings.InstanceMovesPerHour,
         };
 
-    private PlanComponentsReply Plan(PlanComponentsRequest request, PlanInput input, Actor actor)
+    private async Task<PlanComponentsReply> PlanAsync(
+        PlanComponentsRequest request,
+        PlanInput input,
+        Actor actor,
+        CancellationToken cancel
+    )
     {
         var grant = actor.Grant;
         var space = RequestNames.Namespace(request.Namespace);
@@ -230,7 +236,12 @@ internal sealed class ComponentPlans(CurrentLeaderLoop leaderLoop, NodeHost host
             reply.Notes.AddRange(Network.ShortNameClashes.FindWarnings(input.State, desired.State));
         }
 
-        reply.Notes.AddRange(Network.ClosingConnections.FindWarnings(input.State, desired.State, specs, grant));
+        if (Network.ClosingConnections.FindWarnings(input.State, desired.State, specs, grant).Any())
+        {
+            var calls = await ClusterCalls.ReadAsync(host, input.State, cancel);
+            reply.Notes.AddRange(Network.ClosingConnections.FindWarnings(input.State, desired.State, specs, grant, calls));
+        }
+
         reply.Notes.AddRange(specs.Select(spec => NetworkAlerts.NoteForNetworks(input.State, spec)).OfType<string>());
         reply.Notes.AddRange(specs.Select(spec => NetworkAlerts.NoteForChange(input.State, spec)).OfType<string>());
         reply.Notes.AddRange(MissingProtectionAlerts.ForNewComponents(input.State, specs));

@@ -87,6 +87,7 @@ internal static class NodeStatus
             Node = host.Options.Name,
             Version = LocalNodeInfo.Version,
             Problem = host.Error,
+            Epoch = host.EndedEpoch?.Value ?? 0,
             Info = new ReadInfo { Stale = true, AgeMs = -1 },
             DataFolder = Path.GetFullPath(host.Folder.Path),
             ContainerEngine = new NodeImages(host.Options.ContainerEngine).Engine.Path,

@@ -76,8 +76,8 @@ internal sealed class RaftService(NodeHost host, LeaderCalls leader) : Pryv.V1.R
                 var warning = RecoverFlow.CredentialWarning(session.Store.Read().State);
                 await RecoverFlow.RunAsync(host, session);
                 plan.Message =
-                    $"Epoch {plan.Epoch} has started with only this node. To rejoin each other node: stop pryvd, move "
-                    + "its log and state to another folder, leave its identity files in place, and start pryvd."
+                    $"Epoch {plan.Epoch} has started with only this node. To rejoin each other node, run 'pryvd node add' for "
+                    + "its machine. Or stop pryvd there, move its log and state to another folder, and start pryvd."
                     + $" {warning}".TrimEnd();
             }
 

@@ -241,6 +241,7 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentLeaderLo
         {
             { Candidate: true } => "the cluster needed another Raft member",
             { DiskMs: > 0 } => "the node's disk was restored from an older copy",
+            { Superseded: true } => "the cluster was recovered without the node",
             _ => "the node's log was lost",
         };
         var envelope = RequestIds.Envelope("", actor, cause);

@@ -57,14 +57,18 @@ internal sealed class DuplicateNodeCheck(NodeHost host, ClusterSession session)
     }
 
     /// <summary>
-    /// Handles a failed startup check. A node with an outdated disk rejoins the cluster. A machine that was rejected as a clone
-    /// of another node periodically tells the cluster that it exists. After a temporary error, the start is retried.
+    /// Handles a failed startup check. A node with an outdated disk or a superseded log rejoins the cluster. A machine that was
+    /// rejected as a clone periodically tells the cluster that it exists. After a temporary error, the start is retried.
     /// </summary>
     public static void HandleStartFailure(SessionException error, NodeHost host, SessionContext context)
     {
         if (error.DiskMs is { } diskMs)
         {
             host.StartRejoin(error.Message, diskMs);
+        }
+        else if (error.IsSuperseded)
+        {
+            host.Supersede();
         }
         else if (error.RunsAt is { } otherLocation)
         {

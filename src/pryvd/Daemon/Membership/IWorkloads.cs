@@ -42,12 +42,21 @@ public interface IWorkloads
     /// </summary>
     Task StopAllRunsAsync();
 
+    /// <summary>
+    /// Stops all instances because the cluster may run them elsewhere, but keeps their containers and the private network for
+    /// the node's return. Call this only while the node has no session.
+    /// </summary>
+    Task StopInstancesAsync();
+
     /// <summary>Opens the cluster's backup repository from this node.</summary>
     /// <returns>The error, or an empty string on success.</returns>
     Task<string> CheckBackupRepositoryAsync(CancellationToken cancel);
 
     /// <summary>Measures this node's connections in the private network.</summary>
     Task<NetworkNode> MeasureNetworkAsync(CancellationToken cancel);
+
+    /// <summary>Lists the components to which this node's containers are connected in the private network.</summary>
+    Task<Pryv.Internal.V1.ReadCallsReply> ReadCallsAsync(CancellationToken cancel);
 
     /// <summary>Checks whether this node can join the private network.</summary>
     Task<TestNodeNetworkReply> TestNetworkAsync(TestNodeNetworkRequest request, CancellationToken cancel);

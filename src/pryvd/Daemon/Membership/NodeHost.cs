@@ -21,6 +21,9 @@ namespace Pryvd.Membership;
 /// </summary>
 public sealed class NodeHost : IAsyncDisposable
 {
+    private const string SupersededText =
+        "The cluster was recovered without this node. The node stops its instances, keeps their data, and rejoins.";
+
     private static readonly TimeSpan SessionTasksTimeout = TimeSpan.FromSeconds(5);
 
     private readonly Func<IWorkloads> _workloads;
@@ -114,6 +117,9 @@ public sealed class NodeHost : IAsyncDisposable
     /// available as long as the cluster state can still be read.
     /// </summary>
     public ClusterSession? Session => _session;
+
+    /// <summary>The epoch of this node's log, if the node could not start because that epoch has ended.</summary>
+    internal Epoch? EndedEpoch { get; private set; }
 
     /// <summary>The node's keys and certificates, or null while the node is in no cluster.</summary>
     public NodeIdentity? Identity => _session?.Identity ?? _identity;
@@ -230,11 +236,11 @@ public sealed class NodeHost : IAsyncDisposable
         catch (SessionException error)
         {
             Logger.Log(
-                error.Message == Error ? LogLevel.Debug : LogLevel.Error,
+                error.Message == Error || error.IsSuperseded ? LogLevel.Debug : LogLevel.Error,
                 "This node cannot start: {Problem}",
                 error.Message
             );
-            (_identity, Phase, Error) = (identity, NodePhase.Stopped, error.Message);
+            (_identity, EndedEpoch, Phase, Error) = (identity, error.EndedEpoch, NodePhase.Stopped, error.Message);
             DuplicateNodeCheck.HandleStartFailure(error, this, context);
             return;
         }
@@ -280,7 +286,7 @@ public sealed class NodeHost : IAsyncDisposable
     }
 
     /// <summary>Marks the node as not being in any cluster. The caller must hold the membership lock.</summary>
-    public void ResetToNew() => (_identity, Phase, Error) = (null, NodePhase.New, "");
+    public void ResetToNew() => (_identity, EndedEpoch, Phase, Error) = (null, null, NodePhase.New, "");
 
     /// <summary>
     /// Stops the node's participation in the cluster and puts the node into the stopped phase with the given error.
@@ -399,7 +405,53 @@ public sealed class NodeHost : IAsyncDisposable
         }
     }
 
-    private bool HasState => DurableLog.Exists(new LibcDisk(Folder.LogPath)) || File.Exists(Folder.ObserverPath);
+    /// <summary>Ends the session of a member that has heard of a later epoch. A sole voter then rejoins.</summary>
+    internal async Task EndEpochAsync(MemberSession session, Epoch newer)
+    {
+        try
+        {
+            var error = StartCheck.OldEpochError(session.Epoch, newer, session.IsOnlyVoter, session.Context);
+            if (!error.IsSuperseded)
+            {
+                await RetireAsync(session, error.Message);
+                return;
+            }
+
+            using var lockScope = await _lock.AcquireAsync();
+            if (_session == session && Phase == NodePhase.Running)
+            {
+                Phase = NodePhase.Joining;
+                await StopSessionAsync();
+                Supersede();
+            }
+        }
+        catch (Exception failure)
+        {
+            _fatal.TrySetResult(failure);
+        }
+    }
+
+    /// <summary>
+    /// Gives up the log of an ended epoch, and rejoins. The marker keeps a later start from using that log, even if no peer
+    /// answers then. The caller must hold the membership lock.
+    /// </summary>
+    internal void Supersede()
+    {
+        try
+        {
+            DurableFile.Write(Folder.SupersededPath, [], PrivateFile.Owner);
+        }
+        catch (IOException failure)
+        {
+            Logger.LogWarning("Could not record that the cluster was recovered without this node: {Reason}", failure.Message);
+        }
+
+        StartRejoin(SupersededText, isSuperseded: true);
+    }
+
+    private bool HasState =>
+        !File.Exists(Folder.SupersededPath)
+        && (DurableLog.Exists(new LibcDisk(Folder.LogPath)) || File.Exists(Folder.ObserverPath));
 
     /// <summary>
     /// Discards the cluster state that was preloaded at daemon startup, which only the first ClusterSession can use. The caller
@@ -421,17 +473,21 @@ public sealed class NodeHost : IAsyncDisposable
         {
             await StartSessionAsync(identity);
         }
+        else if (File.Exists(Folder.SupersededPath))
+        {
+            StartRejoin(SupersededText, isSuperseded: true);
+        }
         else
         {
             StartRejoin("The log or state is missing, but the certificate exists. Rejoining the cluster.");
         }
     }
 
-    internal void StartRejoin(string reason, long diskMs = 0)
+    internal void StartRejoin(string reason, long diskMs = 0, bool isSuperseded = false)
     {
         (Phase, Error) = (NodePhase.Joining, reason);
         Logger.LogWarning("{Reason}", reason);
-        _rejoin.Start(stop => RejoinAsync(diskMs, stop));
+        _rejoin.Start(stop => RejoinAsync(diskMs, isSuperseded, stop));
     }
 
     /// <summary>
@@ -466,12 +522,18 @@ public sealed class NodeHost : IAsyncDisposable
         }
     }
 
-    private async Task RejoinAsync(long diskMs, CancellationToken cancel)
+    private async Task RejoinAsync(long diskMs, bool isSuperseded, CancellationToken cancel)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token, cancel);
         try
         {
-            await RejoinFlow.RunAsync(this, diskMs, stop.Token);
+            if (isSuperseded)
+            {
+                await Workloads.StopInstancesAsync();
+                await WaitForSessionTasksAsync();
+            }
+
+            await RejoinFlow.RunAsync(this, diskMs, isSuperseded, stop.Token);
             using var lockScope = await _lock.AcquireAsync();
             await StartSessionAsync();
         }

@@ -59,6 +59,8 @@ internal static class PreviousMembershipData
             .Append(folder.RemovedPath)
             .Append($"{folder.RemovedPath}-hours")
             .Where(File.Exists);
-        return Directory.Exists(folder.LogPath) ? files.Append(folder.LogPath) : files;
+
+        // The marker moves last, so that a crash cannot leave a superseded log without it.
+        return files.Concat(new[] { folder.LogPath, folder.SupersededPath }.Where(Path.Exists));
     }
 }

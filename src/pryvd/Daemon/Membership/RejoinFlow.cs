@@ -31,9 +31,10 @@ internal static class RejoinFlow
     /// <param name="diskMs">
     /// If the node's disk was restored from an old image, the cluster time recorded on that disk. Otherwise 0.
     /// </param>
+    /// <param name="isSuperseded">Whether the cluster was recovered without the node's log.</param>
     /// <param name="stop">Cancels the rejoin.</param>
     /// <exception cref="SessionException">The cluster no longer knows this node, or the node knows no peers.</exception>
-    public static async Task RunAsync(NodeHost host, long diskMs, CancellationToken stop)
+    public static async Task RunAsync(NodeHost host, long diskMs, bool isSuperseded, CancellationToken stop)
     {
         var identity = host.Identity!;
         var peerStore = new PeerAddressFile(host.Folder.PeersPath, identity.Cluster.NodeId);
@@ -59,6 +60,7 @@ internal static class RejoinFlow
             NodeId = identity.Cluster.NodeId,
             NewMember = MemberIds.New().ToString(),
             DiskMs = diskMs,
+            Superseded = isSuperseded,
         };
         var reply = await RequestWithRetryAsync(host, channels, peers, request, stop);
         PreviousMembershipData.MoveAside(host.Folder, "before-rejoin", host.Clock.GetUtcNow());

@@ -22,8 +22,7 @@ internal static class SessionFactory
             DurableFile.Delete(context.Folder.ObserverPath);
             var member = await MemberSession.StartAsync(context, stop);
             member.CeasedToVote += () => host.IdentityFolder.KeyStore.Drop();
-            member.Transport.NewerEpoch += epoch =>
-                _ = host.RetireAsync(member, StartCheck.OldEpochMessage(member.Epoch, epoch, context));
+            member.Transport.NewerEpoch += epoch => _ = Task.Run(() => host.EndEpochAsync(member, epoch));
             return member;
         }
 

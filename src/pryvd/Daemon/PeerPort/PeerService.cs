@@ -257,6 +257,12 @@ internal sealed class PeerService(NodeHost host, LeaderCalls leader, ArtifactSto
         return host.Workloads.MeasureNetworkAsync(context.CancellationToken);
     }
 
+    public override Task<ReadCallsReply> ReadCalls(ReadCallsRequest request, ServerCallContext context)
+    {
+        access.RequireNode(context);
+        return host.Workloads.ReadCallsAsync(context.CancellationToken);
+    }
+
     public override Task<Pryv.V1.TestNodeNetworkReply> TestNodeNetwork(
         Pryv.V1.TestNodeNetworkRequest request,
         ServerCallContext context

@@ -55,9 +55,9 @@ internal static class SessionCheck
         {
             // The peer says that the cluster was recovered without this node, so this node should stop. Believe only a peer that
             // is in this node's Raft configuration.
-            if (session is MemberSession && session.Configuration.All.Any(m => m.Node == node))
+            if (session is MemberSession member && session.Configuration.All.Any(m => m.Node == node))
             {
-                _ = host.RetireAsync(session, StartCheck.OldEpochMessage(session.Epoch, epoch, session.Context));
+                _ = Task.Run(() => host.EndEpochAsync(member, epoch));
             }
 
             throw new RpcException(

@@ -98,6 +98,8 @@ public sealed class MemberSession : ClusterSession
     /// </summary>
     internal bool IsElected => Runner.Status.Role == RaftRole.Leader;
 
+    internal bool IsOnlyVoter => HasOnlyVoter(Configuration, LogIdentity.Member);
+
     /// <summary>Raised when this member stops being a voter, so that it can delete the data that only voters may hold.</summary>
     public event Action? CeasedToVote;
 
@@ -159,8 +161,7 @@ public sealed class MemberSession : ClusterSession
 
         // Query the peers while the state is being loaded.
         var configuration = NewestConfiguration(log);
-        var isOnlyVoter =
-            !configuration.IsJoint && configuration.Voters.Select(voter => voter.Id).SequenceEqual([log.Identity.Member]);
+        var isOnlyVoter = HasOnlyVoter(configuration, log.Identity.Member);
         var checking = StartCheck.RunAsync(log.Identity, configuration.All, context, cancellation.Token, isOnlyVoter);
         try
         {
@@ -263,6 +264,9 @@ public sealed class MemberSession : ClusterSession
         await Transport.DisposeAsync();
         _log.Dispose();
     }
+
+    private static bool HasOnlyVoter(Configuration configuration, MemberId member) =>
+        !configuration.IsJoint && configuration.Voters.Select(voter => voter.Id).SequenceEqual([member]);
 
     private static Configuration NewestConfiguration(DurableLog log) =>
         ConfigurationCodec.Decode(log.Configurations.Count > 0 ? log.Configurations[^1].Data : log.Base.Configuration);

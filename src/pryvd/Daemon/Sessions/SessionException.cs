@@ -1,3 +1,4 @@
+using Pryv.Consensus;
 using Pryvd.Model;
 
 namespace Pryvd.Sessions;
@@ -16,6 +17,15 @@ public sealed class SessionException(string message) : Exception(message)
     /// image. The node can then recover by fetching the cluster state from other nodes.
     /// </summary>
     public long? DiskMs { get; init; }
+
+    /// <summary>The epoch of this node's log, if the error is that the cluster was recovered without that log.</summary>
+    public Epoch? EndedEpoch { get; init; }
+
+    /// <summary>
+    /// Whether the node gives up the log of <see cref="EndedEpoch"/> by itself. Only a sole voter does. Several voters may still
+    /// be a working majority with newer writes, so an operator decides for them.
+    /// </summary>
+    public bool IsSuperseded { get; init; }
 
     /// <summary>Creates the error for a disk that was restored from an older image.</summary>
     /// <param name="folder">The data directory on the disk.</param>

@@ -86,8 +86,11 @@ internal static class StartCheck
     /// <summary>Returns the error message for a member from before the cluster's last recovery.</summary>
     public static string OldEpochMessage(Epoch own, Epoch newest, SessionContext context) =>
         $"the cluster was recovered or restored without this node. The cluster is in epoch {newest}, but this node's "
-        + $"log is from epoch {own} and may contain entries that the cluster no longer has. To rejoin, "
-        + $"{context.HowToRejoin}";
+        + $"log is from epoch {own} and may contain entries that the cluster no longer has. To rejoin, run 'pryvd node add' "
+        + $"for this machine, or {context.HowToRejoin}";
+
+    public static SessionException OldEpochError(Epoch own, Epoch newest, bool isOnlyVoter, SessionContext context) =>
+        new(OldEpochMessage(own, newest, context)) { EndedEpoch = own, IsSuperseded = isOnlyVoter };
 
     /// <summary>
     /// Checks that no other machine uses this node's id at any of the given addresses. Answers from this process itself, or from
@@ -214,7 +217,7 @@ internal static class StartCheck
         var newest = new Epoch(answers.Select(answer => answer.NewerEpoch).Append(own.Epoch.Value).Max());
         if (newest > own.Epoch && !own.Member.IsNone)
         {
-            throw new SessionException(OldEpochMessage(own.Epoch, newest, context));
+            throw OldEpochError(own.Epoch, newest, isOnlyVoter, context);
         }
 
         var starts = answers.Select(answer => answer.Start).OfType<StartAnswer>().ToList();

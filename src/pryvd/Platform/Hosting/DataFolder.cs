@@ -14,6 +14,12 @@ public sealed record DataFolder(string Path, string IdentityPath)
     public string RemovedPath => System.IO.Path.Combine(Path, "removed");
 
     /// <summary>
+    /// Path of the marker file that says that the cluster was recovered without this node's log. The node must rejoin, and starts
+    /// nothing until then.
+    /// </summary>
+    public string SupersededPath => System.IO.Path.Combine(Path, "superseded");
+
+    /// <summary>
     /// Path of the file that counts how often the node has started from this disk; see <c>StartCount</c>.
     /// </summary>
     public string StartsPath => System.IO.Path.Combine(Path, "starts");

@@ -92,6 +92,22 @@ public sealed class ProjectNetworkTests
     }
 
     [Fact]
+    public void The_plan_names_only_the_projects_that_are_connected()
+    {
+        Deploy("blog", Blog);
+        Deploy("wiki", Blog);
+        Deploy("shop", Shop, canIsolate: false);
+        var before = _world.State;
+        Deploy("shop", Shop, mayClosePorts: true);
+        ServiceCall[] calls = [new("blog", "shop", "db"), new("wiki", "blog", "")];
+
+        var notes = ClosingConnections.FindWarnings(before, _world.State, [Member("db").Component], calls: calls).ToList();
+
+        Assert.Matches(@"^Connected to shop/db now: blog\. .* allow_from: \[project/blog\]", notes[0]);
+        Assert.DoesNotContain(notes, note => note.Contains("wiki", StringComparison.Ordinal));
+    }
+
+    [Fact]
     public void The_plan_names_no_other_project_to_the_credential_of_one()
     {
         Deploy("blog", Blog);

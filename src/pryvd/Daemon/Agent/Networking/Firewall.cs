@@ -277,7 +277,7 @@ internal sealed class Firewall(NetworkTools tools)
     private Task<IEnumerable<Flow>> ListFlowsAsync(NetworkPlan plan, CancellationToken cancel) =>
         ListFlowsAsync(["-d", plan.Network.ServiceRange], cancel);
 
-    private async Task<IEnumerable<Flow>> ListFlowsAsync(string[] filter, CancellationToken cancel)
+    public async Task<IEnumerable<Flow>> ListFlowsAsync(string[] filter, CancellationToken cancel)
     {
         var listed = await tools.RunAsync(["conntrack", "-L", "-f", "ipv4", .. filter], cancel);
         return listed.Split('\n').Select(Flow.Parse).OfType<Flow>();

@@ -116,8 +116,8 @@ internal sealed class LinkMonitor(Tunnel tunnel, NodeId self, TimeProvider clock
             ? (
                 "blocked",
                 $"the tunnel was established, so a firewall on {peer.Name} probably drops packets from "
-                    + $"{Ruleset.Tunnel}. Allow them with '{HostFirewalls.UfwCommands}', or with "
-                    + $"'{HostFirewalls.FirewalldCommands}'. Otherwise, {udp}"
+                    + $"{Ruleset.Tunnel}. Allow them with '{HostFirewall.UfwCommands}', or with "
+                    + $"'{HostFirewall.FirewalldCommands}'. Otherwise, {udp}"
             )
             : ("no_handshake", udp);
     }

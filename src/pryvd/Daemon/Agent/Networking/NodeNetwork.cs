@@ -284,6 +284,12 @@ internal sealed partial class NodeNetwork : IDisposable
         return node;
     }
 
+    /// <exception cref="NetworkException">The tracked connections could not be listed.</exception>
+    public async Task<IEnumerable<ServiceCall>> ListCallsAsync(CancellationToken cancel) =>
+        State is { Cluster.Network: { } network } state
+            ? ServiceCall.FindAll(state, _containers.Addresses, await _firewall.ListFlowsAsync(["-d", network.Range], cancel))
+            : [];
+
     public void Dispose()
     {
         _rulesProbe.Dispose();
