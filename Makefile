@@ -20,7 +20,7 @@ WITHOUT_ANALYZERS = $(if $(CI),,-p:RunAnalyzers=false)
 COMPILER = DOTNET_TieredPGO=0 DOTNET_gcServer=0 DOTNET_gcConcurrent=0 DOTNET_GCgen0size=10000000 dotnet
 QUIET_BUILD = $(COMPILER) build --nologo -v quiet -clp:ErrorsOnly -c $(CONFIGURATION) -p:RunAnalyzers=false
 
-.PHONY: build format lint demo dev dev-parts install publish client docs picture deb quick-deb rpm release linux dpkg-deb rpmbuild packages new-packages old-package quick-package packages-test e2e-machines e2e-disks e2e-setup e2e-mesh e2e-systems e2e-copies e2e-proxy e2e-story e2e-apps e2e-restore e2e-defaults e2e-hidden e2e-maintenance e2e-tutorial e2e-sizes e2e-visitors e2e-release e2e-kernel reproducible test test-rest test-all soak sim sim-long e2e observers chaos fuzz bench clean needs
+.PHONY: build format lint demo dev dev-parts install publish client docs picture deb quick-deb rpm release linux dpkg-deb rpmbuild packages new-packages old-package quick-package packages-test e2e-machines e2e-disks e2e-setup e2e-git e2e-mesh e2e-systems e2e-copies e2e-proxy e2e-story e2e-apps e2e-restore e2e-defaults e2e-hidden e2e-maintenance e2e-tutorial e2e-sizes e2e-visitors e2e-release e2e-kernel reproducible test test-rest test-all soak sim sim-long e2e observers chaos fuzz bench clean needs
 
 .DEFAULT_GOAL := build
 
@@ -204,6 +204,11 @@ e2e-setup: packages
 	$(PREPARE) bare
 	$(ON_MACHINES) test_setup$(addprefix .,$(ONLY))
 
+# Lets a project follow a git branch on booted machines. Requires root.
+e2e-git: packages
+	$(PREPARE) bare
+	$(ON_MACHINES) test_git
+
 # Runs one story, from the installation to an upgrade, on booted Debian 12, 13 and sid. Requires root.
 # make e2e ONLY=systems CLASS=DebianSid
 e2e-systems: packages
@@ -267,7 +272,7 @@ sim: build
 ifeq ($(ONLY),)
 e2e: build
 	$(TEST) tests/EndToEnd --filter "Category!=Observers30&Length!=Long" --logger "console;verbosity=normal"
-else ifneq ($(filter machines disks setup mesh systems copies proxy story apps restore defaults hidden maintenance tutorial sizes visitors release kernel,$(ONLY)),)
+else ifneq ($(filter machines disks setup git mesh systems copies proxy story apps restore defaults hidden maintenance tutorial sizes visitors release kernel,$(ONLY)),)
 e2e:
 	@$(MAKE) --no-print-directory e2e-$(ONLY) ONLY=$(CLASS)
 else

@@ -23,6 +23,9 @@ command -v gosu >/dev/null || packages="$packages gosu"
 [ -e /usr/share/i18n/locales/en_US ] || packages="$packages locales"
 command -v fio >/dev/null || packages="$packages fio"
 [ -d /usr/lib/python3/dist-packages/pymongo ] || packages="$packages python3-pymongo"
+command -v git >/dev/null || packages="$packages git"
+command -v newuidmap >/dev/null || packages="$packages uidmap"
+command -v slirp4netns >/dev/null || packages="$packages slirp4netns"
 command -v dd >/dev/null || packages="$packages coreutils"
 
 if [ -n "$packages" ]; then

@@ -4,7 +4,7 @@
 # With the third argument docker, it also has docker with the containerd image store. That needs Debian 13 or later.
 set -eu
 tree=$1 bare=$2 engine=${3:-}
-offered="restic btrfs-progs rsync podman catatonit runc iptables nftables conntrack wireguard-tools wireguard-go nginx-light libnginx-mod-stream-js lego gdnsd curl openssl ca-certificates"
+offered="restic btrfs-progs rsync podman catatonit runc iptables nftables conntrack wireguard-tools wireguard-go nginx-light libnginx-mod-stream-js lego gdnsd curl openssl ca-certificates git uidmap slirp4netns"
 grep -q bookworm "$tree/etc/os-release" || offered="$offered aardvark-dns"
 
 inside() { unshare --pid --fork --mount-proc --root "$bare" env DEBIAN_FRONTEND=noninteractive "$@" >&2; }

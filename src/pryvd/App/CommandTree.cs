@@ -38,6 +38,7 @@ internal static class CommandTree
         ("access", Access),
         ("up", ComponentApply.Up),
         ("compose", Compose),
+        ("follow", Follow),
         ("ps", PsVerb.Create),
         .. ProjectVerbs.All,
         ("take-over", TakeOver),
@@ -265,6 +266,17 @@ internal static class CommandTree
             DnsEnable.Create(globals),
             DnsStatus.Create(globals),
             DnsDisable.Create(globals)
+        );
+
+    private static Verb Follow(GlobalOptions globals) =>
+        Noun(
+            "follow",
+            "Deploy each new commit of a git branch",
+            FollowAdd.Create(globals),
+            FollowVerbs.List(globals),
+            FollowVerbs.Resume(globals),
+            FollowVerbs.Remove(globals),
+            FollowRun.Create(globals)
         );
 
     private static Verb Events(GlobalOptions globals) =>

@@ -221,6 +221,7 @@ public sealed class UsageTests
             "event list",
             "event watch",
             "explain",
+            "follow list",
             "guard",
             "history",
             "https export",

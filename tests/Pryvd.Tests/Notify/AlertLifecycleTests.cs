@@ -36,7 +36,7 @@ public sealed class AlertLifecycleTests
     [Fact]
     public void Every_alert_code_has_a_situation() =>
         Assert.Equal(
-            [AlertCode.FailedOver, AlertCode.MaintenanceReport, AlertCode.Test],
+            [AlertCode.FailedOver, AlertCode.GitDeployReport, AlertCode.MaintenanceReport, AlertCode.Test],
             AlertCode.All.Except(AlertSituations.Names.Select(CodeOf))
         );
 

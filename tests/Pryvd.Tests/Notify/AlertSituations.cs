@@ -7,6 +7,7 @@ using Pryvd.Health;
 using Pryvd.Model;
 using Pryvd.Model.Alerts;
 using Pryvd.Model.Components;
+using Pryvd.Model.Git;
 using Pryvd.Model.Jobs;
 using Pryvd.Model.Receivers;
 using Pryvd.Operations;
@@ -54,6 +55,9 @@ internal static class AlertSituations
         ["failover_blocked"] = Assign(db => db with { Role = InstanceRole.Primary, AwaitingMs = Make.StartMs }),
         ["update_stopped"] = With(world => world.SetUpdate("db", update => update with { Failed = 7, Reason = "it crashed" })),
         ["update_stopped:blocked"] = Block(BlockedOperation.Update),
+        ["git_deploy_failed"] = Follow(record => record with { State = FollowState.Failed, Reason = "it crashed" }),
+        ["git_unreachable"] = Follow(record => record with { FetchError = "Permission denied" }),
+        ["git_paused"] = Follow(record => record with { State = FollowState.Paused, Reason = "it was stopped" }),
         ["operation_blocked"] = Block(BlockedOperation.Move),
         ["spread_violated"] = With(world =>
         {
@@ -395,6 +399,15 @@ internal static class AlertSituations
             var db = running.Components["db"] with { Blocked = new Blockage(operation, Db, "no node can take it") };
             return world.State with { Running = running with { Components = running.Components.SetItem("db", db) } };
         };
+
+    /// <summary>A stopped follower raises no alert of its own.</summary>
+    private static Func<PlanWorld, ClusterState> Follow(Func<FollowRecord, FollowRecord> change) =>
+        With(world =>
+        {
+            var record = change(new FollowRecord("db", "git@example.com:db.git", "main", FollowState.Waiting, 1));
+            world.PutComponent(TestSpec.Create("git-db", 0), stopped: true);
+            world.Set(FollowRecord.Key, record.ToJson(), VarScope.ForComponent("git-db"));
+        });
 
     private static Func<PlanWorld, ClusterState> With(Action<PlanWorld> change) =>
         world =>

@@ -37,6 +37,9 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
     /// <summary>Whether PostgreSQL may get another major version without a question of its own.</summary>
     public bool MayChangeMajor { get; init; }
 
+    /// <summary>The git commit that the files come from, or empty.</summary>
+    public string Commit { get; init; } = "";
+
     private FolderSync Folders => files.Secrets.Project?.Folders ?? FolderSync.None;
 
     /// <summary>The changes that the plan of the components does not show.</summary>
@@ -295,6 +298,7 @@ internal sealed class ApplyFlow(Call call, ComponentFiles files, FormerVersion? 
                     Former = previous,
                     SeenVersions = { plan.Versions },
                     Project = project,
+                    Commit = Commit,
                     ChangesMajor = plan.MajorChanges.Count > 0,
                     Namespace = Namespace,
                 };

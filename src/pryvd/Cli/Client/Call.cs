@@ -333,7 +333,7 @@ internal sealed class Call : IDisposable
 
         if (NodesInEnvironment is [var first, ..] nodes)
         {
-            var credential = CredentialInput.Parse(Terminal.Environment(CredentialInput.Variable), CredentialInput.Variable);
+            var credential = CredentialInput.Read(Terminal);
             var known = KnownNodes.None with
             {
                 Logins = KnownNodes.None.Logins.SetItems(nodes.Select(one => KeyValuePair.Create($"{one}", $"{one}"))),

@@ -9,6 +9,20 @@ internal static class CredentialInput
     public const string Variable = "PRYVD_CREDENTIAL";
     public const string AddressVariable = "PRYVD_ADDRESS";
 
+    private static string? _piped;
+
+    /// <summary>The value - stands for a line of standard input, which a compose file cannot read as a variable.</summary>
+    public static Credential Read(Terminal terminal)
+    {
+        if (terminal.Environment(Variable) != "-")
+        {
+            return Parse(terminal.Environment(Variable), Variable);
+        }
+
+        using var reader = new StreamReader(terminal.In, leaveOpen: true);
+        return Parse(_piped ??= reader.ReadLine(), "standard input");
+    }
+
     /// <param name="source">Where the text came from. The error never contains the text itself.</param>
     public static Credential Parse(string? text, string source) =>
         Credential.Parse(text?.Trim() ?? "")

@@ -26,7 +26,14 @@ internal static class NamespaceArguments
     ];
 
     public static bool AppliesTo(Command command) =>
-        !command.Hidden && !ClusterCommands.Contains(command.Name) && command.Parents.OfType<Command>().All(AppliesTo);
+        !command.Hidden
+        && !ClusterCommands.Contains(command.Name)
+        && !ListsFollowers(command)
+        && command.Parents.OfType<Command>().All(AppliesTo);
+
+    /// <summary>The followers of all namespaces run in default, so a narrowed list would be empty.</summary>
+    private static bool ListsFollowers(Command command) =>
+        command.Name == "list" && command.Parents.Any(parent => parent.Name == "follow");
 
     public static T Qualify<T>(Func<string?> space, string? placeholder, T value)
     {

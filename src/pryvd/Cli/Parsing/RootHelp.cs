@@ -11,7 +11,7 @@ internal static class RootHelp
     [
         ("Begin", ["dev", "cluster", "init", "join", "leave", "token", "access"]),
         ("Every day", ["up", "compose", "ps", "show", "logs", "exec", "cp", "port-forward", "restart", "trigger"]),
-        ("Projects", ["history", "rollback", "restore", "failover", "move", "explain", "clone", "take-over", "delete"]),
+        ("Projects", ["follow", "history", "rollback", "restore", "failover", "move", "explain", "clone", "take-over", "delete"]),
         ("Look", ["status", "alert", "top", "ui", "node", "event", "audit", "job"]),
         ("Workloads", ["component", "namespace", "route", "https", "dns", "network", "traffic", "user"]),
         ("Set", ["var", "notify", "maintenance"]),

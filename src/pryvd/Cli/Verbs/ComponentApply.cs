@@ -71,8 +71,10 @@ internal static class ComponentApply
         ];
         Array.ForEach(options, verb.Add);
         var envFiles = Compose.ComposeNoun.Repeated("--env-file", "FILE", "Read variables from this file instead of .env");
+        var commit = new Option<string>("--commit") { Description = "The git commit, for the history", Hidden = true };
         if (isUp)
         {
+            verb.Add(commit);
             verb.Add(envFiles);
         }
 
@@ -130,6 +132,7 @@ internal static class ComponentApply
                 RequiresData = !consent.WithoutData,
                 AsksAfterHalt = !consent.Yes,
                 MayChangeMajor = consent.PostgresMajor,
+                Commit = call.Value(commit) ?? "",
                 Start =
                     isUp || loaded.Secrets.Project?.Imported.Details.Any(service => service.IsScaledToZero) == true
                         ? await StartOfAsync(call, loaded.Secrets, isUp)

@@ -42,7 +42,9 @@ internal static class ComponentHistory
                 table.Row(
                     $"{item.Version}",
                     item.TimeMs == 0 ? "" : call.Output.Time(item.TimeMs),
-                    Lines.ActorName(item.Actor),
+                    item.Commit.Length > 0
+                        ? $"commit {Model.Git.FollowRecord.Shorten(item.Commit)}"
+                        : Lines.ActorName(item.Actor),
                     outcome,
                     Differs(call, item),
                     item.Reason == "" ? item.Cause : item.Reason
@@ -87,6 +89,7 @@ internal static class ComponentHistory
             ["time"] = item.TimeMs == 0 ? null : Times.Rfc3339(item.TimeMs),
             ["by"] = JsonText.OrNull(item.Actor),
             ["cause"] = JsonText.OrNull(item.Cause),
+            ["commit"] = JsonText.OrNull(item.Commit),
             ["outcome"] = item.Fate,
             ["reason"] = JsonText.OrNull(item.Reason),
             ["fields"] = ComponentJson.Fields(item.Fields),

@@ -251,6 +251,11 @@ internal static class ComponentCommands
             transaction.MarkAsScale(component);
         }
 
+        if (write.Commit.Length > 0 && component != old)
+        {
+            transaction.SetCommit(component, write.Commit);
+        }
+
         UpdateSteps.ForgetFailure(transaction, write.Name);
         version = component.Version;
         return null;

@@ -62,6 +62,15 @@ internal static class VersionTransactionExtensions
             }
         );
 
+    public static void SetCommit(this StateTransaction transaction, Component item, string commit) =>
+        transaction.Put(
+            Tables.ComponentVersions,
+            transaction.State.Running.Versions.Find(item.Name, item.Version)! with
+            {
+                Commit = Clip.To(commit, Names.MaxName),
+            }
+        );
+
     /// <summary>Records whether the update to the component's current version succeeded.</summary>
     public static void SetOutcome(this StateTransaction transaction, Component item, VersionOutcome outcome, string reason)
     {

@@ -75,6 +75,7 @@ internal static class IncidentPlanner
         command.Put.AddRange(
             (failovers ?? [])
                 .Concat(MaintenanceAlerts.FindUnrecordedReport(state, nowMs))
+                .Concat(FollowAlerts.FindUnrecordedReports(state, nowMs))
                 .Take(Incident.MaxCount - count)
                 .Select(report => IncidentCommand.ToRecord(report))
         );

@@ -34,7 +34,7 @@ internal sealed record Notification(
 
     private (string Title, string Text)? FixedContent { get; init; }
 
-    /// <summary>The reports of failovers and of maintenance windows.</summary>
+    /// <summary>The reports of failovers, maintenance windows and deploys from git.</summary>
     public IReadOnlyList<Notice> Failovers { get; init; } = [];
 
     /// <summary>The cluster time at which the newest of <see cref="Failovers"/> was recorded.</summary>
@@ -70,7 +70,11 @@ internal sealed record Notification(
             [
                 .. Section("CRITICAL", [.. Firing.Where(notice => notice.IsCritical).Select(Describe)]),
                 .. Section("FAILOVERS", [.. Failovers.Where(IsFailover).Select(Describe)]),
-                .. Section("MAINTENANCE", [.. Failovers.Where(notice => !IsFailover(notice)).Select(Describe)]),
+                .. Section(
+                    "MAINTENANCE",
+                    [.. Failovers.Where(notice => notice.Code == AlertCode.MaintenanceReport).Select(Describe)]
+                ),
+                .. Section("DEPLOYS", [.. Failovers.Where(notice => notice.Code == AlertCode.GitDeployReport).Select(Describe)]),
                 .. Section("WARNINGS", [.. Firing.Where(notice => !notice.IsCritical).Select(Describe)]),
                 .. Section("RESOLVED", [.. Resolved.Select(Describe)]),
                 Footer(),

@@ -84,6 +84,7 @@ internal static class NodeAlerts
             .Concat(DelegationAlerts.Collect(cluster))
             .Concat(StrandedUsers.Collect(cluster))
             .Concat(UserReplicaAlerts.Collect(cluster))
+            .Concat(FollowAlerts.Collect(cluster))
             .Concat(CredentialAlerts.Collect(cluster, nowMs))
             .Concat(DataProtectionAlerts.From(cluster, nowMs, downtime))
             .Concat(TakeoverAlerts.Collect(cluster, nowMs))

@@ -36,6 +36,11 @@ internal static class ComponentRequests
 
     public static PutComponent Put(ClusterState state, ApplyComponentsRequest request, IReadOnlyList<ComponentSpec> specs)
     {
+        if (request.Commit.Length > 0 && !Names.IsHex(request.Commit, 40, 64))
+        {
+            throw Errors.Invalid("The commit must be the full hash of a git commit.");
+        }
+
         var command = new PutComponent
         {
             Writes =
@@ -45,6 +50,7 @@ internal static class ComponentRequests
                     Name = spec.Name,
                     SpecJson = SpecJson.Write(spec),
                     Returns = request.Former is { RenewsProtection: false },
+                    Commit = request.Commit,
                 }),
             },
         };

@@ -148,6 +148,7 @@ internal static class VersionMessages
             TimeMs = item.TimeMs,
             Actor = item.Actor.Node.Length == 0 ? "" : RequestIds.AuthorOf(item.Actor, item.Cause),
             Cause = item.Cause,
+            Commit = item.Commit,
             Fields = { diff?.Fields ?? [] },
             Words = { diff?.Words ?? [] },
             Changes = { diff is null ? [] : ChangesOf(diff, before!, item) },

@@ -406,6 +406,42 @@ public sealed record AlertCode(
         Suggestion.History.For("{name}")
     );
 
+    internal static readonly AlertCode GitDeployFailed = Register(
+        "git_deploy_failed",
+        NoticeKind.Update,
+        AlertSeverity.Warning,
+        "The deploy of a followed branch's newest commit has failed, or needs a flag that only a person may give.",
+        "{name} gets no deploy until the next commit, or until 'pryvd follow resume'.",
+        "pryvd follow list"
+    );
+
+    internal static readonly AlertCode GitUnreachable = Register(
+        "git_unreachable",
+        NoticeKind.Update,
+        AlertSeverity.Warning,
+        "A followed branch cannot be read, for example because the deploy key is refused or the host key has changed.",
+        "New commits do not reach {name}.",
+        "pryvd follow list"
+    );
+
+    internal static readonly AlertCode GitPaused = Register(
+        "git_paused",
+        NoticeKind.Update,
+        AlertSeverity.Warning,
+        "A person has deployed, rolled back, scaled, stopped or deleted a project that follows a branch.",
+        "New commits do not reach {name}.",
+        "pryvd follow resume {name}"
+    );
+
+    internal static readonly AlertCode GitDeployReport = Register(
+        "git_deploy_report",
+        NoticeKind.Update,
+        AlertSeverity.Info,
+        "The deploy of a commit has ended. This report is sent once, and listed as an ended alert.",
+        "The next commit is deployed to {name} too.",
+        "pryvd follow list"
+    );
+
     internal static readonly AlertCode OperationBlocked = Register(
         "operation_blocked",
         NoticeKind.Update,

@@ -30,7 +30,7 @@ public sealed record Incident(string Key, string Code, string Text, bool IsCriti
     internal bool IsFailover => Code == AlertCode.FailedOver.Name;
 
     /// <summary>Whether the incident is no alert, but a report that is sent once.</summary>
-    internal bool IsReport => IsFailover || Code == AlertCode.MaintenanceReport.Name;
+    internal bool IsReport => IsFailover || Code == AlertCode.MaintenanceReport.Name || Code == AlertCode.GitDeployReport.Name;
 
     /// <summary>
     /// Whether the incident is still open. A data-loss incident stays open until it is acknowledged. Any other incident closes

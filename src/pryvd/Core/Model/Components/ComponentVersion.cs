@@ -34,6 +34,9 @@ public sealed record ComponentVersion
     /// <summary>Whether an operator has changed only a count, without a file.</summary>
     internal bool IsScale { get; init; }
 
+    /// <summary>The git commit from which a follower has deployed the version, or empty.</summary>
+    public string Commit { get; init; } = "";
+
     public VersionOutcome Outcome { get; init; } = VersionOutcome.Open;
 
     /// <summary>The reason why the version failed.</summary>

@@ -16,6 +16,7 @@ public static class ComponentVersionRow
             .OptionalText("reason", item.Reason)
             .OptionalNumber("scale", item.IsScale ? 1 : 0)
             .OptionalNumber("ended_ms", item.EndedMs)
+            .OptionalText("commit", item.Commit)
             .Json("spec", item.SpecJson)
             .End();
 
@@ -30,6 +31,7 @@ public static class ComponentVersionRow
             Reason = row.OptionalText("reason"),
             IsScale = row.Has("scale"),
             EndedMs = row.OptionalNumber("ended_ms"),
+            Commit = row.OptionalText("commit"),
             SpecJson = row.Json("spec"),
         });
 }

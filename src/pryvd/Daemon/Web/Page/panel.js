@@ -387,7 +387,7 @@ const PAST = {
   },
 };
 
-const changesOf = ({ reason, changes }) => h('div', {}, reason, changes.length > 0 ? h('pre', {}, changes.map(text => h('div', {}, text))) : '');
+const changesOf = ({ commit, reason, changes }) => h('div', {}, commit ? h('div', { title: commit }, `commit ${commit.slice(0, 10)}`) : '', reason, changes.length > 0 ? h('pre', {}, changes.map(text => h('div', {}, text))) : '');
 
 // Started once.
 const MORE = {
