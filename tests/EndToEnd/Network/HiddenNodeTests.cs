@@ -1,3 +1,4 @@
+using EndToEnd.Components;
 using EndToEnd.Harness;
 using Xunit.Abstractions;
 
@@ -88,6 +89,9 @@ public sealed class HiddenNodeTests(ITestOutputHelper output) : NetworkTest(outp
             Poll
         );
         Assert.Empty((await InstancesAsync("diary"))[0].Standby?.Node ?? "");
+        var other = (await InstancesAsync("diary"))[0].Node == "n2" ? "n3" : "n2";
+        var move = await Nodes[0].Cli("component", "move", "diary/0", "--to", other, "--timeout", "30s");
+        Assert.Contains($"{other} has no connection to", move.Out + move.Error, StringComparison.Ordinal);
 
         Lab.Run(1, "nft", $"insert rule inet lab input ip saddr {AddressOf(2)} accept");
 
@@ -99,6 +103,30 @@ public sealed class HiddenNodeTests(ITestOutputHelper output) : NetworkTest(outp
             Timeout,
             Poll
         );
+    }
+
+    [NetworkFact]
+    [Trait("Length", "Long")]
+    public async Task A_cluster_has_no_hidden_node_while_a_node_runs_the_previous_release()
+    {
+        await StartAsync(hidden: [2]);
+        await Nodes[1].TerminateAsync();
+        Nodes[1].Wipe(keepIdentity: false);
+        Nodes[1].Program = UpgradeTests.Old();
+        await Nodes[1].StartAsync();
+        await JoinAsync(1, "auto");
+        var token = await TestCluster.TokenAsync(Nodes[0], "--role", "observer");
+        (await Nodes[2].JoinAsync(Nodes[0], token, "--timeout", "12s")).Refused(3, "cannot connect back", "on all nodes");
+
+        await Nodes[1].TerminateAsync();
+        Nodes[1].Program = null;
+        await Nodes[1].StartAsync();
+        await JoinAsync(2, "observer");
+
+        var late = Nodes.Add("late", Lab.HabitatOf(Stranger));
+        late.Program = UpgradeTests.Old();
+        await late.StartAsync();
+        (await late.JoinAsync(Nodes[0], await TestCluster.TokenAsync(Nodes[0]))).Refused(5, "n3 accepts no connections");
     }
 
     private async Task StartAsync(int[] hidden)

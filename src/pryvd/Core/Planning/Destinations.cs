@@ -15,6 +15,18 @@ public static class Destinations
     /// <param name="requested">The requested node, or null for the best one.</param>
     public static Destination Choose(PlanInput input, Assignment assignment, NodeId? requested)
     {
+        foreach (var apart in FindUnconnected(input.State, assignment))
+        {
+            if (apart.Id == requested)
+            {
+                return Destination.None(
+                    $"node {apart.Name} has no connection to {input.NameOf(assignment.Node)} in either direction"
+                );
+            }
+
+            input = WithCordoned(input, apart.Id);
+        }
+
         var (shortages, space) = (new List<string>(), new CopySpace(input));
         var destination = ChooseIgnoringSpace(input, assignment, requested);
         while (
@@ -32,6 +44,12 @@ public static class Destinations
             ? Destination.None($"its data does not fit: {string.Join("; ", shortages.Take(MaxExplainedNodes))}")
             : destination;
     }
+
+    /// <summary>Returns the nodes that could not fetch the instance's data from its node.</summary>
+    private static IEnumerable<Node> FindUnconnected(ClusterState state, Assignment assignment) =>
+        state.Nodes.Find(assignment.Node) is { } home && home.IsHidden() && IsCopyAhead(state, assignment)
+            ? state.Nodes.Active.Where(node => node.Id != home.Id && !HiddenNodes.AreConnected(home, node))
+            : [];
 
     /// <summary>A move that has begun has taken its space already, and other jobs do not copy the data folder.</summary>
     private static bool IsCopyAhead(ClusterState state, Assignment assignment) =>
